@@ -2,25 +2,28 @@ package core
 
 import "slices"
 
-// acceptor is the memory of the cluster: what this node promised and accepted
-// (Paxos Made Simple, 2.2, P1a and P2a). It doesn't care about roles.
+// acceptor holds the promised ballot and the accepted entries of this node (Paxos Made Simple,
+// section 2.2, P1a and P2a). Its rules are the same whether the node is a follower, a candidate or
+// the master.
 type acceptor struct {
 	promised Ballot
-	// commit is the commit index; accepted[k] is the entry of instance commit+1+k. There are no
-	// holes, here or in the log's files.
+	// commit is the commit index, and accepted[k] is the entry for instance commit+1+k. Neither
+	// this slice nor the log on disk contains gaps.
 	commit   Instance
 	accepted []acceptedEntry
-	// parked are entries that arrived beyond a gap, ascending. They are in memory only, and get no
-	// vote.
+	// parked buffers, in ascending order, entries that arrived before their predecessors. They are
+	// kept only in memory and are not acknowledged until the gap is filled.
 	parked []Entry
-	// While there is damage, the acceptor votes for nothing.
+	// damage describes entries lost to log corruption. The acceptor does not vote until they are
+	// recovered.
 	damage damage
-	// voidID is the highest member id whose promises this disk has forgotten: it votes only
-	// under a higher one.
+	// voidID is the highest member ID whose promises were lost in a disk rollback. The node may
+	// vote only under a higher ID.
 	voidID MemberID
 }
 
-// acceptedEntry is an accepted entry and the position of the append that writes it.
+// acceptedEntry is an accepted value, its ballot, and the position of the log append that persists
+// it.
 type acceptedEntry struct {
 	ballot   Ballot
 	value    Value
@@ -32,19 +35,23 @@ func (a *acceptor) restore(r Restored) {
 	a.commit = r.Commit
 	for _, e := range r.Entries {
 		if e.Instance != a.commit+Instance(len(a.accepted))+1 {
-			assertf("restored instance %d behind %d entries above %d", e.Instance, len(a.accepted), a.commit)
+			assertf("restored instance %d does not follow the %d entries above commit index %d", e.Instance, len(a.accepted), a.commit)
 		}
 		a.accepted = append(a.accepted, acceptedEntry{ballot: e.Ballot, value: e.Value})
-		if a.promised.Less(e.Ballot) { // caught up in a ballot never promised here
+		// An entry fetched during catch-up can have a ballot that this node never promised. Raise
+		// the promise so that no accepted ballot exceeds it.
+		if a.promised.Less(e.Ballot) {
 			a.promised = e.Ballot
 		}
 	}
 }
 
-// last is the highest instance that this node holds or knows chosen.
+// last returns the highest accepted instance, or the commit index if there are no accepted entries
+// above it.
 func (a *acceptor) last() Instance { return a.commit + Instance(len(a.accepted)) }
 
-// entry returns the entry accepted for instance i; nil if there is none, or i is committed.
+// entry returns the accepted entry for instance i, or nil if there is none or i is already
+// committed.
 func (a *acceptor) entry(i Instance) *acceptedEntry {
 	if i <= a.commit || i > a.last() {
 		return nil
@@ -52,8 +59,8 @@ func (a *acceptor) entry(i Instance) *acceptedEntry {
 	return &a.accepted[i-a.commit-1]
 }
 
-// contiguous returns the end of the run of entries in ballot b that starts at
-// from; from-1 if there is none.
+// contiguous returns the last instance in the unbroken run of entries that were accepted in ballot
+// b, starting at from. It returns from-1 if the run is empty.
 func (a *acceptor) contiguous(b Ballot, from Instance) Instance {
 	i := from
 	for e := a.entry(i); e != nil && e.ballot == b; e = a.entry(i) {
@@ -62,7 +69,7 @@ func (a *acceptor) contiguous(b Ballot, from Instance) Instance {
 	return i - 1
 }
 
-// advance moves the commit index: entries up to i leave the acceptor's memory.
+// advance moves the commit index to i and removes the committed entries from memory.
 func (a *acceptor) advance(i Instance) {
 	k := min(int(i-a.commit), len(a.accepted))
 	left := copy(a.accepted, a.accepted[k:])
@@ -73,12 +80,13 @@ func (a *acceptor) advance(i Instance) {
 
 func (a *acceptor) check(commit Instance) {
 	if a.commit != commit {
-		assertf("acceptor at %d, commit index %d", a.commit, commit)
+		assertf("acceptor's commit index %d differs from learner's commit index %d", a.commit, commit)
 	}
 }
 
-// fits reports whether the undecided values stay within limit if instance i gets one of so many
-// bytes. The first undecided value may have any length, since all others wait for it.
+// fits reports whether the total size of the undecided values would stay within limit if instance i
+// had a value of the given size. The first undecided instance is exempt from the limit, because no
+// later instance can commit before it.
 func (a *acceptor) fits(i Instance, bytes, limit int) bool {
 	for k := range a.accepted {
 		if a.commit+Instance(k)+1 != i {
@@ -88,7 +96,7 @@ func (a *acceptor) fits(i Instance, bytes, limit int) bool {
 	return i == a.commit+1 || bytes <= limit
 }
 
-// suffix copies out what is held from instance from on.
+// suffix returns the uncommitted entries starting at instance from, in a new slice.
 func (a *acceptor) suffix(from Instance) []Entry {
 	var entries []Entry
 	for i := from; i <= a.last(); i++ {
@@ -99,33 +107,36 @@ func (a *acceptor) suffix(from Instance) []Entry {
 	return entries
 }
 
-// accept accepts value v for instance i in ballot b: it replaces one entry and
-// leaves later ones alone, for they may be chosen.
+// accept records value v for instance i in ballot b and appends it to the log.
+//
+// Unlike Raft, accept replaces a single entry and never truncates the entries after it. A later
+// entry may already be chosen with this node's vote, and discarding it could let a future master
+// choose a different value for that instance.
 func (n *Node) accept(i Instance, b Ballot, v Value) {
 	if n.acceptor.promised.Less(b) {
-		assertf("accepting in %v, promised %v", b, n.acceptor.promised)
+		assertf("accepting in ballot %v, which is above the promised ballot %v", b, n.acceptor.promised)
 	}
 	e := acceptedEntry{ballot: b, value: v, position: n.log.lastPosition + 1}
 	switch old := n.acceptor.entry(i); {
 	case old != nil && b.Less(old.ballot):
-		assertf("instance %d: ballot %v over %v", i, b, old.ballot)
+		assertf("instance %d: ballot %v would overwrite an entry of the higher ballot %v", i, b, old.ballot)
 	case old != nil:
 		*old = e
 	case i == n.acceptor.last()+1:
 		n.acceptor.accepted = append(n.acceptor.accepted, e)
 	default:
-		assertf("instance %d would leave a hole behind %d", i, n.acceptor.last())
+		assertf("instance %d would leave a gap after instance %d", i, n.acceptor.last())
 	}
 	n.append(Record{Kind: RecordAccepted, Instance: i, Ballot: b, Bytes: v})
 }
 
-// promise raises the promised ballot. A node that takes up another's
-// ballot is no longer master (spec: StepDown).
+// promise raises the promised ballot to b and schedules the hard state to be persisted. If b
+// belongs to another node, this node stops leading or campaigning (spec: StepDown).
 func (n *Node) promise(b Ballot) {
 	if !n.acceptor.promised.Less(b) {
-		assertf("promising %v after %v", b, n.acceptor.promised)
+		assertf("new promise %v is not above the current promise %v", b, n.acceptor.promised)
 	}
-	if n.proposer.role >= RoleAsking && b.Member != n.identity.member {
+	if n.proposer.role >= RolePreCandidate && b.Member != n.identity.member {
 		n.stepDown()
 	}
 	n.acceptor.promised = b
@@ -134,7 +145,11 @@ func (n *Node) promise(b Ballot) {
 	n.acceptor.parked = n.acceptor.parked[:0]
 }
 
-// refusal says why the acceptor would not promise ballot b now; 0 if it would.
+// refusal returns the reason why the acceptor cannot currently promise ballot b, or 0 if it can.
+//
+// An acceptor that may have an unexpired lease grant refuses to promise any other node. Otherwise a
+// new master could commit updates while the old master still serves reads under its lease, and
+// those reads would be stale.
 func (n *Node) refusal(b Ballot) Refusal {
 	switch {
 	case n.identity.member == 0:
@@ -154,7 +169,8 @@ func (n *Node) refusal(b Ballot) Refusal {
 	}
 }
 
-// onPreVote says whether this node would promise a ballot. It changes nothing on disk.
+// onPreVote responds to a PreVote with whether this node would promise the ballot. It does not
+// change any durable state.
 func (n *Node) onPreVote(from Seat, m *PreVote) {
 	reason := n.refusal(m.B)
 	switch {
@@ -167,8 +183,12 @@ func (n *Node) onPreVote(from Seat, m *PreVote) {
 	}
 }
 
-// onPrepare is phase 1b (spec: Promise). The answer to a repeated Prepare waits
-// for the same sync as the first.
+// onPrepare implements Paxos phase 1b (spec: Promise).
+//
+// The promise must be on disk before it is sent. Otherwise this node could crash, lose the promise,
+// and accept a value from an older ballot that the new master has already ruled out. The response
+// to a repeated Prepare also waits for the fsync, because the original write may still be in
+// progress.
 func (n *Node) onPrepare(from Seat, m *Prepare) {
 	if reason := n.refusal(m.B); reason != 0 {
 		n.nack(from, m.B, reason)
@@ -191,9 +211,10 @@ func (n *Node) onPrepare(from Seat, m *Prepare) {
 	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.learner.commit, Entries: entries})
 }
 
-// tooLongToRepeat reports whether a Promise with these entries (above 72 KiB) is sent only once in a
-// ballot. On a slow link the first is still on its way, and copies would delay all that follows. If
-// it is lost, the next ballot gets the entries.
+// tooLongToRepeat reports whether a Promise with these entries is too large to be sent more than
+// once per ballot. The default threshold is 72 KiB. On a slow link the first copy is probably still
+// in transit, and duplicates would delay all later messages. If the Promise was lost, the entries
+// are sent again in the next ballot.
 func (n *Node) tooLongToRepeat(entries []Entry) bool {
 	bytes := 0
 	for _, e := range entries {
@@ -202,27 +223,31 @@ func (n *Node) tooLongToRepeat(entries []Entry) bool {
 	return bytes > n.cfg.FlightBytes/128
 }
 
-// onAccept is phase 2b (spec: Accept, LearnCommit).
+// onAccept implements Paxos phase 2b (spec: Accept, LearnCommit).
 func (n *Node) onAccept(from Seat, m *Accept) {
 	if !n.followBallot(from, m.B, m.Commit) {
 		return
 	}
 	n.noteAllAdopted()
-	n.learnCommit(from, m.B, m.Commit) // first, so that chosen entries no longer count against the limits
+	// Advance the commit index first, so that chosen entries no longer count against the limits on
+	// undecided entries.
+	n.learnCommit(from, m.B, m.Commit)
 	if len(m.Values) > 0 {
 		n.acceptValues(m)
 		n.unpark(m.B)
 	}
-	n.answerAccept(from, m)
+	n.replyToAccept(from, m)
 }
 
-// followBallot promises the ballot of a master's Accept or Heartbeat, or refuses it and returns
-// false. A node without a vote refuses, but notes the master and its commit index.
+// followBallot checks the ballot of an Accept or Heartbeat and raises this node's promise to it if
+// necessary. It sends a Nack and returns false if the node has promised a higher ballot or cannot
+// vote. A node that cannot vote still records the master and its commit index.
 func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 	votes := n.votes()
 	if !votes {
-		n.lease.heardMaster, n.lease.heardMasterUntil = from, n.now.Add(n.cfg.LeasePeriod)
-		n.heardCommit(from, commit)
+		n.lease.seenMaster = from
+		n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
+		n.notePeerCommit(from, commit)
 	}
 	if b.Less(n.acceptor.promised) {
 		n.nack(from, b, RefusedPromised)
@@ -236,7 +261,7 @@ func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 		n.promise(b)
 		n.trace(Event{Action: ActFollow, Ballot: b, From: from})
 	}
-	if n.proposer.role == RoleAsking { // somebody leads already
+	if n.proposer.role == RolePreCandidate { // a master exists, so abandon the pre-vote
 		n.stepDown()
 	}
 	n.proposer.master = from
@@ -249,11 +274,11 @@ func (n *Node) acceptValues(m *Accept) {
 		i := m.From + Instance(k)
 		switch e := n.acceptor.entry(i); {
 		case i <= n.learner.commit || i > n.learner.commit+n.acceptWindow(v.Kind()):
-		case e != nil && e.ballot == m.B: // repeated
-		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit): // the master will resend it
+		case e != nil && e.ballot == m.B: // duplicate
+		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit): // skipped for now, the master will resend it
 		case e == nil && i > n.acceptor.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
-		case !waives && !n.withinByteLimit(i, v): // the master will resend it
+		case !waives && !n.withinByteLimit(i, v): // over the size limit, the master will resend it
 		default:
 			n.accept(i, m.B, v)
 			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, ValueHash: v.Hash()})
@@ -261,19 +286,23 @@ func (n *Node) acceptValues(m *Accept) {
 	}
 }
 
-// withinByteLimit reports whether an acceptor may accept a value now. Its limit is one and a half
-// times a master's, since it may still hold values of older ballots. An Accept with a waiver is
-// exempt: while a datacentre is lost, nothing is chosen until the waiver is accepted.
+// withinByteLimit reports whether accepting v for instance i keeps the undecided values within the
+// acceptor's size limit. That limit is 1.5 times the master's, because the acceptor may still hold
+// values from older ballots.
+//
+// acceptValues skips this check for an Accept that contains a waiver, because nothing can be chosen
+// during a datacentre outage until the waiver is accepted.
 func (n *Node) withinByteLimit(i Instance, v Value) bool {
 	return n.acceptor.fits(i, len(v), n.maxUndecidedBytes())
 }
 
 func (n *Node) maxUndecidedBytes() int { return n.cfg.FlightBytes + n.cfg.FlightBytes/2 }
 
-// park keeps an accept beyond a gap: at most a window of them, and no more bytes than
-// could be accepted.
+// park buffers an entry that arrived before its predecessors. The entry is dropped if the buffer
+// already holds 2*alpha entries, or would exceed the size limit for undecided values.
 func (n *Node) park(e Entry) {
-	index, bytes := len(n.acceptor.parked), len(e.Value)
+	index := len(n.acceptor.parked)
+	bytes := len(e.Value)
 	for k, p := range n.acceptor.parked {
 		if p.Instance == e.Instance {
 			n.acceptor.parked[k] = e
@@ -292,7 +321,7 @@ func (n *Node) park(e Entry) {
 	n.acceptor.parked[index] = e
 }
 
-// unpark accepts what was parked and has no gap before it any more.
+// unpark accepts the buffered out-of-order entries of ballot b whose predecessors have now arrived.
 func (n *Node) unpark(b Ballot) {
 	k := 0
 	for ; k < len(n.acceptor.parked); k++ {
@@ -310,10 +339,14 @@ func (n *Node) unpark(b Ballot) {
 	n.acceptor.parked = n.acceptor.parked[:left]
 }
 
-// answerAccept votes for what is held without a gap in ballot m.B; an Accept at
-// or below the commit index is answered too, or a new master could wait for
-// ever (LVMUT_ignorebehind).
-func (n *Node) answerAccept(from Seat, m *Accept) {
+// replyToAccept acknowledges the contiguous run of entries that this node holds in ballot m.B.
+//
+// The acknowledgement waits for the fsync. Otherwise the master could report an update as
+// committed, and a crash could then erase it from part of the quorum.
+//
+// An Accept for an instance that is already committed here gets a Chosen response. Without that
+// response, a new master could wait forever for the vote (TLA+ model LVMUT_ignorebehind).
+func (n *Node) replyToAccept(from Seat, m *Accept) {
 	if m.From <= n.learner.commit {
 		n.send(from, &Chosen{B: m.B, Commit: n.learner.commit})
 	}
@@ -327,7 +360,8 @@ func (n *Node) nack(to Seat, b Ballot, reason Refusal) {
 	n.sendAfterSync(to, &Nack{B: b, Reason: reason, Promised: n.acceptor.promised, Commit: n.learner.commit})
 }
 
-// alpha is the cluster's window: how far above its commit index a master may propose updates.
+// alpha returns the maximum number of instances beyond its commit index in which a master may
+// propose updates.
 func (n *Node) alpha() Instance {
 	if n.identity.genesis == nil {
 		return DefaultAlpha

@@ -7,7 +7,7 @@ import (
 )
 
 // newSoloLearner makes n0 a node that the genesis gives no member number: its disk is not
-// the one that founded the cluster.
+// the one that bootstrapped the cluster.
 func newSoloLearner(t *testing.T) *solo {
 	cfg, g := soloConfig(), soloGenesis()
 	g.Voters[0].Incarnation = Incarnation{9}

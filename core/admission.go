@@ -7,33 +7,41 @@ import (
 	"time"
 )
 
-// How a node gets a vote (tla/TLogIdentity.tla): a learner that an operator has added, or a voter whose
-// disk is new or rolled back. It reports how far it is; the master writes the change when it has caught
-// up and its digest agrees. It always gets a new member id: the old one stands for promises
-// that nobody remembers. None of the waiting is needed for safety, all of it for availability.
+// This file implements the admission of voters (tla/TLogIdentity.tla). An applicant is either a
+// learner that is to be promoted, or a voter whose disk is empty or was rolled back. It
+// periodically reports its progress, and the master proposes the change of voters once the
+// applicant has caught up and its digest matches. These preconditions protect availability and are
+// not needed for safety.
+//
+// An admitted node always gets a new member ID. The promises made under its old ID may be lost, so
+// voting under that ID could break them.
 
-// applicant is what a node without a vote reported last.
+// applicant is the most recent Report from a node that has no vote.
 type applicant struct {
 	Report
-	disk     Incarnation // zero: there is no report
-	heardAt  Time
-	commit   Instance // this node's commit index at heardAt
-	caughtUp bool     // it has applied what was chosen at its previous report, to within a window
+	disk   Incarnation // incarnation of the sender, or zero if there is no report
+	seenAt Time
+	commit Instance // local commit index when the report arrived
+	// caughtUp reports whether the applicant had applied, to within alpha instances, everything
+	// that was committed at the time of its previous report.
+	caughtUp bool
 }
 
-// admissions is a master's work on the membership, within its ballot.
+// admissions holds the master's state for membership changes. It is reset for every ballot.
 type admissions struct {
-	since    Time // when this node became master, and so began to ask all voters for answers
-	due      bool // tickAdmissions may have something to propose
-	freezeAt Time // the earliest time for another freeze point for an applicant
-	freezes  int  // freeze points so far; each doubles the wait, since a large store takes long
-	poll     poll
+	since    Time // when this node became master and started sending heartbeats
+	due      bool // tickAdmissions should check for a change to propose
+	freezeAt Time // earliest time to propose another freeze point to obtain a digest
+	// freezes counts the freeze points proposed to obtain an applicant's digest. Each one doubles
+	// the wait before the next, because computing the digest of a large store is slow.
+	freezes int
+	poll    poll
 }
 
 const maxFreezeBackoff = 5
 
-// mustReport says whether this node has something to tell the master: that it lacks a vote, or
-// that its address isn't the one in the log.
+// mustReport reports whether this node should send periodic Reports, either because it has no vote
+// or because its address differs from the address in the membership.
 func (n *Node) mustReport() bool {
 	if n.identity.genesis == nil || n.cfg.CatchUpOnly {
 		return false
@@ -42,8 +50,9 @@ func (n *Node) mustReport() bool {
 	return n.identity.member == 0 || n.forgotten() || n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
 }
 
-// tickReport reports to all that may be the master. The voters that this node knows may be
-// long gone, so those of its file hear it too.
+// tickReport sends a periodic Report to every node that might be the master. This includes the
+// voters in the configuration file, because the membership known to this node may be long out of
+// date.
 func (n *Node) tickReport() {
 	if n.now >= n.reportWake() {
 		n.sendReport(n.sources() | n.cfg.voters())
@@ -69,10 +78,11 @@ func (n *Node) sendReport(to SeatSet) {
 	n.members.reportAt = n.now.Add(n.cfg.LeasePeriod / 5)
 }
 
-// onReport keeps an applicant's report, on every node: any may be the next master.
+// onReport handles a Report. Every node records the reports of applicants, because any node may
+// become the next master, but only the master responds with a ReportReply.
 func (n *Node) onReport(env *Envelope, m *Report) {
 	if env.Epoch < n.members.Epoch {
-		n.answerIdentity(env)
+		n.replyWithIdentity(env)
 	}
 	if n.fromVoter(env) && m.VoidID < n.voter(env.From).ID {
 		if env.Epoch == n.members.Epoch {
@@ -81,12 +91,12 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 		return
 	}
 	a := &n.learner.peers[env.From].applicant
-	goal := n.learner.commit
+	target := n.learner.commit
 	if n.hasApplicant(env.From) {
-		goal = a.commit
+		target = a.commit
 	}
-	*a = applicant{Report: *m, disk: env.FromInc, heardAt: n.now, commit: n.learner.commit,
-		caughtUp: env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= goal}
+	*a = applicant{Report: *m, disk: env.FromInc, seenAt: n.now, commit: n.learner.commit,
+		caughtUp: env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= target}
 	if n.proposer.role == RoleMaster {
 		n.proposer.admissions.due = true
 		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests()})
@@ -95,8 +105,9 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	}
 }
 
-// onVoterReport notes a voter's address. It may have entered this epoch just now, and dropped
-// what it was sent before: that is repeated at once.
+// onVoterReport handles a Report from a current voter and records its address. The voter may have
+// just entered this epoch and dropped earlier messages, so any outstanding Prepare, Heartbeat or
+// TimeoutNow is retransmitted immediately.
 func (n *Node) onVoterReport(from Seat, m *Report) {
 	if n.proposer.role == RoleMaster {
 		n.proposer.progress[from].address = m.Address
@@ -111,77 +122,88 @@ func (n *Node) onVoterReport(from Seat, m *Report) {
 	}
 }
 
-// onReportReply tells a node without a vote what heartbeats tell a follower.
+// onReportReply updates a non-voting node with the master's identity, commit index and digests.
+// Followers receive the same information in heartbeats.
 func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	if n.votes() {
 		return
 	}
-	n.lease.heardMaster, n.lease.heardMasterUntil = from, n.now.Add(n.cfg.LeasePeriod)
+	n.lease.seenMaster = from
+	n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
 	idle := n.proposer.role == RoleLearner && n.learner.fetchThrough <= n.learner.commit+1 && !n.learner.rebuilding
 	if idle && m.Commit > max(n.learner.commit, n.learner.peers[from].commit) {
 		n.fetchNow(from, m.Commit)
 	}
-	n.heardCommit(from, m.Commit)
+	n.notePeerCommit(from, m.Commit)
 	n.onAgreedDigests(m.Digests)
 }
 
-// contactJoining contacts the node that is to get a vote, if it is silent. That node may have missed an
-// earlier removal, and report only to voters that are gone; this tells it of the present epoch.
+// contactJoining contacts the learner that is waiting for promotion if it has not reported
+// recently. That node may have missed earlier membership changes and be reporting only to former
+// voters, so the master informs it of the current epoch.
 func (n *Node) contactJoining() {
 	if seat := n.SeatOf(n.members.Joining); seat != NoSeat && !n.hasApplicant(seat) {
-		n.send(seat, &Probe{ProcessID: n.cfg.ProcessID}) // the answer names its disk, for the next time
+		// The response to the Probe reveals the node's incarnation, which is needed to address the
+		// next ReportReply.
+		n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		n.send(seat, &ReportReply{Commit: n.learner.commit})
 	}
 }
 
-// hasApplicant reports whether a node without a vote has reported from a seat within a lease period.
+// hasApplicant reports whether the given peer has reported within the last lease period that it has
+// no vote.
 func (n *Node) hasApplicant(seat Seat) bool {
 	a := &n.learner.peers[seat].applicant
-	return !a.disk.IsZero() && n.now <= a.heardAt.Add(n.cfg.LeasePeriod) && n.claims(seat, a)
+	return !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.LeasePeriod) && n.differsFromVoter(seat, a)
 }
 
-// claims reports whether an applicant differs from the voter in its seat. It doesn't if its report
-// is older than the change that admitted it.
-func (n *Node) claims(seat Seat, a *applicant) bool {
+// differsFromVoter reports whether the applicant a still lacks a vote, that is, whether its disk or
+// member ID differs from the voter with the same name. It returns false for a stale report that
+// predates the applicant's admission.
+func (n *Node) differsFromVoter(seat Seat, a *applicant) bool {
 	v := n.voter(seat)
 	return v == nil || v.Incarnation != a.disk || v.ID <= a.VoidID
 }
 
-// lostFor reports whether a seat has an applicant, and its voter has not answered this master
-// for so long. A rolled-back disk goes on speaking, but grants nothing.
+// lostFor reports whether the given voter has an applicant waiting to replace it and has been
+// unresponsive for at least d. If the applicant is the voter's own rolled-back disk, only lease
+// grants count as responses, because that disk still sends other messages.
 func (n *Node) lostFor(seat Seat, d time.Duration) bool {
 	p := &n.learner.peers[seat]
 	last := max(n.proposer.admissions.since, n.proposer.progress[seat].grantedAt)
 	if p.applicant.disk != p.voter.Incarnation {
-		last = max(last, p.voterHeardAt)
+		last = max(last, p.voterSeenAt)
 	}
 	return n.hasApplicant(seat) && n.now >= last.Add(d)
 }
 
-// membersMayChange reports whether all nodes read entries of KindMembers.
+// membersMayChange reports whether the cluster's protocol version supports membership changes.
 func (n *Node) membersMayChange() bool {
 	version, _ := n.Version()
 	return version >= membersVersion
 }
 
-// mayProposeMembers reports whether a master may propose a membership now: one at a time.
+// mayProposeMembers reports whether the master may propose a new membership now. Only one
+// membership entry may be in flight at a time.
 func (n *Node) mayProposeMembers() bool {
 	return n.admitsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.kindInFlight(KindMembers)
 }
 
-// tickAdmissions proposes what a master does about members by itself.
+// tickAdmissions proposes the membership changes that the master makes automatically: address
+// updates, and the admission of applicants that are ready. It proposes a freeze point if one is
+// needed to compare an applicant's digest.
 func (n *Node) tickAdmissions() {
 	if !n.proposer.admissions.due || !n.membersMayChange() || !n.mayProposeMembers() {
 		return
 	}
 	n.proposer.admissions.due = false
-	if m, moved := n.withAddresses(); moved && m.encodedBytes() <= maxOrderedBytes {
+	if m, moved := n.withAddresses(); moved && m.encodedBytes() <= maxRequestedBytes {
 		n.proposeMembers(m)
 		return
 	}
 	for _, name := range n.awaitingVote() {
 		if n.whyNoVoteYet(name) == "" {
-			n.proposeMembers(n.admitting(name))
+			n.proposeMembers(n.withAdmitted(name))
 			return
 		}
 		digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
@@ -191,8 +213,8 @@ func (n *Node) tickAdmissions() {
 	}
 }
 
-// proposeMembers proposes the next membership. If that has a change of voters, its boundary
-// follows from the instance.
+// proposeMembers proposes m as the next membership. If m contains a change of voters, the change is
+// scheduled to take effect Genesis.ChangeDelay instances after the entry.
 func (n *Node) proposeMembers(m Membership) {
 	m.Instance = n.nextInstance()
 	if m.Change != (Change{}) {
@@ -201,7 +223,8 @@ func (n *Node) proposeMembers(m Membership) {
 	n.proposeControl(MembersValue(n.members.Instance, m))
 }
 
-// freezeForDigest proposes a freeze point, unless the last one may still bring a digest.
+// freezeForDigest proposes a freeze point so that all nodes compute a content digest, and reports
+// whether it did. It backs off while the previous freeze point may still produce a digest.
 func (n *Node) freezeForDigest() bool {
 	a := &n.proposer.admissions
 	if n.now < a.freezeAt {
@@ -213,8 +236,9 @@ func (n *Node) freezeForDigest() bool {
 	return true
 }
 
-// withAddresses returns the membership with every node at the address that it gives itself;
-// this node's file fills in those that the log lacks.
+// withAddresses returns the membership updated with the address that each member has reported, and
+// reports whether any address changed. A member with no reported or recorded address gets the
+// address from the local configuration file.
 func (n *Node) withAddresses() (m Membership, moved bool) {
 	m = n.members.Membership
 	for _, members := range []*[]Member{&m.Voters, &m.Learners} {
@@ -230,7 +254,8 @@ func (n *Node) withAddresses() (m Membership, moved bool) {
 	return m, moved
 }
 
-// ownAddress is the address that the member in a seat has lately given itself, "" if none.
+// ownAddress returns the address that the given member has recently reported for itself, or "" if
+// there is none.
 func (n *Node) ownAddress(seat Seat) string {
 	switch p := &n.learner.peers[seat]; {
 	case seat == n.cfg.Self:
@@ -242,7 +267,8 @@ func (n *Node) ownAddress(seat Seat) string {
 	}
 }
 
-// awaitingVote names the nodes that are to get a vote, those that have lost one first.
+// awaitingVote returns the names of the nodes that are waiting to be admitted as voters. Voters
+// that have lost their disk come before the learner that is being promoted.
 func (n *Node) awaitingVote() (names []string) {
 	for _, v := range n.members.Voters {
 		if n.hasApplicant(n.SeatOf(v.Name)) {
@@ -255,7 +281,8 @@ func (n *Node) awaitingVote() (names []string) {
 	return names
 }
 
-// Joining says, on a master, what each node that is to get a vote waits for, by name.
+// Joining returns a map from the name of each node that is waiting to become a voter to a
+// description of its progress. It returns nil if this node is not the master.
 func (n *Node) Joining() map[string]string {
 	if n.proposer.role != RoleMaster {
 		return nil
@@ -267,71 +294,82 @@ func (n *Node) Joining() map[string]string {
 	return waits
 }
 
-const awaitsEntry = "its vote is being written to the log"
+const awaitsEntry = "its promotion to voter is being committed"
 
-// whyNotCaughtUp says why it is too early to compare a node's digest; "" if it isn't.
+// whyNotCaughtUp returns the reason why the named applicant is not yet ready for a digest
+// comparison, or "" if it is ready.
 func (n *Node) whyNotCaughtUp(name string) string {
 	seat := n.SeatOf(name)
-	a, voter := &n.learner.peers[seat].applicant, n.voter(seat)
+	a := &n.learner.peers[seat].applicant
+	voter := n.voter(seat)
 	switch {
 	case !n.membersMayChange():
 		return n.reasonOldVersion()
 	case !n.hasApplicant(seat):
-		return "it is not heard of: start it, or give up with arakoon member remove " + name
+		return "the node is not responding: start it, or cancel with arakoon member remove " + name
 	case voter != nil && slices.Contains(n.members.Retired, a.disk):
-		return "its disk was replaced by another, and gets the vote back only by arakoon member promote " + name
+		return "its disk was replaced by another disk: to restore its vote, run arakoon member promote " + name
 	case a.VoidID > n.members.LastID:
-		return "its log is not of this cluster's history: start it with empty directories"
-	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance: // a report from before the order may be of a disk that is gone
-		return fmt.Sprintf("it catches up, and has applied instance %d of %d", a.Applied, n.learner.commit)
+		return "its log does not match this cluster's history: start it with empty directories"
+	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance:
+		// A learner must have applied the current membership entry, because an older report may
+		// come from a disk that has since been replaced.
+		return fmt.Sprintf("the node is catching up and has applied instance %d of %d", a.Applied, n.learner.commit)
 	case a.Damaged:
-		return "its log is damaged: if that stays so, start it with empty directories"
+		return "its log is damaged: if this persists, start it with empty directories"
 	default:
 		return ""
 	}
 }
 
-// whyNoVoteYet says why a node doesn't get its vote now; "" if it does.
+// whyNoVoteYet returns the reason why the named applicant cannot be admitted as a voter yet, or ""
+// if it can.
 func (n *Node) whyNoVoteYet(name string) string {
 	seat := n.SeatOf(name)
-	a, voter := &n.learner.peers[seat].applicant, n.voter(seat)
+	a := &n.learner.peers[seat].applicant
+	voter := n.voter(seat)
 	switch why := n.whyNotCaughtUp(name); {
 	case why != "":
 		return why
 	case !n.digestAgrees(a.Digests):
 		return "its digest is being compared"
 	case voter != nil && !n.lostFor(seat, 2*n.cfg.LeasePeriod):
-		return "the disk that has its vote must be silent for two lease periods"
+		return "the disk that currently holds its vote must be silent for two lease periods"
 	}
-	m := n.admitting(name)
+	m := n.withAdmitted(name)
 	if m.encodedBytes() > MaxMembershipBytes {
 		return reasonTooLong
 	}
-	if voter != nil { // a lost vote that comes back makes nothing worse
+	if voter != nil { // restoring a lost vote cannot reduce availability
 		return ""
 	}
-	return n.whyUnviableNow(m.Change, n.answering(n.now.Add(-n.cfg.LeasePeriod), 0))
+	return n.whyUnviableNow(m.Change, n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod), 0))
 }
 
-// admitting returns the membership with the change that gives an applicant its vote.
-func (n *Node) admitting(name string) Membership {
-	m, a := n.members.Membership, &n.learner.peers[n.SeatOf(name)].applicant
+// withAdmitted returns the current membership with a pending change that makes the named applicant
+// a voter under a new member ID.
+func (n *Node) withAdmitted(name string) Membership {
+	m := n.members.Membership
+	a := &n.learner.peers[n.SeatOf(name)].applicant
 	m.LastID++
 	in := *m.Find(name)
-	in.ID, in.Incarnation, in.Address = m.LastID, a.disk, cmp.Or(a.Address, in.Address)
+	in.ID = m.LastID
+	in.Incarnation = a.disk
+	in.Address = cmp.Or(a.Address, in.Address)
 	m.Change = Change{Removed: m.Replaces, Added: in}
 	if m.Replaces != "" && name == m.Joining {
-		m = m.retiring(removedName(m.Replaces), true)
+		m = m.withRetired(removedName(m.Replaces), true)
 	}
 	if old := m.Voter(name); old != nil {
 		m.Change.Removed = name
-		m = m.retiring(old.Incarnation, true)
+		m = m.withRetired(old.Incarnation, true)
 	}
-	return m.retiring(a.disk, false)
+	return m.withRetired(a.disk, false)
 }
 
-// waiveLostDisks waives a datacentre whose voters have all lost their disks: updates would wait for
-// it, and behind them the change that gives it a voter again. If a disk comes back, it counts again.
+// waiveLostDisks provisionally waives each datacentre in which all voters have lost their disks.
+// Otherwise updates would block on that datacentre, and so would the membership change that gives
+// it a voter again. The waiver is revoked if one of the original disks returns.
 func (n *Node) waiveLostDisks() {
 	if n.identity.genesis.Rule != RuleLocality || !n.membersMayChange() {
 		return
@@ -342,14 +380,15 @@ func (n *Node) waiveLostDisks() {
 		case !n.hasSlotForWaiver():
 		case !s.Has(dc) && n.allLost(zone):
 			n.proposeWaiver(Waiver{Datacentre: dc, Waived: true, Provisional: true})
-		case slices.Contains(s.Provisional, dc) && n.admitsValues() && zone&n.answering(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit) != 0:
+		case slices.Contains(s.Provisional, dc) && n.admitsValues() && zone&n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit) != 0:
 			n.proposeWaiver(Waiver{Datacentre: dc, Provisional: true})
 		}
 	}
 }
 
-// allLost reports whether all voters of a zone have lost their disks. It gives the old disks half a
-// lease period to answer: after a whole one, a master that gets nothing chosen has stepped down.
+// allLost reports whether all voters in zone have lost their disks. It waits only half a lease
+// period for the original disks to respond, because a master that cannot commit steps down after a
+// full period.
 func (n *Node) allLost(zone SeatSet) bool {
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if zone.Has(seat) && !n.lostFor(seat, n.cfg.LeasePeriod/2) {

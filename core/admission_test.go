@@ -18,8 +18,8 @@ func seatsOf(list string) (seats []SeatConfig) {
 	return seats
 }
 
-// founded is a cluster of the newest version that serves; by locality if its nodes have datacentres.
-func founded(t *testing.T, list string) *cluster {
+// bootstrapped returns a serving cluster of the newest version, under locality if nodes have datacentres.
+func bootstrapped(t *testing.T, list string) *cluster {
 	c := newClusterOf(t, RuleMajority, nil)
 	for _, s := range seatsOf(list) {
 		c.boot(s.Name, list)
@@ -37,7 +37,7 @@ func (c *cluster) boot(name, file string) *host {
 	if seats[0].Datacentre != "" {
 		h.cfg.Rule = RuleLocality
 	}
-	h.marks = contentDigests(h, 1)
+	h.digests = contentDigests(h, 1)
 	c.hosts = append(c.hosts, h)
 	c.start(h)
 	return h
@@ -77,7 +77,7 @@ func (c *cluster) image(h *host) (restore func()) {
 // update gets a value chosen.
 func (c *cluster) update() {
 	c.t.Helper()
-	c.until("room for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
+	c.until("a free slot for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
 	m := c.master()
 	i := m.node.nextInstance()
 	c.propose(m, "x")
@@ -92,7 +92,7 @@ func (c *cluster) votesAs(h *host, id MemberID) {
 }
 
 func TestReadmission_EveryDiskInTurn(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	for k := range 6 {
 		c.update()
 		c.newDisk(c.hosts[k%3])
@@ -103,7 +103,7 @@ func TestReadmission_EveryDiskInTurn(t *testing.T) {
 }
 
 func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	f := c.followers()
 	c.newDisk(f[1])
 	c.run(testLease)
@@ -118,9 +118,9 @@ func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
 }
 
 func TestReadmission_NotWithAnotherDigest(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
-	h.marks = contentDigests(h, 2)
+	h.digests = contentDigests(h, 2)
 	c.newDisk(h)
 	c.run(10 * testLease)
 	require.False(t, h.node.Voter())
@@ -128,7 +128,7 @@ func TestReadmission_NotWithAnotherDigest(t *testing.T) {
 }
 
 func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	twin := c.boot(old.name(), "a b c")
 	c.run(5 * testLease)
@@ -151,7 +151,7 @@ func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
 
 // The second time the image is older than the id that it has used since.
 func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	rollBack := c.image(h)
 	for id := MemberID(4); id <= 5; id++ {
@@ -167,7 +167,7 @@ func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
 }
 
 func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()
 	m.node.recordAcknowledged(m.node.SeatOf(h.name()), Ballot{Round: 50, Member: 1}, 1)
 	c.newDisk(h)
@@ -175,7 +175,7 @@ func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
 }
 
 func TestReadmission_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
-	c := founded(t, "a@x b@x c@y")
+	c := bootstrapped(t, "a@x b@x c@y")
 	h := c.hosts[2]
 	c.newDisk(h)
 	c.until("the waiver", 3*testLease, func() bool { return c.hosts[0].node.Setting().Has("y") })
@@ -187,7 +187,7 @@ func TestReadmission_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
 }
 
 func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
-	c := founded(t, "a@x b@x c@y")
+	c := bootstrapped(t, "a@x b@x c@y")
 	mount := c.image(c.hosts[2])
 	c.newDisk(c.hosts[2])
 	c.until("the waiver", 3*testLease, func() bool { return c.hosts[0].node.Setting().Has("y") })
@@ -198,7 +198,7 @@ func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
 }
 
 func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
-	c := founded(t, "a@x b@x c@y")
+	c := bootstrapped(t, "a@x b@x c@y")
 	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
 	c.newDisk(c.hosts[2])
@@ -207,7 +207,7 @@ func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
 }
 
 func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.cfg.Seats[h.cfg.Self].Address = "elsewhere"
 	c.start(h)
@@ -220,7 +220,7 @@ func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
 
 // Its file may be that of the time when it was the only node.
 func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
-	h := founded(t, "a").hosts[0]
+	h := bootstrapped(t, "a").hosts[0]
 	told := h.cfg
 	told.ClusterIncarnation = h.node.Cluster().String()
 	kept := Restored{HardState: HardState{Commit: 2}, Applied: 2, Setting: h.durable.Setting}
@@ -232,7 +232,7 @@ func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
 }
 
 func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
-	c := founded(t, "a")
+	c := bootstrapped(t, "a")
 	a := c.hosts[0]
 	rollBack := c.image(a)
 	for _, name := range []string{"b", "c"} {
@@ -256,10 +256,10 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 
 func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
 	for cause, spoil := range map[string]func(*Report){ // every case stands alone
-		"catches up": func(r *Report) { r.Applied = 3 },
-		"damaged":    func(r *Report) { r.Damaged = true },
+		"catching up": func(r *Report) { r.Applied = 3 },
+		"damaged":     func(r *Report) { r.Damaged = true },
 	} {
-		c := founded(t, "a b c")
+		c := bootstrapped(t, "a b c")
 		for range 2 * DefaultAlpha {
 			c.update()
 		}
@@ -278,7 +278,7 @@ func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
 }
 
 func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
-	c := founded(t, "a@x b@y c@z")
+	c := bootstrapped(t, "a@x b@y c@z")
 	before := c.elect().node.Setting()
 	c.boot(c.followers()[0].name(), "a@x b@y c@z")
 	c.run(5 * testLease)
@@ -286,7 +286,7 @@ func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
 }
 
 func TestReadmission_AVoterThatSpeaksWithoutGrantingIsNotLost(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	c.cut = func(_, to Seat, m Message) bool { return c.hosts[to] == old && m.Kind() == KindHeartbeat }
 	c.boot(old.name(), "a b c")
@@ -302,7 +302,7 @@ func TestAddress_IsNotWrittenWhileANodeCouldNotReadIt(t *testing.T) {
 }
 
 func TestAddress_IsWrittenOnceHoweverLongThatTakes(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()
 	c.cut = func(_, _ Seat, m Message) bool { return m.Kind() == KindAccepted }
 	h.cfg.Seats[h.cfg.Self].Address = "elsewhere"
@@ -321,7 +321,7 @@ func (c *cluster) restartWith(h *host, file string) {
 }
 
 func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	d := c.boot("d", "a b c d")
 	last := c.followers()[0]
 	for _, h := range c.hosts[:3] {
@@ -337,8 +337,8 @@ func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
 	c.must(MemberOpAdd, "d", "") // of an operator that doesn't know
 }
 
-func TestListed_NotAfterAnOrderRemovedIt(t *testing.T) {
-	c := founded(t, "a")
+func TestListed_NotAfterAnOperatorRemovedIt(t *testing.T) {
+	c := bootstrapped(t, "a")
 	c.restartWith(c.hosts[0], "a b")
 	b := c.boot("b", "a b")
 	c.votesAs(b, 2)
@@ -351,7 +351,7 @@ func TestListed_NotAfterAnOrderRemovedIt(t *testing.T) {
 
 func TestProgress_EndsWithTheSecondUnansweredHeartbeat(t *testing.T) {
 	for _, masterStays := range []bool{true, false} {
-		c := founded(t, "a b")
+		c := bootstrapped(t, "a b")
 		stays, goes := c.elect(), c.followers()[0]
 		if !masterStays {
 			stays, goes = goes, stays

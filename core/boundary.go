@@ -2,35 +2,44 @@ package core
 
 import "math"
 
-// How one set of voters takes over from another (tla/TLogSwitch.tla; Paxos Made Simple, 3):
+// This file implements the transition from one set of voters to the next (tla/TLogSwitch.tla, and
+// Paxos Made Simple, section 3). A change that is chosen at instance j takes effect at the boundary
+// j+delta:
 //
 //	instance   j        j+1 … j+alpha      … j+delta-1 | j+delta
 //	value      change   updates, no-ops    no-ops      | barrier, updates
-//	voters     the old ones, in their ballot           | the new ones, in a new ballot
+//	voters     old voters, in the old ballot           | new voters, in a new ballot
 //
-// Nobody proposes more than delta above its commit index, so a node that proposes beyond the
-// boundary knows of the change. The instances between two boundaries are an epoch. A ballot
-// belongs to one: no promise, vote or grant is ever counted by two sets of voters.
+// No node proposes more than delta instances beyond its commit index, so any node that proposes at
+// or after the boundary has already committed the change. Without this limit, the old and the new
+// voters could choose different values for the same instance.
+//
+// The instances between two boundaries form an epoch. Every ballot belongs to a single epoch, so a
+// promise, vote or lease grant is never counted towards two different sets of voters.
 
-// members is the membership that this node acts on: that of the instance after its commit
-// index, as of the end of the last input.
+// members holds the membership that this node currently uses, which is the membership in force for
+// the instance after its commit index. It is updated after each input has been processed.
 type members struct {
 	Membership
-	witnesses     SeatSet
-	file          []SeatConfig // the table of seats as the configuration has it
-	departed      Member       // the voter that left at the last boundary; if it was master, it has yet to hand over
-	newestEpoch   Instance     // the highest epoch that any node was heard to be in
-	resumedBallot Ballot       // in which the master that chose the boundary campaigns to succeed itself
-	reportAt      Time         // when the next Report is due
+	witnesses  SeatSet
+	configured []SeatConfig // nodes listed in the configuration file
+	// departed is the voter that was removed by the last change. If it was the master, it may still
+	// need to transfer leadership.
+	departed      Member
+	newestEpoch   Instance // highest epoch reported by any peer
+	resumedBallot Ballot   // ballot in which the master seeks re-election after a change of voters
+	reportAt      Time     // when the next Report is due
 }
 
-// Membership returns the members as far as this node knows what is chosen; none while it is blank.
+// Membership returns the membership as of this node's commit index. It returns the zero Membership
+// if the node has not joined a cluster.
 func (n *Node) Membership() Membership { return n.members.Membership }
 
-// changingVoters reports whether a change of voters is chosen and not in force yet.
+// changingVoters reports whether a change of voters has been chosen but is not yet in force.
 func (n *Node) changingVoters() bool { return n.locality.setting.Members.Change.From != 0 }
 
-// boundary is the first instance that the present voters are known not to decide.
+// boundary returns the instance at which the pending change of voters takes effect, or the maximum
+// Instance if no change is pending.
 func (n *Node) boundary() Instance {
 	if !n.changingVoters() {
 		return math.MaxUint64
@@ -38,21 +47,29 @@ func (n *Node) boundary() Instance {
 	return n.locality.setting.Members.Change.From
 }
 
-// proposable is the highest instance that this node may propose: it knows which voters
-// decide that, and they are those that elected it (SWMUT_window3, SWMUT_goeson).
+// proposable returns the highest instance that this node may propose. Up to that instance, the
+// voters are known and are the same voters that elected this node.
+//
+// Beyond it, another set of voters may be in charge. A majority of the old voters need not overlap
+// a majority of that set, so two different values could be chosen (TLA+ models SWMUT_window3 and
+// SWMUT_goeson).
 func (n *Node) proposable() Instance {
 	return min(n.learner.commit+n.identity.genesis.ChangeDelay(), n.boundary()-1)
 }
 
-// pastUpdates reports whether all instances before the boundary that could hold an update are
-// chosen. The rest has nothing to prove, so a majority chooses it under every rule: a datacentre
-// that is lost now would block it with no instance left for a waiver.
+// pastUpdates reports whether a change of voters is pending and all instances before its boundary
+// that could contain an update are chosen.
+//
+// The remaining instances contain no updates, so a simple majority chooses them even under the
+// locality rule. Otherwise a datacentre outage at this point would block the log, with no instance
+// left for a waiver.
 func (n *Node) pastUpdates() bool {
 	return n.changingVoters() && n.learner.commit >= n.locality.setting.Members.Instance+n.alpha()
 }
 
-// fillToBoundary proposes no-ops for the instances that the old voters have left, in two
-// rounds: the first may need a waiver behind it.
+// fillToBoundary proposes no-ops for the instances that remain before a change of voters takes
+// effect. It does so in two rounds. The first round may be blocked by a datacentre outage, so the
+// later instances are kept free for a waiver until that round is chosen.
 func (n *Node) fillToBoundary() {
 	if !n.changingVoters() || len(n.proposer.backlog) > 0 || !n.Fits(len(noop)) {
 		return
@@ -70,15 +87,22 @@ func (n *Node) fillToBoundary() {
 	n.sendProposed(from, values)
 }
 
-// acceptsNoops reports whether an acceptor accepts no-ops from a master with that commit index. Under
-// locality its own commit index must be as high. Otherwise, as the next master, it could need a lost
-// datacentre for the first round of no-ops, and find that the second left no instance for a waiver.
+// acceptsNoops reports whether this acceptor may accept no-ops from a master with the given commit
+// index.
+//
+// Under the locality rule, the acceptor must first catch up to that index or commit the first round
+// of no-ops. Otherwise it could become master, need an unavailable datacentre to choose the first
+// round again, and find that the second round has left no instance for a waiver.
 func (n *Node) acceptsNoops(commit Instance) bool {
 	return n.identity.genesis.Rule != RuleLocality || n.learner.commit >= commit || n.pastUpdates()
 }
 
-// followMembership acts on what an input has shown to be chosen, in the same Step: the lease
-// must be void before the commit index leaves this node (SWMUT_lease).
+// followMembership applies any membership change that was committed while processing the current
+// input.
+//
+// It must run in the same Step, so that the master's lease is revoked before the new commit index
+// is sent to any peer. Otherwise the new voters could elect a master and commit updates while the
+// old master still served reads (TLA+ model SWMUT_lease).
 func (n *Node) followMembership() {
 	n.settleSetting()
 	switch m := &n.locality.setting.Members; {
@@ -90,8 +114,9 @@ func (n *Node) followMembership() {
 	}
 }
 
-// settleSetting puts a change in force once all instances before its boundary are known to
-// be chosen. After damage the setting may know more than the commit index.
+// settleSetting puts the pending change of voters into force once all instances before its boundary
+// are known to be chosen. It also considers the instance of the setting, which can be ahead of the
+// commit index after log corruption.
 func (n *Node) settleSetting() {
 	s := &n.locality.setting
 	if next := max(n.learner.commit, s.Instance) + 1; s.Members.Change.dueAt(next) {
@@ -99,8 +124,9 @@ func (n *Node) settleSetting() {
 	}
 }
 
-// crossBoundary leaves the ballot for good and enters the new epoch. A master hands over:
-// to itself, if it stays.
+// crossBoundary permanently leaves the current ballot and enters the new epoch. A master that
+// remains a voter normally campaigns again immediately. Otherwise it transfers leadership to one of
+// the new voters.
 func (n *Node) crossBoundary() {
 	if n.proposer.role != RoleMaster {
 		n.stepDown()
@@ -122,18 +148,19 @@ func (n *Node) crossBoundary() {
 	}
 }
 
-// nextLeader is the new voter that should campaign first: this master, unless it leaves or was told
-// to hand over; else the ready voter with the longest log; else any that may lead.
+// nextLeader returns the node that should campaign first after a change of voters. This is the
+// current master, unless it has been removed or was asked to transfer leadership. The next choice
+// is the ready voter with the longest log, and then any voter that is allowed to become master.
 func (n *Node) nextLeader() Seat {
 	best := NoSeat
-	anybody := n.cfg.Self
+	fallback := n.cfg.Self
 	h := &n.proposer.handOver
 	for _, v := range n.locality.setting.Members.Voters {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
 		case n.whyNotSuccessor(seat) != "" || h.active && h.target != NoSeat && h.target != seat:
-			if anybody == n.cfg.Self || v.ID == n.locality.setting.Members.LastID {
-				anybody = seat
+			if fallback == n.cfg.Self || v.ID == n.locality.setting.Members.LastID {
+				fallback = seat
 			}
 		case best == NoSeat || n.proposer.progress[seat].match > n.proposer.progress[best].match:
 			best = seat
@@ -146,12 +173,13 @@ func (n *Node) nextLeader() Seat {
 	case best != NoSeat:
 		return best
 	default:
-		return anybody
+		return fallback
 	}
 }
 
-// enterEpoch makes the new voters the ones that count, and tells old and new ones: those that
-// lack the last instances fetch them, and a candidate that spoke too early speaks again.
+// enterEpoch switches to the new set of voters and sends a Report to both the old and the new
+// voters. The Report prompts lagging nodes to fetch the last instances of the old epoch, and
+// prompts a candidate to resend any Prepare that this node dropped before the switch.
 func (n *Node) enterEpoch() {
 	old := n.members.Membership
 	oldSeats := n.identity.voters
@@ -159,75 +187,81 @@ func (n *Node) enterEpoch() {
 	n.seatMembers()
 	n.members.departed = Member{}
 	for _, v := range old.Voters {
-		if now := n.members.Voter(v.Name); now == nil || now.ID != v.ID {
+		if current := n.members.Voter(v.Name); current == nil || current.ID != v.ID {
 			n.members.departed = v
 			n.forgetVoter(n.SeatOf(v.Name))
 		}
 	}
-	n.proposer.role = n.restingRole()
+	n.proposer.role = n.passiveRole()
 	if n.identity.member != oldID {
 		n.onNewMemberID()
 	}
-	n.identity.probeAt = n.now // a new voter may be the only one to know what this disk has forgotten
+	// Repeat the rollback check, because a new voter may be the only node that has a record of this
+	// node's acknowledgements.
+	n.identity.probeAt = n.now
 	n.noteAllAdopted()
-	n.endDoubtIfAlone()
+	n.clearUnverifiedIfAlone()
 	n.saveHardState()
 	n.trace(Event{Action: ActSwitch, Instance: n.members.Epoch})
-	if n.members.Epoch >= n.members.newestEpoch { // else it is catching up through past epochs
+	if n.members.Epoch >= n.members.newestEpoch { // do not report while catching up through past epochs
 		n.sendReport(oldSeats | n.identity.voters)
 	}
 }
 
-// forgetVoter drops what was known of the member in a seat. Reminded of what that one
-// acknowledged, the next disk there would take itself for rolled back.
+// forgetVoter discards the state kept about a voter that has been removed or replaced. If the old
+// voter's acknowledgements were reported to its replacement, the replacement would wrongly conclude
+// that its disk had been rolled back.
 func (n *Node) forgetVoter(seat Seat) {
 	if seat == NoSeat || seat == n.cfg.Self {
 		return
 	}
 	p := &n.learner.peers[seat]
 	p.acked = Acknowledged{}
-	p.vote = heardVote{}
+	p.vote = peerVote{}
 	p.applicant = applicant{}
 	n.forgetDigestsOf(seat)
 }
 
-// onNewMemberID begins this node's life under another member id, or as a learner.
+// onNewMemberID resets the rollback check and the timers after this node has received a new member
+// ID or has become a learner.
 func (n *Node) onNewMemberID() {
-	n.identity.answered = 0
-	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter()) // the master's successor goes first
+	n.identity.probeReplies = 0
+	// Delay this node's campaign, so that the successor chosen by the master goes first.
+	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 	if n.learner.commit >= n.learner.fetchThrough && !n.learner.rebuilding {
 		n.learner.fetchDeadline = Never
 	}
 }
 
-// entering reports whether a chosen change gives this disk a vote.
+// entering reports whether a chosen change that is not yet in force makes this node's disk a voter.
 func (n *Node) entering() bool {
 	return n.locality.setting.Members.Change.Added.Incarnation == n.cfg.Incarnation
 }
 
-// hearOfEpoch starts to catch up from a node of a later epoch, even an unknown one: all voters that
-// this node knows may be gone. A master with a lease ignores the claim, since its lease ends before
-// a later epoch begins.
-func (n *Node) hearOfEpoch(env *Envelope) {
-	if env.Epoch <= n.members.Epoch || !n.knowsThisDisk(env) || n.now < n.LeaseEnd() {
+// noteEpoch starts catching up from the sender of a message if the sender is in a later epoch. The
+// sender does not have to be a known member, because all voters known to this node may have been
+// replaced. A master with a valid lease ignores the message, because its lease always ends before
+// the next epoch begins.
+func (n *Node) noteEpoch(env *Envelope) {
+	if env.Epoch <= n.members.Epoch || !n.matchesClusterAndDisk(env) || n.now < n.LeaseEnd() {
 		return
 	}
 	p := &n.learner.peers[env.From]
 	chosen := env.Epoch - 1
 	p.incarnation = env.FromInc
 	p.epoch = env.Epoch
-	news := env.Epoch > n.members.newestEpoch
+	isNewEpoch := env.Epoch > n.members.newestEpoch
 	n.members.newestEpoch = max(n.members.newestEpoch, env.Epoch)
 	switch {
 	case chosen <= n.learner.commit:
 	case n.proposer.role == RoleMaster:
 		n.onHigherCommit(env.From, chosen)
-	case news:
+	case isNewEpoch:
 		n.fetchNow(env.From, chosen)
 	default:
-		n.heardCommit(env.From, chosen)
+		n.notePeerCommit(env.From, chosen)
 	}
 }
 
-// ahead reports whether a seat was heard to be in a later epoch.
+// ahead reports whether the given peer is known to be in a later epoch than this node.
 func (n *Node) ahead(seat Seat) bool { return n.learner.peers[seat].epoch > n.members.Epoch }

@@ -13,7 +13,7 @@ func (c *cluster) lose(pick func(Message) bool) {
 }
 
 func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
-	c := founded(t, "a@x b@x c@y")
+	c := bootstrapped(t, "a@x b@x c@y")
 	c.must(MemberOpRemove, "b", "")
 	m := c.elect()
 	c.step(m, Waive{Datacentre: "y", Waived: true, RequestID: 1})
@@ -24,10 +24,10 @@ func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
 
 // The master alone knows that the first no-ops are chosen. It sends the last ones in a new ballot,
 // from which the others can't learn that, and is lost with its datacentre.
-func TestBoundary_TheLastNoopsLeaveRoomForAWaiverThatIsStillNeeded(t *testing.T) {
-	c := founded(t, "a@x b@y c@z")
+func TestBoundary_TheLastNoopsLeaveSpaceForAWaiverThatIsStillNeeded(t *testing.T) {
+	c := bootstrapped(t, "a@x b@y c@z")
 	c.boot("d", "a d")
-	m := c.untilChosen(orderOf(MemberOpAdd, "d@w", ""))
+	m := c.untilChosen(memberRequestOf(MemberOpAdd, "d@w", ""))
 	c.lose(func(Message) bool { return m.node.pastUpdates() })
 	c.until("the first no-ops", testLease, m.node.pastUpdates)
 	c.run(testLease / 20)
@@ -56,8 +56,8 @@ func TestBoundary_TheLastNoopsLeaveRoomForAWaiverThatIsStillNeeded(t *testing.T)
 }
 
 // Only the new voter, of which the image knows nothing, has heard the vote that is forgotten.
-func TestAmnesia_VotersFromBehindABoundaryAreAskedToo(t *testing.T) {
-	c := founded(t, "a b c")
+func TestRollback_VotersOfANewEpochAreProbedToo(t *testing.T) {
+	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	rollBack := c.image(h)
 	d := c.boot("d", "a d")
@@ -75,7 +75,7 @@ func TestAmnesia_VotersFromBehindABoundaryAreAskedToo(t *testing.T) {
 }
 
 func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	f, m := c.followers(), c.elect()
 	moves, next := f[0], f[1]
 	for _, address := range []string{"second", "third"} {
@@ -92,7 +92,7 @@ func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
 
 // Each new id would be void at once, and the cluster would change its voters for ever.
 func TestReadmission_NotUnderAnIDThatIsVoidAlready(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.node.acceptor.voidID = math.MaxUint32
 	c.run(6 * testLease)

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// untilChosen gives an order, and returns the master as soon as it has chosen the change.
+// untilChosen submits a membership request, and returns the master as soon as it has chosen the change.
 func (c *cluster) untilChosen(o MemberRequest) *host {
 	m := c.elect()
-	c.order(o, func() bool {
+	c.requestMembers(o, func() bool {
 		return m.node.changingVoters() || m.node.members.Joining != "" || m.node.kindInFlight(KindMembers)
 	})
 	c.until("the change", 5*testLease, m.node.changingVoters)
@@ -20,8 +20,8 @@ func (c *cluster) untilChosen(o MemberRequest) *host {
 }
 
 func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
-	c := founded(t, "a b c")
-	m := c.untilChosen(orderOf(MemberOpRemove, c.followers()[0].name(), "")).node
+	c := bootstrapped(t, "a b c")
+	m := c.untilChosen(memberRequestOf(MemberOpRemove, c.followers()[0].name(), "")).node
 	last, b := m.members.Instance+m.acceptWindow(KindLocality)-1, m.Ballot()
 	c.until("the last instance of the old voters", testLease, func() bool {
 		if m.Commit() < last {
@@ -40,9 +40,9 @@ func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
 	for _, founders := range []string{"a", "a b c", "a@x b@x c@y"} {
 		for _, verb := range []MemberOp{MemberOpAdd, MemberOpReplace} {
-			c := founded(t, founders)
+			c := bootstrapped(t, founders)
 			c.boot("d", "a d")
-			c.untilChosen(orderOf(verb, "d@z", c.elect().name()))
+			c.untilChosen(memberRequestOf(verb, "d@z", c.elect().name()))
 			began := c.now
 			c.update()
 			require.Less(t, c.now.Sub(began), 40*time.Millisecond, "%s, verb %d", founders, verb)
@@ -51,10 +51,10 @@ func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
 }
 
 func TestBoundary_APendingChangeOutlastsRestartAndSnapshot(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	f := c.followers()[0]
 	f.down = true
-	m := c.untilChosen(orderOf(MemberOpRemove, f.name(), ""))
+	m := c.untilChosen(memberRequestOf(MemberOpRemove, f.name(), ""))
 	boundary := m.node.boundary()
 	c.sync1(m)
 	c.start(m)
@@ -66,10 +66,10 @@ func TestBoundary_APendingChangeOutlastsRestartAndSnapshot(t *testing.T) {
 
 func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
 	for delay := range 8 {
-		c := founded(t, "a@x b@y c@z")
+		c := bootstrapped(t, "a@x b@y c@z")
 		f := c.followers()[0]
 		c.boot("d", "a d")
-		m := c.untilChosen(orderOf(MemberOpAdd, "d@w", ""))
+		m := c.untilChosen(memberRequestOf(MemberOpAdd, "d@w", ""))
 		c.run(time.Duration(delay) * time.Millisecond)
 		f.down = true
 		c.run(testLease / 4)
@@ -78,8 +78,8 @@ func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
 	}
 }
 
-func TestSleeper_LearnsFromStrangersInAnswerToItsOwnQuestion(t *testing.T) {
-	c := founded(t, "a b c")
+func TestOutdatedNode_AcceptsEntriesFromUnknownNodesOnlyOnRequest(t *testing.T) {
+	c := bootstrapped(t, "a b c")
 	a := c.hosts[0]
 	a.down = true
 	d, e := c.boot("d", "b d"), c.boot("e", "c e")
@@ -142,7 +142,7 @@ func TestMembers_RandomChangesWithDifferentFiles(t *testing.T) {
 }
 
 func randomChanges(t *testing.T, r *rand.Rand) {
-	c := founded(t, "x y z")
+	c := bootstrapped(t, "x y z")
 	for _, file := range []string{"a x", "b y", "c x z"} {
 		c.boot(file[:1], file)
 	}
@@ -152,7 +152,7 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 		return []time.Duration{time.Millisecond << r.IntN(6), time.Millisecond << r.IntN(12)}[:1+r.IntN(5)/4]
 	}
 	for range 15 {
-		c.order(orderOf(MemberOp(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
+		c.requestMembers(memberRequestOf(MemberOp(1+r.IntN(5)), anyHost().name(), anyHost().name()), func() bool {
 			if h := anyHost(); r.IntN(3000) == 0 || h.node.changingVoters() && r.IntN(100) == 0 {
 				c.start(h)
 			}
@@ -189,16 +189,16 @@ func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
 
 // Updates may have been proposed there before the change was chosen.
 func TestBoundary_TheWindowBehindAChangeNeedsEveryDatacentre(t *testing.T) {
-	c := founded(t, "a@x b@y c@z")
+	c := bootstrapped(t, "a@x b@y c@z")
 	f := c.followers()[0]
-	m := c.untilChosen(orderOf(MemberOpRemove, f.name(), "")).node
+	m := c.untilChosen(memberRequestOf(MemberOpRemove, f.name(), "")).node
 	f.down = true
 	c.run(testLease / 2)
 	require.Equal(t, m.members.Instance, m.Commit())
 }
 
 func TestBoundary_ADigestOfTheOldDiskIsNotTheNewOnes(t *testing.T) {
-	c := founded(t, "a b c")
+	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()
 	c.step(m, Freeze{})
 	c.run(testLease)

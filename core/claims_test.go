@@ -40,7 +40,7 @@ func newSolo(t *testing.T, r Restored) *solo {
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)
-	n.identity.answered = 0b111 // its start is long ago
+	n.identity.probeReplies = 0b111 // its start is long ago
 	return &solo{t: t, n: n, now: 1000, g: g}
 }
 
@@ -285,7 +285,7 @@ func TestBallotBump_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 		s.hear(1, &Nack{B: b, Reason: RefusedPromised, Promised: high})
 		renew()
 	}
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 	require.Less(t, high.Round, s.n.election.preVoteBallot.Round)
 }
 
@@ -299,7 +299,7 @@ func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	s.hear(2, &PreVote{B: Ballot{50, 3}, From: 9})
 	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it answers as a node that holds no lease")
 	s.wait(testLease + testLease/4)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
 func TestGrant_KeepsEveryoneElseAway(t *testing.T) {

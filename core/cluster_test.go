@@ -15,17 +15,17 @@ import (
 // core: nodes with a log that is a slice, a network that is a sorted list, and
 // one clock. The real host for randomized work is package sim.
 type cluster struct {
-	t       *testing.T
-	now     Time
-	hosts   []*host
-	wires   []wire
-	seq     int
-	latency time.Duration
-	sync    time.Duration
-	cut     func(from, to Seat, m Message) bool
-	delays  func(*Envelope) []time.Duration // one per copy that arrives; nil: one, after latency
-	chosen  map[Instance]string
-	talk    io.Writer // the conversation is noted here; nil: nowhere
+	t          *testing.T
+	now        Time
+	hosts      []*host
+	wires      []wire
+	seq        int
+	latency    time.Duration
+	sync       time.Duration
+	cut        func(from, to Seat, m Message) bool
+	delays     func(*Envelope) []time.Duration // one per copy that arrives; nil: one, after latency
+	chosen     map[Instance]string
+	transcript io.Writer // the conversation is noted here; nil: nowhere
 	// commits looks at what a master takes for chosen, before anybody applies it.
 	commits func(*host, Instance, Value)
 }
@@ -50,7 +50,7 @@ type host struct {
 	values  map[Instance]Value
 	failed  []Failure
 	ended   []Outcome
-	marks   func(Instance) []Digest // of its state machine, after an instance
+	digests func(Instance) []Digest // of its state machine, after an instance
 	stall   bool
 	down    bool
 }
@@ -75,7 +75,7 @@ func newClusterOf(t *testing.T, rule Rule, seats []SeatConfig) *cluster {
 		cut: func(Seat, Seat, Message) bool { return false }, commits: func(*host, Instance, Value) {}}
 	for k := range seats {
 		h := &host{cfg: Config{ClusterID: "test", Seats: seats, Self: Seat(k), LeasePeriod: 2 * time.Second,
-			Alpha: DefaultAlpha, Seed: uint64(k) + 7, ProcessID: 1, Rule: rule, Speaks: OldestVersion}}
+			Alpha: DefaultAlpha, Seed: uint64(k) + 7, ProcessID: 1, Rule: rule, MaxVersion: OldestVersion}}
 		h.cfg.Incarnation[0], h.cfg.NewCluster[0] = byte(k+1), byte(k+100)
 		c.hosts = append(c.hosts, h)
 		c.start(h)
@@ -147,7 +147,7 @@ func (c *cluster) step(h *host, in Input) {
 	}
 	h.failed = append(h.failed, eff.Failed...)
 	h.ended = append(h.ended, eff.Outcomes...)
-	c.tell(h, eff.Outcomes)
+	c.recordOutcomes(h, eff.Outcomes)
 	feeds := append([]Feed(nil), eff.Feed...)
 	h.wake = eff.Wake
 	c.apply(h)
@@ -174,8 +174,8 @@ func (c *cluster) apply(h *host) {
 		from := h.applied + 1
 		h.applied = commit
 		c.step(h, Applied{Through: commit})
-		for i := from; h.marks != nil && i <= commit; i++ {
-			c.step(h, Digests{h.marks(i)})
+		for i := from; h.digests != nil && i <= commit; i++ {
+			c.step(h, Digests{h.digests(i)})
 		}
 	}
 }
@@ -206,19 +206,19 @@ func (c *cluster) send(from *host, env Envelope) {
 		return
 	}
 	to := c.hosts[env.To]
-	env.Version = min(from.cfg.speaks(), to.cfg.speaks())
+	env.Version = min(from.cfg.maxVersion(), to.cfg.maxVersion())
 	for _, h := range []*host{from, to} {
 		if needed, _ := h.node.Version(); !h.down && needed > env.Version {
 			return
 		}
 	}
-	if !env.SaidIn(env.Version) {
+	if !env.EncodableIn(env.Version) {
 		return
 	}
 	decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 	require.NoError(c.t, err)
 	require.Equal(c.t, env.Msg.Kind(), decoded.Msg.Kind())
-	c.say(&env)
+	c.recordMessage(&env)
 	if c.cut(env.From, env.To, env.Msg) {
 		return
 	}
@@ -249,7 +249,7 @@ func (c *cluster) route(name string, disk Incarnation) Seat {
 func (c *cluster) deliver(h *host, env Envelope) {
 	sender := c.hosts[env.From].name()
 	if h.node.SeatOf(sender) == NoSeat {
-		c.step(h, Meet{sender})
+		c.step(h, AddPeer{sender})
 	}
 	env.From, env.To = h.node.SeatOf(sender), h.cfg.Self
 	c.step(h, Deliver{Envelope: env})

@@ -7,31 +7,34 @@ import (
 	"time"
 )
 
-// MaxEntries is how many chosen entries one message may have.
+// MaxEntries is the maximum number of entries in an Entries message.
 const MaxEntries = 64 * 1024
 
-// Limits of one message, like MaxEntries; a peer that goes beyond them is refused.
+// Limits on the number of entries in a Promise and of values in an Accept. The decoder rejects
+// messages that exceed them.
 const (
-	maxPromiseEntries = 4 * 1024 // at most 2·alpha in an honest promise
+	maxPromiseEntries = 4 * 1024 // far more than a correct acceptor sends
 	maxAcceptValues   = 1024
 )
 
-// envelopeVersion is by how much the first byte of an envelope is more than its version.
+// envelopeVersion is the offset that is added to the protocol version to form the first byte of an
+// encoded envelope.
 const envelopeVersion = 3
 
-// ErrEnvelope is wrapped by every error of DecodeEnvelope.
+// ErrEnvelope is wrapped by every error that DecodeEnvelope returns.
 var ErrEnvelope = errors.New("core: malformed envelope")
 
-// AppendEnvelope appends the encoding of e: everything little endian,
+// AppendEnvelope appends the encoding of e to dst and returns the extended buffer. All integers are
+// little-endian.
 //
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //	| version | kind | from | to | cluster | fromInc | toInc | epoch |  body   |
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is 3 more than the version in which it is written. From version 5 on, the
-// sender's functions stand before the body of the kinds that carry them: length u16, hashes.
-// Framing and checksum are core/frame's: one frame carries many envelopes.
+// The first byte is the protocol version plus 3. From version 5 on, the message kinds that carry
+// the sender's user functions have them before the body, as a u16 length followed by the hashes.
+// Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
 	dst = append(dst, e.Cluster[:]...)
@@ -48,14 +51,14 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	return dst
 }
 
-// DecodeEnvelope reads one envelope that fills b. Values and entries are slices
-// of b, which must not change afterwards. It never panics and allocates no more
-// than a small multiple of len(b).
+// DecodeEnvelope decodes a single envelope that occupies all of b. The values in the result alias
+// b, so b must not be modified afterwards. DecodeEnvelope is safe to use on untrusted input. It
+// never panics, and allocates at most a small multiple of len(b).
 func DecodeEnvelope(b []byte) (Envelope, error) {
 	d := newDecoder(b)
 	version := d.U8() - envelopeVersion
 	if version < OldestVersion || version > Version {
-		return Envelope{}, fmt.Errorf("%w: version %d, this build speaks %d and %d", ErrEnvelope, version, OldestVersion, Version)
+		return Envelope{}, fmt.Errorf("%w: protocol version %d, but this binary supports only %d and %d", ErrEnvelope, version, OldestVersion, Version)
 	}
 	kind := MessageKind(d.U8())
 	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()),
@@ -77,8 +80,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	return e, nil
 }
 
-// AddresseeOf returns the incarnation to which an encoded envelope is addressed, from its
-// first 52 bytes; zero if there are fewer.
+// AddresseeOf returns the recipient's incarnation from an encoded envelope. It needs only the first
+// 52 bytes, and returns zero if the input is shorter.
 func AddresseeOf(envelope []byte) (to Incarnation) {
 	const offset = 4 + 2*len(to)
 	if len(envelope) >= offset+len(to) {

@@ -2,11 +2,11 @@ package core
 
 import "encoding/binary"
 
-// MaxSnapshotChunk bounds the bytes of one chunk of a snapshot: one entry as
-// large as a value may be, with its key, fits.
+// MaxSnapshotChunk is the maximum size of the data in a SnapshotChunk. It is large enough for the
+// largest possible key-value pair.
 const MaxSnapshotChunk = MaxValueBytes
 
-// maxManifest and maxSnapshotKey bound the rest of a chunk, in bytes.
+// Maximum sizes, in bytes, of the manifest and the key in snapshot messages.
 const (
 	maxManifest    = 64 << 10
 	maxSnapshotKey = MaxValueBytes
@@ -22,7 +22,7 @@ func appendSnapshot(dst []byte, msg Message) []byte {
 		dst = appendBool(appendBool(appendBool(appendUint64(dst, uint64(m.Instance)), m.Gone), m.Begin), m.Done)
 		return appendValue(appendValue(binary.LittleEndian.AppendUint32(dst, m.After), m.Manifest), m.Bytes)
 	default:
-		panic("core: no snapshot message")
+		panic("core: not a snapshot message")
 	}
 }
 
@@ -38,7 +38,8 @@ func decodeSnapshot(d *decoder, kind MessageKind) Message {
 	}
 }
 
-// bounded reads a length and as many bytes.
+// bounded reads a byte slice with a u32 length prefix. The decoder fails if the length exceeds
+// limit.
 func (d *decoder) bounded(limit int) []byte {
 	n := d.U32()
 	if n == 0 || int64(n) > int64(limit) {
@@ -48,7 +49,7 @@ func (d *decoder) bounded(limit int) []byte {
 	return d.Take(int(n))
 }
 
-// maxDigests bounds the digests of one message.
+// maxDigests is the maximum number of digests in a message.
 const maxDigests = 64
 
 func appendDigests(dst []byte, digests []Digest) []byte {
@@ -73,7 +74,8 @@ func appendDigestReports(dst []byte, digests []DigestReport) []byte {
 }
 
 func (d *decoder) digest() (m Digest) {
-	m.Instance, m.Kind = d.instance(), DigestKind(d.U8())
+	m.Instance = d.instance()
+	m.Kind = DigestKind(d.U8())
 	copy(m.Sum[:], d.Take(len(m.Sum)))
 	return m
 }

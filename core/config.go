@@ -5,72 +5,90 @@ import (
 	"time"
 )
 
-// Defaults and limits of the protocol.
+// Protocol defaults and limits.
 const (
 	DefaultLease = 10 * time.Second
 	MinLease     = 100 * time.Millisecond
 	MaxLease     = time.Hour
-	DefaultAlpha = 16 // instances past the commit index
-	MinWindow    = 2  // instances in flight at least; adapts up to MaxWindow
-	MaxWindow    = 8
-	// CommitNoticeDelay is how long a commit index waits for a message to ride on.
+	// DefaultAlpha is the default limit on how many instances beyond its commit index a master may
+	// propose updates.
+	DefaultAlpha = 16
+	// MinWindow and MaxWindow bound the pipeline window, which is the number of instances that a
+	// master allows in flight. The window adapts to the measured latency.
+	MinWindow = 2
+	MaxWindow = 8
+	// CommitNoticeDelay is how long a master waits to piggyback a new commit index on another
+	// message before it sends the index separately.
 	CommitNoticeDelay = 5 * time.Millisecond
 )
 
-// Drift is how much either clock may err over one period: 2 %.
+// Drift returns the maximum clock error that the protocol tolerates on each node over the given
+// period, which is 2% of the period.
 func Drift(period time.Duration) time.Duration { return period / 50 }
 
-// Config is what a node is told at its start. Its voters found the cluster; from then on the log
-// says which nodes are members.
+// Config holds the settings of a Node. The voters that it lists bootstrap the cluster. After that,
+// the membership is determined by the log.
 type Config struct {
-	ClusterID   string
-	Seats       []SeatConfig // every configured node: voters by name, learners by name
+	ClusterID string
+	// Seats lists all configured nodes. The voters must be sorted by name, and so must the
+	// learners.
+	Seats       []SeatConfig
 	Self        Seat
-	Incarnation Incarnation // of this node's TLog directory
-	// NewCluster is a fresh random incarnation, used only if this node makes the
-	// genesis.
+	Incarnation Incarnation // identifies this node's TLog directory
+	// NewCluster is a fresh random value that becomes the cluster's incarnation if this node
+	// bootstraps the cluster. Otherwise it is unused.
 	NewCluster Incarnation
-	// ClusterIncarnation is the incarnation, as String prints it, of the only cluster that this node may
-	// belong to: it founds none, however blank all disks look. Empty: it may.
+	// ClusterIncarnation, if not empty, restricts this node to the cluster with that incarnation,
+	// in the format of Incarnation.String. The node then never bootstraps a new cluster, even if
+	// all disks are empty.
 	ClusterIncarnation string
 	LeasePeriod        time.Duration
-	Alpha              uint32 // used only in a genesis that this node makes
-	Delta              uint32 // likewise; see Genesis
-	FlightBytes        int    // bounds the undecided values, unless there is only one; 0: MaxFlightBytes
-	Seed               uint64 // seeds the jitter; safety doesn't depend on it
-	// ProcessID tells this process from earlier ones on the same disk: not 0, and new at every start.
-	// Else a late answer to an earlier process could hide that the disk was rolled back (amnesia.go).
+	// Alpha is the value of Genesis.Alpha if this node bootstraps the cluster. Zero selects
+	// DefaultAlpha.
+	Alpha uint32
+	// Delta is the value of Genesis.Delta if this node bootstraps the cluster.
+	Delta uint32
+	// FlightBytes limits the total size of the values that are proposed but not yet chosen. A
+	// single value may exceed the limit. Zero selects MaxFlightBytes.
+	FlightBytes int
+	// Seed seeds the random jitter of timeouts. Safety does not depend on it.
+	Seed uint64
+	// ProcessID distinguishes this process from earlier processes that used the same disk. It must
+	// be nonzero and different at every start. Otherwise a delayed response to an earlier process
+	// could conceal that the disk was rolled back (see rollback.go).
 	ProcessID uint64
-	// BootstrapWithout names voters to go on without at first boot.
+	// BootstrapWithout lists the voters that the bootstrap should not wait for.
 	BootstrapWithout []string
-	// Rule is how updates are counted; only a genesis that this node makes takes it
-	// from here.
+	// Rule is the quorum rule for updates. It takes effect only when the cluster is bootstrapped,
+	// because the genesis records the rule permanently.
 	Rule Rule
-	// Masters are the only seats that may lead; none: any that may campaign.
+	// Masters, if not empty, is the set of nodes that are allowed to become master.
 	Masters SeatSet
-	// CatchUpOnly keeps this process from campaigning and from asking for a vote: it is about to end.
+	// CatchUpOnly prevents this node from campaigning and from asking to become a voter. It is
+	// meant for a process that exits once it has caught up.
 	CatchUpOnly bool
-	// Preferred seats lead whenever one of them is caught up and has been so for
-	// StableFor (0: two lease periods).
+	// Preferred is the set of preferred masters. A preferred node takes over leadership once it has
+	// been caught up for StableFor, which defaults to two lease periods.
 	Preferred SeatSet
 	StableFor time.Duration
-	// Speaks is the newest version that this node speaks; 0: Version. Only simulated nodes
-	// speak an older one.
-	Speaks byte
-	// Functions are the user functions of this node's state machine, at most MaxFunctions.
+	// MaxVersion is the highest protocol version that this node supports. Zero selects Version.
+	// Only simulated nodes use a lower value.
+	MaxVersion byte
+	// Functions is the set of user functions that this node's state machine provides. It may
+	// contain at most MaxFunctions functions.
 	Functions FunctionSet
 }
 
-// Rule says which votes make an update chosen.
+// Rule is a quorum rule. It determines which votes are required to choose an update.
 type Rule uint8
 
-// The rules; quorum.go shows that they intersect.
+// The quorum rules. Config.Validate checks that the resulting quorums intersect.
 const (
 	RuleMajority Rule = iota
-	RuleLocality      // a majority, and one voter of every datacentre
+	RuleLocality      // a majority that includes a voter from every datacentre
 )
 
-// String returns the name as the configuration file has it.
+// String returns the name of the rule as written in the configuration file.
 func (r Rule) String() string {
 	if r == RuleLocality {
 		return "locality"
@@ -78,30 +96,35 @@ func (r Rule) String() string {
 	return "majority"
 }
 
-// SeatConfig is one node of the configuration file.
+// SeatConfig describes a node that is listed in the configuration file.
 type SeatConfig struct {
 	Name       string
 	Datacentre string
-	Address    string // where hosts reach it: opaque to core, at most MaxAddressBytes
-	Learner    bool   // no founder: it votes only if an order gives it a vote
-	Witness    bool   // votes and keeps the log, serves no data, never campaigns
+	// Address is the node's network address, at most MaxAddressBytes long. This package does not
+	// interpret it.
+	Address string
+	// Learner marks a node that takes no part in the bootstrap and does not vote unless an operator
+	// promotes it.
+	Learner bool
+	// Witness marks a node that votes and stores the log, but serves no data and never campaigns.
+	Witness bool
 }
 
-// Validate says what is wrong with the configuration, if anything is.
+// Validate returns an error if the configuration is invalid.
 func (c *Config) Validate() error {
 	switch {
 	case len(c.Seats) == 0 || len(c.Seats) > MaxSeats:
-		return fmt.Errorf("core: %d nodes configured, 1 to %d allowed", len(c.Seats), MaxSeats)
+		return fmt.Errorf("core: %d nodes configured, must be between 1 and %d", len(c.Seats), MaxSeats)
 	case int(c.Self) >= len(c.Seats):
-		return fmt.Errorf("core: own seat %d of %d", c.Self, len(c.Seats))
+		return fmt.Errorf("core: Config.Self is %d, but only %d nodes are configured", c.Self, len(c.Seats))
 	case c.Incarnation.IsZero():
 		return fmt.Errorf("core: the TLog directory has no incarnation")
 	case !validDelta(c.Alpha, c.Delta):
-		return fmt.Errorf("core: delta %d, allowed are %d to %d", c.Delta, c.Alpha+1, maxAcceptValues)
+		return fmt.Errorf("core: delta is %d, must be between %d and %d", c.Delta, c.Alpha+1, maxAcceptValues)
 	case !c.Functions.wellFormed():
-		return fmt.Errorf("core: this build has %d user functions, at most %d are allowed", len(c.Functions)/functionHashBytes, MaxFunctions)
+		return fmt.Errorf("core: this binary has %d user functions, at most %d are allowed", len(c.Functions)/functionHashBytes, MaxFunctions)
 	case c.LeasePeriod < MinLease || c.LeasePeriod > MaxLease:
-		return fmt.Errorf("core: lease period %v, allowed are %v to %v", c.LeasePeriod, MinLease, MaxLease)
+		return fmt.Errorf("core: lease period is %v, must be between %v and %v", c.LeasePeriod, MinLease, MaxLease)
 	}
 	if err := c.validateOrder(); err != nil {
 		return err
@@ -110,17 +133,18 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("core: no voter among the configured nodes")
 	}
 	if c.electable(c.voters()) == 0 {
-		return fmt.Errorf("core: no node could ever be master: witnesses and learners can't, nor can who is not listed as master")
+		return fmt.Errorf("core: no node could ever be master: every node is a witness, a learner, or excluded by the master option")
 	}
 	return c.validateRule()
 }
 
-// validateOrder wants voters, and learners, in the order of their names: then every
-// founder gives everybody the same seat.
+// validateOrder checks the lengths of names and addresses, and checks that the voters and the
+// learners are each sorted by name. Sorting ensures that all initial voters number the nodes in the
+// same way.
 func (c *Config) validateOrder() error {
 	for i, s := range c.Seats {
 		if s.Name == "" || len(s.Name) > MaxNameBytes || len(s.Address) > MaxAddressBytes {
-			return fmt.Errorf("core: node %q: a name has 1 to %d bytes, and all its addresses together at most %d", s.Name, MaxNameBytes, MaxAddressBytes)
+			return fmt.Errorf("core: node %q: the name must be 1 to %d bytes long, and the addresses at most %d bytes in total", s.Name, MaxNameBytes, MaxAddressBytes)
 		}
 		for _, before := range c.Seats[:i] {
 			if before.Name == s.Name || before.Name > s.Name && before.Learner == s.Learner {
@@ -131,7 +155,7 @@ func (c *Config) validateOrder() error {
 	return nil
 }
 
-// voters returns the seats that the configuration file wants as voters.
+// voters returns the nodes that the configuration file lists as voters.
 func (c *Config) voters() SeatSet {
 	var s SeatSet
 	for i, seat := range c.Seats {

@@ -13,15 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden conversations anew; read the diff before you keep it")
+var rewrite = flag.Bool("rewrite", false, "regenerate the golden conversations (review the diff before committing)")
 
-// Golden conversations: what nodes say to each other in a few situations, one
-// line per message as it leaves,
+// TestConversations compares the messages that nodes exchange in several scenarios with golden
+// transcripts. A transcript has one line per message sent:
 //
 //	12.345 n1 master    -> n0  accept 1.2 first 1 commit 0: 1="a"
-//	at (ms), sender, its role, addressee, message; "tells" answers an operator
+//	time (ms), sender, its role, recipient, message
 //
-// so that a change of the protocol shows as a diff that a person can judge.
+// An "outcome" line is the result of an admin request. A protocol change shows up as a diff.
 func TestConversations(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -97,7 +97,7 @@ func TestConversations(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			cl := newCluster(t, 3)
 			var out strings.Builder
-			cl.talk = &out
+			cl.transcript = &out
 			c.play(cl)
 			golden(t, c.name, out.String())
 		})
@@ -116,64 +116,64 @@ func golden(t *testing.T, name, got string) {
 	require.Equal(t, string(want), got, "go test ./core -run Conversations -rewrite, then read the diff")
 }
 
-// quietly runs what leads up to a conversation without noting it.
+// quietly runs f without recording its messages in the transcript.
 func (c *cluster) quietly(f func()) {
-	talk := c.talk
-	c.talk = nil
+	talk := c.transcript
+	c.transcript = nil
 	f()
-	c.talk = talk
+	c.transcript = talk
 }
 
-// say notes a message as it leaves.
-func (c *cluster) say(env *Envelope) {
-	if c.talk == nil {
+// recordMessage adds a sent message to the transcript.
+func (c *cluster) recordMessage(env *Envelope) {
+	if c.transcript == nil {
 		return
 	}
 	from := c.hosts[env.From].node
-	fmt.Fprintf(c.talk, "%9.3f n%d %-9v -> n%d  %s\n", float64(c.now)/1e6, env.From, from.Role(), env.To, prose(env.Msg))
+	fmt.Fprintf(c.transcript, "%9.3f n%d %-9v -> n%d  %s\n", float64(c.now)/1e6, env.From, from.Role(), env.To, describe(env.Msg))
 }
 
-// tell notes what an operator hears.
-func (c *cluster) tell(h *host, outcomes []Outcome) {
+// recordOutcomes adds the results of admin requests to the transcript.
+func (c *cluster) recordOutcomes(h *host, outcomes []Outcome) {
 	for _, o := range outcomes {
-		if c.talk != nil {
-			fmt.Fprintf(c.talk, "%9.3f n%d %-9v tells  %s\n", float64(c.now)/1e6, h.cfg.Self, h.node.Role(), cmp.Or(o.Text, "done"))
+		if c.transcript != nil {
+			fmt.Fprintf(c.transcript, "%9.3f n%d %-9v outcome: %s\n", float64(c.now)/1e6, h.cfg.Self, h.node.Role(), cmp.Or(o.Text, "done"))
 		}
 	}
 }
 
-// prose puts a message into words.
-func prose(msg Message) string {
+// describe formats a message for the transcript.
+func describe(msg Message) string {
 	switch m := msg.(type) {
 	case *Probe:
-		return "who are you?"
+		return "probe"
 	case *Identity:
 		if m.Blank {
 			return "identity: blank"
 		}
-		return fmt.Sprintf("identity: of cluster %v, adopted by %v", m.Genesis.Cluster, m.Adopted)
+		return fmt.Sprintf("identity: cluster %v, adopted by %v", m.Genesis.Cluster, m.Adopted)
 	case *PreVote:
-		return fmt.Sprintf("ask %v from %d", m.B, m.From)
+		return fmt.Sprintf("pre-vote %v from %d", m.B, m.From)
 	case *PreVoteGranted:
-		return fmt.Sprintf("yes to %v", m.B)
+		return fmt.Sprintf("pre-vote %v granted", m.B)
 	case *Prepare:
 		return fmt.Sprintf("prepare %v from %d", m.B, m.From)
 	case *Promise:
-		return fmt.Sprintf("promise %v, holding %s", m.B, proseEntries(m.Entries))
+		return fmt.Sprintf("promise %v, holding %s", m.B, describeEntries(m.Entries))
 	case *Behind:
 		return fmt.Sprintf("behind: %v must catch up to %d", m.B, m.Commit)
 	case *Nack:
-		return fmt.Sprintf("no to %v: %s; promised %v, commit %d", m.B, refusals[m.Reason], m.Promised, m.Commit)
+		return fmt.Sprintf("nack %v (%s), promised %v, commit %d", m.B, refusals[m.Reason], m.Promised, m.Commit)
 	case *Accept:
-		return proseAccept(m)
+		return describeAccept(m)
 	case *Accepted:
 		return fmt.Sprintf("accepted %v through %d, commit %d", m.B, m.Through, m.Commit)
 	case *Chosen:
 		return fmt.Sprintf("chosen through %d", m.Commit)
 	case *Heartbeat:
-		s := fmt.Sprintf("lease %v round %d for %v, commit %d, last %d", m.B, m.Round, m.Period, m.Commit, m.Last)
+		s := fmt.Sprintf("heartbeat %v round %d for %v, commit %d, last %d", m.B, m.Round, m.Period, m.Commit, m.Last)
 		for _, r := range m.Digests {
-			s += fmt.Sprintf(", %v; with %v", proseMark(r.Digest), r.Agree)
+			s += fmt.Sprintf(", %v agreed by %v", describeDigest(r.Digest), r.Agree)
 		}
 		return s
 	case *HeartbeatReply:
@@ -182,55 +182,57 @@ func prose(msg Message) string {
 			s += ", wants to lead"
 		}
 		for _, mark := range m.Digests {
-			s += fmt.Sprintf(", %v", proseMark(mark))
+			s += fmt.Sprintf(", %v", describeDigest(mark))
 		}
 		return s
 	case *Release:
 		return fmt.Sprintf("release %v", m.B)
 	case *TimeoutNow:
-		return fmt.Sprintf("stand now: %v ended at %d", m.B, m.Commit)
+		return fmt.Sprintf("timeout-now %v, commit %d", m.B, m.Commit)
 	case *Fetch:
 		return fmt.Sprintf("fetch %d..%d", m.From, m.Through)
 	case *Entries:
-		return fmt.Sprintf("entries %s, commit %d", proseEntries(m.Entries), m.Commit)
+		return fmt.Sprintf("entries %s, commit %d", describeEntries(m.Entries), m.Commit)
 	case *Report:
 		return "report: no vote"
 	case *ReportReply:
-		return "reply to the report"
+		return "report reply"
 	default:
-		panic(fmt.Sprintf("no words for %T", msg))
+		panic(fmt.Sprintf("cannot describe %T", msg))
 	}
 }
 
-var refusals = map[Refusal]string{RefusedPromised: "promised another", RefusedGrant: "granted a lease", RefusedQuarantine: "just restarted",
-	RefusedNotVoter: "no voter", RefusedDamaged: "damaged log",
-	RefusedForgotten: "older disk"}
+var refusals = map[Refusal]string{RefusedPromised: "promised a higher ballot", RefusedGrant: "granted a lease", RefusedQuarantine: "just restarted",
+	RefusedNotVoter: "not a voter", RefusedDamaged: "damaged log",
+	RefusedForgotten: "rolled-back disk"}
 
-func proseMark(m Digest) string { return fmt.Sprintf("%v at %d is %x", m.Kind, m.Instance, m.Sum[:2]) }
+func describeDigest(m Digest) string {
+	return fmt.Sprintf("%v at %d is %x", m.Kind, m.Instance, m.Sum[:2])
+}
 
-func proseAccept(m *Accept) string {
+func describeAccept(m *Accept) string {
 	if len(m.Values) == 0 {
 		return fmt.Sprintf("commit %v through %d", m.B, m.Commit)
 	}
 	s := fmt.Sprintf("accept %v first %d commit %d:", m.B, m.First, m.Commit)
 	for k, v := range m.Values {
-		s += fmt.Sprintf(" %d=%s", int(m.From)+k, proseValue(v))
+		s += fmt.Sprintf(" %d=%s", int(m.From)+k, describeValue(v))
 	}
 	return s
 }
 
-func proseEntries(entries []Entry) string {
+func describeEntries(entries []Entry) string {
 	if len(entries) == 0 {
 		return "nothing"
 	}
 	var words []string
 	for _, e := range entries {
-		words = append(words, fmt.Sprintf("%d=%s in %v", e.Instance, proseValue(e.Value), e.Ballot))
+		words = append(words, fmt.Sprintf("%d=%s in %v", e.Instance, describeValue(e.Value), e.Ballot))
 	}
 	return strings.Join(words, ", ")
 }
 
-func proseValue(v Value) string {
+func describeValue(v Value) string {
 	updates, err := v.Updates()
 	switch {
 	case err != nil || v[0] == KindBarrier:

@@ -1,31 +1,37 @@
 package core
 
-// Damage may take entries out of a log, but never the promise: every later batch repeats it.
-// So a voter with a damaged log is no stranger, it has only to learn what was chosen. Until
-// then it votes for nothing: at an instance that it can't read it may have voted for a value
-// that is chosen, and would report "nothing" to the next master, which would propose another.
+// This file implements recovery from log corruption. Corruption can destroy accepted entries but
+// not the promise, which is repeated in every batch header. A voter with a corrupt log therefore
+// keeps its member ID and only needs to fetch the chosen entries.
 //
-// It holds enough when all is chosen here through the highest instance that its log ever
-// reached, what stands behind the damage included. Where nobody knows what a batch held, there
-// must also be a barrier in a ballot above all that the node ever promised: the node elected
-// in that ballot heard of every chosen value from others, and proposed the barrier above them.
+// The node must not vote until it has done so. It may have voted for a chosen value in an instance
+// that it can no longer read. If it reported that instance as empty in a promise, the next master
+// could propose a different value.
+//
+// Recovery is complete when the node has committed every instance that its log ever contained,
+// including those after the corrupt region. If the contents of a lost batch are unknown, the node
+// must also commit a barrier from a ballot above the promise that it had at startup. The master of
+// that ballot recovered all chosen values from other voters and placed its barrier after them.
 
-// damage is what a log once held and can't tell any more.
+// damage describes the entries that were lost to log corruption, and tracks their recovery.
 type damage struct {
-	// unknown are the entries known to be gone. Not empty: this node votes for nothing.
+	// unknown lists the entries that may have been lost. The node does not vote while the list is
+	// not empty.
 	unknown []Unknown
-	// lastAccepted is the highest instance that is known to have been accepted here.
+	// lastAccepted is the highest instance that this node is known to have accepted.
 	lastAccepted Instance
-	// extentUnknown says that an unreadable batch may have held later instances. It stays set until
-	// this process ends: the node may have acknowledged more than it will ever hold again.
+	// extentUnknown is set if an unreadable batch may have contained instances above lastAccepted.
+	// It stays set for the lifetime of the process, so that the rollback check tolerates
+	// acknowledgements of entries that were lost and never chosen.
 	extentUnknown bool
-	// needsBarrier is set with extentUnknown, until a barrier in a ballot above promisedAtStart is
-	// chosen.
+	// needsBarrier is set together with extentUnknown, and is cleared when a barrier from a ballot
+	// above promisedAtStart is chosen.
 	needsBarrier    bool
-	promisedAtStart Ballot // the promise when the node started
-	// commitAtStart is the commit index when the node started: everything above it is learned again.
+	promisedAtStart Ballot // promised ballot at startup
+	// commitAtStart is the commit index at startup. Recovery covers the instances above it.
 	commitAtStart Instance
-	// progressAt is when this node last learned something, or asked for a barrier, or started.
+	// progressAt is the time of the last recovery activity: startup, an advance of the commit
+	// index, or a call to seekBarrier that raised the promise.
 	progressAt Time
 }
 
@@ -44,13 +50,14 @@ func (n *Node) restoreDamage(r Restored) {
 	a.damage.needsBarrier = a.damage.extentUnknown
 }
 
-// onBarrier notes that a barrier is chosen.
+// onBarrier records that the barrier of the given ballot has been chosen.
 func (d *damage) onBarrier(barrier Ballot) {
 	d.needsBarrier = d.needsBarrier && !d.promisedAtStart.Less(barrier)
 }
 
-// heal ends the damage once everything that may have been accepted here is known to be
-// chosen. The log is told, or the next start would find the old damage.
+// heal completes the recovery from log corruption once every instance that this node may have
+// accepted is committed. It appends a RecordHealed, so that the same corruption is not reported
+// again at the next start.
 func (n *Node) heal() {
 	d := &n.acceptor.damage
 	if !d.any() {
@@ -63,14 +70,15 @@ func (n *Node) heal() {
 	n.append(Record{Kind: RecordHealed, Instance: d.commitAtStart})
 	*d = damage{extentUnknown: d.extentUnknown}
 	for _, seat := range n.identity.otherVoters {
-		n.tellVote(seat)
+		n.sendVoteStatus(seat)
 	}
 	n.campaignAfter(n.now, n.jitter())
 }
 
-// seekBarrier helps a damaged voter that has caught up, and can't heal because the cluster is idle.
-// Each lease period it promises an unused ballot. The master then bumps its own ballot, and so
-// proposes a new barrier, one instance further.
+// seekBarrier unblocks the recovery of a corrupt log when the cluster is idle and produces no new
+// entries. After each lease period without progress, the node promises a new ballot of its own.
+// This forces the master into a higher ballot, in which it commits a new barrier and so extends the
+// log by one instance.
 func (n *Node) seekBarrier() {
 	if d := &n.acceptor.damage; d.any() && n.now >= d.progressAt.Add(n.cfg.LeasePeriod) {
 		d.progressAt = n.now
@@ -79,6 +87,6 @@ func (n *Node) seekBarrier() {
 		n.proposer.role = RoleCandidate
 		n.proposer.ballot = b
 		n.trace(Event{Action: ActStart, Ballot: b, Instance: n.learner.commit + 1})
-		n.leaveBallot() // this node asks for no promises, so the ballot stays unused
+		n.leaveBallot() // no Prepare is sent, so the ballot is never used
 	}
 }

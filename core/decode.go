@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/le"
 )
 
-// decoder adds the types of this package to a byte reader.
+// decoder extends le.Reader with methods that decode the types of this package.
 type decoder struct{ le.Reader }
 
 func newDecoder(b []byte) decoder { return decoder{le.Reader{Rest: b}} }

@@ -1,7 +1,7 @@
 package core
 
-// onDeliver is where messages of other nodes enter. It checks the addressee; dispatch checks the
-// sender, and calls one handler per kind.
+// onDeliver is the entry point for messages from other nodes. It verifies that the message is
+// addressed to this node and passes it to dispatch, which verifies the sender.
 func (n *Node) onDeliver(env *Envelope) {
 	if env.To != n.cfg.Self || int(env.From) >= len(n.cfg.Seats) || env.From == n.cfg.Self || env.Msg == nil {
 		n.countRefusal("wrong seat")
@@ -12,35 +12,38 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal(RefusedHistory)
 		return
 	}
-	n.heardVersion(env)
+	n.noteVersion(env)
 	n.noteFunctions(env)
 	n.noteVote(env)
 	if !env.ToInc.IsZero() && env.ToInc != n.cfg.Incarnation {
 		n.countRefusal("addressed to an earlier incarnation")
-		n.hearOfMaster(env)
-		n.answerIdentity(env)
+		n.noteMaster(env)
+		n.replyWithIdentity(env)
 		return
 	}
 	n.dispatch(env)
-	n.hearOfEpoch(env) // afterwards: a message must not pass for the answer to a question that it caused
+	// noteEpoch may send a Fetch to the sender. It must run after dispatch, or this message could
+	// be mistaken for the response to that Fetch.
+	n.noteEpoch(env)
 }
 
-// dispatch lets each kind of message in from the nodes that may send it.
+// dispatch verifies that the sender is allowed to send this kind of message, and calls the
+// corresponding handler.
 func (n *Node) dispatch(env *Envelope) {
 	switch m := env.Msg.(type) {
 	case *Report:
-		if n.knowsThisDisk(env) {
+		if n.matchesClusterAndDisk(env) {
 			n.onReport(env, m)
 		} else {
-			n.answerIdentity(env)
+			n.replyWithIdentity(env)
 		}
 	case *ReportReply:
-		if n.knowsThisDisk(env) && (n.fromVoter(env) || env.Epoch > n.members.Epoch) {
+		if n.matchesClusterAndDisk(env) && (n.fromVoter(env) || env.Epoch > n.members.Epoch) {
 			n.onReportReply(env.From, m)
 		}
 	case *Probe:
 		n.learner.peers[env.From].incarnation = env.FromInc
-		n.answerIdentity(env)
+		n.replyWithIdentity(env)
 	case *Identity:
 		if n.addressedToThisDisk(env) {
 			n.onIdentity(env, m)
@@ -72,9 +75,13 @@ func (n *Node) sameCluster(env *Envelope) bool {
 	return true
 }
 
-// addressedToThisDisk reports whether a message names this node's present incarnation. Between nodes
-// that share no membership yet, every message that can change the disk must. That proves it an
-// answer to this very disk, and not a stranger's message or a late one to an earlier disk.
+// addressedToThisDisk reports whether a message is addressed to this node's current incarnation,
+// and counts a refusal if not.
+//
+// Between nodes that do not yet share a membership, every message that can change durable state
+// must pass this check. The incarnation is random, so a match shows that the sender has been in
+// contact with this disk. Otherwise an unsolicited message, or a delayed response to an earlier
+// disk, could make this node join the wrong cluster or install the wrong snapshot.
 func (n *Node) addressedToThisDisk(env *Envelope) bool {
 	if env.ToInc != n.cfg.Incarnation {
 		n.countRefusal("addressed to no incarnation")
@@ -83,27 +90,33 @@ func (n *Node) addressedToThisDisk(env *Envelope) bool {
 	return true
 }
 
-// knowsThisDisk reports whether a message is of this cluster and speaks to this very disk.
-func (n *Node) knowsThisDisk(env *Envelope) bool {
+// matchesClusterAndDisk reports whether a message belongs to this node's cluster and is addressed
+// to this node's current incarnation.
+func (n *Node) matchesClusterAndDisk(env *Envelope) bool {
 	return n.identity.genesis != nil && env.Cluster == n.identity.genesis.Cluster && env.ToInc == n.cfg.Incarnation
 }
 
-// fromMember reports whether the sender may send this message to this disk. If not, it is answered
-// with this node's identity and epoch.
+// fromMember reports whether the message is correctly addressed and its sender is allowed to send
+// it. If not, it responds with this node's identity and epoch, so that the sender can update its
+// view.
 func (n *Node) fromMember(env *Envelope) bool {
-	if n.knowsThisDisk(env) && n.maySay(env) {
+	if n.matchesClusterAndDisk(env) && n.maySend(env) {
 		return true
 	}
-	if !n.knowsThisDisk(env) || env.Epoch == n.members.Epoch { // other epochs are normal around a boundary
+	// A message from another epoch is normal during a change of voters, so it is not counted as a
+	// refusal.
+	if !n.matchesClusterAndDisk(env) || env.Epoch == n.members.Epoch {
 		n.countRefusal("sender is no member")
 	}
-	n.answerIdentity(env)
+	n.replyWithIdentity(env)
 	return false
 }
 
-// maySay lets voters of this epoch say anything. What is chosen is so in every epoch, and others
-// may tell it if they were asked. A master that left at the boundary may hand over.
-func (n *Node) maySay(env *Envelope) bool {
+// maySend reports whether the sender is allowed to send this kind of message. Voters in the current
+// epoch may send any message. Chosen entries are valid in every epoch, so entries and snapshot
+// offers are also accepted from other nodes in response to a Fetch. A master that was removed by
+// the last change of voters may still transfer leadership.
+func (n *Node) maySend(env *Envelope) bool {
 	switch env.Msg.(type) {
 	case *Entries, *SnapshotOffer:
 		return n.fromVoter(env) || n.wasAsked(env)
@@ -116,12 +129,13 @@ func (n *Node) maySay(env *Envelope) bool {
 	}
 }
 
-// wasAsked reports whether this node has asked the sender for entries, and still lacks some.
+// wasAsked reports whether this node has sent a Fetch to the sender and is still missing entries.
 func (n *Node) wasAsked(env *Envelope) bool {
 	return !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc && n.learner.commit < n.learner.fetchThrough
 }
 
-// senderID is the member id of a voter, or of the one that left at the last boundary; else 0.
+// senderID returns the sender's member ID if the sender is a current voter or was removed by the
+// last change of voters. Otherwise it returns 0.
 func (n *Node) senderID(env *Envelope) MemberID {
 	switch departed := &n.members.departed; {
 	case n.fromVoter(env):
@@ -133,24 +147,27 @@ func (n *Node) senderID(env *Envelope) MemberID {
 	}
 }
 
-// fromVoter says whether the sender is the disk that votes in its seat.
+// fromVoter reports whether the sender is a voter and has the incarnation that the membership
+// records for that voter.
 func (n *Node) fromVoter(env *Envelope) bool {
 	v := n.voter(env.From)
 	return v != nil && v.Incarnation == env.FromInc && !env.FromInc.IsZero()
 }
 
-// expects says in which roles a message to a proposer means anything; messages
-// to acceptors and learners mean the same in every role of a member. In any
-// other role a listed message is dropped, and not counted as refused.
+// expects maps each kind of response to the roles in which a node processes it. In any other role
+// the response is stale, and is dropped without being counted as a refusal. Message kinds that are
+// not listed are processed in every role.
 var expects = map[MessageKind][]Role{
-	KindPreVoteGranted: {RoleAsking},
+	KindPreVoteGranted: {RolePreCandidate},
 	KindPromise:        {RoleCandidate},
 	KindAccepted:       {RoleMaster},
 	KindChosen:         {RoleMaster},
 	KindHeartbeatReply: {RoleMaster},
 }
 
-// fitsRoleAndBallot checks this node's role and, for a message about a ballot, the ballot's owner.
+// fitsRoleAndBallot reports whether the message is relevant in this node's current role and has a
+// ballot with the correct owner. The ballot of a request must belong to the sender, and that of a
+// response to this node.
 func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	if roles, limited := expects[env.Msg.Kind()]; limited {
 		ok := false
@@ -158,7 +175,7 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 			ok = ok || r == n.proposer.role
 		}
 		if !ok {
-			return false // late answers to an earlier role are normal
+			return false // delayed responses are normal after a change of role
 		}
 	}
 	b, mine := ballotOf(env.Msg)
@@ -173,8 +190,8 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	}
 }
 
-// ballotOf returns the ballot that a message is about, and whether it answers
-// one of the addressee's own.
+// ballotOf returns the ballot that a message refers to. mine is true if the message is a response,
+// in which case the ballot should belong to the recipient.
 func ballotOf(msg Message) (b Ballot, mine bool) {
 	switch m := msg.(type) {
 	case *PreVote:
@@ -214,13 +231,13 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	case *PreVote:
 		n.onPreVote(from, m)
 	case *Prepare:
-		n.heardProposer(m.B)
+		n.noteProposer(m.B)
 		n.onPrepare(from, m)
 	case *Accept:
-		n.heardProposer(m.B)
+		n.noteProposer(m.B)
 		n.onAccept(from, m)
 	case *Heartbeat:
-		n.heardProposer(m.B)
+		n.noteProposer(m.B)
 		n.onHeartbeat(from, m)
 	case *PreVoteGranted:
 		n.onPreVoteGranted(from, m)
@@ -255,7 +272,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	}
 }
 
-// envelope addresses a message to a seat.
+// envelope wraps msg in an Envelope addressed to the given peer.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
 	if msg != nil && msg.Kind().carriesFunctions() {
@@ -264,46 +281,50 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 	return env
 }
 
-// addressee is the disk that votes in a seat, else the one that last spoke from there. A node
-// of a later epoch may well be another disk than this node has on record.
+// addressee returns the incarnation to which a message for the given peer is addressed. For a
+// voter, this is normally the incarnation in the membership. Otherwise it is the incarnation that
+// the peer last reported. Catch-up requests to a peer in a later epoch also use the reported
+// incarnation, because that peer's disk may have been replaced.
 func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	switch v := n.voter(to); {
 	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && isCatchUpRequest(msg):
 	case v != nil && !v.Incarnation.IsZero():
 		return v.Incarnation
 	case msg.Kind() == KindProbe:
-		return Incarnation{} // a Probe is for whichever disk is there
+		return Incarnation{} // a Probe may be received by any incarnation
 	}
 	return n.learner.peers[to].incarnation
 }
 
-// isCatchUpRequest reports whether a message is one by which a node catches up.
+// isCatchUpRequest reports whether msg is one of the requests that a node sends in order to catch
+// up.
 func isCatchUpRequest(msg Message) bool {
 	return msg.Kind() == KindFetch || msg.Kind() == KindSnapshotFetch || msg.Kind() == KindReport
 }
 
-// send lets a message leave at once.
+// send queues a message that the host may send immediately.
 func (n *Node) send(to Seat, msg Message) {
 	n.effects.Send = append(n.effects.Send, n.envelope(to, msg))
 }
 
-// sendAfterSync lets a message leave when everything appended so far is durable.
+// sendAfterSync queues a message that the host must hold until all appends so far are durable.
 func (n *Node) sendAfterSync(to Seat, msg Message) {
 	n.effects.SendAfterSync = append(n.effects.SendAfterSync, n.envelope(to, msg))
 }
 
-// broadcast sends to every other voter at once.
+// broadcast queues a message for all other voters, without waiting for an fsync.
 func (n *Node) broadcast(msg Message) {
 	for _, seat := range n.identity.otherVoters {
 		n.send(seat, msg)
 	}
 }
 
-// hearOfMaster notes the sender of a heartbeat to this node's earlier disk, so that clients can be
-// told which node leads.
-func (n *Node) hearOfMaster(env *Envelope) {
+// noteMaster records the sender of a heartbeat that was addressed to an earlier incarnation of this
+// node, so that clients can still be redirected to the master.
+func (n *Node) noteMaster(env *Envelope) {
 	_, leads := env.Msg.(*Heartbeat)
 	if leads && n.sameCluster(env) && !n.votes() {
-		n.lease.heardMaster, n.lease.heardMasterUntil = env.From, n.now.Add(n.cfg.LeasePeriod)
+		n.lease.seenMaster = env.From
+		n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
 	}
 }

@@ -5,28 +5,29 @@ import (
 	"slices"
 )
 
-// Nodes compare digests to find one whose state machine has diverged (DESIGN.md, Digests): the same
-// history must give the same sums at the same instances.
+// Nodes compare digests to detect a state machine that has diverged. Replicas that apply the same
+// log must compute the same digests at the same instances. See "Digests and divergence detection"
+// in DESIGN.md.
 
-// Digest is a checksum of the state machine after an instance.
+// Digest is a checksum of the state machine after it has applied the given instance.
 type Digest struct {
 	Instance Instance
 	Kind     DigestKind
 	Sum      [16]byte
 }
 
-// DigestKind says what a digest covers.
+// DigestKind identifies the data that a Digest covers.
 type DigestKind uint8
 
 // The kinds of digests.
 const (
-	DigestChain   DigestKind = 1 + iota // the apply chain: values and results so far
-	DigestContent                       // all entries, at a freeze point
+	DigestChain   DigestKind = 1 + iota // running hash of all applied values and their results
+	DigestContent                       // hash of all keys and values at a freeze point
 )
 
 const digestKinds = 2
 
-// String returns the kind's name.
+// String returns the name of the digest kind.
 func (k DigestKind) String() string {
 	if k == DigestContent {
 		return "content"
@@ -34,51 +35,59 @@ func (k DigestKind) String() string {
 	return "apply chain"
 }
 
-// DigestReport is a digest of the master's and the data nodes known to have the same.
+// DigestReport is one of the master's digests, together with the voters that are known to have the
+// same digest.
 type DigestReport struct {
 	Digest
-	Agree SeatSet // by their places in the list of voters
+	Agree SeatSet // indexed by position in the sorted list of voters
 }
 
-// Verdict is what the comparison of digests says of this node.
+// Verdict is the result of comparing this node's digests with those of its peers.
 type Verdict uint8
 
-// The verdicts.
+// The possible verdicts. VerdictNone means that there is no unresolved mismatch.
 const (
-	VerdictNone       Verdict = iota
-	VerdictDiverged           // a majority agrees on something else: stop serving, rebuild
-	VerdictUnverified         // digests differ, and none has a majority: no node serves
+	VerdictNone Verdict = iota
+	// VerdictDiverged means that a majority agrees on a different digest. The node must stop
+	// serving and rebuild its state machine.
+	VerdictDiverged
+	// VerdictUnverified means that digests differ and none of them has a majority. The node does
+	// not serve requests until a majority agrees.
+	VerdictUnverified
 )
 
-// String returns the verdict as status shows it.
+// String returns the name of the verdict as shown in status output.
 func (v Verdict) String() string {
 	return [...]string{"none", "diverged", "unverified"}[v]
 }
 
-// How many digests of each kind a node keeps, and puts into one message beside
-// those that somebody differs on.
+// keptDigests is the number of digests of each kind that a node retains. sentDigests is the number
+// of recent digests of each kind in a message. The master also sends the newest older digest on
+// which a peer disagrees.
 const (
 	keptDigests = 16
 	sentDigests = 2
 )
 
-// digestTable is what this node knows of the digests, by kind. Data nodes, whose
-// majority decides, are the voters: a witness applies as well, in its head tree.
+// digestTable holds this node's recent digests and the results of comparing them with its peers.
+// The arrays are indexed by digest kind. A majority of the voters decides which digest is correct.
+// This includes witnesses, which apply the same entries to their own copy of the state.
 type digestTable struct {
-	kept     [digestKinds][]keptDigest // ascending
-	compared [digestKinds]uint64       // how many digests of other nodes were compared with this node's
-	verified [digestKinds]Instance     // the newest instance at which a majority agrees with this node
-	doubt    [digestKinds]Instance     // the newest at which a node differs and no majority agrees; 0: none
-	verdict  Verdict                   // the conclusion from the fields above
-	reason   string                    // of the last difference, for people
-	freezeAt Time                      // when a master in doubt proposes the next freeze point
-	freezes  int                       // how many it has proposed so far
+	kept     [digestKinds][]keptDigest // sorted by instance
+	compared [digestKinds]uint64       // number of peer digests compared so far
+	verified [digestKinds]Instance     // newest instance at which a majority agrees with this node
+	disputed [digestKinds]Instance     // newest instance with a mismatch and no majority, or 0
+	verdict  Verdict                   // overall result of the comparisons
+	reason   string                    // human-readable description of the last mismatch
+	freezeAt Time                      // when an unverified master proposes its next freeze point
+	freezes  int                       // number of freeze points proposed while unverified
 }
 
-// keptDigest is a digest of this node's and what others have at that instance.
+// keptDigest is a local digest together with the checksums that peers have reported for the same
+// instance.
 type keptDigest struct {
 	Digest
-	agree  SeatSet // the nodes with the same sum, this one included
+	agree  SeatSet // nodes with the same checksum, including this node
 	differ []seatSum
 }
 
@@ -89,31 +98,32 @@ type seatSum struct {
 
 func (k DigestKind) index() int { return int(k) - 1 }
 
-// Verdict returns what the comparison of digests says of this node.
+// Verdict returns the result of comparing this node's digests with those of its peers.
 func (n *Node) Verdict() Verdict { return n.digests.verdict }
 
-// Divergence tells people about the last difference of digests; "" if none was
-// ever seen.
+// Divergence returns a human-readable description of the most recent digest mismatch, or "" if
+// there has been none.
 func (n *Node) Divergence() string { return n.digests.reason }
 
-// Compared returns how many digests of other nodes were compared with this node's:
-// of apply chains, and of contents.
+// Compared returns the number of apply chain digests and content digests from peers that this node
+// has compared with its own.
 func (n *Node) Compared() (chains, contents uint64) {
 	return n.digests.compared[DigestChain.index()], n.digests.compared[DigestContent.index()]
 }
 
-// trusted says whether this node may serve as far as the digests go.
+// trusted reports whether this node is free of unresolved digest mismatches, which is a
+// precondition for serving requests.
 func (n *Node) trusted() bool { return n.digests.verdict == VerdictNone }
 
-// onDigests takes in new digests of the own state machine.
+// onDigests records new digests from the local state machine.
 func (n *Node) onDigests(digests []Digest) {
 	for _, m := range digests {
 		if m.Kind == 0 || m.Kind > digestKinds || m.Instance > n.learner.commit {
-			assertf("mark of kind %d at %d, commit index %d", m.Kind, m.Instance, n.learner.commit)
+			assertf("invalid digest of kind %d at instance %d (commit index %d)", m.Kind, m.Instance, n.learner.commit)
 		}
 		kept := &n.digests.kept[m.Kind.index()]
 		if k := len(*kept); k > 0 && m.Instance <= (*kept)[k-1].Instance {
-			continue // a restarted state machine may repeat itself
+			continue // a restarted state machine may report a digest again
 		}
 		*kept = append(*kept, keptDigest{Digest: m, agree: SeatSet(0).With(n.cfg.Self)})
 		if len(*kept) > keptDigests {
@@ -135,7 +145,8 @@ func (n *Node) keptDigest(kind DigestKind, i Instance) *keptDigest {
 	return nil
 }
 
-// newestDigests are those that a follower sends to the master for comparison.
+// newestDigests returns the most recent local digests of each kind, which a node sends to the
+// master for comparison.
 func (n *Node) newestDigests() []Digest {
 	var out []Digest
 	for _, kept := range n.digests.kept {
@@ -146,8 +157,9 @@ func (n *Node) newestDigests() []Digest {
 	return out
 }
 
-// digestReports are what a master sends: its newest digests, and the newest of each kind on which a
-// follower differs, so that the follower hears of it.
+// digestReports returns the digests that the master includes in a heartbeat. In addition to the
+// most recent digests of each kind, it returns the newest older digest on which a follower
+// disagrees, so that the follower can detect the mismatch.
 func (n *Node) digestReports() []DigestReport {
 	var out []DigestReport
 	for _, kept := range n.digests.kept {
@@ -165,8 +177,8 @@ func (n *Node) digestReports() []DigestReport {
 	return out
 }
 
-// onMasterDigests is a follower's side: it learns the master's digests, and which voters agree with
-// them.
+// onMasterDigests compares the digests in a heartbeat with the local ones. Each digest counts for
+// the master and for every voter that the master lists as agreeing.
 func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 	for _, r := range reports {
 		own := n.compare(from, r.Digest)
@@ -182,7 +194,8 @@ func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 	}
 }
 
-// onFollowerDigests is a master's side. A peer that differs is told at once.
+// onFollowerDigests compares the digests in a heartbeat response with the master's own. It returns
+// early if the master finds that it has diverged and steps down.
 func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
 	for _, m := range digests {
 		own := n.compare(from, m)
@@ -196,8 +209,9 @@ func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
 	}
 }
 
-// compare records another node's digest beside this node's of the same instance, and returns the
-// latter; nil if there is none any more, or not yet.
+// compare records a voter's digest against the local digest for the same instance, and returns the
+// local digest. It returns nil if the peer is not a voter, or if the local digest has been
+// discarded or not yet computed.
 func (n *Node) compare(from Seat, m Digest) *keptDigest {
 	own := n.keptDigest(m.Kind, m.Instance)
 	if own == nil || !n.identity.voters.Has(from) {
@@ -206,19 +220,19 @@ func (n *Node) compare(from Seat, m Digest) *keptDigest {
 	if own.record(from, m.Sum, n.cfg.Self) {
 		n.digests.compared[m.Kind.index()]++
 		if len(own.differ) > 0 && n.proposer.role == RoleMaster {
-			n.lease.heartbeatAt = n.now // a peer that differs is told at once
+			n.lease.heartbeatAt = n.now // send a heartbeat now to notify the peer of the mismatch
 		}
 	}
 	return own
 }
 
-// record writes down a seat's sum; true if that is news.
+// record stores the checksum that a peer has reported, and reports whether it is new information.
 func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 	index := slices.IndexFunc(m.differ, func(d seatSum) bool { return d.seat == seat })
 	switch {
 	case seat == self, sum == m.Sum && m.agree.Has(seat), index >= 0 && m.differ[index].sum == sum:
 		return false
-	case index >= 0: // rebuilt meanwhile
+	case index >= 0: // the checksum changed, so the peer has rebuilt its state
 		m.differ = slices.Delete(slices.Clone(m.differ), index, index+1)
 	}
 	if sum == m.Sum {
@@ -230,7 +244,8 @@ func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 	return true
 }
 
-// majorityDiffers reports whether a majority agrees on one other sum.
+// majorityDiffers reports whether a majority of the voters agrees on a single checksum that differs
+// from the local one.
 func (m *keptDigest) majorityDiffers(data Quorum) bool {
 	for _, d := range m.differ {
 		var same SeatSet
@@ -246,9 +261,10 @@ func (m *keptDigest) majorityDiffers(data Quorum) bool {
 	return false
 }
 
-// updateVerdict draws the conclusion from one digest. If a majority has this node's sum, the node is
-// verified there. If a majority has another, it has diverged. If sums differ and none has a
-// majority, it is in doubt. Digests below a verified one of their kind no longer count.
+// updateVerdict updates the verdict based on the digest m. If a majority has the same checksum as
+// this node, the digest is verified. If a majority has a different checksum, this node has
+// diverged. If the checksums differ and none has a majority, the node is unverified. Mismatches
+// that precede a verified digest of the same kind are ignored.
 func (n *Node) updateVerdict(m *keptDigest) {
 	k := m.Kind.index()
 	data := Majority(n.identity.voters)
@@ -262,7 +278,7 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	default:
 		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority", m.Kind, m.Instance,
 			m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
-		n.digests.doubt[k] = max(n.digests.doubt[k], m.Instance)
+		n.digests.disputed[k] = max(n.digests.disputed[k], m.Instance)
 		if n.digests.verdict == VerdictNone {
 			n.digests.verdict = VerdictUnverified
 			n.digests.freezeAt = n.now.Add(n.cfg.LeasePeriod / 5)
@@ -270,36 +286,40 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	}
 }
 
-// verify notes that a majority has a digest of this node: doubts up to there are over.
+// verify records that a majority agrees with the local digest m. This resolves all mismatches of
+// the same kind up to m's instance.
 func (n *Node) verify(m *keptDigest) {
 	k := m.Kind.index()
 	n.digests.verified[k] = max(n.digests.verified[k], m.Instance)
-	if n.digests.doubt[k] <= n.digests.verified[k] {
-		n.digests.doubt[k] = 0
+	if n.digests.disputed[k] <= n.digests.verified[k] {
+		n.digests.disputed[k] = 0
 	}
-	if n.digests.verdict == VerdictUnverified && n.digests.doubt == [digestKinds]Instance{} {
+	if n.digests.verdict == VerdictUnverified && n.digests.disputed == [digestKinds]Instance{} {
 		n.digests.verdict = VerdictNone
 	}
 }
 
-// setDiverged notes that this node's state machine is wrong. The node steps down, and doesn't
-// campaign until the host has rebuilt the state. Its log is right, so it still votes.
+// setDiverged records that this node's state machine has diverged. The node steps down and does not
+// campaign until the host has rebuilt the state, because it would otherwise serve incorrect data.
+// It continues to vote, because its log is still correct.
 func (n *Node) setDiverged() {
 	if n.digests.verdict == VerdictDiverged {
 		return
 	}
 	n.digests.verdict = VerdictDiverged
-	if n.proposer.role == RoleMaster { // a campaign has ended already, with the heartbeat that brought the digests
+	// Only a master needs to step down here. Any campaign was already ended by the heartbeat that
+	// carried the digests.
+	if n.proposer.role == RoleMaster {
 		n.stepDownAndBackOff()
 	}
 }
 
-// forgetDigests drops the digests and the verdict when the state machine is replaced.
+// forgetDigests discards the digests and the verdict when the state machine is replaced.
 func (n *Node) forgetDigests() {
 	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason}
 }
 
-// forgetDigestsOf drops what the voter that had a seat said.
+// forgetDigestsOf discards the checksums reported by a voter that has been removed or replaced.
 func (n *Node) forgetDigestsOf(seat Seat) {
 	for _, kept := range n.digests.kept {
 		for k := range kept {
@@ -309,15 +329,16 @@ func (n *Node) forgetDigestsOf(seat Seat) {
 	}
 }
 
-// endDoubtIfAlone ends a doubt that nobody is left to end: an only voter compares with nobody.
-func (n *Node) endDoubtIfAlone() {
+// clearUnverifiedIfAlone clears VerdictUnverified if this node has become the only voter. With no
+// peers left to compare against, the mismatch could never be resolved.
+func (n *Node) clearUnverifiedIfAlone() {
 	if n.digests.verdict == VerdictUnverified && n.identity.voters == SeatSet(0).With(n.cfg.Self) {
 		n.digests.verdict = VerdictNone
-		n.digests.doubt = [digestKinds]Instance{}
+		n.digests.disputed = [digestKinds]Instance{}
 	}
 }
 
-// agreedDigests are the newest digests of each kind on which a majority agrees with this node.
+// agreedDigests returns the newest local digests of each kind that a majority has confirmed.
 func (n *Node) agreedDigests() (out []Digest) {
 	for _, kept := range n.digests.kept {
 		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
@@ -330,7 +351,8 @@ func (n *Node) agreedDigests() (out []Digest) {
 	return out
 }
 
-// onAgreedDigests is how a node without a vote is judged: by digests that a majority has.
+// onAgreedDigests checks a non-voting node's digests against digests that a majority has confirmed.
+// Any mismatch means that this node has diverged.
 func (n *Node) onAgreedDigests(digests []Digest) {
 	for _, m := range digests {
 		switch own := n.keptDigest(m.Kind, m.Instance); {
@@ -345,8 +367,8 @@ func (n *Node) onAgreedDigests(digests []Digest) {
 	}
 }
 
-// digestAgrees reports whether another node's digests show the contents that a majority has, and
-// none of them differs from this node's.
+// digestAgrees reports whether a peer's digests include a content digest that a majority has
+// confirmed, and none of them conflicts with a local digest.
 func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	for _, m := range digests {
 		if own := n.keptDigest(m.Kind, m.Instance); own != nil {
@@ -359,18 +381,20 @@ func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	return agrees
 }
 
-// maxDoubtFreezes is after how many freeze points a master that is still in doubt lets others lead.
-const maxDoubtFreezes = 6
+// maxUnverifiedFreezes is the number of freeze points that a master proposes to resolve a digest
+// mismatch before it steps down.
+const maxUnverifiedFreezes = 6
 
-// tickDoubt lets a master that stays in doubt propose a freeze point now and then: without updates
-// there would be no further digest to end the doubt. Followers compare only with the master, so in
-// the end it steps down: another master may hear more of them.
-func (n *Node) tickDoubt() {
+// tickUnverified periodically proposes a freeze point while the master has an unresolved digest
+// mismatch. Updates are blocked in that state, so no new digest would be computed otherwise. If the
+// mismatch persists, the master steps down. Followers compare digests only with the master, and
+// another master may be able to reach more of them.
+func (n *Node) tickUnverified() {
 	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
 		return
 	}
 	n.digests.freezes++
-	if n.digests.freezes > maxDoubtFreezes && !n.onlyElectable() {
+	if n.digests.freezes > maxUnverifiedFreezes && !n.onlyElectable() {
 		n.stepDownAndBackOff()
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func mark(kind DigestKind, i Instance, sum byte) Digest {
+func digestOf(kind DigestKind, i Instance, sum byte) Digest {
 	return Digest{Kind: kind, Instance: i, Sum: [16]byte{sum}}
 }
 
@@ -31,9 +31,9 @@ func (s *solo) leads() *solo {
 }
 
 // replies lets a follower of this master report digests.
-func (s *solo) replies(from Seat, marks ...Digest) *Effects {
+func (s *solo) replies(from Seat, digests ...Digest) *Effects {
 	b := s.n.Ballot()
-	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Digests: marks})
+	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Digests: digests})
 }
 
 // beats lets n1, master of b1, report digests of its own.
@@ -41,51 +41,51 @@ func (s *solo) beats(reports ...DigestReport) *Effects {
 	return s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 90, Commit: 99, Last: 99, Digests: reports})
 }
 
-func TestDigests_AMajorityThatAgreesIsWell(t *testing.T) {
+func TestDigests_AMajorityThatAgreesIsHealthy(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1), mark(DigestContent, 70, 2)}})
-	s.replies(1, mark(DigestChain, 64, 1), mark(DigestContent, 70, 2))
-	s.replies(1, mark(DigestChain, 64, 1), mark(DigestContent, 70, 2), mark(DigestContent, 80, 5))
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1), digestOf(DigestContent, 70, 2)}})
+	s.replies(1, digestOf(DigestChain, 64, 1), digestOf(DigestContent, 70, 2))
+	s.replies(1, digestOf(DigestChain, 64, 1), digestOf(DigestContent, 70, 2), digestOf(DigestContent, 80, 5))
 	chains, contents := s.n.Compared()
 	require.Equal(t, [2]uint64{1, 1}, [2]uint64{chains, contents}, "what was compared is not counted again")
 	require.Equal(t, VerdictNone, s.n.Verdict())
 	s.wait(testLease / 5)
-	require.Equal(t, []DigestReport{{mark(DigestChain, 64, 1), 0b011}, {mark(DigestContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Digests)
+	require.Equal(t, []DigestReport{{digestOf(DigestChain, 64, 1), 0b011}, {digestOf(DigestContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Digests)
 }
 
 func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
 	// As the master sees it: one differs, the other settles who is right.
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
-	s.replies(1, mark(DigestChain, 64, 1))
-	s.replies(2, mark(DigestChain, 64, 9))
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
+	s.replies(1, digestOf(DigestChain, 64, 1))
+	s.replies(2, digestOf(DigestChain, 64, 9))
 	require.Equal(t, VerdictNone, s.n.Verdict())
 	told := sent[*Heartbeat](s.eff.Send)
 	require.NotNil(t, told, "it hears at once")
-	require.Equal(t, []DigestReport{{mark(DigestChain, 64, 1), 0b011}}, told.Digests)
-	s.replies(2, mark(DigestChain, 64, 9))
+	require.Equal(t, []DigestReport{{digestOf(DigestChain, 64, 1), 0b011}}, told.Digests)
+	s.replies(2, digestOf(DigestChain, 64, 9))
 	require.Nil(t, sent[*Heartbeat](s.eff.Send), "and once")
 	for k := range 3 { // and still when newer digests have come
-		s.step(Digests{[]Digest{mark(DigestChain, Instance(70+k), 3)}})
+		s.step(Digests{[]Digest{digestOf(DigestChain, Instance(70+k), 3)}})
 	}
 	s.wait(testLease / 5)
-	require.Contains(t, sent[*Heartbeat](s.eff.Send).Digests, DigestReport{mark(DigestChain, 64, 1), 0b011})
+	require.Contains(t, sent[*Heartbeat](s.eff.Send).Digests, DigestReport{digestOf(DigestChain, 64, 1), 0b011})
 
 	// As the odd one sees it.
 	s = soloAt(t)
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 9)}})
-	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 9)}})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 	require.Contains(t, s.n.Divergence(), "apply chain at 64: this node has 09000000, a majority has 01000000")
-	s.step(Digests{[]Digest{mark(DigestContent, 65, 9)}})
-	s.beats(DigestReport{mark(DigestContent, 65, 1), 0b010})
-	require.Equal(t, VerdictDiverged, s.n.Verdict(), "a doubt on top changes nothing")
+	s.step(Digests{[]Digest{digestOf(DigestContent, 65, 9)}})
+	s.beats(DigestReport{digestOf(DigestContent, 65, 1), 0b010})
+	require.Equal(t, VerdictDiverged, s.n.Verdict(), "a further mismatch changes nothing")
 }
 
 func TestDigests_ADivergedNodeVotesButNeverCampaigns(t *testing.T) {
 	s := soloAt(t)
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 9)}})
-	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 9)}})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b110})
 	reply := sent[*HeartbeatReply](append(s.eff.Send, s.eff.SendAfterSync...))
 	require.True(t, reply.Granted)
 	s.hear(1, &Accept{B: b1, First: 90, Commit: 99, From: 100, Values: []Value{val("x")}})
@@ -107,37 +107,37 @@ func TestDigests_ADivergedNodeVotesButNeverCampaigns(t *testing.T) {
 
 func TestDigests_ADivergedMasterStepsDownAtOnce(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestContent, 64, 9)}})
-	s.replies(1, mark(DigestContent, 64, 1))
+	s.step(Digests{[]Digest{digestOf(DigestContent, 64, 9)}})
+	s.replies(1, digestOf(DigestContent, 64, 1))
 	require.Equal(t, VerdictUnverified, s.n.Verdict(), "one against one: nobody knows")
 	require.Zero(t, s.n.LeaseEnd())
-	s.replies(2, mark(DigestContent, 64, 1))
+	s.replies(2, digestOf(DigestContent, 64, 1))
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 	require.Equal(t, RoleFollower, s.n.Role())
 	require.Zero(t, s.n.LeaseEnd())
 	require.Greater(t, s.n.election.abstainUntil, s.now, "as one who gave up")
 }
 
-func TestDigests_ARebuiltPeerIsJudgedByWhatItHasNow(t *testing.T) {
+func TestDigests_ARebuiltPeerIsCheckedByItsNewDigests(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
-	s.replies(1, mark(DigestChain, 64, 2))
-	s.replies(1, mark(DigestChain, 64, 1))
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
+	s.replies(1, digestOf(DigestChain, 64, 2))
+	s.replies(1, digestOf(DigestChain, 64, 1))
 	own := s.n.keptDigest(DigestChain, 64)
 	require.Equal(t, SeatSet(0b011), own.agree)
 	require.Empty(t, own.differ)
 	require.Equal(t, VerdictNone, s.n.Verdict())
-	s.replies(1, mark(DigestChain, 64, 3))
-	s.replies(1, mark(DigestChain, 64, 2))
+	s.replies(1, digestOf(DigestChain, 64, 3))
+	s.replies(1, digestOf(DigestChain, 64, 2))
 	require.Equal(t, SeatSet(0b001), own.agree)
 	require.Equal(t, []seatSum{{1, [16]byte{2}}}, own.differ)
 }
 
 func TestDigests_WithoutAMajorityNobodyServes(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 60, 7), mark(DigestChain, 64, 1)}})
-	s.replies(1, mark(DigestChain, 64, 2))
-	s.replies(2, mark(DigestChain, 64, 3))
+	s.step(Digests{[]Digest{digestOf(DigestChain, 60, 7), digestOf(DigestChain, 64, 1)}})
+	s.replies(1, digestOf(DigestChain, 64, 2))
+	s.replies(2, digestOf(DigestChain, 64, 3))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
 	require.Equal(t, RoleMaster, s.n.Role(), "it goes on comparing")
 	require.Zero(t, s.n.LeaseEnd())
@@ -146,38 +146,38 @@ func TestDigests_WithoutAMajorityNobodyServes(t *testing.T) {
 	require.Equal(t, []Failure{{3, NotMaster}}, s.eff.Failed)
 
 	// The next digest on which a majority agrees ends it; an older one doesn't.
-	s.replies(1, mark(DigestChain, 60, 7))
+	s.replies(1, digestOf(DigestChain, 60, 7))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.step(Digests{[]Digest{mark(DigestContent, 65, 1), mark(DigestChain, 70, 4)}})
-	s.replies(1, mark(DigestContent, 65, 1))
+	s.step(Digests{[]Digest{digestOf(DigestContent, 65, 1), digestOf(DigestChain, 70, 4)}})
+	s.replies(1, digestOf(DigestContent, 65, 1))
 	require.Equal(t, VerdictUnverified, s.n.Verdict(), "equal contents don't make the results equal")
-	s.replies(1, mark(DigestChain, 70, 4))
+	s.replies(1, digestOf(DigestChain, 70, 4))
 	require.Equal(t, VerdictNone, s.n.Verdict())
 	require.Positive(t, s.n.FreeSlots())
-	s.replies(2, mark(DigestChain, 64, 2))
-	require.Equal(t, VerdictNone, s.n.Verdict(), "what lies below a verified mark is history")
+	s.replies(2, digestOf(DigestChain, 64, 2))
+	require.Equal(t, VerdictNone, s.n.Verdict(), "what lies below a verified digest is ignored")
 }
 
-func TestDigests_AFollowerInDoubtServesNothingWhenItLeads(t *testing.T) {
+func TestDigests_AnUnverifiedFollowerServesNothingWhenItLeads(t *testing.T) {
 	s := soloAt(t)
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
-	s.beats(DigestReport{mark(DigestChain, 64, 2), 0b010})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 2), 0b010})
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictNone, s.n.Verdict(), "its master was the odd one and has been rebuilt")
-	s.step(Digests{[]Digest{mark(DigestChain, 70, 1)}})
-	s.beats(DigestReport{mark(DigestChain, 70, 2), 0b010})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 70, 1)}})
+	s.beats(DigestReport{digestOf(DigestChain, 70, 2), 0b010})
 	s.step(Installed{Through: 105})
-	require.Equal(t, VerdictNone, s.n.Verdict(), "the state in doubt is gone")
+	require.Equal(t, VerdictNone, s.n.Verdict(), "the unverified state is gone")
 	require.Empty(t, s.n.newestDigests())
 }
 
-// Without updates there would be no further digest, and no way out of the doubt.
-func TestDigests_AMasterInDoubtAsksForTheNextDigest(t *testing.T) {
+// Without updates there would be no further digest, and the mismatch would never be resolved.
+func TestDigests_AnUnverifiedMasterAsksForTheNextDigest(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
-	s.replies(1, mark(DigestChain, 64, 2))
-	require.Nil(t, sent[*Accept](s.eff.Send), "most doubts end with the next answer")
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
+	s.replies(1, digestOf(DigestChain, 64, 2))
+	require.Nil(t, sent[*Accept](s.eff.Send), "the next response resolves most mismatches")
 	b := s.n.Ballot()
 	proposed := 0
 	for range 10 {
@@ -198,21 +198,21 @@ func TestDigests_AMasterInDoubtAsksForTheNextDigest(t *testing.T) {
 	require.LessOrEqual(t, s.n.InFlight(), 1, "and none on top of one that isn't chosen")
 }
 
-func TestDigests_ADifferenceThatIsNewsIsJudgedByAllThatIsKnown(t *testing.T) {
+func TestDigests_ANewMismatchIsCheckedAgainstAllKnownDigests(t *testing.T) {
 	// n1 leads, n2 agrees with it as far as n1 knows; then n1's word on n2 is what
 	// convicts n0, though n2 never spoke to it.
 	s := soloAt(t)
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 9), mark(DigestChain, 70, 9)}})
-	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b010})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 9), digestOf(DigestChain, 70, 9)}})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b010})
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
-	s.beats(DigestReport{mark(DigestChain, 64, 1), 0b110})
+	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b110})
 	require.Equal(t, VerdictDiverged, s.n.Verdict())
 }
 
 func TestDigests_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	s := soloAt(t)
 	for i := Instance(1); i <= 40; i++ {
-		s.step(Digests{[]Digest{mark(DigestChain, i, 1), mark(DigestChain, i, 2)}})
+		s.step(Digests{[]Digest{digestOf(DigestChain, i, 1), digestOf(DigestChain, i, 2)}})
 	}
 	require.Len(t, s.n.digests.kept[0], keptDigests)
 	require.Nil(t, s.n.keptDigest(DigestChain, 24))
@@ -223,9 +223,9 @@ func TestDigests_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 
 func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 	s := soloAt(t).leads()
-	s.step(Digests{[]Digest{mark(DigestChain, 64, 1)}})
+	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
 	before := s.n.Clone()
-	s.replies(1, mark(DigestChain, 64, 2))
+	s.replies(1, digestOf(DigestChain, 64, 2))
 	require.Equal(t, VerdictNone, before.Verdict())
 	require.Empty(t, before.digests.kept[0][0].differ)
 	copied := before.Clone()
@@ -238,16 +238,16 @@ func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 // the odd ones have another sum of theirs from an instance on.
 func (c *cluster) astray(from Instance, odd map[int]byte) {
 	for k, h := range c.hosts {
-		h.marks = func(i Instance) []Digest {
+		h.digests = func(i Instance) []Digest {
 			sum := byte(i)
 			if i >= from {
 				sum += odd[k]
 			}
 			if h.values[i].Kind() == KindCheckpoint {
-				return []Digest{mark(DigestChain, i, sum), mark(DigestContent, i, sum)}
+				return []Digest{digestOf(DigestChain, i, sum), digestOf(DigestContent, i, sum)}
 			}
 			if i%4 == 0 {
-				return []Digest{mark(DigestChain, i, sum)}
+				return []Digest{digestOf(DigestChain, i, sum)}
 			}
 			return nil
 		}
@@ -267,7 +267,7 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 		c.astray(8, map[int]byte{odd: 100})
 		c.elect()
 		for range 8 {
-			c.until("room", 20*time.Second, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
+			c.until("a free slot", 20*time.Second, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
 			c.propose(c.master(), "x")
 			c.run(10 * time.Millisecond)
 		}
@@ -331,7 +331,7 @@ func TestDivergence_TwoNodesStopAndAnOperatorChooses(t *testing.T) {
 }
 
 // What is said when a follower's state machine has gone astray.
-func TestConversation_TheOddOne(t *testing.T) {
+func TestConversation_ADivergedNode(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	odd := int(m.cfg.Self+1) % 3
@@ -341,7 +341,7 @@ func TestConversation_TheOddOne(t *testing.T) {
 		c.propose(m, "x")
 		c.run(10 * time.Millisecond)
 	}
-	c.talk = &out
+	c.transcript = &out
 	c.until("it is found", 2*time.Second, func() bool { return c.hosts[odd].node.Verdict() == VerdictDiverged })
-	golden(t, "the-odd-one", out.String())
+	golden(t, "a-diverged-node", out.String())
 }

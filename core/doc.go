@@ -1,99 +1,112 @@
-// Package core is the protocol of Arakoon: Multi-Paxos over a transaction log,
-// with one leased master, as a pure function of (state, now, input).
+// Package core implements Arakoon's consensus protocol: Multi-Paxos over a transaction log (the
+// TLog), with a single master that holds a lease. The protocol is a deterministic function of the
+// current state, the current time and one input.
 //
 //	          Input                         Effects
 //	message, client's value,   +------+   records to append (Append, Save)
-//	tick, "durable up to P",   | Node |   messages for now (Send)
-//	"applied up to i"     ---> | Step | -> messages for after the sync (SendAfterSync)
-//	                           +------+   what to apply (Commit), entries for peers (Feed)
-//	                                      requests that failed, when to wake
+//	tick, "durable up to P",   | Node |   messages to send now (Send)
+//	"applied up to i"     ---> | Step | -> messages to send after the fsync (SendAfterSync)
+//	                           +------+   commit index (Commit), entries for peers (Feed)
+//	                                      failed requests, time of the next tick
 //
 // # The contract
 //
-// Only Step changes a Node. It does no I/O, reads no clock, starts nothing, never
-// depends on the order of a map, and never blocks. Bytes passed to it are
-// immutable. Effects are valid until the next Step. Foreign input that is wrong
-// is counted and ignored; own state that is wrong panics, on the way out of each
-// Step. Package core/replica carries Effects out, the same for the simulator and
-// for production (package realnet). These two are the hosts; sim/simtest, a third, is
-// made of parts of both.
+// A [Node] changes only through [Node.Step]. Step performs no I/O, reads no clock, starts no
+// goroutines, never depends on map iteration order, and never blocks. Byte slices passed to Step
+// must not be modified afterwards. The returned [Effects] are valid until the next Step. Invalid
+// input from a peer is counted and ignored. A violation of the node's own invariants, which are
+// checked at the end of every Step, causes a panic.
 //
-// # Words
+// The program that drives a Node is called its host. Package core/replica executes the Effects,
+// using the same code for both hosts: the simulator and the production server (package realnet).
+// Package sim/simtest is a third host that combines parts of both.
 //
-// A ballot is one try of one proposer. An instance decides one value: a batch of
-// updates, or a control entry. A value is chosen when a quorum has accepted it
-// durably in one ballot. The commit index is the end of the longest chosen prefix
-// that this node holds. Applied is what the state machine has executed. The
-// master is the proposer whose ballot was promised; it serves reads while it
-// holds a lease and after its barrier, its own first control entry, is applied.
-// The voters change by entries of the log; an epoch is the instances that one set of
-// them decides, and a ballot belongs to one epoch. A boundary is where the next epoch begins.
-// An update is a client's write. The genesis is the record that founded the cluster.
+// # Terminology
 //
-// For a reader that knows Raft:
+//   - An update is a client's write.
+//   - A ballot is one attempt by one proposer to become master.
+//   - An instance is a position in the log. It decides one value, which is either a batch of
+//     updates or a control entry.
+//   - A value is chosen once a quorum has durably accepted it in the same ballot.
+//   - The commit index is the end of the longest chosen prefix that this node holds. The applied
+//     index is the last instance that the state machine has executed.
+//   - The master is the proposer whose ballot a majority has promised. Its first new entry is a
+//     control entry called the barrier. The master serves reads while it holds a lease, and only
+//     after the barrier has been applied.
+//   - The genesis is the record that bootstraps the cluster. A node without a genesis is blank.
+//   - The set of voters changes through log entries. An epoch is the range of instances that one
+//     set of voters decides, and a boundary is the first instance of the next epoch. Every ballot
+//     belongs to a single epoch.
+//   - A freeze point is a control entry at which every node starts a checkpoint of its state
+//     machine.
+//
+// The corresponding terms in Raft are:
 //
 //	here                     in Raft
 //	master                   leader
-//	ballot                   term, but with one owner
+//	ballot                   term, but owned by a single node
 //	instance, chosen         log index, committed
-//	RoleAsking               pre-candidate
-//	Prepare, Promise         RequestVote and its answer, which here carries the undecided entries
-//	Accept, Accepted         AppendEntries and its answer; entries are replaced, never truncated
-//	vote                     the acknowledgement of an entry; Raft's vote is a promise here
-//	alpha                    the limit on entries in flight
-//	barrier                  a new leader's empty entry
-//	Fetch, Entries           catching up, which here the follower drives
-//	Heartbeat                an empty AppendEntries, which here also asks for the lease
+//	Prepare, Promise         RequestVote and its response, which here carries the undecided entries
+//	Accept, Accepted         AppendEntries and its response (entries are replaced, never truncated)
+//	promise                  vote in an election
+//	vote                     acknowledgement of an entry
+//	alpha                    limit on entries in flight
+//	barrier                  empty entry of a new leader
+//	Fetch, Entries           log catch-up, which here the follower drives
+//	Heartbeat                empty AppendEntries, which here also requests the lease
 //	grant                    a follower's part of a leader lease
-//	hand-over                leadership transfer
-//	epoch                    the span of one configuration
-//	seat                     a peer's index, within one process
-//	incarnation, member id   node id: of one disk, and of its memory of promises
+//	HandOver                 leadership transfer
+//	epoch                    lifetime of one configuration
+//	Seat                     index of a peer, local to one process
+//	incarnation, member ID   node ID: of one disk, and of the promises recorded on it
 //
-// Unlike in Raft, a candidate needs only the entries that its voters know to be chosen. It gets
-// the others from their promises, and proposes them again in its own ballot.
+// Unlike in Raft, a candidate only needs to hold the entries that its voters have seen chosen. It
+// receives the remaining entries in their promises and proposes them again in its own ballot.
 //
 // # Reading order
 //
-//	ids, value, record, genesis     the vocabulary
-//	message                         what nodes send
-//	effects, node, deliver          inputs and outputs; Step; which messages are let in
-//	config, statemachine            what a host brings
+//	ids, value, record, genesis     basic types
+//	message                         messages between nodes
+//	effects, node, deliver          inputs and outputs, Step, validation of incoming messages
+//	config, statemachine            configuration and interfaces that the host provides
 //	acceptor                        promises and votes (Paxos Made Simple 2.2, 2.3)
-//	election, proposer              pre-vote, phases 1 and 2 as the proposer sees them; pipelining
-//	learner, snapshot               commit indexes and catch-up, by log or by state
-//	lease                           both sides of a lease; restart quarantine
-//	stepdown                        a master's timers, and when it leaves its ballot
-//	leap                            ballots and lease periods that no honest node could have
-//	handover, preferred             mastership that moves on purpose; which nodes may lead
-//	identity                        first boot, wiped disks
-//	amnesia, damage                 disks that have forgotten promises, or entries
-//	membership, seats, boundary     the voters, and how one set of them follows another
-//	admission, orders               how a node gets a vote: by itself, by an operator, or by all files
-//	quorum                          the rules, and the proof that they intersect
-//	setting, locality               which datacentres count, and an operator's orders about them
-//	digests                         which state machine has diverged
-//	logtracker, pace, rng           what is durable, how much is in flight, random numbers
-//	version, functions              clusters in which nodes run different builds
-//	codec, codec_snapshot, decode   how messages are encoded
-//	status, votes, trace            what a host may look at; the roles; spec actions
-//	explorer, planted               not for servers: copies and fingerprints; builds with planted bugs
+//	election, proposer              pre-vote, the proposer's side of phases 1 and 2, pipelining
+//	learner, snapshot               commit index, catch-up from the log or from a snapshot
+//	lease                           holding and granting leases, restart quarantine
+//	stepdown                        the master's timers, and its reasons to step down
+//	leap                            rejection of implausible ballots and lease periods
+//	handover, preferred             leadership transfer, eligible and preferred masters
+//	identity                        bootstrap, wiped disks
+//	rollback, damage                disks that have lost promises or entries
+//	membership, seats, boundary     membership, the peer table, changes of the voters
+//	admission, member_requests      adding voters: automatically, on request, or by configuration
+//	quorum                          quorum rules, and the check that quorums intersect
+//	setting, locality               datacentre-aware quorums and waivers
+//	digests                         detection of diverged state machines
+//	logtracker, pace, rng           durability tracking, pipeline window, random numbers
+//	version, functions              clusters whose nodes run different binaries
+//	codec, codec_snapshot, decode   message encoding
+//	status, votes, trace            status accessors, roles, trace of spec actions
+//	explorer, mutants               test support: state encoding, builds with injected bugs
 //
-// A write goes through onPropose, a follower's onAccept, onAccepted and advanceCommit; the master's
-// own vote comes from onDurable. realnet/doc.go has the whole way, from socket to socket.
+// A write passes through onPropose, a follower's onAccept, onAccepted and advanceCommit. The
+// master's own vote is counted in onDurable. realnet/doc.go describes the full path from socket to
+// socket.
 //
-// When the master dies, onHeartbeat no longer puts off the election timeout, which ends shortly after
-// the last grant. The election goes through tickFollower, startPreVote, a voter's onPreVote,
-// startCandidacy, a voter's onPrepare, onPromise and becomeMaster. The new master proposes updates
-// once its barrier is chosen (FreeSlots), and serves reads once it is applied (LeaseEnd).
+// When the master fails, onHeartbeat no longer resets the election timeout, which expires shortly
+// after the last grant. The election passes through tickFollower, startPreVote, a voter's
+// onPreVote, startCandidacy, a voter's onPrepare, onPromise and becomeMaster. The new master
+// proposes updates once its barrier is chosen ([Node.FreeSlots]) and serves reads once the barrier
+// is applied ([Node.LeaseEnd]).
 //
-// Names like LVMUT_leadbehind are models in tla/models that fail without the rule in question.
+// In comments, "spec: X" names an action of the TLA+ specification in tla/. Names such as
+// LVMUT_leadbehind refer to models in tla/models that omit the rule being described and therefore
+// fail.
 //
-// A tour, one node and what it does about each input: tour_test.go. What nodes say to
-// each other in a few situations: testdata/conversations.
-// Decisions and where they leave the papers: DESIGN.md beside this file.
+// tour_test.go shows how a single node responds to each input. testdata/conversations contains
+// message transcripts of several scenarios. DESIGN.md explains the design decisions and the
+// differences from the papers.
 //
-// Sources: Lamport, The Part-Time Parliament (1998) and Paxos Made Simple (2001);
-// Chandra, Griesemer, Redstone, Paxos Made Live (2007), for leases and the disk;
-// the project's own spec under tla/.
+// Sources: Lamport, "The Part-Time Parliament" (1998) and "Paxos Made Simple" (2001). Leases and
+// the handling of disk corruption follow Chandra, Griesemer and Redstone, "Paxos Made Live" (2007).
 package core

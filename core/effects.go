@@ -1,64 +1,73 @@
 package core
 
-// Input is what Step is given: one of the types below.
+// Input is an event that is passed to Node.Step. It is implemented by the types below.
 type Input interface{ isInput() }
 
 type (
-	// Deliver brings a message that arrived.
+	// Deliver passes a message received from a peer to the node.
 	Deliver struct{ Envelope Envelope }
-	// Propose asks a master to get a value chosen. Check FreeSlots and Fits first.
+	// Propose asks the master to replicate a value. The host should check Node.FreeSlots and
+	// Node.Fits first, because the request fails with NotMaster if there is no capacity.
 	Propose struct {
 		RequestID RequestID
 		Value     Value
 	}
-	// Tick lets time pass; Effects.Wake says when the next one is due.
+	// Tick runs the expired timers. The host must send it no later than Effects.Wake.
 	Tick struct{}
-	// Durable says that the appends up to Through would survive power loss.
+	// Durable reports that all appends up to and including Through have been synced to disk.
 	Durable struct{ Through Position }
-	// Applied says that the state machine has executed everything up to Through.
+	// Applied reports that the state machine has executed all instances up to and including
+	// Through.
 	Applied struct{ Through Instance }
-	// DropMaster tells a master to step down and not to campaign for a while.
+	// DropMaster makes a master step down and refrain from campaigning for two lease periods.
 	DropMaster struct{}
-	// BootstrapWithout lets the first boot go on without the named voters, on an
-	// operator's order.
+	// BootstrapWithout is an admin request to bootstrap the cluster without waiting for the named
+	// voters.
 	BootstrapWithout struct{ Names []string }
-	// HandOver tells a master to let another node lead (NoSeat: the one that fits best). An Outcome
-	// with the request id says whether it did.
+	// HandOver asks the master to transfer leadership to the node To, or to the most suitable node
+	// if To is NoSeat. The result is reported in an Outcome with the same RequestID.
 	HandOver struct {
 		To        Seat
 		RequestID RequestID
-		Temporary bool // as after DropMaster, a preferred node comes back by itself
+		// Temporary allows a preferred master to reclaim leadership later, as it does after
+		// DropMaster.
+		Temporary bool
 	}
-	// Maintenance says that an operator's work on this node's files has begun (Running), or has ended.
+	// Maintenance reports that an operator's maintenance of this node's files has started or ended.
+	// A preferred master does not ask for leadership while Running is set.
 	Maintenance struct{ Running bool }
-	// Waive takes a datacentre out of the locality rule, or back in, on an
-	// operator's order (locality.go).
+	// Waive is an admin request to exempt a datacentre from the locality quorum rule or, if Waived
+	// is false, to require its votes again (see locality.go).
 	Waive struct {
 		Datacentre string
 		Waived     bool
 		RequestID  RequestID
 	}
-	// Digests are new digests of the own state machine.
+	// Digests delivers new digests computed by the local state machine.
 	Digests struct{ Digests []Digest }
-	// Installing says that the host began to install a snapshot (On), or gave up.
+	// Installing reports that the host has started to install a snapshot or, if On is false, has
+	// abandoned the installation.
 	Installing struct{ On bool }
-	// Installed says that the state machine durably is what it was after instance
-	// Through, with the setting in force then.
+	// Installed reports that the state machine has been durably replaced by a snapshot taken after
+	// instance Through. Setting is the encoded Setting that was in force at that instance.
 	Installed struct {
 		Through Instance
 		Setting []byte
 	}
-	// Rebuild says that the state machine is lost and the log can't replay it.
+	// Rebuild reports that the state machine has been lost and cannot be rebuilt from the local
+	// log, so the node needs a snapshot.
 	Rebuild struct{}
-	// Freeze lets a master propose a freeze point (KindCheckpoint).
+	// Freeze asks the master to propose a freeze point (KindCheckpoint), at which every node starts
+	// a checkpoint.
 	Freeze struct{}
-	// ChangeMembers is an operator's order about members; its Outcome comes in the same Step.
+	// ChangeMembers submits a membership request. Its Outcome is returned by the same Step.
 	ChangeMembers struct {
 		Request   MemberRequest
 		RequestID RequestID
 	}
-	// Meet gives a seat to a node that neither file nor log has named, and that speaks to this one.
-	Meet struct{ Name string }
+	// AddPeer adds a node to the peer table. The host uses it when it is contacted by a node that
+	// appears in neither the configuration file nor the log.
+	AddPeer struct{ Name string }
 )
 
 func (Deliver) isInput()          {}
@@ -76,82 +85,88 @@ func (Installing) isInput()       {}
 func (Installed) isInput()        {}
 func (Rebuild) isInput()          {}
 func (ChangeMembers) isInput()    {}
-func (Meet) isInput()             {}
+func (AddPeer) isInput()          {}
 func (Freeze) isInput()           {}
 
-// Effects is what Step asks of its host, in the order in which to carry it out.
-// It is valid until the next Step; what its slices point at is immutable.
+// Effects lists the actions that the host must perform after a Step, in the order of the fields. It
+// is valid until the next Step. The values and messages that it references must not be modified.
 type Effects struct {
-	// Append are records to add to the log as append number Position, with State
-	// in the header. Save without records still asks for a batch (a promise).
+	// Append contains records to write to the log as one batch, with State in the batch header.
+	// Position is the sequence number of the most recently requested batch. If Save is set, a batch
+	// must be written even if there are no records, for example to persist a promise.
 	Append   []Record
 	Save     bool
 	State    HardState
 	Position Position
 
-	// Send may leave at once. SendAfterSync may leave only when the log is durable
-	// up to Position, whether or not this Step appended anything.
+	// The messages in Send may be sent immediately. The messages in SendAfterSync must be held
+	// until the log is durable up to Position, even if this Step appended nothing. Otherwise a
+	// crash could erase a promise or vote that another node has already counted.
 	Send          []Envelope
 	SendAfterSync []Envelope
 
-	// Commit is the commit index: the host applies through it, in order.
+	// Commit is the commit index. The host applies the entries up to it, in order.
 	Commit Instance
 
-	// Failed are the requests that will get no answer from apply.
+	// Failed lists the requests that will not get a result from the state machine.
 	Failed []Failure
-	// Proposed says in which instance each request was proposed; apply answers them. A request is
-	// listed again if its value is proposed anew in a higher ballot.
+	// Proposed lists the instance and ballot in which each request was proposed. The host responds
+	// to the request when it applies that instance. A request is listed again if its value is
+	// proposed again in a higher ballot.
 	Proposed []Proposed
 
-	// Feed says which node gets which chosen entries; the host reads them from the log and sends
-	// them as Entries. The bytes don't pass through core.
+	// Feed lists ranges of chosen entries that the host must read from the log and send to peers as
+	// Entries messages. The entries themselves do not pass through the Node.
 	Feed []Feed
 
-	// Install asks for a snapshot. Relay are snapshot messages for the host, from
-	// nodes of this cluster.
+	// Install lists peers from which the host should fetch a snapshot. Relay contains snapshot
+	// messages from nodes of this cluster, which the host handles itself.
 	Install []SnapshotSource
 	Relay   []Envelope
 
-	// Outcomes answer HandOver, Waive and ChangeMembers.
+	// Outcomes contains the results of HandOver, Waive and ChangeMembers requests.
 	Outcomes []Outcome
 
-	// PeersChanged says that Node.Peers has changed. The messages above use the new seats.
+	// PeersChanged reports that the result of Node.Peers may have changed. The messages in these
+	// Effects are addressed using the new peer table.
 	PeersChanged bool
 
-	// Wake is when the next Tick is due at the latest.
+	// Wake is the latest time at which the host must call Step again, with a Tick if there is no
+	// other input.
 	Wake Time
 
-	// Trace are the spec actions that this Step took, in order.
+	// Trace lists, in order, the actions of the TLA+ specification that this Step performed.
 	Trace []Event
 }
 
-// Failure says that a request's value won't be answered by apply.
+// Failure reports that a proposed request will not get a result from the state machine.
 type Failure struct {
 	RequestID RequestID
 	Reason    FailureReason
 }
 
-// Outcome answers an operator's request. Programs go by Reason; Text is for people, and may change.
+// Outcome is the result of an admin request. Programs should inspect only Reason. Text is a
+// human-readable explanation that may change between versions.
 type Outcome struct {
 	RequestID RequestID
 	Reason    Reason
-	Text      string // "" if it is done
+	Text      string // empty on success
 }
 
-// Reason says why an operator's request is not done.
+// Reason classifies the Outcome of an admin request.
 type Reason uint8
 
-// The reasons.
+// The possible results of an admin request.
 const (
-	ReasonNone      Reason = iota // it is done
-	ReasonPending                 // it is under way: repeat it
-	ReasonNotMaster               // nothing happened: ask another node
-	ReasonTryAgain                // it may or may not have happened, and can be repeated
-	ReasonOnlyVoter               // no other node could ever take over
-	ReasonRefused                 // for what the text says
+	ReasonNone      Reason = iota // the request succeeded
+	ReasonPending                 // the request is in progress and should be repeated
+	ReasonNotMaster               // the request had no effect and should go to another node
+	ReasonTryAgain                // the result is unknown, and it is safe to retry
+	ReasonOnlyVoter               // there is no other voter that could become master
+	ReasonRefused                 // the request was rejected, as explained in Outcome.Text
 )
 
-// String returns the word that stands for the reason in every version.
+// String returns the name of the reason. The names are stable across versions.
 func (r Reason) String() string {
 	return [...]string{"none", "pending", "not-master", "try-again", "only-voter", "refused"}[r]
 }
@@ -160,11 +175,12 @@ var (
 	done           = Outcome{}
 	notMaster      = Outcome{Reason: ReasonNotMaster, Text: "this node is not the master"}
 	onlyVoter      = Outcome{Reason: ReasonOnlyVoter, Text: "this node is the only voter"}
-	votersChanging = Outcome{Reason: ReasonTryAgain, Text: "the voters are changing at this moment: try again"}
-	steppedDown    = Outcome{Reason: ReasonTryAgain, Text: "the master stepped down before that was chosen: it may be or not; try again"}
+	votersChanging = Outcome{Reason: ReasonTryAgain, Text: "a change of voters is in progress: try again"}
+	steppedDown    = Outcome{Reason: ReasonTryAgain, Text: "the master stepped down before the request was committed, so it may or may not take effect: try again"}
 )
 
-// refusedFor is a refusal with a text; without one it is done.
+// refusedFor returns an Outcome that rejects a request with the given explanation, or a successful
+// Outcome if text is empty.
 func refusedFor(text string) Outcome {
 	if text == "" {
 		return done
@@ -172,28 +188,31 @@ func refusedFor(text string) Outcome {
 	return Outcome{Reason: ReasonRefused, Text: text}
 }
 
-// FailureReason tells a client what it may conclude.
+// FailureReason indicates whether a failed proposal may still take effect.
 type FailureReason uint8
 
-// The reasons.
+// The reasons for which a proposal fails.
 const (
-	NotMaster      FailureReason = 1 + iota // nothing was sent: safe to try elsewhere
-	OutcomeUnknown                          // it may yet be chosen, or never
+	NotMaster      FailureReason = 1 + iota // never proposed, so it is safe to retry on another node
+	OutcomeUnknown                          // the value may or may not be chosen eventually
 )
 
-// Proposed says where a request's value was proposed. A ballot proposes one value per
-// instance: if the entry chosen there is of that ballot, it is this request's. Equal bytes
-// prove nothing, for two clients may ask for the same.
+// Proposed records the ballot and instance in which a request's value was proposed.
+//
+// A ballot proposes at most one value per instance, so the request succeeded if the entry chosen at
+// Instance has this Ballot. Comparing the values is not sufficient. Two clients may submit
+// identical updates, for example to acquire the same lock, and both would appear to have succeeded.
 type Proposed struct {
 	RequestID RequestID
 	Ballot    Ballot
 	Instance  Instance
 }
 
-// Feed asks the host to send the chosen entries From..Through to a seat (fewer
-// if they are many: a chunk), in an Entries message within Envelope.
+// Feed asks the host to send the chosen entries in the range [From, Through] to a peer in an
+// Entries message. If the range is large, the host may send only a prefix.
 type Feed struct {
-	Envelope Envelope // addressed; Msg is nil and becomes *Entries
+	// Envelope is already addressed. The host sets its Msg field to the *Entries message.
+	Envelope Envelope
 	From     Instance
 	Through  Instance
 	Commit   Instance

@@ -5,26 +5,30 @@ import (
 	"time"
 )
 
-// election is a node's campaign to become master. It begins with a pre-vote, which has no durable
-// effect, so that a slow or half connected node disturbs no master. Phase 1 follows. campaignDueAt
-// says when a follower begins one.
+// election holds the state of this node's campaign to become master. A campaign starts with a
+// pre-vote, which has no durable effect, so that a slow or partially connected node cannot disrupt
+// a working master. Paxos phase 1 follows if a majority grants the pre-vote.
 type election struct {
-	campaignAt   Time // the election timeout; each heartbeat puts it off
-	abstainUntil Time // a master that stepped down doesn't campaign before this
+	campaignAt   Time // election timeout, reset by every heartbeat
+	abstainUntil Time // earliest time to campaign after stepping down as master
 
-	from                 Instance // the first instance that the campaign is for
-	preVoteBallot        Ballot   // the ballot that the pre-vote asks about, and startCandidacy uses
-	granted              SeatSet  // voters that granted the pre-vote or, to a candidate, promised
-	promises             []receivedPromise
-	retryAt              Time          // when the PreVote or Prepare is sent again
-	retryBackoff         time.Duration // longest wait before a retry after RefusedGrant; doubles
-	deadline             Time          // when this campaign is abandoned
-	failedElections      int           // candidacies and masterships that timed out since something was chosen
-	retryInterval        time.Duration // between repeats of a PreVote or Prepare
-	highestRound         uint64        // highest round heard of
-	campaignWhenCaughtUp bool          // the end of the catch-up brings campaignAt forward
+	from          Instance // first instance covered by the campaign
+	preVoteBallot Ballot   // ballot of the pre-vote, and of the candidacy that follows
+	granted       SeatSet  // voters that granted the pre-vote or the promise
+	promises      []receivedPromise
+	retryAt       Time // when to resend the PreVote or Prepare
+	// retryBackoff is the maximum delay before resending a Prepare that was rejected with
+	// RefusedGrant. It doubles with every retry.
+	retryBackoff time.Duration
+	deadline     Time // when to abandon the campaign
+	// failedElections counts the ballots in which this node timed out, as candidate or as new
+	// master, since the commit index last advanced.
+	failedElections      int
+	retryInterval        time.Duration // interval between retransmissions of a PreVote or Prepare
+	highestRound         uint64        // highest ballot round reported by a peer
+	campaignWhenCaughtUp bool          // campaign as soon as the catch-up completes
 	readiness            readiness
-	inMaintenance        bool // see onMaintenance
+	inMaintenance        bool // an operator is maintaining this node's files
 	lagBackoff           lagBackoff
 }
 
@@ -33,9 +37,10 @@ type receivedPromise struct {
 	entries []Entry
 }
 
-// maxTimeoutDoublings is how often failed elections double a candidate's timeout. Promises carry the
-// undecided values, which may have taken most of a lease period to reach the voters, and take as
-// long again.
+// maxTimeoutDoublings limits how many times the election timeouts double after failed elections.
+// The timeouts must be able to grow because promises carry the undecided values. On a slow link,
+// those may have taken most of a lease period to reach the voters, and take as long to reach the
+// candidate.
 const maxTimeoutDoublings = 3
 
 func (e *election) clear() {
@@ -47,8 +52,11 @@ func (e *election) clear() {
 	e.deadline = Never
 }
 
-// bestEntries returns, for the instances above commit that any promise reports,
-// the entry of the highest ballot (P2c: Paxos Made Simple, 2.2).
+// bestEntries returns, for each instance above commit that appears in a promise, the entry with the
+// highest ballot.
+//
+// A new master must propose exactly these values. Any of them may already be chosen, so proposing a
+// different value could decide the same instance twice (Paxos Made Simple, section 2.2, P2c).
 func (e *election) bestEntries(commit Instance) []Entry {
 	var best []Entry
 	for _, p := range e.promises {
@@ -67,24 +75,25 @@ func (e *election) bestEntries(commit Instance) []Entry {
 	}
 	for k, entry := range best {
 		if entry.Value == nil {
-			assertf("no promise reports instance %d, one reports %d", int(commit)+1+k, int(commit)+len(best))
+			assertf("promises contain a gap: instance %d is missing, but instance %d is present", int(commit)+1+k, int(commit)+len(best))
 		}
 	}
 	return best
 }
 
-// campaignAfter resets the election timeout to d after from; later if a preferred node should go
-// first.
+// campaignAfter sets the election timeout to from+d, plus an extra delay if a preferred master
+// should campaign first.
 func (n *Node) campaignAfter(from Time, d time.Duration) {
 	n.election.campaignAt = from.Add(d + n.delayForPreferred())
 }
 
-// mayCampaign says whether this node could become master at all now.
+// mayCampaign reports whether this node is currently allowed to start a campaign.
 func (n *Node) mayCampaign() bool {
 	return n.readyToLead() && !n.Exhausted() && n.refusal(n.nextBallot()) == 0 && (n.now >= n.election.abstainUntil || n.onlyElectable())
 }
 
-// nextBallot is an own ballot above all that this node heard of.
+// nextBallot returns a ballot owned by this node that is higher than the ballots it has promised or
+// seen promised.
 func (n *Node) nextBallot() Ballot {
 	return ballotAbove(max(n.acceptor.promised.Round, n.election.highestRound, n.lease.released.Round), n.identity.member)
 }
@@ -99,8 +108,9 @@ func (n *Node) followerWake() Time {
 	return min(n.campaignDueAt(), n.releaseWake())
 }
 
-// campaignDueAt is when a follower that is ready to lead campaigns: its election timeout has passed,
-// it honours no other node's lease, and it abstains no longer.
+// campaignDueAt returns the time at which an eligible follower starts a campaign. That is when its
+// election timeout, any lease it granted to another node, and any back-off after stepping down have
+// all expired.
 func (n *Node) campaignDueAt() Time {
 	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
 	if !n.onlyElectable() {
@@ -109,8 +119,8 @@ func (n *Node) campaignDueAt() Time {
 	return due
 }
 
-// CampaignsAt is when this node would campaign if it gave up the snapshot that it
-// installs; Never: it may not lead.
+// CampaignsAt returns the time at which this node would start a campaign if it were not installing
+// a snapshot. It returns Never if the node is not a follower or is not eligible to become master.
 func (n *Node) CampaignsAt() Time {
 	if n.proposer.role != RoleFollower || !n.eligibleToLead() {
 		return Never
@@ -118,8 +128,8 @@ func (n *Node) CampaignsAt() Time {
 	return n.campaignDueAt()
 }
 
-// tickFollower starts a campaign once the election timeout has passed. A voter that may not lead
-// asks its peers what is chosen instead.
+// tickFollower starts a campaign once the election timeout has expired. A voter that cannot become
+// master polls its peers for newly chosen entries instead.
 func (n *Node) tickFollower() {
 	n.tickRelease()
 	switch {
@@ -132,17 +142,18 @@ func (n *Node) tickFollower() {
 	}
 }
 
-// votesWithoutCampaigning says whether this node is a voter that may not lead: it isn't electable,
-// lacks entries of earlier epochs, or its vote doesn't count at present.
+// votesWithoutCampaigning reports whether this node is a voter that cannot become master. This is
+// the case if it is a witness or is excluded by the configuration, lacks entries from earlier
+// epochs, or is temporarily unable to vote.
 func (n *Node) votesWithoutCampaigning() bool {
 	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
 }
 
-// startPreVote asks whether a ballot above all that this node heard of would be
-// promised.
+// startPreVote begins a campaign by asking the other voters whether they would promise this node's
+// next ballot.
 func (n *Node) startPreVote() {
 	n.election.clear()
-	n.proposer.role = RoleAsking
+	n.proposer.role = RolePreCandidate
 	n.election.from = n.learner.commit + 1
 	n.election.preVoteBallot = n.nextBallot()
 	n.election.granted = SeatSet(0).With(n.cfg.Self)
@@ -160,7 +171,7 @@ func (n *Node) sendPreVote() {
 }
 
 func (n *Node) onPreVoteGranted(from Seat, m *PreVoteGranted) {
-	if n.proposer.role != RoleAsking || m.B != n.election.preVoteBallot {
+	if n.proposer.role != RolePreCandidate || m.B != n.election.preVoteBallot {
 		return
 	}
 	n.election.granted = n.election.granted.With(from)
@@ -169,15 +180,19 @@ func (n *Node) onPreVoteGranted(from Seat, m *PreVoteGranted) {
 	}
 }
 
-// campaignNow skips the pre-vote. It is for a node that knows that there is no master.
+// campaignNow starts Paxos phase 1 without a pre-vote. It is used when the previous master is known
+// to have stepped down.
 func (n *Node) campaignNow() {
 	n.election.clear()
 	n.election.preVoteBallot = n.nextBallot()
 	n.startCandidacy()
 }
 
-// startCandidacy promises the ballot to itself; Prepare leaves only when that
-// is durable (spec: StartElection), so no two processes ever use the same ballot.
+// startCandidacy starts Paxos phase 1 by promising the new ballot locally (spec: StartElection).
+//
+// The Prepare messages are sent only after that promise is durable. Otherwise the node could crash,
+// reuse the ballot after restarting, and propose two different values for one instance in the same
+// ballot.
 func (n *Node) startCandidacy() {
 	if n.refusal(n.election.preVoteBallot) != 0 || n.election.preVoteBallot == n.acceptor.promised {
 		n.abandonCampaign(n.jitter())
@@ -206,8 +221,8 @@ func (n *Node) sendPrepare() {
 	}
 }
 
-// resendPrepare repeats the Prepare, unless the first still waits for the sync: behind a slow disk
-// the copies would pile up and leave together.
+// resendPrepare retransmits the Prepare, unless the original is still waiting for the fsync. With a
+// slow disk, the copies would otherwise queue up and all be sent at once.
 func (n *Node) resendPrepare() {
 	n.election.retryBackoff *= 2
 	n.election.retryAt = n.now.Add(n.election.retryInterval)
@@ -216,19 +231,21 @@ func (n *Node) resendPrepare() {
 	}
 }
 
-// countOwnPromise counts this node once its promise is durable.
+// countOwnPromise counts this node's own promise towards the election quorum once the promise is
+// durable.
 func (n *Node) countOwnPromise() {
 	if n.log.durable.promised == n.proposer.ballot {
 		n.addPromise(n.cfg.Self, n.acceptor.suffix(n.election.from))
 	}
 }
 
-// onPromise counts a promise for the present campaign; a majority of them makes this node master.
+// onPromise counts a promise for the current campaign. The node becomes master once a majority of
+// the voters has promised.
 func (n *Node) onPromise(from Seat, m *Promise) {
 	if n.proposer.role != RoleCandidate || m.B != n.proposer.ballot || m.From != n.election.from {
 		return
 	}
-	if m.Commit >= m.From { // an honest acceptor says Behind
+	if m.Commit >= m.From { // a correct acceptor would have sent Behind instead
 		n.onBehind(from, &Behind{B: m.B, Commit: m.Commit})
 		return
 	}
@@ -244,7 +261,7 @@ func (n *Node) onPromise(from Seat, m *Promise) {
 	n.addPromise(from, m.Entries)
 }
 
-// consecutive reports whether the entries start at from and have no hole.
+// consecutive reports whether the entries start at instance from and contain no gaps.
 func consecutive(entries []Entry, from Instance) bool {
 	for k, e := range entries {
 		if e.Instance != from+Instance(k) {
@@ -266,29 +283,31 @@ func (n *Node) addPromise(seat Seat, entries []Entry) {
 	}
 }
 
-// onBehind ends a campaign: a node that lacks chosen entries can't become master. It catches up, and
-// then campaigns again. If the peer is lost or withholds the entries, it campaigns after a while all
-// the same (LVMUT_leadbehind).
+// onBehind abandons the campaign, because a node that lacks chosen entries cannot become master.
+// The node campaigns again once it has caught up, or after a timeout in case the peer has failed
+// (TLA+ model LVMUT_leadbehind). The campaign continues if the peer has already proved unable to
+// deliver the entries.
 func (n *Node) onBehind(from Seat, m *Behind) {
-	n.heardCommit(from, m.Commit)
-	campaigning := n.proposer.role == RoleAsking && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot
+	n.notePeerCommit(from, m.Commit)
+	campaigning := n.proposer.role == RolePreCandidate && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot
 	if campaigning && m.Commit > n.learner.commit && !n.withholdsEntries(from) {
 		n.leaveBallot()
 		n.campaignWhenCaughtUp()
 	}
 }
 
-// campaignWhenCaughtUp schedules a campaign for when this node has the chosen entries that it heard
-// of, or after a timeout if they don't come.
+// campaignWhenCaughtUp schedules a campaign for when this node has fetched the chosen entries that
+// it lacks, or after a timeout if they do not arrive.
 func (n *Node) campaignWhenCaughtUp() {
 	n.election.campaignWhenCaughtUp = true
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onNack handles a refusal. Refusals only save time: safety never depends on one.
+// onNack handles a rejection from an acceptor. Rejections only speed up recovery, and safety never
+// depends on receiving one.
 func (n *Node) onNack(from Seat, m *Nack) {
 	n.election.highestRound = max(n.election.highestRound, m.Promised.Round)
-	n.heardCommit(from, m.Commit)
+	n.notePeerCommit(from, m.Commit)
 	switch n.proposer.role {
 	case RoleMaster:
 		if m.B == n.proposer.ballot && m.Reason == RefusedPromised {
@@ -301,10 +320,11 @@ func (n *Node) onNack(from Seat, m *Nack) {
 		if m.B == n.proposer.ballot && m.Reason == RefusedPromised && n.proposer.ballot.Less(m.Promised) {
 			n.abandonCampaign(n.jitter())
 		}
-		if m.B == n.proposer.ballot && m.Reason == RefusedGrant { // a Release may be on its way
+		// The acceptor may be about to receive a Release from the previous master, so retry soon.
+		if m.B == n.proposer.ballot && m.Reason == RefusedGrant {
 			n.election.retryAt = min(n.election.retryAt, n.now.Add(n.election.retryBackoff))
 		}
-	case RoleAsking:
+	case RolePreCandidate:
 		if m.B == n.election.preVoteBallot && m.Reason == RefusedPromised {
 			n.election.deadline = min(n.election.deadline, n.now.Add(n.election.retryInterval+n.jitter()))
 		}
@@ -312,13 +332,14 @@ func (n *Node) onNack(from Seat, m *Nack) {
 	}
 }
 
-// abandonCampaign ends a campaign; the next one begins after d at the earliest.
+// abandonCampaign ends the current campaign and waits at least d before starting the next one.
 func (n *Node) abandonCampaign(d time.Duration) {
 	n.leaveBallot()
 	n.campaignAfter(n.now, d)
 }
 
-// tickElection repeats the PreVote or Prepare, or abandons the campaign at its deadline.
+// tickElection retransmits the PreVote or Prepare, or abandons the campaign if its deadline has
+// passed.
 func (n *Node) tickElection() {
 	switch {
 	case n.now >= n.election.deadline:
@@ -326,7 +347,7 @@ func (n *Node) tickElection() {
 			n.election.failedElections++
 		}
 		n.abandonCampaign(n.election.retryInterval + n.jitter())
-	case n.now >= n.election.retryAt && n.proposer.role == RoleAsking:
+	case n.now >= n.election.retryAt && n.proposer.role == RolePreCandidate:
 		n.sendPreVote()
 	case n.now >= n.election.retryAt:
 		n.resendPrepare()

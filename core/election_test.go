@@ -22,7 +22,7 @@ func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 	s.wait(testLease)
 	b := sent[*PreVote](s.eff.Send).B
 	for _, from := range []Seat{3, 3, 4} {
-		require.Equal(t, RoleAsking, n.Role())
+		require.Equal(t, RolePreCandidate, n.Role())
 		s.hear(from, &PreVoteGranted{B: b})
 	}
 	s.synced()
@@ -41,11 +41,11 @@ func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	old := sent[*PreVote](s.eff.Send).B
 	s.hear(2, &Nack{B: old, Reason: RefusedPromised, Promised: b2})
 	s.hear(1, &Nack{B: old, Reason: RefusedPromised, Promised: Ballot{1, 2}})
-	for from := s.now; s.n.election.preVoteBallot == old || s.n.Role() != RoleAsking; s.wait(testLease / 10) {
+	for from := s.now; s.n.election.preVoteBallot == old || s.n.Role() != RolePreCandidate; s.wait(testLease / 10) {
 		require.Less(t, s.now.Sub(from), 9*testLease, "it asks about a higher ballot")
 	}
 	s.hear(1, &PreVoteGranted{B: old})
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 	require.True(t, s.n.Promised().IsZero())
 	s.hear(1, &PreVoteGranted{B: s.n.election.preVoteBallot})
 	require.Equal(t, RoleCandidate, s.n.Role())
@@ -54,7 +54,7 @@ func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 
 // Questions are repeated, and then given up.
 func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
-	for _, role := range []Role{RoleAsking, RoleCandidate} {
+	for _, role := range []Role{RolePreCandidate, RoleCandidate} {
 		s := newSolo(t, Restored{})
 		s.wait(testLease)
 		if role == RoleCandidate {
@@ -72,7 +72,7 @@ func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
 		require.Equal(t, RoleFollower, s.n.Role())
 		require.GreaterOrEqual(t, again, 2, "%v", role)
 		s.wait(testLease)
-		require.Equal(t, RoleAsking, s.n.Role(), "and it tries again")
+		require.Equal(t, RolePreCandidate, s.n.Role(), "and it tries again")
 	}
 }
 
@@ -124,7 +124,7 @@ func TestNack_EndsOnlyACampaignInItsOwnBallot(t *testing.T) {
 		{"granted", Nack{Reason: RefusedGrant, Promised: b3}, true},
 	} {
 		s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
-		b := s.stand()
+		b := s.campaign()
 		s.synced()
 		m := c.m
 		if m.B.IsZero() {
@@ -136,7 +136,7 @@ func TestNack_EndsOnlyACampaignInItsOwnBallot(t *testing.T) {
 		require.Equal(t, c.what == "granted", sent[*Prepare](s.eff.SendAfterSync) != nil, c.what)
 	}
 	s := newSolo(t, Restored{})
-	s.hear(2, &Nack{B: s.stand(), Reason: RefusedGrant, Commit: 4})
+	s.hear(2, &Nack{B: s.campaign(), Reason: RefusedGrant, Commit: 4})
 	require.Equal(t, &Fetch{From: 1, Through: 4}, sent[*Fetch](s.eff.Send))
 }
 
@@ -159,7 +159,7 @@ func TestNack_BumpsAMastersBallotOnlyOverAPromise(t *testing.T) {
 		}
 		s.hear(2, &m)
 		s.wait(testLease * 2 / 5)
-		require.Equal(t, c.lifts, s.n.Role() == RoleAsking, c.what)
+		require.Equal(t, c.lifts, s.n.Role() == RolePreCandidate, c.what)
 		require.Equal(t, !c.lifts, s.n.Role() == RoleMaster, c.what)
 	}
 }
@@ -171,7 +171,7 @@ func TestBehind_EndsACampaignThatLacksSomething(t *testing.T) {
 		stays bool
 	}{{Behind{Commit: 4}, true}, {Behind{Commit: 5}, false}, {Behind{B: Ballot{1, 1}, Commit: 5}, true}} {
 		s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 4}})
-		b := s.stand()
+		b := s.campaign()
 		if c.m.B.IsZero() {
 			c.m.B = b
 		}
@@ -217,11 +217,11 @@ func TestStepDown_TheOnlyElectableNodeCampaignsAgainAtOnce(t *testing.T) {
 		cfg.Masters = masters
 		n, err := New(cfg, Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 		require.NoError(t, err)
-		n.identity.answered = 0b111 // its start is long ago
+		n.identity.probeReplies = 0b111 // its start is long ago
 		s := (&solo{t: t, n: n, now: 1000, g: soloGenesis()}).reign()
 		s.step(DropMaster{})
 		require.Equal(t, masters == 0b001, s.eff.Wake < s.now.Add(testLease/2))
 		s.wait(testLease / 2)
-		require.Equal(t, masters == 0b001, n.Role() == RoleAsking)
+		require.Equal(t, masters == 0b001, n.Role() == RolePreCandidate)
 	}
 }

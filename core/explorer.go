@@ -8,17 +8,20 @@ import (
 	"slices"
 )
 
-// What only the explorer and tests need of a Node: copies, and a canonical encoding by which
-// they recognise a state that they have seen. A server calls nothing in this file.
+// This file supports the state-space explorer and tests. It provides copies of a Node, and a
+// canonical encoding of its state that lets the explorer recognize states that it has already
+// visited. The server does not use it.
 
-// Clone returns an independent copy of the node, for explorers. Values are
-// shared: they are immutable.
+// Clone returns an independent copy of the node for state-space exploration. Immutable data, such
+// as values, is shared with the original.
 func (n *Node) Clone() *Node {
 	c := *n
 	c.identity.otherVoters = slices.Clone(n.identity.otherVoters)
 	c.identity.blankIncarnations = slices.Clone(n.identity.blankIncarnations)
 	c.locality.waiting = slices.Clone(n.locality.waiting)
-	for k := range n.digests.kept { // what its elements hold is replaced, never changed
+	// A shallow copy of each digest is sufficient, because its list of mismatches is copied on
+	// write.
+	for k := range n.digests.kept {
 		c.digests.kept[k] = slices.Clone(n.digests.kept[k])
 	}
 	c.acceptor.accepted = slices.Clone(n.acceptor.accepted)
@@ -35,10 +38,13 @@ func (n *Node) Clone() *Node {
 	return &c
 }
 
-// Forget drops what no later Step looks at, so that nodes that will behave alike have equal
-// encodings: the number of appends so far, outdated news of peers, and what peers acknowledged.
-// Positions then count from the durable one; Forget returns by how much they went down. dropProgress
-// also drops the voters' progress, which is right only if the node will never hand over.
+// Forget normalizes the node so that the explorer can merge equivalent states. It discards the
+// absolute log positions, outdated information about peers, and the peers' acknowledgements. Log
+// positions become relative to the durable position, and Forget returns the amount that it
+// subtracted from them.
+//
+// If dropProgress is set, Forget also discards the master's view of each voter's progress. This is
+// valid only if the node will never transfer leadership.
 func (n *Node) Forget(dropProgress bool) Position {
 	was := n.log.durablePosition
 	n.log.lastPosition -= was
@@ -71,9 +77,10 @@ func (n *Node) Forget(dropProgress bool) Position {
 	return was
 }
 
-// forgetMembers is the part of Forget about members. The explorer proposes its one change of voters
-// itself, so applicants and files don't matter. Nor does fetchedFrom of a voter that stays one: its entries
-// are accepted unasked.
+// forgetMembers normalizes the membership state for Forget. The explorer proposes its single change
+// of voters directly, so applicants and peer configurations are irrelevant. fetchedFrom is also
+// irrelevant for a node that remains a voter, because entries from voters are accepted without a
+// prior Fetch.
 func (n *Node) forgetMembers() {
 	n.proposer.admissions.due = false
 	if n.members.newestEpoch <= n.members.Epoch {
@@ -82,7 +89,7 @@ func (n *Node) forgetMembers() {
 	for k := range n.learner.peers {
 		p := &n.learner.peers[k]
 		p.applicant = applicant{}
-		p.file = heardFile{}
+		p.config = peerConfig{}
 		if p.epoch <= n.members.Epoch {
 			p.epoch = 0
 		}
@@ -97,22 +104,23 @@ func (n *Node) forgetMembers() {
 	}
 }
 
-// AppendState appends the canonical encoding of the protocol state: equal bytes
-// mean equal behaviour, timers apart. AppendTimers appends those.
+// AppendState appends a canonical encoding of the protocol state to dst. Two nodes with equal
+// encodings behave identically, apart from their timers, which AppendTimers encodes.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeState(&c)
 	return c.written
 }
 
-// AppendTimers appends every time and the jitter's generator.
+// AppendTimers appends an encoding of the node's timers, back-off state and random number generator
+// to dst.
 func (n *Node) AppendTimers(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeTimers(&c)
 	return c.written
 }
 
-// Fingerprint hashes the protocol state.
+// Fingerprint returns a hash of the protocol state as encoded by AppendState.
 func (n *Node) Fingerprint() uint64 {
 	h := fnv.New64a()
 	h.Write(n.AppendState(nil))
@@ -121,8 +129,8 @@ func (n *Node) Fingerprint() uint64 {
 
 var errState = errors.New("core: malformed node state")
 
-// LoadState replaces the node's state by what AppendState and AppendTimers
-// wrote for a node of the same configuration.
+// LoadState replaces the node's state with the output of AppendState and AppendTimers from a node
+// with the same configuration. It returns an error if either encoding is malformed.
 func (n *Node) LoadState(state, timers []byte) error {
 	for _, part := range []struct {
 		b    []byte
@@ -138,8 +146,8 @@ func (n *Node) LoadState(state, timers []byte) error {
 	return nil
 }
 
-// codeState visits every field of the protocol state, in one order for writing
-// and reading, so that the two can't drift apart.
+// codeState encodes or decodes the protocol state, depending on the mode of c. Using one function
+// for both directions keeps the encoder and decoder consistent.
 func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
@@ -172,18 +180,19 @@ func (n *Node) codeState(c *coder) {
 	c.ballot(&n.lease.quarantineBallot)
 	c.ballot(&n.lease.released)
 	word(c, &n.lease.round)
-	word(c, &n.lease.heardMaster)
+	word(c, &n.lease.seenMaster)
 	n.codeLog(c)
 	n.codeMembers(c)
 }
 
-// codeMembers visits what the setting doesn't tell of members, and seats those that it does.
+// codeMembers encodes or decodes the membership state that is not part of the Setting. When
+// decoding, it also rebuilds the voters and quorums from the Setting.
 func (n *Node) codeMembers(c *coder) {
-	if n.cfg.speaks() >= membersVersion {
-		met := slices.Clone(n.cfg.Seats[len(n.members.file):])
+	if n.cfg.maxVersion() >= membersVersion {
+		met := slices.Clone(n.cfg.Seats[len(n.members.configured):])
 		list(c, &met, func(s *SeatConfig) { c.string(&s.Name); c.bool(&s.Learner) })
 		if !c.encode {
-			n.cfg.Seats = slices.Concat(n.members.file, met)
+			n.cfg.Seats = slices.Concat(n.members.configured, met)
 		}
 		n.codeAdmissions(c)
 	}
@@ -210,8 +219,8 @@ func (n *Node) codeAdmissions(c *coder) {
 		c.instance(&p.epoch)
 		c.bytes(p.fetchedFrom[:])
 		c.applicant(&p.applicant)
-		word(c, &p.file.voters)
-		word(c, &p.file.heardAt)
+		word(c, &p.config.voters)
+		word(c, &p.config.seenAt)
 	}
 }
 
@@ -253,7 +262,7 @@ func (n *Node) codeIdentity(c *coder) {
 	word(c, &n.identity.blanks)
 	list(c, &n.identity.blankIncarnations, func(i *Incarnation) { c.bytes(i[:]) })
 	word(c, &n.identity.bootstrapWithout)
-	word(c, &n.identity.answered)
+	word(c, &n.identity.probeReplies)
 	c.bool(&n.identity.joins)
 	n.identity.electionQuorum = Majority(n.identity.voters)
 }
@@ -281,7 +290,7 @@ func (n *Node) codeDigests(c *coder) {
 			list(c, &m.differ, func(d *seatSum) { word(c, &d.seat); c.bytes(d.sum[:]) })
 		})
 		c.instance(&n.digests.verified[k])
-		c.instance(&n.digests.doubt[k])
+		c.instance(&n.digests.disputed[k])
 	}
 	word(c, &n.digests.verdict)
 	word(c, &n.digests.freezes)
@@ -338,7 +347,7 @@ func (n *Node) codeTimers(c *coder) {
 		&n.learner.fetchDeadline, &n.election.campaignAt, &n.election.abstainUntil, &n.election.retryAt, &n.election.deadline,
 		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
 		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,
-		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.progressAt, &n.lease.heardMasterUntil, &n.leap.nextAt,
+		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.progressAt, &n.lease.seenMasterUntil, &n.leap.nextAt,
 		&n.members.reportAt, &n.proposer.admissions.since, &n.proposer.admissions.freezeAt, &n.proposer.admissions.poll.since} {
 		word(c, t)
 	}
@@ -365,13 +374,14 @@ func (n *Node) codeTimers(c *coder) {
 		word(c, &n.proposer.progress[k].grantedAt)
 	}
 	for k := range n.learner.peers {
-		word(c, &n.learner.peers[k].unansweredSince)
-		word(c, &n.learner.peers[k].voterHeardAt)
-		word(c, &n.learner.peers[k].applicant.heardAt)
+		word(c, &n.learner.peers[k].waitingSince)
+		word(c, &n.learner.peers[k].voterSeenAt)
+		word(c, &n.learner.peers[k].applicant.seenAt)
 	}
 }
 
-// coder appends fields to written, or reads them from its decoder.
+// coder is a bidirectional serializer. If encode is set, it appends fields to written. Otherwise it
+// reads them from the embedded decoder.
 type coder struct {
 	decoder
 	written []byte
@@ -382,7 +392,7 @@ type integer interface {
 	~int | ~int64 | ~uint8 | ~uint32 | ~uint64
 }
 
-// word codes one number in eight bytes.
+// word encodes or decodes an integer as eight bytes.
 func word[T integer](c *coder, v *T) {
 	if c.encode {
 		c.written = binary.LittleEndian.AppendUint64(c.written, uint64(*v))
@@ -404,7 +414,7 @@ func (c *coder) bool(v *bool) {
 	*v = x != 0
 }
 
-// bytes codes a fixed number of bytes in place.
+// bytes encodes p, or decodes len(p) bytes into p.
 func (c *coder) bytes(p []byte) {
 	if c.encode {
 		c.written = append(c.written, p...)
@@ -449,7 +459,7 @@ func (c *coder) genesis(g **Genesis) {
 	}
 }
 
-// list codes a slice, its length first.
+// list encodes or decodes a length-prefixed slice, calling item for each element.
 func list[T any](c *coder, s *[]T, item func(*T)) {
 	size := len(*s)
 	word(c, &size)

@@ -55,7 +55,7 @@ func TestAcceptor_HoldsNoMoreUndecidedBytesThanAPromiseCanTell(t *testing.T) {
 
 	again := &Accept{B: b2, First: 1, Commit: 1, From: 2, Values: []Value{long(800), long(699)}}
 	s.hear(2, again)
-	require.Equal(t, &Accepted{B: b2, Through: 3, Commit: 1}, sent[*Accepted](s.eff.SendAfterSync), "what is chosen takes no room")
+	require.Equal(t, &Accepted{B: b2, Through: 3, Commit: 1}, sent[*Accepted](s.eff.SendAfterSync), "what is chosen takes no space")
 	s.hear(2, &Accept{B: b2, First: 1, Commit: 1, From: 4, Values: []Value{long(10)}})
 	require.Equal(t, Instance(3), s.n.Last())
 	s.hear(2, &Accept{B: b2, First: 1, Commit: 1, From: 4, Values: []Value{long(10), WaiverValue(Waiver{})}})

@@ -8,25 +8,28 @@ import (
 	"strings"
 )
 
-// User functions are part of a build, so nodes may differ in them. A node that meets a call of a
-// function that it lacks must stop. So nodes tell each other which they have, and a master keeps a call
-// out of the log while a node in contact lacks its function. No agreement rests on this, only availability.
+// User functions are compiled into the binary, so different nodes may have different sets of them.
+// A node must stop if the log contains a call to a function that it lacks. To avoid that, nodes
+// advertise their functions, and the master rejects a call while any recently seen node lacks the
+// function. This check protects availability only, and consensus does not depend on it.
 
-// MaxFunctions is how many user functions a build may have.
+// MaxFunctions is the maximum number of user functions in a binary.
 const MaxFunctions = 1024
 
 const (
-	functionsVersion  = 5 // from which envelopes carry functions, and batches are of KindBatch5
+	functionsVersion  = 5 // first protocol version with function sets and KindBatch5
 	functionHashBytes = 8
-	// contactLeases is for how many lease periods a node counts as in contact after it was heard. It
-	// outlasts an election, so that a new master needn't wait for an answer of the dead one.
+	// contactLeases is the number of lease periods for which a peer's advertised functions remain
+	// valid. It is longer than an election, so that a new master does not have to wait for a
+	// response from the failed master.
 	contactLeases = 2
 )
 
-// FunctionSet says which user functions a node has: a hash of each name, in ascending order.
+// FunctionSet is a set of user functions, represented as the sorted concatenation of 8-byte hashes
+// of their names.
 type FunctionSet string
 
-// FunctionSetOf returns the set of the functions with these names.
+// FunctionSetOf returns the FunctionSet that contains the named functions.
 func FunctionSetOf(names []string) FunctionSet {
 	hashes := make([]string, len(names))
 	for k, name := range names {
@@ -54,29 +57,34 @@ func (s FunctionSet) wellFormed() bool {
 	return len(s)%functionHashBytes == 0 && len(s) <= MaxFunctions*functionHashBytes
 }
 
-// carriesFunctions reports whether the envelope of a message has its sender's functions. These are
-// the messages that pass in every round of heartbeats: a voter that can't grant sends a Nack.
+// carriesFunctions reports whether envelopes of this message kind include the sender's user
+// functions. These are the kinds that are exchanged periodically. Nack is included because a voter
+// that cannot grant a lease responds to heartbeats with a Nack.
 func (k MessageKind) carriesFunctions() bool {
 	return k == KindHeartbeat || k == KindHeartbeatReply || k == KindNack || k == KindReport
 }
 
-// heardFunctions is what a peer said last. It counts as in contact before until.
-type heardFunctions struct {
+// peerFunctions records the user functions that a peer last advertised, and when that information
+// expires.
+type peerFunctions struct {
 	set   FunctionSet
 	until Time
 }
 
 func (n *Node) noteFunctions(env *Envelope) {
-	if env.Msg.Kind().carriesFunctions() && n.knowsThisDisk(env) {
-		n.learner.peers[env.From].functions = heardFunctions{env.Functions, n.now.Add(contactLeases * n.cfg.LeasePeriod)}
+	if env.Msg.Kind().carriesFunctions() && n.matchesClusterAndDisk(env) {
+		n.learner.peers[env.From].functions = peerFunctions{env.Functions, n.now.Add(contactLeases * n.cfg.LeasePeriod)}
 	}
 }
 
-// ErrFunctionsUnknown says that a new master has yet to hear which functions a voter has.
-var ErrFunctionsUnknown = errors.New("the master is new, and has not heard yet which user functions the voters have")
+// ErrFunctionsUnknown is returned by CheckCall when a new master is still waiting for a voter to
+// advertise its user functions. The caller should retry later.
+var ErrFunctionsUnknown = errors.New("the new master is still waiting for the voters to report their user functions")
 
-// CheckCall says why a call of a user function must not enter the log now: *CallRefusedError or
-// ErrFunctionsUnknown; nil if it may. That this node has the function is for StateMachine.Admit to check.
+// CheckCall reports whether a call to the named user function may be proposed now. It returns a
+// *CallRefusedError if a recently seen peer lacks the function, ErrFunctionsUnknown if a voter's
+// functions are not yet known, and nil otherwise. It does not check the local node, which is the
+// responsibility of StateMachine.Admit.
 func (n *Node) CheckCall(function string) (err error) {
 	hash := functionHash(function)
 	for seat := range Seat(len(n.cfg.Seats)) {
@@ -91,8 +99,9 @@ func (n *Node) CheckCall(function string) (err error) {
 	return err
 }
 
-// awaitsFunctions reports whether a voter's silence proves nothing yet, since this node has asked it for
-// less than a lease period. If it had the function until the election, there is no need to wait.
+// awaitsFunctions reports whether a new master must still wait for the given voter to advertise its
+// user functions. The master waits for at most one lease period after its election. It does not
+// wait if the voter was known to have the function at the time of the election.
 func (n *Node) awaitsFunctions(seat Seat, had bool) bool {
 	since := n.now
 	if n.proposer.role == RoleMaster {
@@ -102,22 +111,23 @@ func (n *Node) awaitsFunctions(seat Seat, had bool) bool {
 	return !known && n.now < since.Add(n.cfg.LeasePeriod) && slices.Contains(n.identity.otherVoters, seat)
 }
 
-// CallRefusedError says that a call is kept out of the log, because a node in contact lacks its function.
+// CallRefusedError is returned when a call to a user function is not proposed because a recently
+// seen node lacks the function.
 type CallRefusedError struct{ Function, Node string }
 
-// Error names both.
+// Error names the node and the function that it lacks.
 func (e *CallRefusedError) Error() string {
 	return fmt.Sprintf("node %s lacks user function %q", e.Node, e.Function)
 }
 
-// MissingFunctionError says that the log holds a call of a function that this build lacks. Other nodes
-// have executed it, so this one can't go on.
+// MissingFunctionError is returned when a chosen entry calls a user function that this binary
+// lacks. Other nodes have executed the call, so this node must stop rather than skip it.
 type MissingFunctionError struct {
 	Function string
 	Instance Instance
 }
 
-// Error says which build to start.
+// Error names the missing function and advises starting a binary that has it.
 func (e *MissingFunctionError) Error() string {
-	return fmt.Sprintf("instance %d of the log calls user function %q, which this build lacks: start a build that has it", e.Instance, e.Function)
+	return fmt.Sprintf("instance %d of the log calls user function %q, which this binary lacks: start a binary that has it", e.Instance, e.Function)
 }

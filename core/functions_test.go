@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// build starts a node anew with these functions.
+// build restarts a node with these functions.
 func (c *cluster) build(h *host, functions ...string) {
 	h.cfg.Functions = FunctionSetOf(functions)
 	c.start(h)
@@ -22,7 +22,7 @@ func withFunction(t *testing.T, list string) (*cluster, *host) {
 	}
 	c := newClusterOf(t, RuleMajority, seats)
 	for _, h := range c.hosts {
-		h.cfg.Speaks = Version
+		h.cfg.MaxVersion = Version
 		c.build(h, "e", "f")
 	}
 	m := c.elect()

@@ -7,29 +7,31 @@ import (
 	"slices"
 )
 
-// Voter is one of the founders.
+// Voter describes one of the initial voters listed in a Genesis.
 type Voter struct {
-	Name        string
-	Seat        Seat // in the file that founded the cluster
-	Member      MemberID
-	Incarnation Incarnation // zero: the seat is vacant (it counts, it can't vote)
+	Name   string
+	Seat   Seat // index in the configuration that bootstrapped the cluster
+	Member MemberID
+	// Incarnation identifies the voter's disk. It is zero if the voter was absent at bootstrap, in
+	// which case the voter counts towards the cluster size but cannot vote.
+	Incarnation Incarnation
 	Datacentre  string
-	Witness     bool // votes and keeps the log, serves no data
+	Witness     bool // votes and stores the log, but serves no data
 }
 
-// Genesis is how a cluster began: its identity, and its first voters with the incarnations of their
-// disks.
+// Genesis is the immutable record that bootstraps a cluster. It contains the cluster's identity,
+// its protocol parameters, and the initial voters with the incarnations of their disks.
 type Genesis struct {
 	ClusterID string
 	Cluster   Incarnation
 	Alpha     uint32
-	Delta     uint32  // see ChangeDelay: more than Alpha, or 0 for the default
-	Rule      Rule    // by which updates are counted
-	Version   byte    // with which the cluster began (version.go); 0: the first
-	Voters    []Voter // ascending by name, so by seat
+	Delta     uint32  // greater than Alpha, or 0 for the default (see ChangeDelay)
+	Rule      Rule    // quorum rule for updates
+	Version   byte    // protocol version at bootstrap, where 0 stands for version 1
+	Voters    []Voter // sorted by name, and therefore by Seat
 }
 
-// VoterSeats returns the seats that can vote.
+// VoterSeats returns the initial voters, excluding those that were absent at bootstrap.
 func (g *Genesis) VoterSeats() SeatSet {
 	var s SeatSet
 	for _, v := range g.Voters {
@@ -40,8 +42,9 @@ func (g *Genesis) VoterSeats() SeatSet {
 	return s
 }
 
-// ChangeDelay is delta: a change of voters that is chosen at instance j is in force from j + delta.
-// Nobody proposes or accepts further than that above its commit index.
+// ChangeDelay returns delta, the number of instances after which a change of voters takes effect. A
+// change chosen at instance j is in force from instance j+delta. No node proposes or accepts a
+// value more than delta instances beyond its commit index, so it always uses the correct voters.
 func (g *Genesis) ChangeDelay() Instance {
 	if g.Delta == 0 {
 		return 2*Instance(g.Alpha) + maxWaivers
@@ -49,21 +52,24 @@ func (g *Genesis) ChangeDelay() Instance {
 	return Instance(g.Delta)
 }
 
-// validDelta wants the window within delta, and the no-ops up to a boundary within one Accept.
+// validDelta reports whether delta is 0 (the default), or is larger than alpha and small enough for
+// the no-ops that precede a change of voters to fit in one Accept.
 func validDelta(alpha, delta uint32) bool {
 	return delta == 0 || alpha < delta && delta <= maxAcceptValues
 }
 
-// MaxGenesisBytes bounds an encoded genesis.
+// MaxGenesisBytes is the maximum size of an encoded Genesis.
 const MaxGenesisBytes = 64 << 10
 
 var errGenesis = errors.New("core: malformed genesis")
 
-// genesisVersion is the newest version of the encoding. Version 1 has neither the rule
-// nor the witness flags: such a cluster counts by majority and has no witness. Version 3
-// says with which version the cluster began, and later ones begin like it; 4 has delta. A genesis
-// is written in the lowest version that says it all, so that an older node of a
-// cluster that uses nothing new reads it.
+// genesisVersion is the newest version of the Genesis encoding. A Genesis is written in the lowest
+// version that can represent it, so that older binaries can read it unless the cluster uses newer
+// features.
+//
+// Version 1 implies the majority rule and no witnesses. Version 2 adds the quorum rule and the
+// witness flags. Version 3 adds the protocol version as the second byte, where all later versions
+// must keep it. Version 4 adds delta.
 const genesisVersion = 4
 
 func (g *Genesis) version() byte {
@@ -79,10 +85,15 @@ func (g *Genesis) version() byte {
 	return 1
 }
 
-// EncodeGenesis appends the canonical encoding of g: version u8, the cluster's
-// version u8 (3), cluster id, incarnation, alpha u32, delta u32 (4), rule u8 (2), count u8, then per
-// voter name, seat u8, member u32, incarnation, datacentre, witness u8 (2). Those marked
-// are there from that version on. Strings are u16 + bytes.
+// EncodeGenesis appends the canonical encoding of g to dst and returns the extended buffer. Each
+// string is a u16 length followed by the bytes. Fields marked with a version are present only from
+// that encoding version on:
+//
+//	encoding version u8, protocol version u8 (version 3)
+//	cluster ID, cluster incarnation [16]byte, alpha u32
+//	delta u32 (version 4), rule u8 (version 2), number of voters u8
+//	per voter: name, seat u8, member ID u32, incarnation [16]byte, datacentre,
+//	           witness u8 (version 2)
 func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	version := g.version()
 	dst = append(dst, version)
@@ -112,20 +123,22 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	return dst
 }
 
-// DecodeGenesis reads what EncodeGenesis wrote.
+// DecodeGenesis decodes and validates the output of EncodeGenesis. The error is a *NewerError if
+// the encoding requires a newer protocol version than this binary supports.
 func DecodeGenesis(b []byte) (*Genesis, error) {
 	d := newDecoder(b)
-	version, speaks := d.U8(), byte(0)
+	version := d.U8()
+	var clusterVersion byte
 	if version > 2 {
-		speaks = d.U8()
+		clusterVersion = d.U8()
 	}
 	switch {
-	case version > genesisVersion && speaks > Version:
-		return nil, &NewerError{Cluster: speaks, Speaks: Version}
-	case version == 0 || version > genesisVersion || version > 2 && speaks < 2:
-		return nil, fmt.Errorf("%w: version %d of a cluster of version %d", errGenesis, version, speaks)
+	case version > genesisVersion && clusterVersion > Version:
+		return nil, &NewerError{Cluster: clusterVersion, MaxVersion: Version}
+	case version == 0 || version > genesisVersion || version > 2 && clusterVersion < 2:
+		return nil, fmt.Errorf("%w: encoding version %d, cluster version %d", errGenesis, version, clusterVersion)
 	}
-	g := &Genesis{Version: speaks, ClusterID: d.Text(), Cluster: d.incarnation(), Alpha: d.U32()}
+	g := &Genesis{Version: clusterVersion, ClusterID: d.Text(), Cluster: d.incarnation(), Alpha: d.U32()}
 	if version > 3 {
 		g.Delta = d.U32()
 	}
@@ -150,7 +163,7 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 func (g *Genesis) validate() error {
 	switch {
 	case len(g.Voters) == 0 || g.Cluster.IsZero() || g.Alpha == 0 || !validDelta(g.Alpha, g.Delta):
-		return fmt.Errorf("%w: no voters, no cluster incarnation or no window", errGenesis)
+		return fmt.Errorf("%w: no voters, no cluster incarnation, or invalid alpha or delta", errGenesis)
 	case g.Rule > RuleLocality:
 		return fmt.Errorf("%w: quorum rule %d", errGenesis, g.Rule)
 	}

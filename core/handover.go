@@ -2,64 +2,72 @@ package core
 
 import "fmt"
 
-// Hand-over: a master lets another node lead, without anybody waiting for a
-// lease to run out (Release in tla/TLogLease.tla). The order is the safety argument:
-// admit nothing more; the successor holds everything that is chosen; the lease
-// is void for all readers and the ballot left for good; only then may a grant of
-// this ballot be dropped anywhere, this node included.
+// This file implements leadership transfer, in which a master lets another node take over without
+// waiting for the lease to expire (Release in tla/TLogLease.tla).
 //
-//	master      admits nothing, pushes ──Release(b), TimeoutNow(b)──> follower
-//	            (its own grant is void)
-//	successor   drops b's grant ──Prepare(b')──> Promise ──barrier──> serves
+// Safety depends on the order of the steps. The master first stops admitting proposals and waits
+// until the successor holds every chosen entry. It then revokes its lease and permanently leaves
+// its ballot b. Only after that may any node, including the master, drop its lease grant for b. If
+// a grant were dropped earlier, the successor could commit updates while the old master still
+// served reads.
 //
-// Between the last update of b and the first of b' lie three syncs one after the
-// other (the successor's promise, a voter's promise, the barrier) and no timer.
+//	master      stops admitting, replicates ──Release(b), TimeoutNow(b)──> followers
+//	            (drops its own grant)
+//	successor   drops the grant for b ──Prepare(b')──> Promise ──barrier──> serves
+//
+// The gap between the last update in b and the first in b' consists of three sequential fsyncs (the
+// successor's promise, a voter's promise and the barrier) and involves no timeout.
 
-// handOver is a hand-over under way: on its way out, the master still leads.
+// handOver holds the state of a leadership transfer while the old master is still leading.
 type handOver struct {
 	active       bool
-	target       Seat // NoSeat: the first voter that is ready
+	target       Seat // NoSeat selects any voter that is ready
 	requestID    RequestID
-	forPreferred bool // a preferred node asked for it, not an operator
-	temporary    bool // the operator wants this node out of the way for a while only
-	deadline     Time // when it is abandoned, and the master goes on
-	heartbeatAt  Time // when the next heartbeat asks how far the voters are
-	// notBefore is when a preferred node may be given another chance.
+	forPreferred bool // requested by a preferred master rather than by an operator
+	temporary    bool // this node may reclaim leadership later if it is preferred
+	deadline     Time // when to abandon the transfer and resume normal operation
+	heartbeatAt  Time // when to send the next heartbeat to check the voters' progress
+	// notBefore is the earliest time at which a preferred master may trigger another transfer after
+	// a failed one.
 	notBefore Time
 }
 
-// progress is what a master knows of another voter.
+// progress is the master's view of another voter.
 type progress struct {
-	grantedAt Time     // when the newest round that it granted left; 0: none in this ballot
-	match     Instance // the last instance that it holds in this ballot, or knows chosen
-	ready     bool     // it said that it could lead
-	lags      bool     // it said that it learns nothing of what is chosen
-	address   string   // as it reported in this ballot; an older report could undo a later move
+	grantedAt Time     // send time of the latest heartbeat that the voter granted, or 0
+	match     Instance // last instance that the voter has committed or accepted in this ballot
+	ready     bool     // the voter reported that it could become master
+	lags      bool     // the voter reported that it cannot obtain chosen entries
+	// address is the address that the voter has reported during this ballot. Older reports are not
+	// used, because they could revert a more recent change of address.
+	address string
 }
 
-// recordMatch notes how far a voter's log reaches.
+// recordMatch records that a voter's log extends at least to the given instance.
 func (n *Node) recordMatch(seat Seat, through Instance) {
 	h := &n.proposer.progress[seat]
 	h.match = max(h.match, through)
 }
 
-// onHandOver gives mastership to another node, or says why not.
+// onHandOver starts a leadership transfer, or rejects the request with the reason why a transfer is
+// not possible.
 func (n *Node) onHandOver(in HandOver) {
 	if o := n.cannotHandOver(in.To); o != done {
-		n.answerOperator(in.RequestID, o)
+		n.reportOutcome(in.RequestID, o)
 		return
 	}
 	n.beginHandOver(in.To, in.RequestID)
 	n.proposer.handOver.temporary = in.Temporary
 }
 
-// cannotHandOver says why mastership can't go to that seat (NoSeat: to any) now; done if it can.
+// cannotHandOver returns an Outcome that explains why leadership cannot currently be transferred to
+// the given node, or to any node if to is NoSeat. It returns done if the transfer can start.
 func (n *Node) cannotHandOver(to Seat) Outcome {
 	switch {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case n.proposer.handOver.active:
-		return refusedFor("a hand-over is under way already")
+		return refusedFor("a leadership transfer is already in progress")
 	case to != NoSeat:
 		return refusedFor(n.whyNotSuccessor(to))
 	}
@@ -74,11 +82,12 @@ func (n *Node) cannotHandOver(to Seat) Outcome {
 	if reasons == "" {
 		return onlyVoter
 	}
-	return refusedFor("nobody can take over: " + reasons[2:])
+	return refusedFor("no node can take over: " + reasons[2:])
 }
 
-// whyNotSuccessor says why a seat can't take over now; "" if it can. A master that hears
-// nothing of a voter for half a period must not stop work in the hope of it.
+// whyNotSuccessor returns the reason why a node cannot currently take over as master, or "" if it
+// can. A transfer pauses updates, so the master does not start one for a node that is far behind or
+// has not responded for half a lease period.
 func (n *Node) whyNotSuccessor(to Seat) string {
 	if int(to) >= len(n.cfg.Seats) {
 		return "there is no such node"
@@ -86,19 +95,19 @@ func (n *Node) whyNotSuccessor(to Seat) string {
 	name := n.cfg.Seats[to].Name
 	switch h := &n.proposer.progress[to]; {
 	case to == n.cfg.Self:
-		return name + " is the master already"
+		return name + " is already the master"
 	case !n.identity.voters.Has(to):
-		return name + " is no voter"
+		return name + " is not a voter"
 	case n.Witness(to):
 		return name + " is a witness"
 	case !n.cfg.allowsMaster(to):
 		return "the configuration does not let " + name + " be master"
 	case h.grantedAt == 0 || h.grantedAt.Add(n.cfg.LeasePeriod/2) < n.now:
-		return name + " is not heard of"
+		return name + " is not responding"
 	case !h.ready:
 		return name + " is not ready to lead"
 	case h.match+n.alpha() < n.learner.commit:
-		return fmt.Sprintf("%s is behind: it holds %d of %d", name, h.match, n.learner.commit)
+		return fmt.Sprintf("%s is behind: its log ends at instance %d, and the commit index is %d", name, h.match, n.learner.commit)
 	default:
 		return ""
 	}
@@ -108,8 +117,9 @@ func (n *Node) beginHandOver(to Seat, id RequestID) {
 	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
 }
 
-// tickHandOver resigns as soon as everything proposed is chosen and the successor holds it. It
-// reports whether this node left its ballot.
+// tickHandOver drives an active leadership transfer. The master resigns as soon as all its
+// proposals are chosen and the successor holds them. tickHandOver reports whether the master
+// resigned.
 func (n *Node) tickHandOver() bool {
 	h := &n.proposer.handOver
 	if !h.active {
@@ -121,16 +131,16 @@ func (n *Node) tickHandOver() bool {
 		return true
 	}
 	if n.now >= h.deadline {
-		n.endHandOver("no other node was ready to take over in time; this one goes on")
+		n.endHandOver("no other node was ready to take over in time, so this node remains master")
 		h.notBefore = n.now.Add(n.cfg.stableFor())
 	} else if n.now >= h.heartbeatAt {
 		h.heartbeatAt = n.now.Add(n.cfg.LeasePeriod / 20)
-		n.heartbeat() // its answer says what the peer holds, and it gets the rest
+		n.heartbeat() // the responses report progress and trigger retransmission
 	}
 	return false
 }
 
-// endHandOver ends a hand-over that came to nothing.
+// endHandOver aborts the active leadership transfer, if any, with the given reason.
 func (n *Node) endHandOver(reason string) {
 	if h := &n.proposer.handOver; h.active {
 		h.active = false
@@ -138,15 +148,17 @@ func (n *Node) endHandOver(reason string) {
 	}
 }
 
-// handOverEnded answers the operator. There is none if a preferred node asked for the hand-over.
+// handOverEnded reports the result of a leadership transfer to the operator. An empty reason means
+// success. If id is 0, a preferred master requested the transfer and there is no operator to
+// notify.
 func (n *Node) handOverEnded(id RequestID, reason string) {
 	if id != 0 {
-		n.answerOperator(id, refusedFor(reason))
+		n.reportOutcome(id, refusedFor(reason))
 	}
 }
 
-// successor is the seat that may take over at once: NoSeat while something is in
-// flight, or nobody holds everything. Preferred ones come first.
+// successor returns a node that can take over immediately, choosing a preferred master if possible.
+// It returns NoSeat while proposals are outstanding or no eligible node holds all chosen entries.
 func (n *Node) successor() Seat {
 	if len(n.proposer.inFlight) > 0 || len(n.proposer.backlog) > 0 || n.learner.commit < n.proposer.barrier {
 		return NoSeat
@@ -166,7 +178,8 @@ func (n *Node) successor() Seat {
 	return best
 }
 
-// resign ends this node's mastership in favour of a seat; sendRelease tells the others.
+// resign steps down in favour of the given node. The caller must then call sendRelease to notify
+// the other voters.
 func (n *Node) resign(to Seat) {
 	b := n.proposer.ballot
 	commit := n.learner.commit
@@ -177,7 +190,8 @@ func (n *Node) resign(to Seat) {
 	n.trace(Event{Action: ActHandOver, Ballot: b, Instance: commit, From: to})
 	n.dropGrant(b)
 	n.release = releaseNotice{ballot: b, commit: commit, successor: to, until: n.now.Add(n.cfg.LeasePeriod / 4)}
-	// One period: if nobody has led by then, nobody else will.
+	// Abstain from elections for one lease period. If no other node has become master by then, this
+	// node should campaign again.
 	n.election.abstainUntil = n.now.Add(n.cfg.LeasePeriod)
 	n.campaignAfter(n.election.abstainUntil, n.jitter())
 	if !h.forPreferred {
@@ -186,13 +200,14 @@ func (n *Node) resign(to Seat) {
 	n.handOverEnded(h.requestID, "")
 }
 
-// releaseNotice is the Release and TimeoutNow of a master that handed over. They are repeated until
-// this node promises a higher ballot, or the others campaign by themselves.
+// releaseNotice holds the contents of the Release and TimeoutNow messages that a former master
+// sends after a leadership transfer. They are retransmitted until this node promises a higher
+// ballot, or for at most a quarter of a lease period.
 type releaseNotice struct {
-	ballot    Ballot // zero: there is no notice
+	ballot    Ballot // zero if there is nothing to send
 	commit    Instance
 	successor Seat
-	resendAt  Time // when it is repeated next
+	resendAt  Time // time of the next retransmission
 	until     Time
 }
 
@@ -219,9 +234,12 @@ func (n *Node) releaseWake() Time {
 	return n.release.resendAt
 }
 
-// dropGrant lets go of what this node granted in ballot b, whose master has left
-// it for good, and notes never to grant in it again. Any other grant stays: a
-// late Release must not take the successor's away (LSMUT_dropany).
+// dropGrant cancels this node's lease grant for ballot b, whose master has permanently left that
+// ballot, and prevents further grants in b.
+//
+// A grant for any other ballot is kept. Otherwise a delayed Release could cancel the grant to the
+// successor, and a third node could be elected while the successor still serves reads (TLA+ model
+// LSMUT_dropany).
 func (n *Node) dropGrant(b Ballot) {
 	if n.lease.released.Less(b) {
 		n.lease.released = b
@@ -233,8 +251,8 @@ func (n *Node) dropGrant(b Ballot) {
 	n.trace(Event{Action: ActRelease, Ballot: b})
 }
 
-// onRelease is an acceptor's side of a hand-over (spec: Drop). A node that isn't the
-// successor leaves it a quarter of a period, then campaigns as well.
+// onRelease handles a leadership transfer on an acceptor (spec: Drop). It drops the lease grant and
+// gives the successor a quarter of a lease period to take over before this node campaigns itself.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)
 	if m.B != n.acceptor.promised || n.proposer.role != RoleFollower {
@@ -246,11 +264,11 @@ func (n *Node) onRelease(from Seat, m *Release) {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onTimeoutNow is the successor's side. It skips the pre-vote: the master of the ballot that this
-// node follows has just left it, so no master can be disturbed. If this node has promised a higher
-// ballot since, the message is stale.
+// onTimeoutNow handles a leadership transfer on the successor. The successor skips the pre-vote,
+// because the master that it was following has just stepped down and there is no master to disrupt.
+// The message is stale if this node has since promised a higher ballot.
 func (n *Node) onTimeoutNow(from Seat, m *TimeoutNow) {
-	n.onRelease(from, &Release{B: m.B}) // also if that one is late or lost
+	n.onRelease(from, &Release{B: m.B}) // the separate Release may have been delayed or lost
 	if m.B != n.acceptor.promised {
 		n.countRefusal("no successor of that ballot")
 		return

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Hand-over and the roles among several nodes.
+// Leadership transfer and the roles among several nodes.
 
-// change replaces every node's configuration and starts them anew.
+// change replaces every node's configuration and restarts them.
 func (c *cluster) change(f func(*Config)) {
 	for _, h := range c.hosts {
 		f(&h.cfg)
@@ -127,7 +127,7 @@ func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
 	}
 }
 
-// LSMUT_dropany: the third node hears of the hand-over only after it granted the
+// LSMUT_dropany: the third node learns of the transfer only after it granted the
 // successor, which is cut off then. The old master hears nothing of the successor,
 // and campaigns as soon as it may: the third must refuse it as long as that lease runs.
 func TestHandOver_ALateReleaseDropsNothingOfTheSuccessors(t *testing.T) {
@@ -250,7 +250,7 @@ func TestWitness_NeverLeads(t *testing.T) {
 	c.crash(2)
 	c.run(20 * time.Second)
 	require.Nil(t, c.master())
-	require.Less(t, c.hosts[0].node.Role(), RoleAsking)
+	require.Less(t, c.hosts[0].node.Role(), RolePreCandidate)
 }
 
 // Lease exclusion across hand-overs, elections and restarts, with messages that

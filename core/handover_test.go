@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The rules of a hand-over on a single node; see claims_test.go for the frame.
+// The rules of a leadership transfer on a single node; see claims_test.go for the frame.
 
 // serve makes n0 a master with a lease and n1, n2 as peers that hold everything.
 func (s *solo) serve() *solo {
@@ -82,7 +82,7 @@ func TestHandOver_KeepsAwayForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
 	s.wait(testLease - time.Millisecond)
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.wait(testLease / 7)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
 func TestHandOver_IsRepeatedUntilSomebodyCampaigns(t *testing.T) {
@@ -129,9 +129,9 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 		reason string
 	}{
 		{"no master", func() *solo { return newSolo(t, Restored{}) }, 1, "this node is not the master"},
-		{"itself", master, 0, "n0 is the master already"},
+		{"itself", master, 0, "n0 is already the master"},
 		{"nobody", master, 9, "there is no such node"},
-		{"silent", func() *solo { s := master(); s.n.now, s.now = s.now, s.now.Add(testLease*3/4); return s }, 1, "n1 is not heard of"},
+		{"silent", func() *solo { s := master(); s.n.now, s.now = s.now, s.now.Add(testLease*3/4); return s }, 1, "n1 is not responding"},
 		{"unfit", func() *solo { s := master(); s.renewAs(false); return s }, 1, "n1 is not ready to lead"},
 		{"behind", func() *solo {
 			s := master()
@@ -140,17 +140,17 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 			s.n.proposer.first = 1
 			return s
 		}, 2,
-			"n2 is behind: it holds 1 of 101"},
+			"n2 is behind: its log ends at instance 1, and the commit index is 101"},
 		{"witness", func() *solo { s := master(); s.n.cfg.Seats[1].Witness = true; return s }, 1, "n1 is a witness"},
 		{"forced", func() *solo { s := master(); s.n.cfg.Masters = 0b101; return s }, 1, "the configuration does not let n1 be master"},
 		{"nobody at all", func() *solo { s := master(); s.n.cfg.Masters = 0b001; return s }, NoSeat,
-			"nobody can take over: the configuration does not let n1 be master; the configuration does not let n2 be master"},
+			"no node can take over: the configuration does not let n1 be master; the configuration does not let n2 be master"},
 		{"twice", func() *solo {
 			s := master()
 			s.step(Propose{RequestID: 1, Value: val("x")})
 			s.step(HandOver{To: 1, RequestID: 6})
 			return s
-		}, 2, "a hand-over is under way already"},
+		}, 2, "a leadership transfer is already in progress"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := c.s()
@@ -273,7 +273,7 @@ func TestTimeoutNow_ASuccessorThatLacksEntriesCatchesUpFirst(t *testing.T) {
 	require.Equal(t, &Fetch{From: 1, Through: 1}, sent[*Fetch](s.eff.Send))
 	s.hear(1, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("x")}}})
 	s.wait(testLease / 64)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
 func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
@@ -285,7 +285,7 @@ func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 	s.hear(1, &TimeoutNow{B: next, Commit: 3}) // it lacks instance 3
 	s.hear(1, &Entries{Commit: 3, Entries: []Entry{{2, next, BarrierValue(next)}, {3, next, val("x")}}})
 	s.wait(testLease / 64)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
 func TestHandOver_PreferredOnesFirstAmongThoseThatHoldEverything(t *testing.T) {

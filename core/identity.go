@@ -6,31 +6,37 @@ import (
 	"slices"
 )
 
-// identity is this node's place in its cluster, and how the cluster began (spec TLogIdentity). A
-// node without a genesis is blank, and only says so. A node whose incarnation the membership doesn't
-// list is a learner, whatever its configuration file says: a wiped disk has forgotten its promises.
+// identity holds this node's cluster membership and bootstrap state (spec TLogIdentity). A node
+// without a genesis is blank and only exchanges identities with its peers.
+//
+// A node whose incarnation is not listed in the membership is a learner, regardless of its
+// configuration file. A wiped disk has lost its promises and accepted entries, so letting it vote
+// could allow a chosen value to be overwritten.
 type identity struct {
-	genesis     *Genesis
-	adopted     SeatSet  // first voters whose disks are known to hold the genesis, durably; by its seats
-	member      MemberID // of this incarnation; 0: no voter
-	voters      SeatSet  // of the configuration in force, vacant seats included
-	otherVoters []Seat   // the voters that can be spoken to, without this node
+	genesis *Genesis
+	// adopted is the set of initial voters that are known to have stored the genesis durably. It is
+	// indexed by the Seat values in the genesis.
+	adopted     SeatSet
+	member      MemberID // 0 if this incarnation is not a voter
+	voters      SeatSet  // current voters, including those that were absent at bootstrap
+	otherVoters []Seat   // voters with a known incarnation, excluding this node
 
 	electionQuorum Quorum
-	joins          bool // it started with a store and without a log
+	joins          bool // the node started with an existing state machine but no log
 
-	// Until it is durable, what this node adopted is not acted on.
+	// The pending fields hold a genesis and a set of adopters that have been appended to the log.
+	// They take effect once the append at pendingPosition is durable.
 	pending         *Genesis
 	pendingAdopted  SeatSet
 	pendingPosition Position
 
-	// At first boot, in the memory of the first voter in name order.
-	blanks            SeatSet // voters that told this very incarnation that they are blank
+	// The following fields are used during bootstrap and are not persisted.
+	blanks            SeatSet // voters that reported to this incarnation that they are blank
 	blankIncarnations []Incarnation
-	bootstrapWithout  SeatSet // --bootstrap-without
+	bootstrapWithout  SeatSet // voters excluded by --bootstrap-without
 	probeAt           Time
 
-	answered SeatSet // peers that told this process what the node had acknowledged
+	probeReplies SeatSet // peers that have responded to this process's rollback check
 }
 
 func (id *identity) allAdopted() bool {
@@ -56,7 +62,9 @@ func (n *Node) restoreIdentity(r Restored) error {
 		}
 		n.enterCluster(r.Genesis)
 	}
-	if v := n.founder(r.Genesis); v != nil { // the genesis is here, whether or not the record behind it is
+	// This node evidently has the genesis, even if the RecordAdopted that follows it in the log was
+	// lost.
+	if v := n.genesisVoter(r.Genesis); v != nil {
 		n.identity.adopted = n.identity.adopted.With(v.Seat)
 	}
 	return n.checkVersion(r.Entries)
@@ -68,38 +76,40 @@ func (c *Config) seatOf(name string) (Seat, error) {
 			return Seat(k), nil
 		}
 	}
-	return 0, fmt.Errorf("core: no node is called %q in the configuration", name)
+	return 0, fmt.Errorf("core: the configuration has no node named %q", name)
 }
 
-// checkGenesis checks a genesis against the configuration file and the store. The file's list of nodes
-// needn't fit: members change.
+// checkGenesis verifies that a genesis is valid and belongs to the same cluster as the
+// configuration file and the state machine. It does not compare the lists of nodes, because the
+// membership may have changed since the bootstrap.
 func (n *Node) checkGenesis(g *Genesis) error {
-	if g.Version > n.cfg.speaks() {
-		return &NewerError{Cluster: g.Version, Speaks: n.cfg.speaks()}
+	if g.Version > n.cfg.maxVersion() {
+		return &NewerError{Cluster: g.Version, MaxVersion: n.cfg.maxVersion()}
 	}
 	if g.ClusterID != n.cfg.ClusterID {
-		return fmt.Errorf("core: the log belongs to cluster %q, the configuration says %q", g.ClusterID, n.cfg.ClusterID)
+		return fmt.Errorf("core: the log belongs to cluster %q, but the configuration specifies %q", g.ClusterID, n.cfg.ClusterID)
 	}
 	if only := n.cfg.ClusterIncarnation; only != "" && g.Cluster.String() != only {
-		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the configuration wants %s: is another disk mounted here?", g.Cluster, only)
+		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, but the configuration specifies %s: check that the correct disk is mounted", g.Cluster, only)
 	}
 	if own := n.locality.setting.Members.Cluster; !own.IsZero() && own != g.Cluster {
-		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, the store to %v: is another disk mounted here?", g.Cluster, own)
+		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, but the store belongs to %v: check that the correct disk is mounted", g.Cluster, own)
 	}
 	if !g.Membership().wellFormed() {
-		return fmt.Errorf("%w: too many voters, or not each with a name of its own", errGenesis)
+		return fmt.Errorf("%w: too many voters, or invalid or duplicate voter names", errGenesis)
 	}
 	return nil
 }
 
-// enterCluster makes a durable genesis the one that this node acts on.
+// enterCluster activates a genesis, which must already be durable.
 func (n *Node) enterCluster(g *Genesis) {
 	n.identity.genesis = g
 	n.seatMembers()
 }
 
-// founder returns this very disk as a genesis lists it; nil if it doesn't, or there is none.
-func (n *Node) founder(g *Genesis) *Voter {
+// genesisVoter returns the entry in g that matches this node's name and incarnation. It returns nil
+// if there is no such entry or g is nil.
+func (n *Node) genesisVoter(g *Genesis) *Voter {
 	if g == nil {
 		return nil
 	}
@@ -110,8 +120,9 @@ func (n *Node) founder(g *Genesis) *Voter {
 	return &g.Voters[k]
 }
 
-// founders returns the seats that the genesis gives to those of this node's table.
-func (n *Node) founders(seats SeatSet) (founders SeatSet) {
+// genesisSeats converts a set of peer table indexes into the Seat values that the genesis assigns
+// to the same nodes. Nodes that are not initial voters are omitted.
+func (n *Node) genesisSeats(seats SeatSet) (founders SeatSet) {
 	for _, v := range n.identity.genesis.Voters {
 		if seats.Has(n.SeatOf(v.Name)) {
 			founders = founders.With(v.Seat)
@@ -120,17 +131,19 @@ func (n *Node) founders(seats SeatSet) (founders SeatSet) {
 	return founders
 }
 
-// blank reports whether this node knows of no cluster, so that one may be founded with it. A file
-// may know of one, and so does a store that has outlived its log.
+// blank reports whether this node may take part in bootstrapping a new cluster. It may not if there
+// is any evidence of an existing cluster: a genesis, a cluster incarnation in the configuration
+// file, or a state machine whose log has been lost.
 func (n *Node) blank() bool {
 	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.ClusterIncarnation == "" && !n.identity.joins
 }
 
-// LacksLog reports whether this node has a store that outlived its log, and has not joined yet.
+// LacksLog reports whether this node started with an existing state machine but no log, and has not
+// yet rejoined a cluster.
 func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }
 
-// tickIdentity probes the other nodes while answers are missing, and makes the genesis when it is
-// this node's turn.
+// tickIdentity probes the other nodes until the bootstrap and the rollback check are complete. It
+// also creates the genesis if this node is responsible for doing so.
 func (n *Node) tickIdentity() {
 	if n.now < n.identity.probeAt {
 		return
@@ -143,14 +156,16 @@ func (n *Node) tickIdentity() {
 	case n.identity.member == 0:
 		n.identity.probeAt = Never
 		if n.learner.fetchDeadline == Never {
-			n.learner.fetchDeadline = n.now // a learner starts to ask for entries
+			n.learner.fetchDeadline = n.now // a learner receives no heartbeats, so start polling for entries
 		}
 	case !n.identity.allAdopted():
-		n.noteAdopted(n.identity.adopted | n.founders(n.identity.bootstrapWithout)) // an operator's order goes on the record
+		// Record the voters excluded by --bootstrap-without as having stored the genesis, so that
+		// elections no longer wait for them.
+		n.noteAdopted(n.identity.adopted | n.genesisSeats(n.identity.bootstrapWithout))
 		n.probeAll()
 	default:
 		n.identity.probeAt = Never
-		n.askWhatWasAcknowledged()
+		n.probeForRollback()
 	}
 }
 
@@ -162,23 +177,27 @@ func (n *Node) probeAll() {
 	}
 }
 
-// answerIdentity sends this node's Identity to the sender's present incarnation, once what it says
-// is durable.
-func (n *Node) answerIdentity(env *Envelope) {
+// replyWithIdentity sends this node's Identity to the incarnation that sent env. The response waits
+// for the fsync, because it describes durable state.
+func (n *Node) replyWithIdentity(env *Envelope) {
 	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
 	probe, asks := env.Msg.(*Probe)
 	if asks {
 		identity.ProcessID = probe.ProcessID
 	}
-	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) { // a node of an earlier epoch may not know which voters to ask
-		identity.Acked, identity.AckedBy = n.learner.peers[env.From].acked, n.voter(env.From).ID
+	// Also report the acknowledgements to a voter in an earlier epoch, because its outdated
+	// membership may not include this node in its rollback check.
+	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) {
+		identity.Acked = n.learner.peers[env.From].acked
+		identity.AckedBy = n.voter(env.From).ID
 	}
 	reply := n.envelope(env.From, identity)
 	reply.ToInc = env.FromInc
 	n.effects.SendAfterSync = append(n.effects.SendAfterSync, reply)
 }
 
-// voterHash tells whether two nodes read the same list of voters.
+// voterHash returns a hash of the cluster ID and the voters in the configuration file. Nodes
+// compare these hashes to check that their configurations agree.
 func (n *Node) voterHash() uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(n.cfg.ClusterID))
@@ -187,7 +206,7 @@ func (n *Node) voterHash() uint64 {
 			h.Write([]byte{0})
 			h.Write([]byte(s.Name))
 		}
-		if !s.Learner && n.cfg.Rule != RuleMajority { // then they must agree on the datacentres too
+		if !s.Learner && n.cfg.Rule != RuleMajority { // the locality rule also requires matching datacentres
 			h.Write([]byte{0, byte(n.cfg.Rule)})
 			h.Write([]byte(s.Datacentre))
 		}
@@ -206,21 +225,27 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 			return
 		}
 		if n.fromVoter(env) || n.voter(env.From) == nil {
-			n.learner.peers[env.From].file = heardFile{m.Voters, n.now}
+			n.learner.peers[env.From].config = peerConfig{m.Voters, n.now}
 		}
 		n.noteAdopted(m.Adopted)
-		reminder := *m
-		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) { // only voters were ever told what is on this disk
-			reminder.Acked = Acknowledged{}
+		checked := *m
+		// Only voters receive acknowledgements, so ignore the claim unless the sender is a voter or
+		// is in a later epoch. Also ignore it if its ballot is implausibly high.
+		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) {
+			checked.Acked = Acknowledged{}
 		}
-		n.checkForRollback(env.From, &reminder)
+		n.checkForRollback(env.From, &checked)
 	case m.Blank && n.identity.genesis == nil && int(env.From) < len(n.identity.blankIncarnations):
 		n.noteBlank(env.From, env.FromInc, m.Voters)
 	}
 }
 
-// noteBlank counts an answer to this incarnation's own Probe (see addressedToThisDisk). A late
-// answer to an earlier incarnation would make a second history possible (IDMUT_staleblank).
+// noteBlank records that a voter has reported itself blank, and bootstraps the cluster if possible.
+//
+// The report must be addressed to this node's current incarnation (see addressedToThisDisk). A
+// delayed report to an earlier incarnation may come from a voter that has since joined a cluster,
+// and counting it could create a second cluster with a conflicting log (TLA+ model
+// IDMUT_staleblank).
 func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	if voters != n.voterHash() {
 		n.countRefusal("another list of voters in a peer's configuration")
@@ -231,21 +256,25 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	n.tryGenesis()
 }
 
-// tryGenesis makes the genesis. Only the first voter in name order does, and only after every other
-// one, except those of bootstrapWithout, has said that it is blank.
+// tryGenesis bootstraps the cluster if this node is the first voter in name order and every other
+// voter has reported that it is blank. Voters excluded by --bootstrap-without are ignored, provided
+// that a majority remains.
+//
+// A majority of blank voters is not sufficient. If most disks of an existing cluster were wiped,
+// those nodes would bootstrap a new, empty cluster while the remaining node still held the data.
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.identity.bootstrapWithout
 	if !n.blank() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
 		return
 	}
 	if 2*want.Len() <= n.cfg.voters().Len() {
-		return // what is left is no majority
+		return // the remaining voters are not a majority
 	}
 	have := n.identity.blanks.With(n.cfg.Self)
 	if !have.Covers(want) {
 		return
 	}
-	g := &Genesis{ClusterID: n.cfg.ClusterID, Cluster: n.cfg.NewCluster, Alpha: n.cfg.Alpha, Rule: n.cfg.Rule, Version: n.foundedWith(want)}
+	g := &Genesis{ClusterID: n.cfg.ClusterID, Cluster: n.cfg.NewCluster, Alpha: n.cfg.Alpha, Rule: n.cfg.Rule, Version: n.bootstrapVersion(want)}
 	if g.Version >= membersVersion {
 		g.Delta = n.cfg.Delta
 	}
@@ -267,14 +296,14 @@ func (n *Node) tryGenesis() {
 	n.keepGenesis(g, SeatSet(0).With(n.cfg.Self))
 }
 
-// adopt takes a genesis over. Only a blank directory that it names by its
-// incarnation becomes a voter; any other stores it and stays a learner.
+// adopt stores a genesis received from a peer. This node becomes a voter only if the genesis lists
+// its incarnation. Otherwise it becomes a learner.
 func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 	if err := n.checkGenesis(g); err != nil {
 		n.countRefusal("genesis does not fit the configuration")
 		return
 	}
-	if v := n.founder(g); v != nil {
+	if v := n.genesisVoter(g); v != nil {
 		adopted = adopted.With(v.Seat)
 	}
 	n.trace(Event{Action: ActAdopt})
@@ -293,8 +322,8 @@ func adoptedRecord(s SeatSet) Record {
 	return Record{Kind: RecordAdopted, Bytes: appendUint64(nil, uint64(s))}
 }
 
-// noteAdopted logs which founders have adopted the genesis. That counts, and is passed on, once it
-// is durable.
+// noteAdopted appends a record of additional initial voters that have stored the genesis. The
+// information is used and sent to peers only once the record is durable.
 func (n *Node) noteAdopted(adopted SeatSet) {
 	known := n.identity.adopted | n.identity.pendingAdopted
 	if n.identity.genesis == nil || known.Covers(adopted&n.identity.genesis.VoterSeats()) {
@@ -305,15 +334,16 @@ func (n *Node) noteAdopted(adopted SeatSet) {
 	n.append(adoptedRecord(n.identity.pendingAdopted))
 }
 
-// noteAllAdopted notes that all founders have adopted the genesis, which any proposed entry
-// proves.
+// noteAllAdopted records that all initial voters have stored the genesis. The existence of any
+// proposed entry implies this, because no node campaigns before then.
 func (n *Node) noteAllAdopted() {
 	if !n.identity.allAdopted() {
 		n.noteAdopted(n.identity.genesis.VoterSeats())
 	}
 }
 
-// onIdentityDurable acts on what has reached the disk.
+// onIdentityDurable activates the pending genesis and set of adopters once they have been synced to
+// disk.
 func (n *Node) onIdentityDurable() {
 	if n.identity.pendingPosition == 0 || !n.log.isDurable(n.identity.pendingPosition) {
 		return
@@ -326,7 +356,7 @@ func (n *Node) onIdentityDurable() {
 	n.identity.pendingPosition = 0
 	if g != nil {
 		n.enterCluster(g)
-		n.proposer.role = n.restingRole()
+		n.proposer.role = n.passiveRole()
 		n.identity.probeAt = n.now
 	}
 	if !before && n.identity.allAdopted() {
@@ -334,7 +364,8 @@ func (n *Node) onIdentityDurable() {
 	}
 }
 
-// onBootstrapWithout goes on without the named voters, on an operator's order.
+// onBootstrapWithout handles an admin request to bootstrap without the named voters. Unknown names
+// are ignored.
 func (n *Node) onBootstrapWithout(names []string) {
 	for _, name := range names {
 		if seat, err := n.cfg.seatOf(name); err == nil {
@@ -344,7 +375,7 @@ func (n *Node) onBootstrapWithout(names []string) {
 	n.identity.probeAt = n.now
 }
 
-// Missing names the nodes that first boot still waits for.
+// Missing returns the names of the voters that the bootstrap is still waiting for.
 func (n *Node) Missing() (names []string) {
 	if g := n.identity.genesis; g != nil {
 		for _, v := range g.Voters {

@@ -2,30 +2,33 @@ package core
 
 import "math"
 
-// MaxLeap is by how many rounds a ballot may exceed the one that this node has promised.
-// There is an end to ballots: one message in the last of them, if it were believed, would
-// leave none in which anybody could ever be elected.
+// MaxLeap is the number of rounds by which a peer's ballot may normally exceed the ballot that this
+// node has promised. Rounds are finite. Without this limit, a single corrupt or malicious message
+// with the highest possible round would make all future elections impossible.
 const MaxLeap = 1 << 32
 
-// MaxPeriods is by how many times a master's lease period may exceed this node's own. What is
-// granted can't be taken back, and a restarted node waits as long.
+// MaxPeriods is the maximum ratio of the lease period that a master requests to this node's
+// configured period. The limit is needed because a grant cannot be withdrawn, and the longest
+// period ever granted also determines the quarantine after every restart.
 const MaxPeriods = 10
 
-// halfOfRounds is the highest round that a leap can reach, however long a peer insists.
+// halfOfRounds is the highest round that this node accepts from a ballot more than MaxLeap above
+// its promise, no matter how often a peer repeats the ballot.
 const halfOfRounds = 1 << 63
 
-// leap is what this node makes of ballots beyond MaxLeap. The others may have got that far
-// while it was away, and must not lose it for good. So as long as such ballots keep coming,
-// it believes twice as much after each lease period.
+// leap tracks ballots that exceed this node's promise by more than MaxLeap. The cluster may really
+// have advanced that far while this node was offline, and the node must eventually be able to
+// rejoin. The limit therefore doubles every lease period for as long as such ballots keep arriving.
 type leap struct {
-	doubled uint8  // how often MaxLeap has been doubled
-	nextAt  Time   // the earliest time for the next doubling; 0: no such ballot was seen
-	from    Seat   // the sender of the last ballot that was refused
-	ballot  Ballot // that ballot; zero: none
+	doubled uint8  // number of times the limit has been doubled
+	nextAt  Time   // earliest time of the next doubling, or 0 if the limit was never exceeded
+	from    Seat   // sender of the most recently rejected ballot
+	ballot  Ballot // most recently rejected ballot, or zero if there is none
 }
 
-// ballotPlausible reports whether the ballots in a peer's message are near enough to this node's
-// promise. If not, the whole message is dropped: its other fields can't be trusted either.
+// ballotPlausible reports whether the ballots in a peer's message are close enough to this node's
+// promise. If they are not, the caller discards the message, because its other fields cannot be
+// trusted either.
 func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	b := highestBallot(msg)
 	own := n.acceptor.promised.Round
@@ -35,10 +38,14 @@ func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	l := &n.leap
 	period := n.cfg.LeasePeriod
 	switch {
-	case l.nextAt == 0 || n.now >= l.nextAt.Add(2*period): // the first, or after a silence
-		l.doubled, l.nextAt = 0, n.now.Add(period)
+	case l.nextAt == 0 || n.now >= l.nextAt.Add(2*period):
+		// This is the first excessive ballot, or the first in a long time, so start again from
+		// MaxLeap.
+		l.doubled = 0
+		l.nextAt = n.now.Add(period)
 	case n.now >= l.nextAt:
-		l.doubled, l.nextAt = min(l.doubled+1, 31), n.now.Add(period)
+		l.doubled = min(l.doubled+1, 31)
+		l.nextAt = n.now.Add(period)
 	}
 	if b.Round-own <= MaxLeap<<l.doubled && b.Round <= halfOfRounds {
 		return true
@@ -49,7 +56,8 @@ func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	return false
 }
 
-// highestBallot is the highest ballot of others that a message would have this node take up.
+// highestBallot returns the highest ballot in msg that this node might adopt or act on as a result
+// of processing the message.
 func highestBallot(msg Message) Ballot {
 	switch m := msg.(type) {
 	case *Nack:
@@ -62,7 +70,7 @@ func highestBallot(msg Message) Ballot {
 		return highestOf(m.Entries)
 	default:
 		b, mine := ballotOf(msg)
-		if mine { // an answer counts only in the ballot that this node made
+		if mine { // a response is used only if it matches this node's own ballot
 			return Ballot{}
 		}
 		return b
@@ -78,18 +86,18 @@ func highestOf(entries []Entry) (highest Ballot) {
 	return highest
 }
 
-// ballotAbove returns the lowest ballot of a member in a higher round; at the end of all rounds,
-// the one in the last.
+// ballotAbove returns member m's ballot in the round after the given one. The round saturates at
+// the maximum value instead of overflowing.
 func ballotAbove(round uint64, m MemberID) Ballot {
 	return Ballot{Round: min(round, math.MaxUint64-1) + 1, Member: m}
 }
 
-// Exhausted reports whether this node can't campaign any more, for there is no ballot above the
+// Exhausted reports whether this node can never campaign again, because it owns no ballot above the
 // one that it has promised.
 func (n *Node) Exhausted() bool {
 	return n.identity.member != 0 && !n.acceptor.promised.Less(ballotAbove(math.MaxUint64, n.identity.member))
 }
 
-// TooFar returns the last ballot that was refused for being too far above this node's own, and its
-// sender; the zero ballot if there was none.
-func (n *Node) TooFar() (Seat, Ballot) { return n.leap.from, n.leap.ballot }
+// RejectedBallot returns the sender and value of the last ballot that was rejected for being too
+// far above this node's promise. The ballot is zero if none has been rejected.
+func (n *Node) RejectedBallot() (Seat, Ballot) { return n.leap.from, n.leap.ballot }

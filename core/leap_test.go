@@ -30,7 +30,7 @@ func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 		for _, m := range inBallot(Ballot{round, 2}) {
 			s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 			s.unmoved("a ballot too far above this node's own", s.from(1, m))
-			from, b := s.n.TooFar()
+			from, b := s.n.RejectedBallot()
 			require.Equal(t, Seat(1), from)
 			require.Equal(t, Ballot{round, 2}, b)
 			require.Less(t, s.n.nextBallot().Round, uint64(b2.Round+MaxLeap))
@@ -45,7 +45,7 @@ func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 }
 
 // What a peer remembers may take this node's vote away: not in a ballot that can't be.
-func TestLeap_AReminderOfAnImpossibleBallotTakesNoVote(t *testing.T) {
+func TestLeap_AnImplausibleAcknowledgedBallotTakesNoVote(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{B: Ballot{math.MaxUint64, 1}}})
 	require.True(t, s.n.votes())

@@ -5,50 +5,56 @@ import (
 	"time"
 )
 
-// learner knows what is chosen: the commit index, and which peer to ask for what this node lacks. A
-// peer's higher commit index is only a hint what to fetch. Every node has this part, as in Paxos;
-// RoleLearner is a node without a vote, as in Raft.
+// learner tracks the commit index and fetches missing chosen entries from peers. A peer's higher
+// commit index is only a hint about which entries to fetch, and never advances the local index by
+// itself.
+//
+// Every node is a learner in the Paxos sense. This is distinct from RoleLearner, which denotes a
+// non-voting node, as in Raft.
 type learner struct {
 	commit  Instance
 	applied Instance
 	peers   []peer
 
-	source         Seat          // the peer that was asked last; peers are asked in turn
-	fetchDeadline  Time          // when the next peer is asked; Never: no Fetch is out
-	fetchStartedAt Time          // when the next entries were first asked for; 0: they weren't
-	fetchTimeout   time.Duration // follows from how long the last answer took
-	fetchThrough   Instance      // the last instance to fetch
+	source         Seat          // most recently queried peer, for round-robin selection
+	fetchDeadline  Time          // when to try the next peer, or Never if no Fetch is pending
+	fetchStartedAt Time          // when the missing entries were first requested, or 0
+	fetchTimeout   time.Duration // adapts to the latency of the previous response
+	fetchThrough   Instance      // last instance to fetch
 
-	installing bool // the host installs a snapshot
-	rebuilding bool // the state machine is lost: a snapshot must come
+	installing bool // the host is installing a snapshot
+	rebuilding bool // the state machine is lost and needs a snapshot
 	lag        lag
 }
 
-// peer is what this node knows of another seat.
+// peer holds the information that this node has about another node.
 type peer struct {
-	incarnation     Incarnation // as it last said itself; zero: unknown
-	commit          Instance    // the highest commit index that it reported
-	unansweredSince Time        // since when it is asked for entries that it has, and sends none; 0: it isn't
-	acked           Acknowledged
-	file            heardFile
-	spoken          spoken
-	functions       heardFunctions
-	vote            heardVote // for status only: no decision depends on it
+	incarnation Incarnation // as last reported by the peer, or zero if unknown
+	commit      Instance    // highest commit index that the peer has reported
+	// waitingSince is when this node first requested, so far without a response, entries that the
+	// peer claims to have. It is 0 if there is no such request.
+	waitingSince Time
+	acked        Acknowledged
+	config       peerConfig
+	protocol     peerVersion
+	functions    peerFunctions
+	vote         peerVote // used only for status reporting
 
-	voter        *Member     // in this epoch; nil: none
-	voterHeardAt Time        // when that disk last spoke to this one
-	applicant    applicant   // a node without a vote under this name
-	epoch        Instance    // its epoch, if that was later than this node's
-	fetchedFrom  Incarnation // the disk that was last asked for entries
+	voter       *Member     // nil if the peer is not a voter in the current epoch
+	voterSeenAt Time        // time of the last message from the voter's own disk
+	applicant   applicant   // latest Report from a non-voting node with this name
+	epoch       Instance    // the peer's epoch, recorded only if later than the local one
+	fetchedFrom Incarnation // incarnation to which the last Fetch was addressed
 }
 
-// minFetchTimeout is how long an answer to a Fetch is awaited at least. Where answers take
-// longer, it waits longer: a node that asks again too soon gets everything several times over
-// the same slow link, which makes the next answer later still.
+// minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when
+// responses are slow, because retrying too early sends the same entries several times over a slow
+// link and delays later responses even more.
 const minFetchTimeout = 200 * time.Millisecond
 
-// adaptFetchTimeout learns from an answer how long to wait for the next: at most a lease period, for
-// it may have taken long because the first peers that were asked are dead.
+// adaptFetchTimeout derives the next fetch timeout from the latency of the response that just
+// arrived. The timeout is capped at one lease period, because the latency may include time spent
+// waiting for failed peers.
 func (n *Node) adaptFetchTimeout() {
 	if l := &n.learner; l.fetchStartedAt != 0 {
 		l.fetchTimeout = min(2*n.now.Sub(l.fetchStartedAt), 4*max(l.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod)
@@ -56,8 +62,8 @@ func (n *Node) adaptFetchTimeout() {
 	}
 }
 
-// commitThrough moves the commit index to i. The accepted entries up to there must hold the chosen
-// values.
+// commitThrough advances the commit index to i and processes the control entries that it passes.
+// The accepted entries up to i must contain the chosen values.
 func (n *Node) commitThrough(i Instance) {
 	for k := n.learner.commit + 1; k <= i; k++ {
 		if e := n.acceptor.entry(k); e != nil {
@@ -67,7 +73,7 @@ func (n *Node) commitThrough(i Instance) {
 	n.setCommit(i)
 }
 
-// setCommit moves the commit index without looking at the entries that it passes.
+// setCommit advances the commit index to i without processing the entries that it passes.
 func (n *Node) setCommit(i Instance) {
 	n.learner.commit = i
 	n.election.failedElections = 0
@@ -75,23 +81,28 @@ func (n *Node) setCommit(i Instance) {
 	n.heal()
 	for k := range n.learner.peers {
 		if p := &n.learner.peers[k]; p.commit <= i {
-			p.unansweredSince = 0
+			p.waitingSince = 0
 		}
 	}
 }
 
-// withholdsEntries reports whether a peer says that more is chosen and has given none of
-// it for half a lease period: its small messages pass and its large ones don't, or
-// its disk is read no more. What such a peer says keeps nobody from leading; a
-// quorum that promises without it knows all that is chosen.
+// withholdsEntries reports whether a peer has claimed a higher commit index but has not delivered
+// any of the requested entries for half a lease period. This happens if the network drops only
+// large messages, or if the peer cannot read its log.
+//
+// Such a peer must not prevent other nodes from leading. Ignoring it is safe, because the promises
+// of any election quorum cover all chosen values.
 func (n *Node) withholdsEntries(seat Seat) bool {
-	since := n.learner.peers[seat].unansweredSince
+	since := n.learner.peers[seat].waitingSince
 	return since != 0 && n.now >= since.Add(n.cfg.LeasePeriod/2)
 }
 
-// learnCommit moves a follower over entries that it accepted in the very ballot
-// of the master that reports the commit (spec: LearnCommit): an older entry may
-// hold another value.
+// learnCommit advances a follower's commit index towards the index reported by the master of ballot
+// b (spec: LearnCommit).
+//
+// It commits only entries that were accepted in ballot b. An entry from an older ballot may contain
+// a value that was never chosen, and applying it would make this replica diverge. The remaining
+// entries are fetched from a peer.
 func (n *Node) learnCommit(from Seat, b Ballot, commit Instance) {
 	moved := false
 	for n.learner.commit < commit {
@@ -103,18 +114,19 @@ func (n *Node) learnCommit(from Seat, b Ballot, commit Instance) {
 		moved = true
 	}
 	if moved {
-		n.election.lagBackoff = lagBackoff{} // another master does better
+		n.election.lagBackoff = lagBackoff{} // reset the back-off, because another master is making progress
 		n.trace(Event{Action: ActLearn, Ballot: b, Instance: n.learner.commit, From: from})
 	}
-	n.heardCommit(from, commit)
+	n.notePeerCommit(from, commit)
 }
 
-// heardCommit notes what a peer says it holds, and fetches if that is more.
-func (n *Node) heardCommit(from Seat, commit Instance) {
+// notePeerCommit records a peer's commit index. If that index is ahead of the local one and no
+// Fetch is pending, a node other than the master starts fetching from the peer.
+func (n *Node) notePeerCommit(from Seat, commit Instance) {
 	n.learner.peers[from].commit = max(n.learner.peers[from].commit, commit)
 	n.learner.fetchThrough = max(n.learner.fetchThrough, commit)
 	if commit > n.learner.commit && n.learner.fetchDeadline == Never && n.proposer.role != RoleMaster {
-		n.learner.fetchStartedAt = 0 // what was asked for earlier came by another way
+		n.learner.fetchStartedAt = 0 // restart the latency measurement for the new Fetch
 		n.fetch(from)
 	}
 }
@@ -128,23 +140,24 @@ func (n *Node) fetch(from Seat) {
 	if n.learner.fetchStartedAt == 0 {
 		n.learner.fetchStartedAt = n.now
 	}
-	if p := &n.learner.peers[from]; p.commit > n.learner.commit && p.unansweredSince == 0 {
-		p.unansweredSince = n.now
+	if p := &n.learner.peers[from]; p.commit > n.learner.commit && p.waitingSince == 0 {
+		p.waitingSince = n.now
 	}
 	m := &Fetch{From: n.learner.commit + 1, Through: n.learner.fetchThrough}
 	n.learner.peers[from].fetchedFrom = n.addressee(from, m)
 	n.send(from, m)
 }
 
-// fetchNow is heardCommit without waiting for the answer to an earlier question.
+// fetchNow is like notePeerCommit, but does not wait for a pending Fetch to complete.
 func (n *Node) fetchNow(from Seat, commit Instance) {
 	n.learner.fetchDeadline = Never
-	n.heardCommit(from, commit)
+	n.notePeerCommit(from, commit)
 }
 
-// tickLearner asks the next peer when a Fetch has timed out. It asks all in turn: the peer known to
-// hold more may not receive this node's messages, and others may hold as much without having said
-// so. A node in RoleLearner gets no heartbeats, so it never stops asking.
+// tickLearner retries with the next peer when a Fetch has timed out. It cycles through all peers,
+// because the peer that is known to be ahead may be unreachable, and others may have the entries
+// without having reported it. A node in RoleLearner receives no heartbeats, so it polls
+// continuously.
 func (n *Node) tickLearner() {
 	if n.learner.fetchDeadline == Never || n.now < n.learner.fetchDeadline {
 		return
@@ -154,7 +167,9 @@ func (n *Node) tickLearner() {
 		return
 	}
 	if n.learner.rebuilding {
-		n.learner.source = n.nextSource() // any in turn: how much it has chosen says nothing of its checkpoint
+		// Try every peer in turn, because a peer's commit index does not indicate whether it has a
+		// suitable checkpoint.
+		n.learner.source = n.nextSource()
 		n.learner.fetchDeadline = n.now.Add(n.cfg.LeasePeriod / 5)
 		if n.learner.source != NoSeat {
 			n.effects.Install = append(n.effects.Install, SnapshotSource{From: n.learner.source})
@@ -166,7 +181,9 @@ func (n *Node) tickLearner() {
 		if n.learner.fetchThrough > n.learner.commit+1 {
 			wait = max(wait, n.learner.fetchTimeout)
 		} else {
-			n.learner.fetchStartedAt = 0 // nobody owes an answer: there may be nothing
+			// There may be no new entries and hence no response, so do not count the time spent
+			// waiting as latency.
+			n.learner.fetchStartedAt = 0
 		}
 		n.learner.fetchThrough = max(n.learner.fetchThrough, n.learner.commit+1)
 		n.fetch(n.nextSource())
@@ -174,13 +191,15 @@ func (n *Node) tickLearner() {
 		return
 	}
 	if n.learner.fetchThrough > n.learner.commit && n.proposer.role != RoleMaster {
-		n.learner.fetchTimeout = min(2*max(n.learner.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod) // the answer may be long
+		// Double the timeout, because the response may be large and slow to arrive.
+		n.learner.fetchTimeout = min(2*max(n.learner.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod)
 		n.fetch(n.nextSource())
 	}
 }
 
-// poll asks a peer, another one each time, whether more is chosen. Without a master, other voters
-// find that out by their pre-votes; a voter that doesn't campaign has to ask.
+// poll asks the next peer in round-robin order for newly chosen entries. When there is no master,
+// other voters discover such entries through their pre-votes, but a voter that never campaigns has
+// to poll.
 func (n *Node) poll() {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/5)
 	if n.learner.installing || n.learner.rebuilding || n.learner.fetchDeadline != Never {
@@ -192,11 +211,12 @@ func (n *Node) poll() {
 	}
 	n.send(n.learner.source, &Fetch{From: n.learner.commit + 1, Through: n.learner.commit + 1})
 	if !n.votes() {
-		n.tellVote(n.learner.source)
+		n.sendVoteStatus(n.learner.source)
 	}
 }
 
-// sources are the nodes to learn from: the voters, and any node in a later epoch.
+// sources returns the nodes from which entries may be fetched: the voters, and any node that is in
+// a later epoch.
 func (n *Node) sources() SeatSet {
 	sources := n.identity.voters
 	for seat := range Seat(len(n.learner.peers)) {
@@ -207,7 +227,7 @@ func (n *Node) sources() SeatSet {
 	return sources
 }
 
-// nextSource is the source that follows the one asked last.
+// nextSource returns the next peer to fetch from, in round-robin order, or NoSeat if there is none.
 func (n *Node) nextSource() Seat {
 	seats := Seat(len(n.learner.peers))
 	sources := n.sources()
@@ -220,7 +240,8 @@ func (n *Node) nextSource() Seat {
 	return NoSeat
 }
 
-// onFetch lets the host send chosen entries; the bytes don't pass through core.
+// onFetch asks the host to read the requested chosen entries from the log and send them to the
+// peer. The range stops at the commit index and before any entry lost to corruption.
 func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	through := min(m.Through, n.learner.commit)
 	for _, u := range n.acceptor.damage.unknown {
@@ -234,16 +255,19 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	n.effects.Feed = append(n.effects.Feed, Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit})
 }
 
-// onEntries appends chosen entries (spec: CatchUp). A master never does: what it reports as
-// committed it must have counted in its own ballot. An accepted entry of a higher ballot stays,
-// since it holds the same value.
+// onEntries appends the chosen entries received in response to a Fetch (spec: CatchUp).
+//
+// A master ignores them, because it may only commit instances for which it counted votes in its own
+// ballot. Followers commit their entries of that ballot based on the master's commit index. If the
+// master skipped over its own proposal by fetching a different chosen value, they would commit the
+// wrong value.
 func (n *Node) onEntries(from Seat, m *Entries) {
 	if n.proposer.role == RoleMaster || !consecutiveEntries(m.Entries) {
 		n.countRefusal("entries for a master or with a hole")
 		return
 	}
 	before := n.learner.commit
-	n.learner.peers[from].unansweredSince = 0
+	n.learner.peers[from].waitingSince = 0
 	for k := range m.Entries {
 		if !n.appendChosen(&m.Entries[k]) {
 			break
@@ -260,13 +284,15 @@ func (n *Node) onEntries(from Seat, m *Entries) {
 	n.fetchMore(from)
 }
 
-// fetchMore goes on with the next chunk, or ends the catch-up; a node that
-// waits to campaign may do so now.
+// fetchMore requests the next range of entries, or ends the catch-up if there are none left. A
+// campaign that was waiting for the catch-up is then started early.
 func (n *Node) fetchMore(from Seat) {
 	switch {
 	case n.learner.commit < n.learner.fetchThrough:
 		n.fetch(from)
-	case n.proposer.role != RoleLearner && !n.learner.rebuilding: // a node that rebuilds its store still needs a snapshot
+	case n.proposer.role != RoleLearner && !n.learner.rebuilding:
+		// The log has caught up. Learners keep polling, and a node that is rebuilding its state
+		// machine keeps looking for a snapshot.
 		n.learner.fetchDeadline = Never
 		if n.election.campaignWhenCaughtUp {
 			n.election.campaignWhenCaughtUp = false
@@ -279,7 +305,9 @@ func consecutiveEntries(entries []Entry) bool {
 	return len(entries) > 0 && consecutive(entries, entries[0].Instance)
 }
 
-// appendChosen logs and commits one chosen entry; false if it leaves a gap, or contradicts this log.
+// appendChosen appends one chosen entry to the log and commits it. If the node has already accepted
+// the instance in the same or a higher ballot, it keeps that entry, which must contain the same
+// value. appendChosen returns false if the values differ or the entry would leave a gap.
 func (n *Node) appendChosen(e *Entry) bool {
 	if e.Instance <= n.learner.commit {
 		return true
@@ -295,7 +323,9 @@ func (n *Node) appendChosen(e *Entry) bool {
 		}
 	} else {
 		if n.acceptor.promised.Less(e.Ballot) && n.keepsPromises() {
-			n.promise(e.Ballot) // what is chosen there was promised by a quorum
+			// Keep the promise at or above every ballot in the log. Raising a promise is always
+			// safe, and a quorum has already promised this ballot.
+			n.promise(e.Ballot)
 			n.trace(Event{Action: ActFollow, Ballot: e.Ballot, From: NoSeat})
 		}
 		n.append(Record{Kind: RecordAccepted, Instance: e.Instance, Ballot: e.Ballot, Bytes: e.Value})
@@ -306,8 +336,9 @@ func (n *Node) appendChosen(e *Entry) bool {
 	return true
 }
 
-// keepsPromises reports whether this node is a voter, was one, or is about to be: then its promise
-// is at or above the ballots of its entries, which is how it tells what damage may have taken.
+// keepsPromises reports whether this node is, was, or is about to become a voter. Such a node keeps
+// its promise at or above the ballot of every entry in its log, so that the promise bounds the
+// ballots of any entries lost to corruption.
 func (n *Node) keepsPromises() bool {
 	return n.identity.member != 0 || !n.acceptor.promised.IsZero() || n.entering()
 }

@@ -9,7 +9,7 @@ import (
 
 // A master that gets no message of a follower tells it for ever what is chosen and never
 // learns that it lacks it; the others hold it, and have not said so.
-func TestFetch_ADeafPeerIsNotAskedForEver(t *testing.T) {
+func TestFetch_AnUnreachablePeerIsNotAskedForever(t *testing.T) {
 	c := newCluster(t, 5)
 	m := c.elect()
 	behind := c.hosts[(int(m.cfg.Self)+1)%5]

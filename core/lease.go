@@ -5,30 +5,32 @@ import (
 	"time"
 )
 
-// lease holds both sides of a lease (spec TLogLease): what this node granted as
-// an acceptor, and what it holds as a master. Only monotonic time counts, and
-// no time of another node is ever compared.
+// lease holds both sides of the master lease (spec TLogLease): the grant that this node has made as
+// an acceptor, and the lease that it holds as master. All times come from the local monotonic
+// clock. Timestamps from different nodes are never compared.
 type lease struct {
-	// As an acceptor.
-	grant            Ballot        // the ballot granted last
-	grantEnd         Time          // the grant is honoured before this time
-	longestPeriod    time.Duration // the longest ever granted; part of the hard state
-	quarantineEnd    Time          // the restart quarantine ends here
-	quarantineBallot Ballot        // during the quarantine only this ballot's owner gets a promise
-	released         Ballot        // the highest that was handed over: never granted again
-	heardMaster      Seat          // the master that a node without a vote heard last; valid before heardMasterUntil
-	heardMasterUntil Time
+	// The following fields hold the acceptor's state.
+	grant            Ballot        // ballot of the most recent grant
+	grantEnd         Time          // expiry time of the grant
+	longestPeriod    time.Duration // longest period ever granted, persisted in the hard state
+	quarantineEnd    Time          // end of the restart quarantine
+	quarantineBallot Ballot        // only this ballot's owner can get a promise during the quarantine
+	released         Ballot        // highest ballot released by its master, never granted again
+	// seenMaster is the master that most recently contacted this node while the node was unable to
+	// vote. It is valid until seenMasterUntil.
+	seenMaster      Seat
+	seenMasterUntil Time
 
-	// As a master.
-	end         Time   // reads may be served before this
-	round       uint64 // the number of the newest round of heartbeats
+	// The following fields hold the master's state.
+	end         Time   // expiry time of the lease, after which reads must stop
+	round       uint64 // sequence number of the latest heartbeat round
 	rounds      [leaseRounds]leaseRound
 	heartbeatAt Time // when the next heartbeat is due
-	stepDownAt  Time // without a lease by then, the master steps down
+	stepDownAt  Time // when to step down unless the lease is renewed
 }
 
-// leaseRounds is how many rounds may be on their way at once; an answer to an
-// older one is ignored.
+// leaseRounds is the number of recent heartbeat rounds for which the master tracks responses.
+// Responses to older rounds are ignored.
 const leaseRounds = 8
 
 type leaseRound struct {
@@ -37,15 +39,23 @@ type leaseRound struct {
 	grants SeatSet
 }
 
-// margin is what a grant adds to the period of the heartbeat: either clock may err by
-// one drift bound (model checking shows that less is unsafe).
+// margin returns the time that an acceptor adds to the requested lease period to allow for clock
+// drift.
+//
+// The master's clock may run slow while the acceptor's clock runs fast, so the margin is twice the
+// drift bound. With a smaller margin, a grant could expire while the master still serves reads, as
+// model checking confirms.
 func margin(period time.Duration) time.Duration {
 	return 2 * Drift(period)
 }
 
-// startQuarantine begins the restart quarantine: grants are not on disk, so one from before
-// the restart may still be running. It was in no ballot above the one durably promised, and for
-// no longer than the longest period on disk.
+// startQuarantine starts the restart quarantine, during which this node promises ballots only to
+// the owner of its durable promise.
+//
+// Lease grants are not persisted, so a grant made before the restart may still be in effect.
+// Without the quarantine, this node could help to elect a new master while the old one still serves
+// reads. Any such grant was made in a ballot no higher than the durable promise, and for no longer
+// than the longest period recorded on disk.
 func (l *lease) startQuarantine(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
 	l.heartbeatAt = Never
@@ -60,8 +70,9 @@ func (l *lease) quarantined(now Time, m MemberID) bool {
 	return now < l.quarantineEnd && m != l.quarantineBallot.Member
 }
 
-// endQuarantine ends a quarantine that protects the owner of the released ballot b. That node has
-// left b and all its lower ballots for good, so any grant to it from before the restart is void.
+// endQuarantine ends the restart quarantine early if it protects the owner of the released ballot
+// b, in b or a lower ballot. That node has permanently left those ballots, so any lease granted to
+// it before the restart is void.
 func (l *lease) endQuarantine(b Ballot) {
 	if b.Member == l.quarantineBallot.Member && !b.Less(l.quarantineBallot) {
 		l.quarantineEnd = 0
@@ -72,7 +83,8 @@ func (l *lease) grantedToOther(now Time, m MemberID) bool {
 	return now < l.grantEnd && m != l.grant.Member
 }
 
-// freeAt is when neither a grant nor the quarantine keeps this node from promising to member m.
+// freeAt returns the time from which neither a lease grant nor the restart quarantine prevents this
+// node from promising a ballot to member m.
 func (l *lease) freeAt(m MemberID) Time {
 	var at Time
 	if m != l.quarantineBallot.Member {
@@ -84,7 +96,8 @@ func (l *lease) freeAt(m MemberID) Time {
 	return at
 }
 
-// begin is called when a ballot is won: no lease yet, one must come in time.
+// begin resets the lease state of a newly elected master. The master steps down unless it acquires
+// a lease within timeout.
 func (l *lease) begin(now Time, timeout time.Duration) {
 	l.end = 0
 	l.rounds = [leaseRounds]leaseRound{}
@@ -92,7 +105,8 @@ func (l *lease) begin(now Time, timeout time.Duration) {
 	l.stepDownAt = now.Add(timeout)
 }
 
-// revoke ends this node's own lease and its heartbeats. Its grant to itself stays.
+// revoke ends this node's lease as master and stops its heartbeats. It does not cancel the grant
+// that the node made to itself as an acceptor.
 func (l *lease) revoke() {
 	l.end = 0
 	l.rounds = [leaseRounds]leaseRound{}
@@ -100,8 +114,11 @@ func (l *lease) revoke() {
 	l.stepDownAt = Never
 }
 
-// heartbeat starts a round: the master's period counts from now, when the
-// request leaves (spec: LeaseRequest).
+// heartbeat starts a new round of lease requests (spec: LeaseRequest).
+//
+// The master measures its lease from the time the request is sent, whereas acceptors measure their
+// grants from its arrival. If the master measured from the responses, a network delay could make
+// the lease outlast the grants, and two masters could serve reads at once.
 func (n *Node) heartbeat() {
 	n.lease.round++
 	n.lease.rounds[n.lease.round%leaseRounds] = leaseRound{round: n.lease.round, sentAt: n.now}
@@ -112,15 +129,18 @@ func (n *Node) heartbeat() {
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
 		Digests: n.digestReports()})
-	if others > 0 { // it leaves first: what a new master proposes again may take most of a lease period
+	// Move the heartbeats to the front of the send queue. The values that a new master proposes
+	// again can take most of a lease period to transmit.
+	if others > 0 {
 		n.effects.Send = append(slices.Clone(n.effects.Send[others:]), n.effects.Send[:others]...)
 	}
 	n.proposer.commitNoticeAt = Never
 	n.extendLease()
 }
 
-// grantTo honours ballot b's owner for the period and the margin, counted from the arrival of the
-// request. The caller must not send the grant before grantIsDurable.
+// grantTo grants a lease to the owner of ballot b for the given period plus the drift margin,
+// starting now. The caller must not send the grant until grantIsDurable reports true, because the
+// node could otherwise restart and fail to honour it.
 func (n *Node) grantTo(b Ballot, period time.Duration) {
 	if period > n.lease.longestPeriod {
 		n.lease.longestPeriod = period
@@ -128,20 +148,20 @@ func (n *Node) grantTo(b Ballot, period time.Duration) {
 	}
 	end := n.now.Add(period + margin(period))
 	if b.Member == n.lease.grant.Member {
-		end = max(end, n.lease.grantEnd) // a late request shortens nothing
+		end = max(end, n.lease.grantEnd) // never shorten an existing grant to the same node
 	}
 	n.lease.grant = b
 	n.lease.grantEnd = end
 }
 
-// grantIsDurable reports whether the quarantine after a restart would cover a grant in ballot b for
-// that period.
+// grantIsDurable reports whether the hard state on disk is recent enough for the restart quarantine
+// to cover a grant in ballot b for the given period.
 func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
 }
 
-// onHeartbeat is an acceptor's side of a lease round (spec: LeaseGrant). The
-// answer waits for no disk unless it would claim what is not durable.
+// onHeartbeat handles a lease request on an acceptor (spec: LeaseGrant). The response waits for an
+// fsync only if the promised ballot or the lease period is not yet durable.
 func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	if m.Period < MinLease || m.Period > min(MaxLease, MaxPeriods*n.cfg.LeasePeriod) {
 		n.countRefusal("lease period out of range")
@@ -171,7 +191,8 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.sendAfterSync(from, reply)
 }
 
-// onHeartbeatReply counts a grant, updates the peer's progress, and resends what it lacks.
+// onHeartbeatReply counts a lease grant, updates the peer's progress, and retransmits the entries
+// that the peer lacks.
 func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 	r := &n.lease.rounds[m.Round%leaseRounds]
 	if r.round != m.Round || m.Round == 0 {
@@ -183,7 +204,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		n.extendLease()
 	}
 	n.onFollowerDigests(from, m.Digests)
-	if n.proposer.role != RoleMaster { // the digests showed that this node has diverged
+	if n.proposer.role != RoleMaster { // stepped down because the digests showed divergence
 		return
 	}
 	if m.Commit > n.learner.commit {
@@ -191,7 +212,8 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		return
 	}
 	n.recordMatch(from, max(m.Last, m.Commit))
-	n.proposer.progress[from].ready, n.proposer.progress[from].lags = m.Ready, m.Lags
+	n.proposer.progress[from].ready = m.Ready
+	n.proposer.progress[from].lags = m.Lags
 	if m.Lags && n.stepDownForLagging() {
 		return
 	}
@@ -201,8 +223,9 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 	n.resend(from, max(m.Last, m.Commit), r.sentAt)
 }
 
-// extendLease takes the newest round that a quorum granted (spec: LeaseHold).
-// Only answers to the same round count.
+// extendLease extends the lease based on the newest heartbeat round that a majority has granted
+// (spec: LeaseHold). Grants from different rounds are never combined, because a grant from an
+// earlier round could expire before the resulting lease.
 func (n *Node) extendLease() {
 	for k := range n.lease.rounds {
 		r := &n.lease.rounds[k]
@@ -219,8 +242,12 @@ func (n *Node) extendLease() {
 	}
 }
 
-// LeaseEnd is the time before which reads of the applied state are
-// linearizable: 0 unless this node is a master whose barrier is applied.
+// LeaseEnd returns the time until which reads of the applied state are linearizable. It returns 0
+// if this node is not the master, has not yet applied its barrier, or has an unresolved digest
+// mismatch.
+//
+// Holding a lease is not sufficient. Until the barrier is applied, the state machine may lack
+// updates that an earlier master has acknowledged, so a read could return stale data.
 func (n *Node) LeaseEnd() Time {
 	if n.proposer.role != RoleMaster || n.learner.commit < n.proposer.barrier || n.learner.applied < n.proposer.barrier || !n.trusted() {
 		return 0

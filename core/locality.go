@@ -5,31 +5,34 @@ import (
 	"strings"
 )
 
-// locality is the rule by which votes for updates are counted: a majority
-// and, under RuleLocality, one voter of every datacentre that is not waived. The
-// safety argument is in DESIGN.md, Locality: agreement rests on the majority alone;
-// what one datacentre can prove rests on the rest.
+// locality holds the quorum rule for updates. A quorum is a majority of the voters that, under
+// RuleLocality, also includes a voter from every datacentre that is not waived.
+//
+// Agreement depends only on the majority. The datacentre requirement ensures that every
+// acknowledged update can be recovered from any single datacentre. See "Locality and waivers" in
+// DESIGN.md.
 type locality struct {
-	setting Setting // what the control entries up to the commit index come to
-	quorum  Quorum  // the quorum for updates under that setting
+	setting Setting // result of applying the control entries up to the commit index
+	quorum  Quorum  // quorum for updates under the current setting
 
-	// As a master: the last instance of this ballot that holds a waiver, and the
-	// requests that wait for one.
+	// lastWaiver is the last instance in which this master proposed a waiver in its current ballot.
+	// waiting lists the admin requests whose waivers are not yet chosen.
 	lastWaiver Instance
 	waiting    []waiverRequest
 }
 
-// waiverRequest is an operator's request, done when the instance is chosen.
+// waiverRequest is a pending Waive request, which completes when the given instance is chosen.
 type waiverRequest struct {
 	instance  Instance
 	requestID RequestID
 }
 
-// maxWaivers is how many waivers may wait to be chosen above the window: with a
-// site lost, nothing below them can be chosen before they count.
+// maxWaivers is the default number of extra instances beyond the window for updates that are
+// reserved for waivers. During a datacentre outage the window can fill up with proposals that
+// cannot be chosen until a waiver is accepted.
 const maxWaivers = MaxSeats
 
-// zone returns the voters of a datacentre.
+// zone returns the voters in the given datacentre.
 func (n *Node) zone(datacentre string) SeatSet { return n.members.zone(datacentre, n.SeatOf) }
 
 func (m Membership) zone(datacentre string, seatOf func(string) Seat) (zone SeatSet) {
@@ -41,10 +44,11 @@ func (m Membership) zone(datacentre string, seatOf func(string) Seat) (zone Seat
 	return zone
 }
 
-// Datacentres lists the datacentres of the first voters, ascending.
+// Datacentres returns the datacentres of the initial voters, sorted by name.
 func (g *Genesis) Datacentres() []string { return g.Membership().Datacentres() }
 
-// updateQuorum is the rule by which these voters count updates under some waivers.
+// updateQuorum returns the quorum that m's voters need to choose an update, given the quorum rule
+// and the waived datacentres.
 func (m Membership) updateQuorum(rule Rule, waived []string, seatOf func(string) Seat) (q Quorum) {
 	for _, v := range m.Voters {
 		q.voters = q.voters.With(seatOf(v.Name))
@@ -57,7 +61,7 @@ func (m Membership) updateQuorum(rule Rule, waived []string, seatOf func(string)
 	return q
 }
 
-// updateQuorum computes the rule anew, after the setting or the voters changed.
+// updateQuorum recomputes the quorum for updates after the setting or the voters have changed.
 func (n *Node) updateQuorum() {
 	if n.identity.genesis == nil {
 		return
@@ -65,10 +69,13 @@ func (n *Node) updateQuorum() {
 	n.locality.quorum = n.members.updateQuorum(n.identity.genesis.Rule, n.locality.setting.Waived, n.SeatOf)
 }
 
-// quorum is the rule by which the oldest instance in flight is chosen. If that instance waives or
-// restores a datacentre, the new rule applies to it already. A waiver in a later instance counts as
-// soon as a majority holds it durably in this ballot, since no later master can then miss it.
-// Waiting for its commit would deadlock: instances commit in order, and the older ones need the
+// quorum returns the quorum that is required to choose the oldest in-flight instance. If that
+// instance waives or restores a datacentre, the new rule already applies to it.
+//
+// A waiver in a later instance takes effect as soon as a majority has durably accepted it in this
+// ballot. Waiting for it to commit would deadlock, because instances commit in order and the
+// earlier ones need the waiver. It must not take effect before a majority has it. The master could
+// otherwise acknowledge updates that the datacentre lacks, and then fail with the only copy of the
 // waiver.
 func (n *Node) quorum() Quorum {
 	if n.pastUpdates() {
@@ -89,13 +96,15 @@ func (n *Node) quorum() Quorum {
 	return n.members.updateQuorum(n.identity.genesis.Rule, waived, n.SeatOf)
 }
 
-// Awaited names the datacentres that keep this master's oldest proposal from being chosen,
-// though a majority has had the time to answer, and did: an operator may waive them.
+// Awaited returns the datacentres whose missing votes are blocking the master's oldest proposal,
+// and which an operator may want to waive. It returns nil unless a majority has voted for the
+// proposal and a quarter of a lease period has passed.
 func (n *Node) Awaited() (datacentres []string) {
 	if len(n.proposer.inFlight) == 0 || n.identity.genesis.Rule != RuleLocality {
 		return nil
 	}
-	oldest, quorum := &n.proposer.inFlight[0], n.quorum()
+	oldest := &n.proposer.inFlight[0]
+	quorum := n.quorum()
 	if n.now < oldest.proposedAt.Add(n.cfg.LeasePeriod/4) || !n.electionQuorum().Met(oldest.votes) {
 		return nil
 	}
@@ -107,19 +116,20 @@ func (n *Node) Awaited() (datacentres []string) {
 	return datacentres
 }
 
-// waiverCounts says whether a waiver with these votes loosens the rule for the
+// waiverCounts reports whether an uncommitted waiver with the given votes already applies to the
 // instances before it.
 func (n *Node) waiverCounts(votes SeatSet) bool {
 	return n.electionQuorum().Met(votes)
 }
 
-// noteChosen takes in what instance i holds for good: a waiver, a version or a membership counts from
-// here on, and is kept; a barrier may show that a damaged log has everything again.
+// noteChosen processes the value v that was chosen for instance i. A waiver, version upgrade or
+// membership updates the setting. A barrier may allow a node with a corrupt log to finish its
+// recovery.
 func (n *Node) noteChosen(i Instance, v Value) {
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
 	}
-	if !v.Sets() {
+	if !v.ChangesSetting() {
 		return
 	}
 	s, err := n.locality.setting.with(i, v)
@@ -130,8 +140,9 @@ func (n *Node) noteChosen(i Instance, v Value) {
 	n.adoptSetting(s)
 }
 
-// adoptSetting takes over what a chosen entry led to, or a snapshot had. It goes to the
-// log: the entry that holds the waiver will be collapsed one day.
+// adoptSetting installs a setting that comes from a chosen entry or a snapshot, unless the current
+// setting is at least as new. The setting is also written to the log as a separate record, because
+// the entry that produced it is eventually removed by log compaction (collapse).
 func (n *Node) adoptSetting(s Setting) {
 	if s.Instance <= n.locality.setting.Instance {
 		return
@@ -142,7 +153,8 @@ func (n *Node) adoptSetting(s Setting) {
 	n.trace(Event{Action: ActSetting, Instance: n.learner.commit})
 }
 
-// restoreSetting takes in what the log or the state machine kept.
+// restoreSetting decodes and installs the setting that was recovered from the log or the state
+// machine.
 func (n *Node) restoreSetting(setting []byte) error {
 	s, err := DecodeSetting(setting)
 	if err != nil {
@@ -152,60 +164,65 @@ func (n *Node) restoreSetting(setting []byte) error {
 	return nil
 }
 
-// onWaive handles an operator's order about a datacentre: a master puts it on the
-// record, also one that waits for its barrier, which can't be chosen while the
-// site is lost.
+// onWaive handles an admin request to waive or restore a datacentre by proposing a waiver. The
+// master accepts the request even before its barrier is chosen, because the barrier cannot be
+// chosen while a required datacentre is down.
 func (n *Node) onWaive(in Waive) {
 	if o := n.waiveRefused(in); o != done {
-		n.answerOperator(in.RequestID, o)
+		n.reportOutcome(in.RequestID, o)
 		return
 	}
 	s, i := n.newestSetting()
 	if s.Has(in.Datacentre) != in.Waived || slices.Contains(s.Provisional, in.Datacentre) {
 		if !n.hasSlotForWaiver() {
-			n.answerOperator(in.RequestID, refused("too many waivers wait to be chosen"))
+			n.reportOutcome(in.RequestID, refused("too many waivers are waiting to be committed"))
 			return
 		}
 		i = n.proposeWaiver(Waiver{Datacentre: in.Datacentre, Waived: in.Waived})
 	}
 	if i <= n.learner.commit {
-		n.answerOperator(in.RequestID, done)
+		n.reportOutcome(in.RequestID, done)
 		return
 	}
 	n.locality.waiting = append(n.locality.waiting, waiverRequest{i, in.RequestID})
 }
 
-// hasSlotForWaiver reports whether acceptors would take one more, behind all that is to be proposed.
+// hasSlotForWaiver reports whether a waiver that is proposed after all queued values would still be
+// within the range of instances that acceptors accept.
 func (n *Node) hasSlotForWaiver() bool {
 	return n.nextInstance()+Instance(len(n.proposer.backlog)) <= n.proposable()
 }
 
-func (n *Node) answerOperator(id RequestID, o Outcome) {
+func (n *Node) reportOutcome(id RequestID, o Outcome) {
 	o.RequestID = id
 	n.effects.Outcomes = append(n.effects.Outcomes, o)
 }
 
-// waiveRefused says why an operator's order can't be taken here; done if it can.
+// waiveRefused returns an Outcome that explains why this node cannot process the Waive request, or
+// done if it can.
 func (n *Node) waiveRefused(in Waive) Outcome {
 	g := n.identity.genesis
 	switch {
 	case g == nil:
 		return notMaster
 	case g.Rule != RuleLocality:
-		return refused("this cluster counts by majority: there is nothing to waive")
+		return refused("this cluster uses quorum_rule = majority, so there is nothing to waive")
 	case !slices.Contains(n.members.Datacentres(), in.Datacentre):
-		return refused("no voter is in datacentre %q; there are %s", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
+		return refused("no voter is in datacentre %q (known datacentres: %s)", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)): // a majority alone might choose it
+	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)):
+		// During a change of voters the entry might be chosen by a simple majority, without a vote
+		// from the datacentre.
 		return votersChanging
 	default:
 		return done
 	}
 }
 
-// newestSetting returns the setting that this master's log leads to, and the instance of its newest
-// waiver if that is still in flight. No waiver waits in the backlog: see mayProposeBacklog.
+// newestSetting returns the setting that results from applying all in-flight waivers, and the
+// instance of the last such waiver, or 0 if there is none. The backlog need not be searched,
+// because mayProposeBacklog lets waivers bypass the window.
 func (n *Node) newestSetting() (s Setting, i Instance) {
 	s = n.locality.setting
 	for k, w := range n.waivers {
@@ -215,8 +232,8 @@ func (n *Node) newestSetting() (s Setting, i Instance) {
 	return s, i
 }
 
-// waivers yields the waivers in flight, each with its place among the proposals. One
-// that can't be read changes nothing.
+// waivers iterates over the in-flight waivers, yielding each with its index in proposer.inFlight.
+// Malformed waivers are skipped.
 func (n *Node) waivers(yield func(k int, w Waiver) bool) {
 	for k := range n.proposer.inFlight {
 		v := n.acceptor.accepted[k].value
@@ -229,8 +246,8 @@ func (n *Node) waivers(yield func(k int, w Waiver) bool) {
 	}
 }
 
-// proposeWaiver proposes a waiver, alone in its instance: behind everything that was
-// reported, before the barrier if that hasn't left yet.
+// proposeWaiver proposes a waiver and returns its instance. The waiver is placed after all entries
+// recovered during the election, and before the barrier if the barrier has not been proposed yet.
 func (n *Node) proposeWaiver(w Waiver) Instance {
 	v := WaiverValue(w)
 	i := n.learner.commit + Instance(len(n.proposer.inFlight)+len(n.proposer.backlog)) + 1
@@ -245,8 +262,9 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 	return i
 }
 
-// mayProposeBacklog says whether the next of the values that an election left may be
-// proposed: within the window, or if it leads to a waiver.
+// mayProposeBacklog reports whether the first value in the backlog may be proposed now. The value
+// must fit within the window and the size limit, unless the backlog contains a waiver, which may be
+// needed to unblock the window.
 func (n *Node) mayProposeBacklog() bool {
 	if n.nextInstance() > n.proposable() {
 		return false
@@ -255,7 +273,8 @@ func (n *Node) mayProposeBacklog() bool {
 		slices.ContainsFunc(n.proposer.backlog, func(e Entry) bool { return e.Value.Kind() == KindLocality })
 }
 
-// acceptWindow is how far above its commit index an acceptor takes a value of a kind.
+// acceptWindow returns how many instances beyond its commit index an acceptor accepts a value of
+// the given kind.
 func (n *Node) acceptWindow(kind byte) Instance {
 	delta := n.identity.genesis.ChangeDelay()
 	if kind == KindLocality || kind == KindNoop {
@@ -264,32 +283,32 @@ func (n *Node) acceptWindow(kind byte) Instance {
 	return min(2*n.alpha(), delta)
 }
 
-// answerChosenWaivers answers the requests whose waivers are chosen.
-func (n *Node) answerChosenWaivers() {
+// completeChosenWaivers reports success for the pending Waive requests whose entries have been
+// chosen.
+func (n *Node) completeChosenWaivers() {
 	n.locality.waiting = slices.DeleteFunc(n.locality.waiting, func(w waiverRequest) bool {
 		if w.instance > n.learner.commit {
 			return false
 		}
-		n.answerOperator(w.requestID, done)
+		n.reportOutcome(w.requestID, done)
 		return true
 	})
 }
 
-// failWaitingWaivers fails the requests that waited in the ballot which this master leaves.
+// failWaitingWaivers fails the pending Waive requests when the master leaves its ballot.
 func (n *Node) failWaitingWaivers() {
 	for _, w := range n.locality.waiting {
-		n.answerOperator(w.requestID, steppedDown)
+		n.reportOutcome(w.requestID, steppedDown)
 	}
 	n.locality.lastWaiver = 0
 	n.locality.waiting = nil
 }
 
-// Setting returns the setting in force, as far as this node knows what is
-// chosen.
+// Setting returns the cluster setting as of this node's commit index.
 func (n *Node) Setting() Setting { return n.locality.setting }
 
-// Rule returns the rule by which this cluster counts: the genesis', whatever the
-// configuration file says. A blank node shows its configuration's.
+// Rule returns the cluster's quorum rule. The rule in the genesis overrides the configuration file,
+// which is used only until the node has joined a cluster.
 func (n *Node) Rule() Rule {
 	if n.identity.genesis == nil {
 		return n.cfg.Rule

@@ -179,7 +179,7 @@ func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 	require.Empty(t, s.n.Awaited())
 }
 
-// However much waits to be proposed again, a waiver finds room: without it
+// However much waits to be proposed again, a waiver finds a slot: without it
 // nothing before it could be chosen.
 func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 	var entries []Entry
@@ -233,8 +233,8 @@ func TestWaive_RefusedWithTheReason(t *testing.T) {
 		return s.step(Waive{Datacentre: dc, Waived: true, RequestID: 7}).Outcomes[0].Text
 	}
 	require.Equal(t, notMaster.Text, ask(newSoloOf(t, twoSites(), Restored{}), "b"))
-	require.Equal(t, `no voter is in datacentre "c"; there are a b`, ask(leadAlone(t, Restored{}), "c"))
-	require.Contains(t, ask(newSolo(t, Restored{}).lead(), "b"), "counts by majority")
+	require.Equal(t, `no voter is in datacentre "c" (known datacentres: a b)`, ask(leadAlone(t, Restored{}), "c"))
+	require.Contains(t, ask(newSolo(t, Restored{}).lead(), "b"), "uses quorum_rule = majority")
 	s := leadAlone(t, Restored{})
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	s.step(DropMaster{})
@@ -369,7 +369,7 @@ func TestGenesis_CarriesTheRuleAndOldOnesAreRead(t *testing.T) {
 	require.Equal(t, soloGenesis(), read)
 	newer := append([]byte{genesisVersion + 1, Version + 1}, b[1:]...)
 	_, err = DecodeGenesis(newer)
-	require.ErrorContains(t, err, "start the newer build again")
+	require.ErrorContains(t, err, "start the newer binary again")
 	for k := range b {
 		_, err = DecodeGenesis(b[:k])
 		require.Error(t, err)
@@ -384,13 +384,13 @@ func TestConfig_TheClustersRuleCountsAndADifferenceIsTold(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, RuleLocality, n.Rule())
 	require.Equal(t, []string{
-		"quorum_rule: the configuration says majority, the cluster began with locality",
-		`n2: the configuration says datacentre "elsewhere", the cluster has "b"`,
-		"n2: the configuration says witness = true, the cluster has false",
+		"quorum_rule: the configuration specifies majority, but the cluster was bootstrapped with locality",
+		`n2: the configuration specifies datacentre "elsewhere", but the cluster has "b"`,
+		"n2: the configuration specifies witness = true, but the cluster has false",
 	}, n.Differences())
 }
 
-func TestFirstBoot_VotersThatDisagreeAboutTheRuleFoundNothing(t *testing.T) {
+func TestFirstBoot_VotersThatDisagreeAboutTheRuleDoNotBootstrap(t *testing.T) {
 	for name, differ := range map[string]func(*Config){
 		"the rule": func(c *Config) { c.Rule = RuleMajority },
 		"who stands where": func(c *Config) {
@@ -457,7 +457,7 @@ func TestConversation_ALostSite(t *testing.T) {
 	m := c.master()
 	c.run(50 * time.Millisecond)
 	var out strings.Builder
-	c.talk = &out
+	c.transcript = &out
 	note := func(what string) { out.WriteString("-- " + what + "\n") }
 	note("n2 is lost; an update")
 	c.crash(2)

@@ -2,15 +2,15 @@ package core
 
 import "time"
 
-// logTracker knows which appends are durable, and what hard state they carried.
+// logTracker tracks which log appends are durable, and the hard state that each of them carried.
 type logTracker struct {
-	lastPosition    Position   // of the newest append asked for
-	durablePosition Position   // durable up to here
-	durable         savedState // what a power loss now would leave
+	lastPosition    Position   // position of the most recently requested append
+	durablePosition Position   // position of the last append that has been synced
+	durable         savedState // hard state that would survive a power loss
 	pending         []savedState
 }
 
-// savedState is the hard state that append number position carried.
+// savedState is the hard state that was written by the append at the given position.
 type savedState struct {
 	position      Position
 	promised      Ballot
@@ -45,7 +45,7 @@ func (l *logTracker) durableThrough(p Position) {
 	l.pending = append(l.pending[:0], l.pending[k:]...)
 }
 
-// isDurable reports whether the append at p would survive power loss.
+// isDurable reports whether the append at position p has been synced to disk.
 func (l *logTracker) isDurable(p Position) bool {
 	return p <= l.durablePosition
 }

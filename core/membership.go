@@ -7,58 +7,69 @@ import (
 	"strings"
 )
 
-// Member is a node that the log names: a voter, or a learner.
+// Member describes a voter or learner in the cluster's membership.
 type Member struct {
-	Name        string
-	ID          MemberID    // 0 for a learner
-	Incarnation Incarnation // of the disk that votes; zero for a learner, and where the vote is vacant
+	Name string
+	ID   MemberID // 0 for a learner
+	// Incarnation identifies the disk that holds the member's vote. It is zero for a learner, and
+	// for a voter that was absent at bootstrap.
+	Incarnation Incarnation
 	Datacentre  string
 	Witness     bool
-	Address     string // where hosts reach it; opaque to core, "" if the log has none
+	// Address is the member's network address, or "" if none has been recorded. This package does
+	// not interpret it.
+	Address string
 }
 
-// Change lets one voter leave, or one enter, or both at once.
+// Change describes a change of voters that removes one voter, adds one voter, or does both
+// atomically.
 type Change struct {
-	From    Instance // the boundary: the first instance that the new voters decide; 0: no change
-	Removed string   // the voter that leaves; "": none
-	Added   Member   // the voter that enters; without a name: none
+	From    Instance // first instance that the new voters decide, or 0 if there is no change
+	Removed string   // name of the voter to remove, if any
+	Added   Member   // voter to add, if its Name is not empty
 }
 
-// Membership says which nodes belong to a cluster (spec TLogSwitch: Conf). The genesis has the
-// first, and each entry of KindMembers the whole next one. Its slices are never changed.
+// Membership lists the nodes that belong to a cluster (Conf in the TLogSwitch spec). The genesis
+// defines the initial membership, and each KindMembers entry contains a complete replacement. The
+// slices are shared and must not be modified.
 type Membership struct {
 	Cluster  Incarnation
-	Instance Instance // of the entry that holds it; 0: the genesis does
-	// Epoch names the configuration: the first instance that Voters decide, 0 for the founders.
+	Instance Instance // instance of the entry that defined this membership, or 0 for the genesis
+	// Epoch is the first instance that Voters decide, or 0 for the initial voters. It uniquely
+	// identifies the set of voters.
 	Epoch    Instance
-	Voters   []Member // ascending by name; at least one
-	Learners []Member // ascending by name
-	// Joining is the learner that gets a vote once it is ready, and Replaces the voter that
-	// leaves then; "": none.
+	Voters   []Member // sorted by name, never empty
+	Learners []Member // sorted by name
+	// Joining is the name of the learner that becomes a voter once it has caught up. Replaces is
+	// the name of the voter that is removed by the same change. Either may be empty.
 	Joining, Replaces string
-	Change            Change   // chosen with this membership, and not in force yet
-	LastID            MemberID // the highest that was ever given
-	// Retired are the last disks that lost their vote to another. They get it back by an order
-	// only: two machines of one name would else take it from each other for ever. The last names
-	// that orders have removed stand here too (removedName).
+	Change            Change   // change of voters that is chosen but not yet in force
+	LastID            MemberID // highest member ID assigned so far
+	// Retired lists the disks that most recently lost their vote to a replacement disk. Only an
+	// operator can give the vote back to such a disk. Otherwise two machines with the same node
+	// name would keep taking the vote from each other.
+	//
+	// The list also contains hashes of the names that operators have most recently removed (see
+	// removedName).
 	Retired []Incarnation
 }
 
-// Limits of a membership.
+// Limits on the size of a Membership.
 const (
-	MaxVoters       = 9 // that orders lead to
+	MaxVoters       = 9 // maximum number of voters that membership requests can create
 	MaxMembers      = 24
 	MaxNameBytes    = 255
 	MaxAddressBytes = 255
-	// MaxMembershipBytes bounds its encoding: with all waivers it fits into MaxSettingBytes.
+	// MaxMembershipBytes is the maximum size of an encoded Membership. It leaves enough of
+	// MaxSettingBytes for a waiver of every datacentre.
 	MaxMembershipBytes = 2800
 
 	maxRetired = 8
-	// membersVersion is the version from which members can change.
+	// membersVersion is the first protocol version that supports membership changes.
 	membersVersion = 3
 )
 
-// Membership returns the founders.
+// Membership returns the initial membership of the cluster.
 func (g *Genesis) Membership() Membership {
 	m := Membership{Cluster: g.Cluster}
 	for _, v := range g.Voters {
@@ -68,10 +79,10 @@ func (g *Genesis) Membership() Membership {
 	return m
 }
 
-// Voter returns the voter of that name, nil if there is none.
+// Voter returns the voter with the given name, or nil if there is none.
 func (m Membership) Voter(name string) *Member { return findMember(m.Voters, name) }
 
-// Find returns the voter or learner of that name, nil if there is none.
+// Find returns the voter or learner with the given name, or nil if there is none.
 func (m Membership) Find(name string) *Member {
 	if v := m.Voter(name); v != nil {
 		return v
@@ -79,7 +90,7 @@ func (m Membership) Find(name string) *Member {
 	return findMember(m.Learners, name)
 }
 
-// Datacentres lists those that have a voter, ascending.
+// Datacentres returns the names of the datacentres that contain a voter, in sorted order.
 func (m Membership) Datacentres() []string {
 	var names []string
 	for _, v := range m.Voters {
@@ -91,10 +102,11 @@ func (m Membership) Datacentres() []string {
 	return slices.Compact(names)
 }
 
-// dueAt reports whether the new voters decide instance i.
+// dueAt reports whether the change is in force at instance i.
 func (c *Change) dueAt(i Instance) bool { return c.From != 0 && i >= c.From }
 
-// InForce returns the membership whose voters decide instance i, which is above m's own.
+// InForce returns the membership that applies to instance i, which must be greater than m.Instance.
+// The result includes the pending change of voters if that change is in force at i.
 func (m Membership) InForce(i Instance) Membership {
 	if !m.Change.dueAt(i) {
 		return m
@@ -102,7 +114,7 @@ func (m Membership) InForce(i Instance) Membership {
 	return m.withChange(m.Change)
 }
 
-// withChange returns the membership that a change leads to.
+// withChange returns a copy of m with the change of voters c applied.
 func (m Membership) withChange(c Change) Membership {
 	m.Epoch = c.From
 	m.Change = Change{}
@@ -123,16 +135,17 @@ func (m Membership) withoutLearner(name string) Membership {
 	return m
 }
 
-// retiring returns m with a disk, or a removedName, among the retired ones or not among them. The
-// oldest of its kind makes room for it.
-func (m Membership) retiring(disk Incarnation, retired bool) Membership {
+// withRetired returns a copy of m in which disk has been added to or removed from the Retired list.
+// disk may also be the result of removedName. The list keeps at most maxRetired disks and
+// maxRetired names, and evicts the oldest entry of the same kind.
+func (m Membership) withRetired(disk Incarnation, retired bool) Membership {
 	m.Retired = slices.DeleteFunc(slices.Clone(m.Retired), func(d Incarnation) bool { return d == disk })
 	if !retired || disk.IsZero() {
 		return m
 	}
 	sameKind := slices.DeleteFunc(slices.Clone(m.Retired), func(d Incarnation) bool { return isRemovedName(d) != isRemovedName(disk) })
 	if len(sameKind) >= maxRetired {
-		m = m.retiring(sameKind[0], false)
+		m = m.withRetired(sameKind[0], false)
 	}
 	m.Retired = append(m.Retired, disk)
 	return m
@@ -156,7 +169,8 @@ func withoutMember(members []Member, name string) (rest []Member) {
 	return rest
 }
 
-// withMember returns a copy with m in it, in the place of any member of that name.
+// withMember returns a sorted copy of members that contains m, replacing any member with the same
+// name.
 func withMember(members []Member, m Member) []Member {
 	members = append(withoutMember(members, m.Name), m)
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
@@ -170,7 +184,8 @@ func namesOf(members []Member) (names []string) {
 	return names
 }
 
-// String prints voters with their ids, learners, and the change to come.
+// String describes the voters with their member IDs, the learners, and any pending change of
+// voters.
 func (m Membership) String() string {
 	out := "voters"
 	for _, v := range m.Voters {
@@ -185,28 +200,34 @@ func (m Membership) String() string {
 	return out
 }
 
-// MembersValue encodes the control entry that replaces the membership of instance base by m.
-// Behind any other it is void: a new master may propose entries again whose masters knew
-// nothing of each other.
+// MembersValue returns a control entry that replaces the membership defined at instance base with
+// m.
+//
+// The entry has no effect if a different membership is in force when it is chosen. A new master may
+// propose again entries from several earlier ballots, whose masters were unaware of each other's
+// changes. Without this check, one of those changes could undo or overlap another.
+//
+// In the encoding, each string is a u16 length followed by the bytes:
 //
 //	entry       kind u8, base u64, membership
-//	membership  cluster 16, at u64, epoch u64, voters, learners, joining, replaces,
-//	            from u64, out, in, last id u32, count u8, retired 16 each
-//	voters      count u8, members; learners likewise
-//	member      name, id u32, incarnation 16, datacentre, witness u8, address
-//
-// Strings are u16 + bytes.
+//	membership  cluster [16]byte, instance u64, epoch u64, voters, learners, joining, replaces,
+//	            change, last ID u32, count u8, retired [16]byte each
+//	change      from u64, removed name, added member
+//	voters      count u8, members (likewise for learners)
+//	member      name, ID u32, incarnation [16]byte, datacentre, witness u8, address
 func MembersValue(base Instance, m Membership) Value {
 	return appendMembership(appendUint64([]byte{KindMembers}, uint64(base)), &m)
 }
 
-// Members reads what MembersValue wrote. Every other value gives an error.
+// Members decodes a value created by MembersValue. It returns an error if v is of another kind or
+// is malformed.
 func (v Value) Members() (base Instance, m Membership, err error) {
 	d := newDecoder(v)
 	kind := d.U8()
-	base, m = d.instance(), d.membership()
+	base = d.instance()
+	m = d.membership()
 	if kind != KindMembers || !d.Done() {
-		return 0, Membership{}, fmt.Errorf("%w: no membership in %d bytes of kind %d", errValue, len(v), kind)
+		return 0, Membership{}, fmt.Errorf("%w: %d bytes of kind %d are not a valid membership", errValue, len(v), kind)
 	}
 	return base, m, nil
 }
@@ -248,7 +269,9 @@ func (d *decoder) membership() Membership {
 	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
 	}
-	ordered := m.Instance != 0 && (m.Change.From == 0 || m.Epoch <= m.Instance && m.Instance < m.Change.From) // once its change is in force, Epoch is above its instance
+	// While a change is pending, Epoch <= Instance < Change.From must hold. Once the change is in
+	// force, Change is zero and Epoch exceeds Instance.
+	ordered := m.Instance != 0 && (m.Change.From == 0 || m.Epoch <= m.Instance && m.Instance < m.Change.From)
 	d.Failed = d.Failed || !ordered || !m.wellFormed() || !m.withChange(m.Change).wellFormed() || m.encodedBytes() > MaxMembershipBytes
 	return m
 }
@@ -264,7 +287,8 @@ func (d *decoder) member() Member {
 	return Member{Name: d.Text(), ID: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text(), Witness: d.Bool(), Address: d.Text()}
 }
 
-// wellFormed reports whether a node can act on m: it has voters, and no name twice.
+// wellFormed reports whether m is valid. It must have at least one voter, unique names, valid
+// member IDs, and stay within the size limits. Joining, if set, must name a learner.
 func (m Membership) wellFormed() bool {
 	all := slices.Concat(m.Voters, m.Learners)
 	names := namesOf(all)

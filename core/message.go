@@ -2,14 +2,14 @@ package core
 
 import "time"
 
-// Message is what one node says to another. The set is sealed: the codec, the
-// role table and the trace each have a place for every one of them.
+// Message is a protocol message between nodes. Only the types in this package may be used, because
+// the codec and the dispatcher must handle every kind of message.
 type Message interface{ Kind() MessageKind }
 
-// MessageKind names a message on the wire and in the tables.
+// MessageKind identifies the type of a Message.
 type MessageKind uint8
 
-// The kinds of messages. The numbers are part of the wire format.
+// The message kinds. Their values are part of the wire format.
 const (
 	KindProbe MessageKind = 1 + iota
 	KindIdentity
@@ -36,58 +36,77 @@ const (
 	kindEnd
 )
 
-// Envelope is a message with everything that identifies its two ends. A frame
-// whose identities don't match is answered with Identity and otherwise ignored.
+// Envelope wraps a Message with the identities of its sender and recipient. If the identities do
+// not match those that the recipient expects, the message is ignored, and in most cases the
+// recipient responds with its Identity.
 type Envelope struct {
-	From, To Seat        // in the table of the node that has the envelope: hosts translate by name
-	Cluster  Incarnation // zero while the sender is blank
-	FromInc  Incarnation // the sender's TLog directory
-	ToInc    Incarnation // the addressee's as far as the sender knows; zero: unknown
-	// Epoch is that of the sender's membership. Promises, votes and grants count only within one.
+	// From and To are indexes into the local peer table. The receiving host translates them,
+	// because each process numbers its peers independently.
+	From, To Seat
+	Cluster  Incarnation // zero until the sender has joined a cluster
+	FromInc  Incarnation // incarnation of the sender's TLog directory
+	ToInc    Incarnation // expected incarnation of the recipient, or zero if unknown
+	// Epoch identifies the sender's current set of voters. Promises, votes and lease grants count
+	// only between nodes in the same epoch.
 	Epoch Instance
-	// Version is the one that it is written in, which both ends speak; 0: OldestVersion.
+	// Version is the protocol version in which the envelope is encoded. Both nodes must support it.
+	// Zero means OldestVersion.
 	Version byte
-	// Functions are the sender's user functions, with some kinds of messages (functions.go).
+	// Functions is the set of the sender's user functions. It is sent only with Heartbeat,
+	// HeartbeatReply, Nack and Report messages.
 	Functions FunctionSet
 	Msg       Message
 }
 
 type (
-	// Probe asks for the addressee's Identity. Only Probe, Identity, Report, Fetch, Entries and the
-	// Snapshot messages pass between nodes that don't share a membership yet. ProcessID tells the
-	// sender's process from those before it.
+	// Probe requests the recipient's Identity. ProcessID distinguishes the sending process from
+	// earlier processes on the same disk.
+	//
+	// Nodes that do not yet share a membership exchange only Probe, Identity, Report, ReportReply,
+	// Fetch, Entries and the snapshot messages.
 	Probe struct{ ProcessID uint64 }
 
-	// Identity describes the sender: blank, with a hash of the voter list in its configuration; or a
-	// holder of a genesis, with the first voters that it knows to have adopted it. In answer to a
-	// Probe it repeats the ProcessID, and says what the prober has acknowledged to it: see
-	// amnesia.go.
+	// Identity describes the sender's cluster membership. Blank is set if the sender is available
+	// to bootstrap a new cluster, and Voters is a hash of the voter list in its configuration. A
+	// sender that belongs to a cluster includes the Genesis and the set of initial voters that are
+	// known to have stored it.
+	//
+	// In response to a Probe, Identity echoes the ProcessID and reports the highest ballot and
+	// instance that the probing node has acknowledged to the sender. This lets the probing node
+	// detect that its disk was rolled back (see rollback.go).
 	Identity struct {
 		Blank     bool
 		Voters    uint64
 		Genesis   *Genesis
-		Adopted   SeatSet // by the seats that the genesis gives
+		Adopted   SeatSet // indexed by the Seat values in the genesis
 		ProcessID uint64
 		Acked     Acknowledged
-		AckedBy   MemberID // under which the asker acknowledged it; 0: not said
+		// AckedBy is the member ID under which the recipient acknowledged Acked, or 0 if
+		// unspecified.
+		AckedBy MemberID
 	}
 
-	// PreVote asks, before any durable effect, whether the addressee would promise
-	// ballot B to a candidate that holds everything below From.
+	// PreVote asks whether the recipient would promise ballot B to a candidate that holds all
+	// instances below From. It has no durable effect on either node.
 	PreVote struct {
 		B    Ballot
 		From Instance
 	}
-	// PreVoteGranted says that it would promise now.
+	// PreVoteGranted is the positive response to a PreVote. The sender would currently promise
+	// ballot B.
 	PreVoteGranted struct{ B Ballot }
 
-	// Prepare is phase 1a for all instances from From on.
+	// Prepare is the Paxos phase 1a message. It requests a promise of ballot B for all instances
+	// starting at From.
 	Prepare struct {
 		B    Ballot
 		From Instance
 	}
-	// Promise is phase 1b: what the acceptor holds from From on. Unknown is always empty:
-	// an acceptor with a damaged log sends a Nack, and onPromise ignores a Promise that lists damage.
+	// Promise is the Paxos phase 1b message. It promises ballot B and lists the entries that the
+	// acceptor holds, starting at instance From.
+	//
+	// Unknown is always empty, because an acceptor with a corrupt log sends a Nack instead. A
+	// candidate ignores a Promise in which Unknown is not empty.
 	Promise struct {
 		B       Ballot
 		From    Instance
@@ -95,13 +114,13 @@ type (
 		Entries []Entry
 		Unknown []Unknown
 	}
-	// Behind refuses the PreVote or Prepare of a node that lacks chosen entries: it must catch up to
-	// Commit first.
+	// Behind rejects the PreVote or Prepare of a node that lacks chosen entries. That node must
+	// catch up to Commit before it can become master.
 	Behind struct {
 		B      Ballot
 		Commit Instance
 	}
-	// Nack refuses a PreVote, Prepare, Accept or Heartbeat in ballot B.
+	// Nack rejects a PreVote, Prepare, Accept or Heartbeat in ballot B.
 	Nack struct {
 		B        Ballot
 		Reason   Refusal
@@ -109,8 +128,9 @@ type (
 		Commit   Instance
 	}
 
-	// Accept is phase 2a for consecutive instances From, From+1, …. First is the
-	// first instance that ballot B proposed. With no values it is a commit notice.
+	// Accept is the Paxos phase 2a message. It proposes Values for consecutive instances starting
+	// at From. First is the first instance that was proposed in ballot B. An Accept without values
+	// announces the commit index and prompts the recipient to repeat its vote.
 	Accept struct {
 		B      Ballot
 		First  Instance
@@ -118,23 +138,24 @@ type (
 		From   Instance
 		Values []Value
 	}
-	// Accepted is phase 2b, cumulative: the sender holds the instances from
-	// max(Commit+1, Accept.First) to Through durably in ballot B.
+	// Accepted is the Paxos phase 2b message. It is cumulative: the sender has durably accepted all
+	// instances from max(Commit+1, Accept.First) to Through in ballot B.
 	Accepted struct {
 		B       Ballot
 		Through Instance
 		Commit  Instance
 	}
-	// Chosen answers an Accept at or below the sender's commit index, and tells a
-	// master that more is chosen than it knows.
+	// Chosen is the response to an Accept for an instance at or below the sender's commit index. It
+	// lets a master discover that its own commit index is out of date.
 	Chosen struct {
 		B      Ballot
 		Commit Instance
 	}
 
-	// Heartbeat asks for a lease of Period and carries the commit index. Round numbers the heartbeats,
-	// and is unrelated to B.Round. First is as in Accept; Last is the last instance that the master
-	// has proposed. Digests are the newest of its state machine, each with the voters known to agree.
+	// Heartbeat requests a lease of length Period and carries the master's commit index. Round is
+	// the sequence number of the heartbeat and is unrelated to B.Round. First and Last are the
+	// first and last instances proposed in ballot B. Digests contains the newest digests of the
+	// master's state machine, each with the voters that are known to agree with it.
 	Heartbeat struct {
 		B       Ballot
 		Round   uint64
@@ -144,10 +165,15 @@ type (
 		Last    Instance
 		Digests []DigestReport
 	}
-	// HeartbeatReply answers one round. Last (held in ballot B, maybe not durable) and Commit are
-	// hints for retransmission; Granted is binding. Ready says that the sender could lead;
-	// WantsToLead, that it is also preferred, and stable; Lags, that it hears of chosen entries and
-	// gets none.
+	// HeartbeatReply is the response to a Heartbeat. If Granted is set, the sender is bound to
+	// honour the lease.
+	//
+	// Last is the last instance that the sender has accepted in ballot B, possibly not yet durably.
+	// Last and Commit are only hints for retransmission and do not count as votes.
+	//
+	// Ready reports that the sender could take over as master. WantsToLead reports that the sender
+	// is also a preferred master and has been ready for long enough. Lags reports that the sender
+	// has been unable to obtain chosen entries for some time.
 	HeartbeatReply struct {
 		B           Ballot
 		Round       uint64
@@ -161,58 +187,68 @@ type (
 		Digests     []Digest
 	}
 
-	// Fetch asks any node for chosen entries from From on.
+	// Fetch requests the chosen entries in the range [From, Through]. It may be sent to any node.
 	Fetch struct{ From, Through Instance }
-	// Entries carries consecutive entries that are chosen, and the sender's commit index.
+	// Entries is the response to a Fetch. It carries consecutive chosen entries and the sender's
+	// commit index.
 	Entries struct {
 		Commit  Instance
 		Entries []Entry
 	}
 
-	// Release ends the grants of ballot B, whose master has stepped down from it
-	// for good (handover.go). An acceptor drops a grant only if it is exactly B's.
+	// Release announces that the master of ballot B has permanently stepped down from that ballot
+	// (see handover.go). An acceptor drops its lease grant only if the grant was made for exactly
+	// that ballot.
 	Release struct{ B Ballot }
-	// TimeoutNow tells the successor of a hand-over to campaign at once; Commit is what
-	// the master of B knew chosen when it stepped down.
+	// TimeoutNow instructs the target of a leadership transfer to campaign immediately. Commit is
+	// the commit index of the master of ballot B when it stepped down.
 	TimeoutNow struct {
 		B      Ballot
 		Commit Instance
 	}
 
-	// Report tells the voters how far a node without a vote is (admission.go). A voter sends one
-	// when it enters an epoch, and while the log has another address for it.
+	// Report describes the catch-up progress of a node that has no vote, so that the master can
+	// decide when to admit it (see admission.go). A voter also sends a Report when it enters a new
+	// epoch, and while its address differs from the address recorded in the log.
 	Report struct {
 		Applied Instance
-		VoidID  MemberID // it has forgotten the promises of member ids up to this one
-		Damaged bool     // its log is damaged, so it could not vote yet
-		MayLead bool     // by its own configuration
+		// VoidID is the highest member ID whose promises the sender has lost.
+		VoidID MemberID
+		// Damaged reports that the sender cannot vote yet because its log is corrupt.
+		Damaged bool
+		// MayLead reports whether the sender's own configuration allows it to be master.
+		MayLead bool
 		Address string
 		Digests []Digest
 	}
 
-	// ReportReply is a master's answer: its commit index, and digests that a majority agrees on.
+	// ReportReply is the master's response to a Report. It carries the master's commit index and
+	// digests on which a majority agrees.
 	ReportReply struct {
 		Commit  Instance
 		Digests []Digest
 	}
 
-	// SnapshotOffer answers a Fetch of what the sender's log holds no more: it has
-	// a checkpoint at Instance instead.
+	// SnapshotOffer is the response to a Fetch when the sender offers its checkpoint at Instance
+	// instead of log entries, usually because the entries have been removed from its log.
 	SnapshotOffer struct {
 		Instance Instance
 		Commit   Instance
 	}
-	// SnapshotFetch asks for the chunk of the snapshot at Instance that begins
-	// behind the key After; Begin: for the first. Instance 0: of the newest one.
+	// SnapshotFetch requests a chunk of the snapshot taken at Instance, or of the newest snapshot
+	// if Instance is 0. If Begin is set, it requests the first chunk. Otherwise it requests the
+	// chunk that follows the key After.
 	SnapshotFetch struct {
 		Instance Instance
 		Begin    bool
 		After    []byte
 	}
-	// SnapshotChunk answers a SnapshotFetch. Manifest comes with every chunk: what
-	// the snapshot is of, opaque to core. Gone: the sender has it no more, or never
-	// had; ask for the newest. After is a checksum of the key that was asked for: with a
-	// second long key a chunk might not fit a frame.
+	// SnapshotChunk is the response to a SnapshotFetch. Every chunk carries the Manifest, which
+	// describes the snapshot and is not interpreted by this package. If Gone is set, the sender
+	// does not have the requested snapshot, and the recipient should request the newest one.
+	//
+	// After is a checksum of the key in the request. The key itself is not echoed, because a chunk
+	// with a second long key might not fit in a frame.
 	SnapshotChunk struct {
 		Instance Instance
 		Gone     bool
@@ -224,17 +260,17 @@ type (
 	}
 )
 
-// Refusal is the reason of a Nack.
+// Refusal is the reason given in a Nack.
 type Refusal uint8
 
-// The reasons.
+// The reasons for which an acceptor rejects a ballot.
 const (
-	RefusedPromised   Refusal = 1 + iota // promised a higher ballot
-	RefusedGrant                         // honours a live grant to somebody else
-	RefusedQuarantine                    // just restarted: honours grants it may have forgotten
-	RefusedNotVoter                      // not a voter of this cluster
-	RefusedDamaged                       // its log is damaged: it votes for nothing until it has learned what is gone
-	RefusedForgotten                     // its disk is an older copy of itself: it waits for a new member id
+	RefusedPromised   Refusal = 1 + iota // the acceptor has promised a higher ballot
+	RefusedGrant                         // a lease granted to another node has not expired
+	RefusedQuarantine                    // a lease granted before a restart may not have expired
+	RefusedNotVoter                      // the node is not a voter of this cluster
+	RefusedDamaged                       // the log is corrupt, and lost entries are not yet recovered
+	RefusedForgotten                     // the disk was rolled back, so the node needs a new member ID
 )
 
 // Kind implements Message.

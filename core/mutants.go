@@ -2,6 +2,7 @@
 
 package core
 
-// A planted build takes sim/mutants over the sources, this file among them: see
-// "go doc ./cmd/internal/mutate", or run "make mutants".
+// A build with injected bugs needs an overlay, generated from sim/mutants, that replaces this file.
+// This reference is deliberately undefined so that a build without the overlay fails. Run "make
+// mutants", or see "go doc ./cmd/internal/mutate".
 var _ = mutantBuildsNeedTheOverlay_see_make_mutants

@@ -6,9 +6,11 @@ import (
 	"time"
 )
 
-// Node is one member of the cluster: acceptor, proposer and learner in one. It
-// is deterministic: only Step changes it, it does no I/O and reads no clock, and
-// its random numbers come from Config.Seed.
+// Node is the protocol state of one cluster member. It combines the Paxos roles of acceptor,
+// proposer and learner.
+//
+// A Node is deterministic. It changes only through Step, performs no I/O, reads no clock, and
+// derives its random numbers from Config.Seed. It is not safe for concurrent use.
 type Node struct {
 	cfg Config
 	rng rng
@@ -25,14 +27,19 @@ type Node struct {
 	release  releaseNotice
 	leap     leap
 
-	log      logTracker
-	effects  Effects
-	now      Time
-	refusals map[string]uint64 // refused foreign input by reason; only printed
+	log     logTracker
+	effects Effects
+	now     Time
+	// refusals counts rejected input from peers by reason. It is used only for status reporting.
+	refusals map[string]uint64
 }
 
-// New restores a node from what its TLog gave back. now is the start of the
-// process on its clock; the restart quarantine counts from it.
+// New returns a Node initialized from the state r that was recovered from its TLog. now is the
+// start time of the process. The restart quarantine, during which the node honours any lease that
+// it may have granted before the restart, is measured from that time.
+//
+// New returns an error if cfg is invalid or does not match the recovered state. The error is a
+// *NewerError if the state requires a newer protocol version.
 func New(cfg Config, r Restored, now Time) (*Node, error) {
 	cfg.Alpha = cmp.Or(cfg.Alpha, DefaultAlpha)
 	cfg.FlightBytes = cmp.Or(cfg.FlightBytes, MaxFlightBytes)
@@ -41,7 +48,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, refusals: map[string]uint64{}}
 	n.learner = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchDeadline: Never}
-	n.members.file = cfg.Seats
+	n.members.configured = cfg.Seats
 	n.members.reportAt = now
 	if err := n.restoreIdentity(r); err != nil {
 		return nil, err
@@ -50,7 +57,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
 	n.log.restore(r)
-	n.proposer.role = n.restingRole()
+	n.proposer.role = n.passiveRole()
 	n.proposer.master = NoSeat
 	n.lease.startQuarantine(now, r)
 	n.election.clear()
@@ -62,8 +69,8 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	return n, nil
 }
 
-// restingRole is the role of a node that neither campaigns nor leads.
-func (n *Node) restingRole() Role {
+// passiveRole returns the role that this node has when it is neither campaigning nor master.
+func (n *Node) passiveRole() Role {
 	switch {
 	case n.identity.genesis == nil:
 		return RoleBlank
@@ -74,12 +81,12 @@ func (n *Node) restingRole() Role {
 	}
 }
 
-// Step takes one input at the time now, which the host sampled after it took
-// the input from its queue, and returns what to do. The Effects are valid until
-// the next Step.
+// Step processes one input and returns the actions that the host must perform. The host must read
+// now from its clock after dequeuing the input, and now must never decrease. The returned Effects
+// are valid until the next call to Step.
 func (n *Node) Step(now Time, in Input) *Effects {
 	if now < n.now {
-		assertf("time went back from %d to %d", n.now, now)
+		assertf("time moved backwards from %d to %d", n.now, now)
 	}
 	n.now = now
 	n.effects.reset()
@@ -106,8 +113,8 @@ func (n *Node) Step(now Time, in Input) *Effects {
 	return &n.effects
 }
 
-// onRareInput takes the inputs that are rare: of operators, and about the state
-// machine as a whole.
+// onRareInput dispatches the infrequent inputs, such as admin requests and events that concern the
+// state machine as a whole.
 func (n *Node) onRareInput(in Input) {
 	switch in := in.(type) {
 	case HandOver:
@@ -118,9 +125,9 @@ func (n *Node) onRareInput(in Input) {
 		n.onWaive(in)
 	case ChangeMembers:
 		n.onChangeMembers(in)
-	case Meet:
+	case AddPeer:
 		if (Member{Name: in.Name}).wellFormed() {
-			n.meet(in.Name)
+			n.ensureSeat(in.Name)
 		}
 	case Digests:
 		n.onDigests(in.Digests)
@@ -137,7 +144,8 @@ func (n *Node) onRareInput(in Input) {
 	}
 }
 
-// finish completes the effects: what is to be appended gets its position.
+// finish assigns a position to the append requested in this Step, fills in the remaining fields of
+// the Effects, and checks the invariants.
 func (n *Node) finish() {
 	if len(n.effects.Append) > 0 || n.effects.Save {
 		n.log.appended(n.acceptor.promised, n.lease.longestPeriod)
@@ -151,7 +159,7 @@ func (n *Node) finish() {
 }
 
 func (e *Effects) reset() {
-	clear(e.Append) // values and messages may be large: let them be collected
+	clear(e.Append) // allow large values and messages to be garbage collected
 	clear(e.Send)
 	clear(e.SendAfterSync)
 	e.Append = e.Append[:0]
@@ -168,8 +176,8 @@ func (e *Effects) reset() {
 	e.PeersChanged = false
 }
 
-// onTimers does everything that is due. Each timer is looked at on every Step,
-// so a late Tick delays nothing that another input could have started.
+// onTimers runs all expired timers. It is called on every Step, so any input can trigger work that
+// is due, even if the Tick is late.
 func (n *Node) onTimers() {
 	n.tickIdentity()
 	n.tickLearner()
@@ -179,7 +187,7 @@ func (n *Node) onTimers() {
 		n.tickRelease()
 	case RoleFollower:
 		n.tickFollower()
-	case RoleAsking, RoleCandidate:
+	case RolePreCandidate, RoleCandidate:
 		n.tickElection()
 	case RoleMaster:
 		n.tickMaster()
@@ -190,7 +198,8 @@ func (n *Node) onTimers() {
 	}
 }
 
-// carriedWake is when the carried requests fail; Never if there are none, or this node leads again.
+// carriedWake returns the time at which the requests carried over from this node's previous ballot
+// fail. It returns Never if there are no such requests or the node is master again.
 func (n *Node) carriedWake() Time {
 	if len(n.proposer.carried) == 0 || n.proposer.role == RoleMaster {
 		return Never
@@ -198,7 +207,7 @@ func (n *Node) carriedWake() Time {
 	return n.proposer.carriedUntil
 }
 
-// nextWake is the earliest timer that is still to come.
+// nextWake returns the deadline of the earliest pending timer.
 func (n *Node) nextWake() Time {
 	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake(), n.carriedWake())
 	switch n.proposer.role {
@@ -206,22 +215,24 @@ func (n *Node) nextWake() Time {
 		wake = min(wake, n.releaseWake())
 	case RoleFollower:
 		wake = min(wake, n.followerWake())
-	case RoleAsking, RoleCandidate:
+	case RolePreCandidate, RoleCandidate:
 		wake = min(wake, n.election.retryAt, n.election.deadline)
 	case RoleMaster:
 		wake = min(wake, n.masterWake())
 	}
-	if wake <= n.now { // whatever is due was just tried
+	// Expired timers have just been run. Wait briefly before retrying them, to avoid a busy loop.
+	if wake <= n.now {
 		wake = n.now.Add(time.Millisecond)
 	}
 	return wake
 }
 
-// onDurable notes that the log is synced up to a position. Only then do this node's own promise,
-// votes and grant count.
+// onDurable records that the log has been synced up to the given position. This node's own promise,
+// votes and lease grant count towards a quorum only once they are durable, because a crash could
+// otherwise erase part of a quorum that the node has already acted on.
 func (n *Node) onDurable(through Position) {
 	if through > n.log.lastPosition {
-		assertf("durable through %d, only %d appended", through, n.log.lastPosition)
+		assertf("log reported durable through position %d, but the last append is %d", through, n.log.lastPosition)
 	}
 	n.log.durableThrough(through)
 	n.trace(Event{Action: ActSync})
@@ -232,48 +243,49 @@ func (n *Node) onDurable(through Position) {
 	case RoleMaster:
 		n.countOwnVotes()
 		n.extendLease()
-	case RoleBlank, RoleLearner, RoleFollower, RoleAsking:
+	case RoleBlank, RoleLearner, RoleFollower, RolePreCandidate:
 	}
 }
 
 func (n *Node) onApplied(through Instance) {
 	if through > n.learner.commit || through < n.learner.applied {
-		assertf("applied %d, was %d, commit index %d", through, n.learner.applied, n.learner.commit)
+		assertf("new applied index %d is not between the previous one %d and the commit index %d", through, n.learner.applied, n.learner.commit)
 	}
 	n.learner.applied = through
 }
 
-// jitter is a random time of up to an eighth of the lease period: without it
-// two candidates could refuse each other for ever.
+// jitter returns a random duration of up to one eighth of the lease period. Without jitter, two
+// candidates could keep rejecting each other's ballots forever.
 func (n *Node) jitter() time.Duration {
 	return time.Duration(n.rng.below(uint64(n.cfg.LeasePeriod/8) + 1))
 }
 
 func (n *Node) append(r Record) { n.effects.Append = append(n.effects.Append, r) }
 
-// saveHardState asks for a batch whose header carries the present hard state.
+// saveHardState requests a log write that persists the current hard state, even if there are no
+// records to append.
 func (n *Node) saveHardState() { n.effects.Save = true }
 
 func (n *Node) countRefusal(reason string) { n.refusals[reason]++ }
 
-// checkInvariants panics if the node's state is broken. It runs at the end of each Step.
+// checkInvariants panics if the node's state is inconsistent. It runs at the end of every Step.
 func (n *Node) checkInvariants() {
 	n.acceptor.check(n.learner.commit)
 	n.proposer.check(n.learner.commit)
 	if n.learner.applied > n.learner.commit {
-		assertf("applied %d beyond the commit index %d", n.learner.applied, n.learner.commit)
+		assertf("applied index %d exceeds the commit index %d", n.learner.applied, n.learner.commit)
 	}
 	if n.proposer.role >= RoleCandidate && n.acceptor.promised != n.proposer.ballot {
-		assertf("%v in ballot %v, promised %v", n.proposer.role, n.proposer.ballot, n.acceptor.promised)
+		assertf("node is %v in ballot %v, but has promised ballot %v", n.proposer.role, n.proposer.ballot, n.acceptor.promised)
 	}
 	if n.acceptor.promised.Less(n.log.durable.promised) {
-		assertf("promised %v, on disk %v", n.acceptor.promised, n.log.durable.promised)
+		assertf("promised ballot %v is lower than the durable promise %v", n.acceptor.promised, n.log.durable.promised)
 	}
 	if n.proposer.role > RoleLearner && n.identity.member == 0 {
-		assertf("%v without a member id", n.proposer.role)
+		assertf("node has role %v but no member ID", n.proposer.role)
 	}
 }
 
 func assertf(format string, args ...any) {
-	panic("core: own state is broken: " + fmt.Sprintf(format, args...))
+	panic("core: invariant violated: " + fmt.Sprintf(format, args...))
 }

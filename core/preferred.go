@@ -2,17 +2,18 @@ package core
 
 import "time"
 
-// Which nodes may lead, and which should. Witnesses and learners never campaign. Config.Masters
-// leaves all other nodes out. Preferred nodes take mastership back when they are ready, and go first
-// when there is no master.
+// This file determines which nodes are eligible to become master, and which are preferred.
+// Witnesses and learners never campaign, and Config.Masters can restrict the candidates further. A
+// preferred master reclaims leadership once it has caught up, and campaigns first when there is no
+// master.
 
-// allowsMaster reports whether the configuration lets a seat lead.
+// allowsMaster reports whether Config.Masters allows the given node to become master.
 func (c *Config) allowsMaster(s Seat) bool {
 	return c.Masters == 0 || c.Masters.Has(s)
 }
 
-// stableFor is how long a preferred node must have been ready before it asks for
-// mastership.
+// stableFor returns how long a preferred master must have been continuously ready before it asks
+// for leadership.
 func (c *Config) stableFor() time.Duration {
 	if c.StableFor > 0 {
 		return c.StableFor
@@ -20,7 +21,7 @@ func (c *Config) stableFor() time.Duration {
 	return 2 * c.LeasePeriod
 }
 
-// electable are those of the voters that may ever lead.
+// electable returns the subset of voters that the configuration allows to become master.
 func (c *Config) electable(voters SeatSet) SeatSet {
 	var s SeatSet
 	for k, seat := range c.Seats {
@@ -33,36 +34,41 @@ func (c *Config) electable(voters SeatSet) SeatSet {
 
 func (n *Node) electable() SeatSet { return n.cfg.electable(n.identity.voters &^ n.members.witnesses) }
 
-// onlyElectable reports whether no other node may ever lead, so that this one need not abstain.
+// onlyElectable reports whether this is the only node that is allowed to become master. Such a node
+// does not back off after stepping down.
 func (n *Node) onlyElectable() bool { return n.electable() == SeatSet(0).With(n.cfg.Self) }
 
-// readyToLead reports whether this node could lead, time and grants apart.
+// readyToLead reports whether this node is in a state to become master, ignoring timers and lease
+// grants.
 func (n *Node) readyToLead() bool { return !n.learner.installing && n.eligibleToLead() }
 
-// eligibleToLead is readyToLead without regard to a snapshot that is being installed.
+// eligibleToLead is like readyToLead, but ignores a snapshot installation that is in progress.
 func (n *Node) eligibleToLead() bool {
 	return n.electable().Has(n.cfg.Self) && n.identity.member != 0 && n.identity.allAdopted() && n.votes() &&
 		!n.cfg.CatchUpOnly && n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
 }
 
-// readiness is what a follower knows about its own readiness to lead.
+// readiness tracks whether a follower is ready to take over as master.
 type readiness struct {
-	readySince Time // since when it has been ready without a break; Never: it isn't ready
-	// declinedUntil is until when this node doesn't ask for mastership, even if preferred, because an
-	// operator took that from it. Never: until it has led again or is restarted; 0: nobody took it.
+	readySince Time // start of the current period of readiness, or Never if not ready
+	// declinedUntil is the time until which a preferred master does not ask for leadership, because
+	// an operator made it step down. Never means until the node has been master again or is
+	// restarted. It is 0 if no operator has intervened.
 	declinedUntil Time
-	// failedBallots counts the ballots of a preferred node since it last got something chosen. One
-	// whose large messages don't pass would else take mastership again and again, each time
-	// from a master that does its work.
+	// failedBallots counts the ballots that a preferred master has started since it last committed
+	// an entry as master. Each one doubles the wait before it asks for leadership. Otherwise a node
+	// that cannot send large messages would repeatedly displace a working master.
 	failedBallots int
 }
 
-// maxPreferredBackoff is how often failedBallots doubles the wait of a preferred node.
+// maxPreferredBackoff limits how many times failed ballots double the time that a preferred master
+// waits before asking for leadership.
 const maxPreferredBackoff = 6
 
-// updateReadiness reports, at a heartbeat, whether this node could take over: it may lead, and holds
-// and has applied what is chosen, to within a window. afterSilence says that it heard no master for
-// a while, which counts as a break.
+// updateReadiness reports, on a heartbeat with the given commit index, whether this node could take
+// over as master. The node must be eligible, have committed to within alpha instances of the
+// master, and have at most 2*alpha committed instances left to apply. afterSilence indicates that
+// the previous lease grant had expired, which restarts the period of readiness.
 func (n *Node) updateReadiness(commit Instance, afterSilence bool) bool {
 	ready := n.readyToLead() && n.learner.commit+n.alpha() >= commit && n.learner.applied+2*n.alpha() >= n.learner.commit
 	switch {
@@ -74,7 +80,7 @@ func (n *Node) updateReadiness(commit Instance, afterSilence bool) bool {
 	return ready
 }
 
-// wantsToLead reports whether this node asks for mastership in its heartbeat answers.
+// wantsToLead reports whether this node should ask for leadership in its heartbeat responses.
 func (n *Node) wantsToLead() bool {
 	r := &n.election.readiness
 	if !n.cfg.Preferred.Has(n.cfg.Self) || n.now < r.declinedUntil || n.election.inMaintenance || r.readySince == Never {
@@ -83,8 +89,9 @@ func (n *Node) wantsToLead() bool {
 	return n.now >= r.readySince.Add(n.cfg.stableFor()<<min(r.failedBallots, maxPreferredBackoff))
 }
 
-// decline keeps this node from asking for the mastership that it has just given up: for a lease
-// period if that was temporary, which gives a script the time to begin its maintenance.
+// decline prevents this node from asking for leadership after an operator has made it step down. If
+// temporary is set, this lasts for one lease period, which gives a script time to start its
+// maintenance. Otherwise it lasts until the node has been master again or is restarted.
 func (n *Node) decline(temporary bool) {
 	n.election.readiness.declinedUntil = Never
 	if temporary {
@@ -92,8 +99,9 @@ func (n *Node) decline(temporary bool) {
 	}
 }
 
-// onMaintenance keeps a preferred node from asking for mastership during maintenance. One that was
-// dropped asks at once afterwards: it didn't leave for a fault, so it needn't prove stable.
+// onMaintenance prevents a preferred master from asking for leadership during maintenance. If the
+// node was made to step down temporarily, it asks as soon as the maintenance ends. It skips the
+// usual stability period, because it did not lose leadership through a fault.
 func (n *Node) onMaintenance(running bool) {
 	n.election.inMaintenance = running
 	r := &n.election.readiness
@@ -106,9 +114,9 @@ func (n *Node) onMaintenance(running bool) {
 	}
 }
 
-// handOverToPreferred is the master's answer to a preferred node that wants to lead. A preferred
-// master stays, and the master's own configuration must prefer the other node. Otherwise two nodes
-// could hand mastership back and forth.
+// handOverToPreferred handles a preferred master's request for leadership. The current master
+// transfers leadership only if its own configuration lists the requester as preferred and does not
+// list the master itself. Otherwise two nodes could pass leadership back and forth indefinitely.
 func (n *Node) handOverToPreferred(from Seat) {
 	if n.cfg.Preferred.Has(n.cfg.Self) || !n.cfg.Preferred.Has(from) {
 		return
@@ -119,8 +127,9 @@ func (n *Node) handOverToPreferred(from Seat) {
 	}
 }
 
-// delayForPreferred is how much longer a node waits before it campaigns so that a preferred
-// one may go first; none is owed to the master whose lease just ran out.
+// delayForPreferred returns the extra time that this node waits before campaigning, so that a
+// preferred master can campaign first. The previous master is not waited for, because it has
+// presumably failed.
 func (n *Node) delayForPreferred() time.Duration {
 	if n.cfg.Preferred.Has(n.cfg.Self) {
 		return 0

@@ -43,7 +43,7 @@ func TestWantsToLead_TheConfiguredTimeCounts(t *testing.T) {
 	require.True(t, s.beat(time.Second/2, 0))
 }
 
-func TestWantsToLead_EveryBreakStartsTheTimeAnew(t *testing.T) {
+func TestWantsToLead_EveryBreakRestartsTheWait(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*solo)
@@ -146,7 +146,7 @@ func TestCampaign_ANodeThatIsNotPreferredLetsOthersGoFirst(t *testing.T) {
 	s.n.cfg.Preferred = 0b100
 	require.Equal(t, testLease/4, s.n.delayForPreferred())
 	s.n.cfg.Seats[2].Witness = true
-	require.Zero(t, s.n.delayForPreferred(), "it can't stand")
+	require.Zero(t, s.n.delayForPreferred(), "it cannot campaign")
 	s.n.cfg.Seats[2].Witness, s.n.cfg.Preferred = false, 0b101
 	require.Zero(t, s.n.delayForPreferred(), "it is preferred itself")
 }
@@ -174,7 +174,7 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	require.Zero(t, s.n.election.readiness.failedBallots)
 }
 
-func TestWantsToLead_HavingLedItStartsAnew(t *testing.T) {
+func TestWantsToLead_LeadingRestartsTheWait(t *testing.T) {
 	s := preferred(t)
 	s.beat(testLease/5, 0)
 	s.n.decline(false) // moved away by hand

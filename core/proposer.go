@@ -2,37 +2,41 @@ package core
 
 import "slices"
 
-// proposer is what a node does to get values chosen: as candidate it gathers
-// promises, as master it proposes and counts votes.
+// proposer holds this node's role and, while the node is master, the state needed to propose values
+// and count votes.
 type proposer struct {
 	role   Role
-	master Seat // as far as this node knows, NoSeat if nobody
+	master Seat // current master, or NoSeat if unknown
 	ballot Ballot
 
-	// As a master.
-	first    Instance   // the first instance that ballot proposes
-	barrier  Instance   // the control entry of this ballot; reads and updates wait for it
-	inFlight []proposal // inFlight[k] is instance commit+1+k in ballot
-	backlog  []Entry    // still to be proposed: what promises reported, then the barrier
-	pace     pace
-	// commitNoticeAt is when the commit index goes out alone if nothing carries it.
+	// The following fields are used only while this node is master.
+	first    Instance   // first instance proposed in this ballot
+	barrier  Instance   // instance of this ballot's barrier, which precedes new updates and reads
+	inFlight []proposal // inFlight[k] is the proposal for instance commit+1+k
+	// backlog contains the values that remain to be proposed after the election: the entries
+	// recovered from promises, followed by the barrier.
+	backlog []Entry
+	pace    pace
+	// commitNoticeAt is when the commit index is sent in a separate message, unless another message
+	// has carried it by then.
 	commitNoticeAt Time
 
-	// carried are proposals of a ballot that this node left to campaign in a higher one. Their
-	// clients wait for the new barrier, or until carriedUntil (stepdown.go).
+	// carried contains the requests that were in flight when this node left its ballot to campaign
+	// in a higher one. They stay pending until the new barrier is chosen, and fail if the node is
+	// not master again by carriedUntil (see stepdown.go).
 	carried      []Proposed
 	carriedUntil Time
 
 	bump ballotBump
 
-	progress   []progress // by seat; nil unless this node is master
-	handOver   handOver   // under way
+	progress   []progress // indexed by Seat, nil unless this node is master
+	handOver   handOver   // leadership transfer in progress, if any
 	admissions admissions
 }
 
-// proposal is one instance in flight.
+// proposal tracks an instance that has been proposed but not yet committed.
 type proposal struct {
-	votes      SeatSet // the voters that hold it durably in this ballot
+	votes      SeatSet // voters that have durably accepted the value in this ballot
 	requestID  RequestID
 	proposedAt Time
 }
@@ -40,17 +44,19 @@ type proposal struct {
 func (p *proposer) check(commit Instance) {
 	if p.role != RoleMaster {
 		if len(p.inFlight) > 0 {
-			assertf("%v with %d proposals", p.role, len(p.inFlight))
+			assertf("node has role %v but %d proposals in flight", p.role, len(p.inFlight))
 		}
 		return
 	}
 	if p.first == 0 || p.first > commit+Instance(len(p.inFlight))+1 {
-		assertf("master in %v: first %d, commit %d, %d in flight", p.ballot, p.first, commit, len(p.inFlight))
+		assertf("master in ballot %v has invalid first instance %d (commit index %d, %d in flight)", p.ballot, p.first, commit, len(p.inFlight))
 	}
 }
 
-// FreeSlots says how many values may be proposed now: 0 unless this node is a master
-// past its barrier, not about to hand over or change voters, with less than a window in flight.
+// FreeSlots returns the number of values that may be proposed now, which is the free space in the
+// pipeline window. It returns 0 unless this node is a master whose barrier is chosen. It also
+// returns 0 during a leadership transfer or a change of voters, and while a digest mismatch is
+// unresolved.
 func (n *Node) FreeSlots() int {
 	if !n.admitsValues() {
 		return 0
@@ -59,23 +65,25 @@ func (n *Node) FreeSlots() int {
 	return max(0, min(window, int(n.alpha()))-len(n.proposer.inFlight))
 }
 
-// admitsValues reports whether this node is a master that takes new values at all.
+// admitsValues reports whether this node is a master that accepts new proposals, regardless of how
+// many are in flight.
 func (n *Node) admitsValues() bool {
 	return n.proposer.role == RoleMaster && n.learner.commit >= n.proposer.barrier && !n.proposer.handOver.active && !n.changingVoters() && n.trusted()
 }
 
-// nextInstance is the one that a master proposes next.
+// nextInstance returns the instance that the master will use for its next proposal.
 func (n *Node) nextInstance() Instance {
 	return n.learner.commit + Instance(len(n.proposer.inFlight)) + 1
 }
 
-// kindInFlight reports whether a master has proposed a value of a kind that is not chosen yet.
+// kindInFlight reports whether the master has proposed a value of the given kind that is not yet
+// committed.
 func (n *Node) kindInFlight(kind byte) bool {
 	return slices.ContainsFunc(n.acceptor.accepted[:len(n.proposer.inFlight)], func(e acceptedEntry) bool { return e.value.Kind() == kind })
 }
 
-// Fits reports whether a value of so many bytes may be proposed beside those in flight. With none in
-// flight, any value fits.
+// Fits reports whether a value of the given size can be proposed without exceeding
+// Config.FlightBytes. A value of any size fits if nothing is in flight.
 func (n *Node) Fits(bytes int) bool {
 	return n.acceptor.fits(n.nextInstance(), bytes, n.cfg.FlightBytes)
 }
@@ -91,11 +99,12 @@ func (n *Node) onPropose(in Propose) {
 	n.proposer.commitNoticeAt = Never
 }
 
-// proposeNext accepts v for the next instance on this node; the caller sends it.
+// proposeNext accepts v locally for the next instance and returns that instance. The caller must
+// send the Accept to the other voters.
 func (n *Node) proposeNext(v Value, id RequestID) Instance {
 	i := n.nextInstance()
 	if i > n.proposable() {
-		assertf("proposing instance %d, with voters that are known through %d", i, n.proposable())
+		assertf("proposing instance %d, but the voters are known only through instance %d", i, n.proposable())
 	}
 	n.accept(i, n.proposer.ballot, v)
 	if v.Kind() == KindLocality {
@@ -109,7 +118,8 @@ func (n *Node) proposeNext(v Value, id RequestID) Instance {
 	return i
 }
 
-// onFreeze proposes a freeze point, alone in its instance.
+// onFreeze proposes a freeze point, which makes every node start a checkpoint. The request is
+// dropped if no value can be proposed at present.
 func (n *Node) onFreeze() {
 	if n.FreeSlots() > 0 {
 		n.proposeFreeze()
@@ -127,9 +137,9 @@ func (n *Node) proposeControl(v Value) {
 	n.proposer.commitNoticeAt = Never
 }
 
-// becomeMaster starts ballot's work once a quorum has promised it (spec:
-// BecomeMaster): per instance the value of the highest reported ballot is
-// proposed again, then the barrier.
+// becomeMaster makes this node the master after a quorum has promised its ballot (spec:
+// BecomeMaster). For each instance reported in the promises, it proposes again the value with the
+// highest ballot. It then proposes the barrier.
 func (n *Node) becomeMaster() {
 	reported := n.election.bestEntries(n.learner.commit)
 	n.proposer.role = RoleMaster
@@ -146,12 +156,13 @@ func (n *Node) becomeMaster() {
 	n.digests.freezes = 0
 	n.lease.begin(n.now, n.stallTimeout())
 	n.trace(Event{Action: ActMaster, Ballot: n.proposer.ballot, Instance: n.proposer.barrier, Quorum: n.election.granted})
-	n.election.clear() // its promises hold values, for which a master has no more use
+	n.election.clear() // release the values held in the promises
 	n.proposeBacklog()
 	n.heartbeat()
 }
 
-// proposeBacklog proposes what the election left to do, within the window alpha.
+// proposeBacklog proposes as many queued values as the window allows. The queue contains the
+// entries recovered during the election, any waivers, and the barrier.
 func (n *Node) proposeBacklog() {
 	from := n.nextInstance()
 	var values []Value
@@ -164,7 +175,8 @@ func (n *Node) proposeBacklog() {
 	n.sendProposed(from, values)
 }
 
-// sendProposed sends what was just proposed from an instance on, if anything.
+// sendProposed broadcasts an Accept for the values that were just proposed, starting at instance
+// from. It does nothing if values is empty.
 func (n *Node) sendProposed(from Instance, values []Value) {
 	if len(values) > 0 {
 		n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: from, Values: values})
@@ -172,8 +184,10 @@ func (n *Node) sendProposed(from Instance, values []Value) {
 	}
 }
 
-// reclaimRequest returns the request id of the carried proposal that an entry holds, 0 if there is
-// none. It goes by the ballot: another client's value may have the same bytes.
+// reclaimRequest returns the ID of the request that this node proposed as entry e in an earlier
+// ballot, or 0 if there is none, and removes the request from the carried list. It matches on
+// instance and ballot rather than on the value, because another client may have submitted identical
+// bytes.
 func (n *Node) reclaimRequest(e Entry) RequestID {
 	for k, c := range n.proposer.carried {
 		if c.Instance == e.Instance && c.Ballot == e.Ballot {
@@ -184,8 +198,10 @@ func (n *Node) reclaimRequest(e Entry) RequestID {
 	return 0
 }
 
-// onAccepted counts the sender's votes for the instances above m.Commit. Those up to m.Commit
-// it knows to be chosen, but may hold in another ballot.
+// onAccepted counts the sender's votes for the instances above m.Commit.
+//
+// Instances up to m.Commit are not counted, because the sender may have accepted them in a
+// different ballot. A value is chosen only when a quorum has accepted it in the same ballot.
 func (n *Node) onAccepted(from Seat, m *Accepted) {
 	n.recordAcknowledged(from, m.B, m.Through)
 	if m.Commit > n.learner.commit {
@@ -204,7 +220,7 @@ func (n *Node) countVotes(seat Seat, from, through Instance) {
 	}
 }
 
-// countOwnVotes counts this node for each instance that its own log holds durably.
+// countOwnVotes adds the master's own vote to every in-flight instance that is durable in its log.
 func (n *Node) countOwnVotes() {
 	for k := range n.proposer.inFlight {
 		e := &n.acceptor.accepted[k]
@@ -219,8 +235,11 @@ func (n *Node) countOwnVotes() {
 	n.advanceCommit()
 }
 
-// advanceCommit moves the commit index in order over what a quorum holds in
-// this very ballot (spec: Commit).
+// advanceCommit commits, in order, the in-flight instances that a quorum has durably accepted in
+// the current ballot (spec: Commit).
+//
+// Votes from different ballots must never be combined. A value that a majority holds in a mix of
+// ballots is not chosen, and a later master could still replace it.
 func (n *Node) advanceCommit() {
 	moved := false
 	for len(n.proposer.inFlight) > 0 && n.quorum().Met(n.proposer.inFlight[0].votes) {
@@ -237,19 +256,20 @@ func (n *Node) advanceCommit() {
 	if n.proposer.commitNoticeAt == Never {
 		n.proposer.commitNoticeAt = n.now.Add(CommitNoticeDelay)
 	}
-	n.answerChosenWaivers()
+	n.completeChosenWaivers()
 	n.proposeBacklog()
 }
 
-// sendCommitNotice sends the commit index alone when nothing has carried it.
+// sendCommitNotice broadcasts the commit index in an Accept without values.
 func (n *Node) sendCommitNotice() {
 	n.proposer.commitNoticeAt = Never
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: n.learner.commit + 1})
 }
 
-// resend sends a peer the proposals above match that are older than the heartbeat it answered, which
-// left at asOf: at most a window. If the peer has them all and its vote is missing, it is asked to
-// vote again.
+// resend retransmits to a peer the in-flight proposals above match. asOf is the send time of the
+// heartbeat to which the peer responded. Proposals made since then are skipped, because they may
+// still be in transit. If the peer has all the entries but its vote is missing, resend sends an
+// Accept without values to make it vote again.
 func (n *Node) resend(to Seat, match Instance, asOf Time) {
 	from := max(match, n.learner.commit) + 1
 	base := n.learner.commit + 1
@@ -265,22 +285,22 @@ func (n *Node) resend(to Seat, match Instance, asOf Time) {
 	}
 }
 
-// lacksVote reports whether a peer has not voted for the oldest proposal, although that was sent
-// before asOf. If the peer has the entry, its vote is on its way or was lost; an Accept without
-// values makes it vote again.
+// lacksVote reports whether the oldest in-flight proposal was sent before asOf and the given peer
+// has not voted for it. If the peer has the entry, its vote is either in transit or lost.
 func (n *Node) lacksVote(seat Seat, asOf Time) bool {
 	return len(n.proposer.inFlight) > 0 && n.proposer.inFlight[0].proposedAt < asOf && !n.proposer.inFlight[0].votes.Has(seat)
 }
 
-// stepDown ends a mastership or a campaign: the lease is void, waiting clients hear
-// that the outcome is unknown.
+// stepDown ends this node's leadership or campaign. It revokes the lease and fails all pending
+// requests with OutcomeUnknown.
 func (n *Node) stepDown() {
 	n.leaveBallot()
 	n.failCarried()
-	n.proposer.role = n.restingRole()
+	n.proposer.role = n.passiveRole()
 }
 
-// leaveBallot ends whatever this node does in its ballot. The requests in flight move to carried.
+// leaveBallot stops leading or campaigning in the current ballot and revokes the lease. Client
+// requests in flight are moved to proposer.carried instead of being failed.
 func (n *Node) leaveBallot() {
 	oldRole := n.proposer.role
 	if oldRole == RoleMaster {
@@ -300,19 +320,19 @@ func (n *Node) leaveBallot() {
 	n.proposer.commitNoticeAt = Never
 	n.proposer.bump = ballotBump{}
 	n.proposer.admissions = admissions{}
-	n.endHandOver("this node stopped leading before it could hand over")
+	n.endHandOver("this node stopped leading before it could transfer leadership")
 	n.proposer.progress = nil
 	n.proposer.handOver = handOver{}
 	n.failWaitingWaivers()
 	n.lease.revoke()
 	n.election.clear()
-	n.proposer.role = n.restingRole()
+	n.proposer.role = n.passiveRole()
 	if oldRole >= RoleCandidate {
 		n.trace(Event{Action: ActStepDown, Ballot: n.proposer.ballot})
 	}
 }
 
-// failCarried tells the clients that waited for a higher ballot that none came.
+// failCarried fails the requests carried over from an earlier ballot with OutcomeUnknown.
 func (n *Node) failCarried() {
 	for _, c := range n.proposer.carried {
 		n.effects.Failed = append(n.effects.Failed, Failure{c.RequestID, OutcomeUnknown})
@@ -320,6 +340,7 @@ func (n *Node) failCarried() {
 	n.proposer.carried = n.proposer.carried[:0]
 }
 
-// electionQuorum is the majority of voters that elects a master and grants a lease. To choose an
-// instance takes quorum (locality.go), which may also require votes from certain datacentres.
+// electionQuorum returns the quorum for elections and leases, which is a simple majority of the
+// voters. Choosing a value requires Node.quorum instead, which may also demand votes from specific
+// datacentres.
 func (n *Node) electionQuorum() Quorum { return n.identity.electionQuorum }

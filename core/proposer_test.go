@@ -147,7 +147,7 @@ func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 // more, and the rest in its place.
 func TestP2c_WhatWasLearntMeanwhileIsNotProposedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
-	b := s.stand()
+	b := s.campaign()
 	s.synced()
 	s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("1")}}})
 	require.Equal(t, RoleCandidate, s.n.Role())
@@ -169,7 +169,7 @@ func TestLocality_AMalformedWaiverCountsForNothing(t *testing.T) {
 
 func TestRebuild_ACandidateGivesUp(t *testing.T) {
 	s := newSolo(t, Restored{})
-	b := s.stand()
+	b := s.campaign()
 	s.step(Rebuild{})
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.synced()

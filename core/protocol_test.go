@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFirstBoot_ThreeBlankNodesFoundOneClusterAndElect(t *testing.T) {
+func TestFirstBoot_ThreeBlankNodesBootstrapOneClusterAndElect(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	require.LessOrEqual(t, c.now, Time(2*time.Second))
@@ -203,7 +203,7 @@ func TestPipelining_ValuesInFlightTogether(t *testing.T) {
 	c.until("both chosen", time.Second, c.settled(at))
 }
 
-func TestBootstrapWithout_FoundsAClusterWithAVacantSeat(t *testing.T) {
+func TestBootstrapWithout_CreatesAClusterWithAnAbsentVoter(t *testing.T) {
 	c := newCluster(t, 3)
 	c.crash(1)
 	c.run(5 * time.Second)
@@ -215,7 +215,7 @@ func TestBootstrapWithout_FoundsAClusterWithAVacantSeat(t *testing.T) {
 	require.Equal(t, RoleLearner, c.hosts[1].node.Role(), "the new disk has no seat")
 }
 
-// The first voter founded the cluster and synced the genesis; a disk that
+// The first voter bootstrapped the cluster and synced the genesis; a disk that
 // adopted it is lost before that was known. Nothing may be proposed until an
 // operator waives its word.
 func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {

@@ -6,22 +6,22 @@ import (
 	"slices"
 )
 
-// Quorum is a rule about which sets of seats suffice: a majority of the voters
-// and, where zones are given, at least one voter of every zone (locality.go,
-// spec TLogQuorums). A vacant seat counts in the majority's N and can't vote.
+// Quorum defines which sets of votes are sufficient: a majority of the voters and, if zones are
+// given, at least one voter from every zone (see locality.go and the TLogQuorums spec). A voter
+// that was absent at bootstrap counts towards the total although it cannot vote.
 type Quorum struct {
 	voters SeatSet
 	zones  []SeatSet
 }
 
-// Majority is the rule "more than half of voters".
+// Majority returns a Quorum that requires more than half of the voters.
 func Majority(voters SeatSet) Quorum { return Quorum{voters: voters} }
 
-// Locality is the rule "a majority, and one voter of every zone".
+// Locality returns a Quorum that requires a majority of the voters, including at least one voter
+// from every zone.
 func Locality(voters SeatSet, zones []SeatSet) Quorum { return Quorum{voters: voters, zones: zones} }
 
-// Met reports whether the votes of these seats suffice. Votes of seats that are
-// no voters don't count.
+// Met reports whether votes form a quorum. Votes from nodes that are not voters are ignored.
 func (q Quorum) Met(votes SeatSet) bool {
 	votes &= q.voters
 	if 2*votes.Len() <= q.voters.Len() {
@@ -35,20 +35,23 @@ func (q Quorum) Met(votes SeatSet) bool {
 	return true
 }
 
-// String prints the rule, as status and errors show it.
+// String describes the quorum for status output and error messages, for example "2 of 3".
 func (q Quorum) String() string {
 	if len(q.zones) == 0 {
 		return fmt.Sprintf("%d of %d", q.voters.Len()/2+1, q.voters.Len())
 	}
-	return fmt.Sprintf("%d of %d with one of each of %d datacentres", q.voters.Len()/2+1, q.voters.Len(), len(q.zones))
+	return fmt.Sprintf("%d of %d including a voter in each of %d datacentres", q.voters.Len()/2+1, q.voters.Len(), len(q.zones))
 }
 
-// maxEnumerated bounds the voters for which CheckIntersect enumerates.
+// maxEnumerated is the maximum number of voters whose subsets CheckIntersect enumerates.
 const maxEnumerated = 15
 
-// CheckIntersect proves by enumeration that every set that meets a shares a
-// seat with every set that meets b; the protocol rests on that for each pair of
-// quorums that it uses. Otherwise the error names two sets that don't.
+// CheckIntersect verifies by enumeration that every set of voters that satisfies a overlaps every
+// set that satisfies b. If not, the error names two disjoint sets. It also returns an error if
+// either quorum is unsatisfiable or there are more than 15 voters.
+//
+// Paxos depends on this property. With disjoint quorums, a new master could be elected without
+// learning of a chosen value, and could overwrite that value.
 func CheckIntersect(a, b Quorum) error {
 	all := a.voters | b.voters
 	if all.Len() > maxEnumerated {
@@ -57,7 +60,7 @@ func CheckIntersect(a, b Quorum) error {
 	if !a.Met(a.voters) || !b.Met(b.voters) {
 		return fmt.Errorf("core: no set of voters meets the quorum rules %v and %v", a, b)
 	}
-	// It is enough to look at each set that meets a and at everything outside it.
+	// It is sufficient to check each set that satisfies a against its complement.
 	for s := all; s != 0; s = (s - 1) & all {
 		if a.Met(s) && b.Met(all&^s) {
 			return fmt.Errorf("core: quorums %v and %v do not intersect: seats %v and %v", a, b, s, all&^s)
@@ -66,10 +69,12 @@ func CheckIntersect(a, b Quorum) error {
 	return nil
 }
 
-// checkQuorums proves that every pair of quorums on which the protocol relies
-// shares a seat: an election sees every chosen value, under the full rule and with
-// everything waived; it meets every set that granted a lease, and every other election.
-// Between these two extremes lie all waivers, so their quorums intersect as well.
+// checkQuorums verifies that every election quorum intersects every other quorum that the protocol
+// uses: update quorums, lease quorums and other election quorums.
+//
+// Update quorums are checked for the two extremes, with no datacentre waived and with all of them
+// waived. Every other combination of waivers lies between the two, so its quorums intersect as
+// well.
 func (g *Genesis) checkQuorums(voters SeatSet) error {
 	m := g.Membership()
 	seatOf := func(name string) Seat { return g.Voters[slices.Index(namesOf(m.Voters), name)].Seat }
@@ -77,7 +82,7 @@ func (g *Genesis) checkQuorums(voters SeatSet) error {
 	for _, updates := range []Quorum{
 		m.updateQuorum(g.Rule, nil, seatOf),
 		m.updateQuorum(g.Rule, m.Datacentres(), seatOf),
-		elections, // leases
+		elections, // leases and elections use the same quorum
 	} {
 		if err := CheckIntersect(elections, updates); err != nil {
 			return err
@@ -86,11 +91,11 @@ func (g *Genesis) checkQuorums(voters SeatSet) error {
 	return nil
 }
 
-// validateRule says what is wrong with the quorums that the configuration asks
-// for, if anything is.
+// validateRule returns an error if the configured quorum rule cannot be used with the configured
+// voters.
 func (c *Config) validateRule() error {
 	g := Genesis{Rule: c.Rule}
-	full := map[string]bool{} // only looked up
+	full := map[string]bool{} // datacentres that have a non-witness voter
 	for k, s := range c.Seats {
 		switch {
 		case s.Learner:
@@ -105,16 +110,16 @@ func (c *Config) validateRule() error {
 	}
 	for _, dc := range g.Datacentres() {
 		if c.Rule == RuleLocality && !full[dc] {
-			return fmt.Errorf("core: datacentre %q has no full voter: under quorum_rule = locality each needs one that is no witness", dc)
+			return fmt.Errorf("core: datacentre %q has no full voter: under quorum_rule = locality every datacentre needs a voter that is not a witness", dc)
 		}
 	}
 	return g.checkQuorums(c.voters())
 }
 
-// Len returns how many seats are in the set.
+// Len returns the number of nodes in the set.
 func (s SeatSet) Len() int { return bits.OnesCount64(uint64(s)) }
 
-// String lists the seats.
+// String formats the set as a list of indexes, for example "{0 2}".
 func (s SeatSet) String() string {
 	out := "{"
 	for seat := range Seat(MaxSeats) {

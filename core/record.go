@@ -2,79 +2,89 @@ package core
 
 import "time"
 
-// HardState is the small part of a node's durable state. Every batch of the
-// TLog carries it in its header, so that the last intact batch tells it all.
+// HardState is the fixed-size part of a node's durable state. It is stored in the header of every
+// TLog batch, so it can be recovered from the last intact batch alone.
 type HardState struct {
 	Promised Ballot
-	// Commit is the end of the chosen prefix that this node holds: every entry up
-	// to it has the chosen value. A stale one is safe.
+	// Commit is the commit index. Every entry that this node holds up to Commit has the chosen
+	// value. It is safe for the stored index to lag behind the real one.
 	Commit Instance
-	// LongestLease is the longest lease period ever granted (margin not
-	// included); it sets the restart quarantine. 0: never granted.
+	// LongestLease is the longest lease period that this node has ever granted, excluding the
+	// margin for clock drift, or 0 if it has never granted a lease. It determines the length of the
+	// restart quarantine.
 	LongestLease time.Duration
 }
 
-// RecordKind says what a Record holds.
+// RecordKind identifies the type of a Record.
 type RecordKind uint8
 
-// The kinds of records in a batch.
+// The kinds of log records.
 const (
-	RecordAccepted RecordKind = 1 // Instance, Ballot, Bytes = Value
-	RecordGenesis  RecordKind = 2 // Bytes = EncodeGenesis
-	RecordAdopted  RecordKind = 3 // Bytes = SeatSet, 8 bytes little endian
-	RecordSetting  RecordKind = 4 // Bytes = EncodeSetting; the newest counts
-	// RecordForgotten: this disk is an older copy of itself. Promises that were made and
-	// entries above Instance that were held are gone. It never votes again under a member id
-	// up to Ballot.Member; 0: under the one that the genesis gave it.
+	RecordAccepted RecordKind = 1 // an accepted entry, with its Value in Bytes
+	RecordGenesis  RecordKind = 2 // Bytes contains the output of EncodeGenesis
+	RecordAdopted  RecordKind = 3 // Bytes contains Restored.Adopted as a little-endian uint64
+	// RecordSetting contains the output of EncodeSetting in Bytes. It supersedes earlier records of
+	// the same kind.
+	RecordSetting RecordKind = 4
+	// RecordForgotten records that this disk was rolled back to an older copy, and may have lost
+	// promises and entries above Instance. The node must never vote again under a member ID up to
+	// Ballot.Member. If Ballot.Member is 0, the record applies to the ID that the genesis assigned
+	// to the node.
 	RecordForgotten RecordKind = 130
-	// RecordHealed: damage may have taken entries above Instance, and everything through
-	// the highest of them is chosen and held again. A log forgets that damage.
+	// RecordHealed records that the node has recovered from log corruption. All entries above
+	// Instance that may have been lost are now chosen and stored again, so the log no longer
+	// reports that corruption.
 	RecordHealed RecordKind = 131
 )
 
-// Record is one item that a node asks its TLog to keep.
+// Record is an item that a Node asks the host to append to the TLog.
 type Record struct {
 	Kind     RecordKind
-	Instance Instance // of RecordAccepted, RecordForgotten and RecordHealed
-	Ballot   Ballot   // of RecordAccepted and RecordForgotten
+	Instance Instance // set for RecordAccepted, RecordForgotten and RecordHealed
+	Ballot   Ballot   // set for RecordAccepted and RecordForgotten
 	Bytes    []byte
 }
 
-// Entry is what an acceptor holds for one instance.
+// Entry is a value that was accepted for an instance, together with the ballot in which it was
+// accepted.
 type Entry struct {
 	Instance Instance
 	Ballot   Ballot
 	Value    Value
 }
 
-// Restored is what a TLog gives back to a node at its start.
+// Restored is the durable state that the host recovers at startup and passes to New.
 type Restored struct {
 	HardState
-	Genesis *Genesis // nil: the directory is blank
-	Adopted SeatSet  // the first voters known to have adopted the genesis
-	Setting []byte   // the newest RecordSetting; nil: none
-	// Applied is what the state machine durably executed; Commit is not below it.
+	Genesis *Genesis // nil if the node has not joined a cluster
+	Adopted SeatSet  // initial voters that are known to have stored the genesis
+	Setting []byte   // the newest encoded Setting, or nil if there is none
+	// Applied is the last instance that is durable in the state machine. It must not exceed Commit.
 	Applied Instance
-	// Entries holds, above Commit, the entry of the highest ballot per instance,
-	// ascending and without a hole.
+	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
+	// in ascending order and without gaps.
 	Entries []Entry
-	// Unknown lists what damage may have taken. Not empty: the node votes for nothing until
-	// it has learned everything through Reach.
+	// Unknown lists the entries that may have been lost to corruption. If it is not empty, the node
+	// does not vote until all instances up to Reach are chosen and stored locally.
 	Unknown []Unknown
-	// Reach is the highest instance that is known to have been accepted here, also behind
-	// damage, where Entries end.
+	// Reach is the highest instance that this node is known to have accepted. It can lie beyond the
+	// end of Entries, which stops at the first corrupt entry.
 	Reach Instance
-	// Forgotten: there is a RecordForgotten. ForgottenID is the highest member id in any.
+	// Forgotten reports whether the log contains a RecordForgotten. ForgottenID is the highest
+	// member ID in any such record.
 	Forgotten   bool
 	ForgottenID MemberID
-	// Joins: the state machine was made beside another log. Even if it is empty a cluster may
-	// exist, so none is founded with this node.
+	// Joins reports that the state machine was created with a different log directory. In that case
+	// a cluster may already exist even if the state is empty, so this node takes no part in a
+	// bootstrap.
 	Joins bool
 }
 
-// Unknown says that at Instance an entry in a ballot up to Ballot may have been
-// accepted here and can't be read any more. It is never reported as empty. A ballot above
-// the promise says that anything from Instance on may have been, in any ballot.
+// Unknown describes an entry that may have been lost to log corruption. The node may have accepted
+// a value for Instance in a ballot up to Ballot, so it must never report that instance as empty.
+//
+// If Ballot is higher than the node's promise, the extent of the loss is unknown. The node may then
+// have accepted values for Instance and any later instance, in any ballot.
 type Unknown struct {
 	Instance Instance
 	Ballot   Ballot

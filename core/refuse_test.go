@@ -15,10 +15,10 @@ func TestConfig_WhatCannotRunIsRefusedByName(t *testing.T) {
 		{"", func(*Config) {}},
 		{"0 nodes configured", func(c *Config) { c.Seats = nil }},
 		{"65 nodes configured", func(c *Config) { c.Seats = make([]SeatConfig, MaxSeats+1) }},
-		{"own seat 3 of 3", func(c *Config) { c.Self = 3 }},
+		{"Config.Self is 3, but only 3 nodes", func(c *Config) { c.Self = 3 }},
 		{"no incarnation", func(c *Config) { c.Incarnation = Incarnation{} }},
-		{"lease period 99ms", func(c *Config) { c.LeasePeriod = MinLease - time.Millisecond }},
-		{"lease period 1h0m1s", func(c *Config) { c.LeasePeriod = MaxLease + time.Second }},
+		{"lease period is 99ms", func(c *Config) { c.LeasePeriod = MinLease - time.Millisecond }},
+		{"lease period is 1h0m1s", func(c *Config) { c.LeasePeriod = MaxLease + time.Second }},
 		{`"n0" and "n0" are not in ascending order`, func(c *Config) { c.Seats[1].Name = "n0" }},
 		{`"n1" and "n0" are not in ascending order`, func(c *Config) { c.Seats[0], c.Seats[1] = c.Seats[1], c.Seats[0] }},
 		{"", func(c *Config) { c.Seats = append(c.Seats, SeatConfig{Name: "a", Learner: true}) }},
@@ -48,7 +48,7 @@ func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
 	for want, spoil := range map[string]func(*Genesis){ // every case stands alone
 		"no voters":     func(g *Genesis) { g.Voters = nil },
 		"no cluster":    func(g *Genesis) { g.Cluster = Incarnation{} },
-		"no window":     func(g *Genesis) { g.Alpha = 0 },
+		"invalid alpha": func(g *Genesis) { g.Alpha = 0 },
 		"quorum rule 2": func(g *Genesis) { g.Rule = RuleLocality + 1 },
 		"seat 64":       func(g *Genesis) { g.Voters[1].Seat = MaxSeats },
 		"member 0":      func(g *Genesis) { g.Voters[1].Member = 0 },
@@ -70,8 +70,8 @@ func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
 func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
 	for want, spoil := range map[string]func(*Genesis, *Config){ // every case stands alone
 		`belongs to cluster "other"`:               func(g *Genesis, _ *Config) { g.ClusterID = "other" },
-		"a name of its own":                        func(g *Genesis, _ *Config) { g.Voters[1].Name = "n0" },
-		`no node is called "n7" in the configurat`: func(_ *Genesis, c *Config) { c.BootstrapWithout = []string{"n7"} },
+		"duplicate voter names":                    func(g *Genesis, _ *Config) { g.Voters[1].Name = "n0" },
+		`the configuration has no node named "n7"`: func(_ *Genesis, c *Config) { c.BootstrapWithout = []string{"n7"} },
 	} {
 		g, cfg := soloGenesis(), soloConfig()
 		cfg.Seats = append([]SeatConfig(nil), cfg.Seats...)
@@ -83,17 +83,17 @@ func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
 
 func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 	for want, v := range map[string]Value{ // every case stands alone
-		"empty":                      {},
-		"kind 99":                    {99},
-		"barrier of 2":               {KindBarrier, 0},
-		"freeze point of 1 bytes":    {KindCheckpoint},
-		"waiver of":                  append(Value{KindLocality}, make([]byte, MaxSettingBytes+1)...),
-		"batch of 3 bytes":           {KindBatch, 1, 0, 0},
-		"2 updates in 4":             {KindBatch, 2, 0, 0, 0, 0, 0, 0, 0},
-		"update of 5 bytes, 1 left":  {KindBatch, 1, 0, 0, 0, 5, 0, 0, 0, 'x'},
-		"update cut short":           {KindBatch, 2, 0, 0, 0, 3, 0, 0, 0, 'x', 'y', 'z', 0},
-		"1 bytes behind the batch":   {KindBatch, 1, 0, 0, 0, 0, 0, 0, 0, 'x'},
-		"4294967295 updates in 8 by": {KindBatch, 255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0},
+		"empty":                     {},
+		"kind 99":                   {99},
+		"barrier of 2":              {KindBarrier, 0},
+		"freeze point of 1 bytes":   {KindCheckpoint},
+		"waiver of":                 append(Value{KindLocality}, make([]byte, MaxSettingBytes+1)...),
+		"batch of 3 bytes":          {KindBatch, 1, 0, 0},
+		"2 updates cannot fit in 4": {KindBatch, 2, 0, 0, 0, 0, 0, 0, 0},
+		"update of 5 bytes, but only 1 bytes remain": {KindBatch, 1, 0, 0, 0, 5, 0, 0, 0, 'x'},
+		"truncated update":                           {KindBatch, 2, 0, 0, 0, 3, 0, 0, 0, 'x', 'y', 'z', 0},
+		"1 trailing bytes after the batch":           {KindBatch, 1, 0, 0, 0, 0, 0, 0, 0, 'x'},
+		"4294967295 updates cannot fit in 8 by":      {KindBatch, 255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0},
 	} {
 		_, err := v.Updates()
 		require.ErrorIs(t, err, errValue, want)
@@ -101,10 +101,10 @@ func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 	}
 }
 
-// A count or a length of a message is judged before anything is made for it.
+// A count or a length of a message is validated before memory is allocated for it.
 func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 	for name, msg := range map[string]Message{ // every case stands alone
-		"marks":   &HeartbeatReply{Digests: make([]Digest, maxDigests+1)},
+		"digests": &HeartbeatReply{Digests: make([]Digest, maxDigests+1)},
 		"reports": &Heartbeat{Period: time.Second, Digests: make([]DigestReport, maxDigests+1)},
 		"value":   &Accept{First: 1, Values: []Value{make(Value, MaxValueBytes+1)}},
 	} {
@@ -131,7 +131,7 @@ func TestVerdict_HasTheNamesOfTheStatus(t *testing.T) {
 		VerdictNone.String()+" "+VerdictDiverged.String()+" "+VerdictUnverified.String())
 }
 
-// An order of the operator that leaves no majority founds nothing: the others could
+// An admin request that leaves no majority bootstraps nothing: the others could
 // have done the same without this node.
 func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	for _, c := range []struct {
@@ -148,9 +148,9 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	}
 }
 
-// With cluster_incarnation in its configuration a blank node founds nothing and lets nobody
+// With cluster_incarnation in its configuration a blank node bootstraps nothing and lets nobody
 // found a cluster with it; it joins the one that is meant, and no other.
-func TestGenesis_ANodeOfAnExistingClusterFoundsNone(t *testing.T) {
+func TestGenesis_ANodeOfAnExistingClusterCreatesNone(t *testing.T) {
 	cfg := soloConfig()
 	cfg.NewCluster, cfg.Alpha, cfg.ClusterIncarnation = Incarnation{7}, DefaultAlpha, soloGenesis().Cluster.String()
 	hear := func(m *Identity) *Node {
@@ -162,7 +162,7 @@ func TestGenesis_ANodeOfAnExistingClusterFoundsNone(t *testing.T) {
 		return n
 	}
 	n := hear(&Identity{Blank: true, Voters: (&Node{cfg: cfg}).voterHash()})
-	require.Nil(t, n.identity.pending, "it founded a cluster")
+	require.Nil(t, n.identity.pending, "it bootstrapped a cluster")
 	eff := n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, Msg: &Probe{}}})
 	require.False(t, sent[*Identity](eff.SendAfterSync).Blank, "others could found one with it")
 

@@ -1,7 +1,8 @@
 package core
 
-// rng is splitmix64: eight bytes of state, so that a Node can be copied and
-// printed. It only spreads time-outs; no rule of safety depends on its numbers.
+// rng is a SplitMix64 pseudo-random number generator. Its state is a single integer, which makes a
+// Node easy to copy and serialize. It is used only to add jitter to timeouts, so safety does not
+// depend on its output.
 type rng struct{ state uint64 }
 
 func newRNG(seed uint64) rng { return rng{seed} }
@@ -14,5 +15,5 @@ func (r *rng) next() uint64 {
 	return z ^ z>>31
 }
 
-// below returns a number in [0, n); n > 0.
+// below returns a pseudo-random number in [0, n). n must be positive.
 func (r *rng) below(n uint64) uint64 { return r.next() % n }

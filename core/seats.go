@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
-// The log and the network know nodes by name; a process numbers them for itself. Its table
-// of seats begins as its configuration file has it, and grows by the names that it learns.
-// So no two files need to list the same nodes.
+// The log and the network identify nodes by name, but each process refers to them by an index into
+// its own peer table (a Seat). The table initially contains the nodes in the configuration file,
+// and grows as the process encounters new names. The configuration files of different nodes
+// therefore do not have to list the same nodes.
 
-// Peer is one seat of the table, as a host needs it to reach that node.
+// Peer is an entry in the peer table. It contains the information that the host needs to connect to
+// the node.
 type Peer struct {
 	Name        string
-	Address     string      // as the log has it; "": it has none
-	Incarnation Incarnation // of the disk that votes under the name; zero: none does
-	Member      bool        // the log names it, as a voter or a learner
+	Address     string      // address recorded in the membership, or "" if there is none
+	Incarnation Incarnation // incarnation of the voter's disk, or zero if there is none
+	Member      bool        // the node is a voter or learner in the membership
 }
 
-// Peers returns the table, by seat.
+// Peers returns a copy of the peer table, indexed by Seat.
 func (n *Node) Peers() []Peer {
 	peers := make([]Peer, len(n.cfg.Seats))
 	for seat, s := range n.cfg.Seats {
@@ -29,10 +31,11 @@ func (n *Node) Peers() []Peer {
 	return peers
 }
 
-// NameOf returns the name in a seat of the table.
+// NameOf returns the name of the node at the given index in the peer table.
 func (n *Node) NameOf(seat Seat) string { return n.cfg.Seats[seat].Name }
 
-// SeatOf returns the seat of a name, NoSeat if the table doesn't have it.
+// SeatOf returns the index of the named node in the peer table, or NoSeat if the name is not in the
+// table.
 func (n *Node) SeatOf(name string) Seat {
 	for seat := range n.cfg.Seats {
 		if n.cfg.Seats[seat].Name == name {
@@ -42,25 +45,27 @@ func (n *Node) SeatOf(name string) Seat {
 	return NoSeat
 }
 
-// Witness reports whether the log or the configuration file makes a witness of a seat.
+// Witness reports whether the given node is a witness according to either the membership or the
+// configuration file.
 func (n *Node) Witness(seat Seat) bool {
 	return n.members.witnesses.Has(seat) || n.cfg.Seats[seat].Witness
 }
 
-// meet returns the seat of a name, a new one if it had none.
-func (n *Node) meet(name string) Seat {
+// ensureSeat returns the index of the named node in the peer table, adding the node if necessary.
+func (n *Node) ensureSeat(name string) Seat {
 	if seat := n.SeatOf(name); seat != NoSeat {
 		return seat
 	}
-	n.cfg.Seats = slices.Clone(n.cfg.Seats) // the host and copies of this node share it
+	n.cfg.Seats = slices.Clone(n.cfg.Seats) // the slice is shared with the host and with clones of this Node
 	seat := n.freeSeat()
-	n.cfg.Seats[seat], n.learner.peers[seat] = SeatConfig{Name: name, Learner: true}, peer{}
+	n.cfg.Seats[seat] = SeatConfig{Name: name, Learner: true}
+	n.learner.peers[seat] = peer{}
 	n.effects.PeersChanged = true
 	return seat
 }
 
-// freeSeat adds a seat to the table. If the table is full, it reuses the seat of the non-member that
-// has been silent for longest; among equals, the last.
+// freeSeat returns an index for a new entry in the peer table. If the table is full, it reuses the
+// entry of the non-member that has been silent for the longest time. Ties go to the highest index.
 func (n *Node) freeSeat() Seat {
 	if len(n.cfg.Seats) < MaxSeats {
 		n.cfg.Seats = append(n.cfg.Seats, SeatConfig{})
@@ -73,15 +78,15 @@ func (n *Node) freeSeat() Seat {
 	free := NoSeat
 	for seat := range Seat(MaxSeats) {
 		taken := seat == n.cfg.Self || n.members.Find(n.NameOf(seat)) != nil
-		if !taken && (free == NoSeat || n.learner.peers[seat].spoken.heardAt <= n.learner.peers[free].spoken.heardAt) {
+		if !taken && (free == NoSeat || n.learner.peers[seat].protocol.seenAt <= n.learner.peers[free].protocol.seenAt) {
 			free = seat
 		}
 	}
 	return free
 }
 
-// seatMembers acts on the membership that the setting has, or else the genesis: every member
-// gets a seat, and the quorums are counted anew.
+// seatMembers activates the membership in the current setting, or the genesis membership if there
+// has been no change. It adds all members to the peer table and recomputes the quorums.
 func (n *Node) seatMembers() {
 	n.members.Membership = n.locality.setting.Members
 	if n.members.Instance == 0 {
@@ -98,7 +103,7 @@ func (n *Node) seatMembers() {
 		n.seatVoter(&n.members.Voters[k])
 	}
 	for _, l := range n.members.Learners {
-		n.meet(l.Name)
+		n.ensureSeat(l.Name)
 	}
 	n.identity.electionQuorum = Majority(n.identity.voters)
 	n.updateQuorum()
@@ -106,7 +111,7 @@ func (n *Node) seatMembers() {
 }
 
 func (n *Node) seatVoter(v *Member) {
-	seat := n.meet(v.Name)
+	seat := n.ensureSeat(v.Name)
 	n.learner.peers[seat].voter = v
 	n.identity.voters = n.identity.voters.With(seat)
 	if v.Witness {
@@ -120,10 +125,12 @@ func (n *Node) seatVoter(v *Member) {
 	}
 }
 
-// voter returns the voter that has a seat in this epoch, nil if none has.
+// voter returns the membership entry of the given peer, or nil if the peer is not a voter in the
+// current epoch.
 func (n *Node) voter(seat Seat) *Member { return n.learner.peers[seat].voter }
 
-// ranks turns seats into places in the list of voters, which are the same on all nodes of an epoch.
+// ranks converts a set of peer table indexes into a set of positions in the sorted list of voters.
+// Unlike peer table indexes, these positions are the same on all nodes in an epoch.
 func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
 	for rank, v := range n.members.Voters {
 		if seats.Has(n.SeatOf(v.Name)) {
@@ -133,41 +140,42 @@ func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
 	return ranks
 }
 
-// Differences lists where the configuration file differs from what the cluster
-// goes by; the cluster's word counts.
+// Differences describes each way in which the configuration file disagrees with the cluster's
+// quorum rule and membership. The cluster's values always take precedence.
 func (n *Node) Differences() (out []string) {
 	g := n.identity.genesis
 	if g == nil {
 		return nil
 	}
 	if g.Rule != n.cfg.Rule {
-		out = append(out, fmt.Sprintf("quorum_rule: the configuration says %v, the cluster began with %v", n.cfg.Rule, g.Rule))
+		out = append(out, fmt.Sprintf("quorum_rule: the configuration specifies %v, but the cluster was bootstrapped with %v", n.cfg.Rule, g.Rule))
 	}
-	for _, s := range n.members.file {
+	for _, s := range n.members.configured {
 		out = append(out, s.differences(n.members.Voter(s.Name))...)
 	}
 	for _, v := range n.members.Voters {
-		if !slices.ContainsFunc(n.members.file, func(s SeatConfig) bool { return s.Name == v.Name }) {
-			out = append(out, v.Name+": a voter that the configuration doesn't list")
+		if !slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == v.Name }) {
+			out = append(out, v.Name+": this voter is missing from the configuration")
 		}
 	}
 	return out
 }
 
-// differences compares a node of the file with the voter of its name, nil if there is none.
+// differences describes how the configured node s differs from v, the voter with the same name. v
+// is nil if there is no such voter.
 func (s SeatConfig) differences(v *Member) (out []string) {
 	note := func(differs bool, format string, args ...any) {
 		if differs {
-			out = append(out, s.Name+": the configuration says "+fmt.Sprintf(format, args...))
+			out = append(out, s.Name+": the configuration specifies "+fmt.Sprintf(format, args...))
 		}
 	}
 	if v == nil {
-		note(!s.Learner, "voter, the cluster has no such voter")
+		note(!s.Learner, "a voter, but the cluster has no such voter")
 		return out
 	}
-	note(s.Learner, "learner, the cluster has it as a voter")
-	note(s.Datacentre != v.Datacentre, "datacentre %q, the cluster has %q", s.Datacentre, v.Datacentre)
-	note(s.Witness != v.Witness, "witness = %v, the cluster has %v", s.Witness, v.Witness)
-	note(s.Address != v.Address && v.Address != "", "address %q, the cluster has %q", s.Address, v.Address)
+	note(s.Learner, "a learner, but the node is a voter in the cluster")
+	note(s.Datacentre != v.Datacentre, "datacentre %q, but the cluster has %q", s.Datacentre, v.Datacentre)
+	note(s.Witness != v.Witness, "witness = %v, but the cluster has %v", s.Witness, v.Witness)
+	note(s.Address != v.Address && v.Address != "", "address %q, but the cluster has %q", s.Address, v.Address)
 	return out
 }

@@ -6,60 +6,68 @@ import (
 	"strings"
 )
 
-// Setting is what the control entries of the log come to, in its order: which datacentres
-// the locality rule leaves out (locality.go), the members (membership.go), and the version that the cluster was raised to
-// (version.go). The zero Setting leaves none out, and raises nothing.
+// Setting is the cluster-wide configuration that results from applying the log's control entries in
+// order. It consists of the waived datacentres (locality.go), the membership (membership.go) and
+// the protocol version (version.go). The zero Setting represents a cluster that has not changed
+// since its bootstrap.
 type Setting struct {
-	Instance Instance // of the newest entry in it
-	Waived   []string // datacentres, ascending
-	Version  byte     // 0: that with which the cluster began
-	Since    Instance // of the entry that brought Version
-	// Provisional are those of Waived that a master waived for a lost disk: they count again
-	// with their next voter.
+	Instance Instance // instance of the last control entry applied
+	Waived   []string // datacentres exempt from the locality rule, sorted by name
+	Version  byte     // cluster protocol version, or 0 if unchanged since bootstrap
+	Since    Instance // instance at which Version took effect
+	// Provisional is the subset of Waived that the master waived automatically because the
+	// datacentre's disks were lost. Such a waiver ends when the datacentre gets a new voter.
 	Provisional []string
-	Members     Membership // zero: those of the genesis
+	Members     Membership // zero if the membership is unchanged since bootstrap
 }
 
-// Waiver is an operator's order about one datacentre, and what an entry of KindLocality
-// holds. It says nothing of the others: a new master may propose waivers again that come
-// from several ballots, and none of them knows what will stand before it.
+// Waiver exempts one datacentre from the locality quorum rule, or ends the exemption. It is the
+// payload of a KindLocality entry.
+//
+// A Waiver deliberately describes a single datacentre rather than the full set. A new master may
+// propose again waivers from several earlier ballots, and if each contained the full set, a later
+// waiver would undo an earlier one.
 type Waiver struct {
 	Datacentre string
-	Waived     bool // false: it counts again
-	// Provisional: a master's own, for a lost disk. It never overrides an operator's waiver.
+	Waived     bool // false if the datacentre's votes are required again
+	// Provisional marks a waiver that the master issued automatically because of a lost disk. It
+	// never overrides a waiver issued by an operator.
 	Provisional bool
 }
 
-// MaxDatacentreBytes bounds the name of a datacentre, so that a setting which
-// waives all of them fits into MaxSettingBytes.
+// MaxDatacentreBytes is the maximum length of a datacentre name. It ensures that a Setting in which
+// every datacentre is waived fits in MaxSettingBytes.
 const MaxDatacentreBytes = 60
 
-// Versions of the encodings. A setting is written in the lowest that says it all; later
-// ones begin like version 2.
+// The current versions of the Setting and Waiver encodings. A Setting is written in the lowest
+// version that can represent it. Future versions must start with the same fields as version 2, so
+// that an older binary can report which protocol version is required.
 const (
 	settingVersion = 3
-	waiverVersion  = 2 // 1 was a whole setting
+	waiverVersion  = 2 // version 1 contained a complete setting
 )
 
-// Has reports whether the setting waives a datacentre.
+// Has reports whether the given datacentre is waived.
 func (s Setting) Has(datacentre string) bool { return slices.Contains(s.Waived, datacentre) }
 
-// WithWaiver returns what s comes to with the waiver that stands in instance i. One that s
-// has in it already changes nothing.
+// WithWaiver returns the setting that results from applying the waiver w, chosen at instance i. It
+// returns s unchanged if s already includes instance i.
 func (s Setting) WithWaiver(i Instance, w Waiver) Setting {
 	if i <= s.Instance {
 		return s
 	}
-	s = s.reaching(i)
+	s = s.advancedTo(i)
 	dc := w.Datacentre
 	if w.Provisional && s.Has(dc) && !slices.Contains(s.Provisional, dc) {
 		return s
 	}
-	s.Waived, s.Provisional = withName(s.Waived, dc, w.Waived), withName(s.Provisional, dc, w.Waived && w.Provisional)
+	s.Waived = withName(s.Waived, dc, w.Waived)
+	s.Provisional = withName(s.Provisional, dc, w.Waived && w.Provisional)
 	return s
 }
 
-// withName returns a copy of ascending names with a name in it, or without.
+// withName returns a copy of the sorted slice names that contains name if in is true, and omits it
+// otherwise.
 func withName(names []string, name string, in bool) (out []string) {
 	for _, other := range names {
 		if other != name {
@@ -73,9 +81,11 @@ func withName(names []string, name string, in bool) (out []string) {
 	return out
 }
 
-// InForce returns the setting by which instance i, above s's own, is decided. At a boundary the
-// waiver of a datacentre ends with its last voter, or a later datacentre of that name would begin
-// waived; a provisional waiver ends with a new voter there.
+// InForce returns the setting that applies to instance i, which must be greater than s.Instance.
+//
+// When a change of voters takes effect, the waiver of a datacentre that has lost its last voter
+// ends. Otherwise a datacentre added later under the same name would start out waived. A
+// provisional waiver also ends when its datacentre gets a new voter.
 func (s Setting) InForce(i Instance) Setting {
 	c := s.Members.Change
 	if !c.dueAt(i) {
@@ -85,39 +95,41 @@ func (s Setting) InForce(i Instance) Setting {
 	for _, dc := range s.Waived {
 		gone := !slices.Contains(s.Members.Datacentres(), dc)
 		if gone || dc == c.Added.Datacentre && slices.Contains(s.Provisional, dc) {
-			s.Waived, s.Provisional = withName(s.Waived, dc, false), withName(s.Provisional, dc, false)
+			s.Waived = withName(s.Waived, dc, false)
+			s.Provisional = withName(s.Provisional, dc, false)
 		}
 	}
 	return s
 }
 
-// reaching returns s as the entry in instance i finds it.
-func (s Setting) reaching(i Instance) Setting {
+// advancedTo returns the setting that is in force at instance i, with its Instance field set to i.
+func (s Setting) advancedTo(i Instance) Setting {
 	s = s.InForce(i)
 	s.Instance = i
 	return s
 }
 
-// withMembers returns what s comes to with a membership that stands in instance i. That is void
-// unless it was made from the one in force: so there is one change at a time.
+// withMembers returns the setting that results from applying the membership m, chosen at instance
+// i. m is ignored unless it was derived from the current membership and no change of voters is
+// pending. This ensures that changes take effect one at a time.
 func (s Setting) withMembers(i, base Instance, m Membership) Setting {
 	if i <= s.Instance {
 		return s
 	}
-	s = s.reaching(i)
+	s = s.advancedTo(i)
 	if old := s.Members; base == old.Instance && old.Change.From == 0 && m.Epoch == old.Epoch && m.Instance == i {
 		s.Members = m
 	}
 	return s
 }
 
-// Raised returns what s comes to with the version that stands in instance i. None takes a
-// higher one back.
-func (s Setting) Raised(i Instance, version byte) Setting {
+// WithVersion returns the setting that results from applying a version upgrade chosen at instance
+// i. The version never decreases.
+func (s Setting) WithVersion(i Instance, version byte) Setting {
 	if i <= s.Instance {
 		return s
 	}
-	s = s.reaching(i)
+	s = s.advancedTo(i)
 	if version > s.Version {
 		s.Version = version
 		s.Since = i
@@ -125,14 +137,14 @@ func (s Setting) Raised(i Instance, version byte) Setting {
 	return s
 }
 
-// with returns what s comes to with the value of instance i; an error if that is no
-// control entry which a setting keeps.
+// with returns the setting that results from applying the value v, chosen at instance i. It returns
+// an error if v is not a valid waiver, version upgrade or membership.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if v.Kind() == KindVersion {
 		if _, err := v.Updates(); err != nil {
 			return s, err
 		}
-		return s.Raised(i, v[1]), nil
+		return s.WithVersion(i, v[1]), nil
 	}
 	if v.Kind() == KindMembers {
 		base, m, err := v.Members()
@@ -148,7 +160,7 @@ func (s Setting) with(i Instance, v Value) (Setting, error) {
 	return s.WithWaiver(i, w), nil
 }
 
-// String prints the setting, as status and logs show it.
+// String formats the setting for status output and logs.
 func (s Setting) String() string {
 	waived := strings.Join(s.Waived, " ")
 	if waived == "" {
@@ -163,7 +175,7 @@ func (s Setting) String() string {
 	return fmt.Sprintf("waived %s, as of instance %d", waived, s.Instance)
 }
 
-// String prints the waiver as a command.
+// String formats the waiver as a command, for example "waive east" or "restore east".
 func (w Waiver) String() string {
 	if w.Waived && w.Provisional {
 		return "waive " + w.Datacentre + " while its disk is lost"
@@ -174,9 +186,14 @@ func (w Waiver) String() string {
 	return "restore " + w.Datacentre
 }
 
-// EncodeSetting appends the encoding of s: version u8, from 2 on the cluster's version u8
-// and since when u64, then instance u64, count u8, and the names as u16 + bytes. From 3 on a u8
-// behind each name says "provisional", and one at the end that a membership follows.
+// EncodeSetting appends the encoding of s to dst and returns the extended buffer. Fields marked
+// with a version are present only from that encoding version on:
+//
+//	encoding version u8
+//	cluster version u8, since u64 (version 2)
+//	instance u64, number of waived datacentres u8
+//	per datacentre: name (u16 length and bytes), provisional u8 (version 3)
+//	has membership u8, then the membership if there is one (version 3)
 func EncodeSetting(dst []byte, s Setting) []byte {
 	version := s.encoding()
 	dst = append(dst, version)
@@ -210,8 +227,8 @@ func (s Setting) encoding() byte {
 	}
 }
 
-// DecodeSetting reads what EncodeSetting wrote. No bytes at all are the zero
-// Setting: nothing was ever waived.
+// DecodeSetting decodes the output of EncodeSetting. Empty input yields the zero Setting. The error
+// is a *NewerError if the encoding requires a newer protocol version than this binary supports.
 func DecodeSetting(b []byte) (Setting, error) {
 	if len(b) == 0 {
 		return Setting{}, nil
@@ -220,13 +237,14 @@ func DecodeSetting(b []byte) (Setting, error) {
 	var s Setting
 	version := d.U8()
 	if version > 1 {
-		s.Version, s.Since = d.U8(), d.instance()
+		s.Version = d.U8()
+		s.Since = d.instance()
 	}
 	switch {
 	case version > settingVersion && s.Version > Version:
-		return Setting{}, &NewerError{Cluster: s.Version, Since: s.Since, Speaks: Version}
+		return Setting{}, &NewerError{Cluster: s.Version, Since: s.Since, MaxVersion: Version}
 	case version == 0 || version > settingVersion || s.Version == 1:
-		return Setting{}, fmt.Errorf("core: setting of version %d in a cluster of version %d", version, s.Version)
+		return Setting{}, fmt.Errorf("core: invalid setting: encoding version %d, cluster version %d", version, s.Version)
 	}
 	s.Instance = d.instance()
 	for range d.U8() {
@@ -255,8 +273,9 @@ func strictlyAscending(names []string) bool {
 	return true
 }
 
-// NewestSetting returns the later of two encoded settings: what the log kept and
-// what the state machine applied, for Restored. One that can't be read loses.
+// NewestSetting returns the more recent of two encoded settings. The host uses it to choose between
+// the copies in the log and in the state machine when it fills in Restored. If only one of them can
+// be decoded, that one is returned.
 func NewestSetting(a, b []byte) []byte {
 	sa, errA := DecodeSetting(a)
 	sb, errB := DecodeSetting(b)
@@ -266,8 +285,9 @@ func NewestSetting(a, b []byte) []byte {
 	return a
 }
 
-// SettingAfter returns what an encoded setting comes to with the value of instance i,
-// whatever that holds.
+// SettingAfter applies the value v, chosen at instance i, to an encoded setting and returns the
+// encoded result. It returns setting unchanged if v does not affect the setting or if either cannot
+// be decoded.
 func SettingAfter(setting []byte, i Instance, v Value) []byte {
 	s, errS := DecodeSetting(setting)
 	next, errV := s.with(i, v)
@@ -277,8 +297,8 @@ func SettingAfter(setting []byte, i Instance, v Value) []byte {
 	return EncodeSetting(nil, next)
 }
 
-// WaiverValue encodes the control entry that puts a waiver on the record: version u8,
-// flags u8 (1: waived, 2: provisional), then the name as u16 + bytes.
+// WaiverValue returns the control entry for w. The payload is the encoding version (u8), the flags
+// (u8, 1 for waived and 2 for provisional), and the datacentre name (u16 length and bytes).
 func WaiverValue(w Waiver) Value {
 	flags := byte(0)
 	if w.Waived {
@@ -290,14 +310,15 @@ func WaiverValue(w Waiver) Value {
 	return appendString([]byte{KindLocality, waiverVersion, flags}, w.Datacentre)
 }
 
-// Waiver reads what WaiverValue wrote. Every other value gives an error.
+// Waiver decodes a value created by WaiverValue. It returns an error if v is of another kind or is
+// malformed.
 func (v Value) Waiver() (Waiver, error) {
 	if v.Kind() != KindLocality {
-		return Waiver{}, fmt.Errorf("core: a value of kind %d is no waiver", v.Kind())
+		return Waiver{}, fmt.Errorf("core: a value of kind %d is not a waiver", v.Kind())
 	}
 	d := newDecoder(v[1:])
 	if version := d.U8(); version != waiverVersion {
-		return Waiver{}, fmt.Errorf("core: waiver of version %d, this node knows %d", version, waiverVersion)
+		return Waiver{}, fmt.Errorf("core: waiver has encoding version %d, but this node supports only version %d", version, waiverVersion)
 	}
 	flags := d.U8()
 	w := Waiver{Datacentre: d.Text(), Waived: flags&1 != 0, Provisional: flags&2 != 0}

@@ -1,31 +1,35 @@
 package core
 
-// State transfer: what a node does that lacks chosen entries which its peers' logs hold no more.
-// Core decides which peer to ask and when a snapshot counts; the bytes go from host to host.
+// This file implements state transfer for a node that needs chosen entries which its peers have
+// already removed from their logs. The Node decides which peer to ask and when a snapshot takes
+// effect. The hosts transfer the data directly.
 
-// SnapshotSource asks the host to install a snapshot from a seat, which offered
-// one at Instance (0: its newest). The host answers with Installing, then with
-// Installed.
+// SnapshotSource asks the host to fetch and install the snapshot that the peer From has at
+// Instance, or the peer's newest snapshot if Instance is 0. The host reports its progress with the
+// Installing and Installed inputs.
 type SnapshotSource struct {
 	From     Seat
 	Instance Instance
 }
 
-// onSnapshotOffer handles the answer of a peer whose log begins above what this node asked for. A
-// master or candidate ignores it: a master commits only what it has counted itself. A node in its
-// pre-vote gives that up for the snapshot; else, without a master, it would repeat it for ever.
+// onSnapshotOffer handles a peer's offer of a snapshot in response to a Fetch.
+//
+// A master or candidate ignores the offer, because a master may only commit instances for which it
+// has counted the votes. A pre-candidate accepts the offer and abandons its pre-vote. Otherwise, in
+// a cluster without a master, it would repeat the pre-vote forever and never catch up.
 func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
 	n.learner.peers[from].commit = max(n.learner.peers[from].commit, m.Commit)
 	if n.learner.installing || n.proposer.role >= RoleCandidate || m.Instance <= n.learner.applied {
 		return
 	}
 	n.learner.fetchDeadline = n.now.Add(minFetchTimeout)
-	n.learner.source = from // if nothing comes of it, another peer is next
+	n.learner.source = from // if the installation fails, continue with the next peer
 	n.effects.Install = append(n.effects.Install, SnapshotSource{From: from, Instance: m.Instance})
 }
 
-// onInstalling notes that the host is installing a snapshot, or gave it up. Meanwhile this node
-// neither fetches nor campaigns; a campaign may have begun in the very Step that handled the offer.
+// onInstalling records that the host has started or abandoned a snapshot installation. The node
+// neither fetches entries nor campaigns during an installation. Any active campaign is ended here,
+// because one may have started in the same Step that handled the offer.
 func (n *Node) onInstalling(on bool) {
 	n.learner.installing = on
 	if on {
@@ -35,19 +39,19 @@ func (n *Node) onInstalling(on bool) {
 	}
 }
 
-// withdraw ends this node's mastership or campaign, if any.
+// withdraw steps down if this node is the master, or abandons its campaign if it has one.
 func (n *Node) withdraw() {
 	switch {
 	case n.proposer.role == RoleMaster:
 		n.stepDownAndBackOff()
-	case n.proposer.role >= RoleAsking:
+	case n.proposer.role >= RolePreCandidate:
 		n.abandonCampaign(n.jitter())
 	}
 }
 
-// onRebuild notes that the state machine was thrown away, and the log begins too late to replay it.
-// Until a snapshot is installed this node votes, promises and grants, since its log is right, but
-// neither campaigns nor serves.
+// onRebuild records that the state machine has been discarded and cannot be rebuilt from the local
+// log. Until a snapshot is installed, the node neither campaigns nor serves requests. It continues
+// to vote, promise and grant leases, because its log is intact.
 func (n *Node) onRebuild() {
 	n.withdraw()
 	n.forgetDigests()
@@ -56,20 +60,23 @@ func (n *Node) onRebuild() {
 	n.learner.fetchDeadline = n.now
 }
 
-// onInstalled notes that the state machine is now, durably, what every node had after instance
-// Through (spec: InstallSnapshot). Accepted entries above it stay.
+// onInstalled records that the state machine has been durably replaced by a snapshot taken after
+// instance in.Through (spec: InstallSnapshot). Accepted entries above that instance are kept,
+// because they may be part of a quorum that has chosen a value.
 func (n *Node) onInstalled(in Installed) {
-	if n.proposer.role >= RoleAsking {
-		assertf("%v installs a snapshot", n.proposer.role)
+	if n.proposer.role >= RolePreCandidate {
+		assertf("snapshot installed while the node has role %v", n.proposer.role)
 	}
 	if in.Through < n.learner.applied {
-		assertf("snapshot of instance %d under applied %d", in.Through, n.learner.applied)
+		assertf("snapshot at instance %d is older than the applied index %d", in.Through, n.learner.applied)
 	}
 	n.learner.installing = false
 	n.learner.rebuilding = false
 	n.learner.applied = in.Through
 	n.forgetDigests()
-	n.failCarried() // apply will never see, and so never answer, what the snapshot covers
+	// Instances covered by the snapshot are never applied on this node, so requests that are
+	// waiting for them would never get a result.
+	n.failCarried()
 	if s, err := DecodeSetting(in.Setting); err == nil {
 		n.adoptSetting(s)
 	} else {
@@ -85,13 +92,13 @@ func (n *Node) onInstalled(in Installed) {
 		n.noteAllAdopted()
 		n.unpark(n.acceptor.promised)
 	}
-	n.learner.fetchDeadline = n.now // a learner gets no heartbeats, so it goes on asking
+	n.learner.fetchDeadline = n.now // a learner receives no heartbeats, so it must resume polling
 	n.fetchMore(n.learner.source)
 }
 
-// relay hands a snapshot message to the host.
+// relay passes a snapshot message to the host.
 func (n *Node) relay(env *Envelope) { n.effects.Relay = append(n.effects.Relay, *env) }
 
-// Address returns an envelope from this node to a seat, for the host's snapshot
-// messages.
+// Address wraps msg in an Envelope from this node to the given peer. The host uses it to send
+// snapshot messages.
 func (n *Node) Address(to Seat, msg Message) Envelope { return n.envelope(to, msg) }

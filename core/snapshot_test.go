@@ -21,7 +21,7 @@ func TestSnapshot_AnOfferIsTakenUpByFollowersOnly(t *testing.T) {
 func TestSnapshot_EndsAPreVote(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 	s.hear(1, &SnapshotOffer{Instance: 50, Commit: 60})
 	require.Equal(t, []SnapshotSource{{From: 1, Instance: 50}}, s.eff.Install)
 	s.step(Installing{On: true})
@@ -54,7 +54,7 @@ func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 	s.now = s.now.Add(time.Minute)
 	s.hear(1, &SnapshotOffer{Instance: 50, Commit: 60})
 	require.NotEmpty(t, s.eff.Install)
-	require.Equal(t, RoleAsking, s.n.Role())
+	require.Equal(t, RolePreCandidate, s.n.Role())
 	s.step(Installing{On: true})
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.wait(time.Minute)
@@ -122,7 +122,7 @@ func TestRebuild_VotesAndGrantsButNeitherCampaignsNorLeads(t *testing.T) {
 	s.step(Installed{Through: 7})
 	require.Equal(t, Instance(7), s.n.Applied())
 	require.Equal(t, Instance(9), s.n.Commit(), "what is chosen stays chosen")
-	require.Equal(t, RoleAsking, s.n.Role(), "it may stand at once")
+	require.Equal(t, RolePreCandidate, s.n.Role(), "it may campaign at once")
 }
 
 // What another peer still sends of the log doesn't end the search for a snapshot.

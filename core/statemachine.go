@@ -2,168 +2,204 @@ package core
 
 import "errors"
 
-// StateMachine is what a Replica drives: the store of one node, in memtables
-// over checkpoints on disk. It stands here, and not beside the Replica, so that
-// a store needs to know no more than this package.
+// StateMachine is the replicated state that a replica.Replica drives. It consists of memtables
+// layered over checkpoints on disk. The interface is declared here so that an implementation needs
+// to import only this package.
 //
-// Admit may be called by anybody at any time. Apply runs inside one job at a
-// time, a Slice and an Import inside one job each, all of them beside the
-// others; everything else is called by the owner of the Replica, and where it
-// says so, only while Apply, or nothing at all, runs.
+// Admit and Free may be called from any goroutine. Apply runs in a background job, one call at a
+// time, and may run concurrently with the jobs that run a Slice or an Import. All other methods are
+// called by the goroutine that owns the Replica, subject to the restrictions documented on each
+// method.
 type StateMachine interface {
-	// Owner returns the incarnation of the log directory that the state belongs to; zero: none.
+	// Owner returns the incarnation of the log directory to which the state is bound, or zero if it
+	// is not bound.
 	Owner() Incarnation
-	// Keep lets Bind take the state of another log directory, for a log of this cluster (zero: of
-	// none yet), and makes sure that a restart finds its newest checkpoint. It refuses a backup,
-	// and a state that is of another cluster or can't tell.
+	// Keep allows a subsequent Bind to take over state that is bound to a different log directory,
+	// and ensures that a restart recovers the newest checkpoint. cluster is the cluster incarnation
+	// of the new log, or zero if that log has not joined a cluster. Keep returns an error if the
+	// state is a backup, or belongs to a different or unknown cluster.
 	Keep(cluster Incarnation) error
-	// Bind ties the state to the log directory of that incarnation: a new state takes
-	// it, and one that belongs to another is refused unless it was kept. Called once, before Apply.
+	// Bind binds the state to the log directory with the given incarnation. It returns an error if
+	// the state is bound to a different directory, unless Keep was called first. Bind is called
+	// once, before the first Apply.
 	Bind(incarnation Incarnation) error
-	// Grows says whether an update may need space on the disk: a node that is short
-	// of it refuses those, and lets deletes pass.
+	// Grows reports whether an update may need additional disk space. A node that is low on space
+	// rejects such updates but still accepts deletes.
 	Grows(update []byte) bool
-	// Admit says whether an update may enter the log: it looks at the update and at
-	// fixed limits, not at the state. What passed can't stop a node later. Any goroutine.
+	// Admit returns an error if an update must not enter the log. It checks the update against
+	// fixed limits and does not read the state. An admitted update must never cause a node to stop
+	// when it is applied. Admit is safe for concurrent use.
 	Admit(update []byte) error
-	// Functions returns the names of the user functions that it can execute. They never change.
+	// Functions returns the names of the user functions that the state machine can execute. The
+	// result never changes.
 	Functions() []string
-	// Apply executes instance i, the one after Applied: one result per update of a
-	// batch, none for control entries, nor if they aren't wanted: then it spends nothing
-	// on them. Each result goes to ReleaseResult. It is total; an error says that the own
-	// state can't be read any more, or is a *MissingFunctionError: this node must not go on.
+	// Apply executes the value v of instance i, which must be Applied()+1. If wanted is true and v
+	// is a batch, it returns one result per update. Otherwise it does not compute results. The
+	// caller must pass each result to ReleaseResult.
+	//
+	// Apply must handle every possible value. An error means that the local state is unreadable or,
+	// for a *MissingFunctionError, that a user function is missing. In either case the node must
+	// stop.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
-	// Applied returns the last instance that was applied. Not during Apply.
+	// Applied returns the last applied instance. It must not be called during Apply.
 	Applied() Instance
-	// View returns the state after the last Apply, counted once for the caller.
-	// Not during Apply, unless by the job that applied.
+	// View returns a view of the state as of the last Apply. The caller must release the view.
+	// While an apply job is running, only that job may call View.
 	View() View
-	// Setting returns what the applied waivers come to (SettingAfter), encoded; nil:
-	// there was none.
+	// Setting returns the encoded Setting that results from the applied control entries (see
+	// SettingAfter), or nil if none has changed the setting.
 	Setting() []byte
-	// Duties returns what a master does for the state by its own clock; always the same.
+	// LeaderTasks returns the time-driven tasks that the master runs for this state machine. It
+	// always returns the same object.
 	LeaderTasks() LeaderTasks
 
-	// Full says that there is no room in memory before the running checkpoint has come
-	// further: apply waits, and a master admits nothing more. Not during Apply.
+	// Full reports whether the memtable must not grow until the running checkpoint has made more
+	// progress. While it is full, applying pauses and a master admits no new updates. Full must not
+	// be called during Apply.
 	Full() bool
-	// Dirty says that something was applied since the last freeze point. Not during
-	// Apply.
+	// Dirty reports whether anything has been applied since the last freeze point. It must not be
+	// called during Apply.
 	Dirty() bool
-	// Immutable returns the instance of the immutable memtable, which waits to be written or is being
-	// written; 0: there is none. Not during Apply.
+	// Immutable returns the last instance in the immutable memtable, which is waiting to be
+	// checkpointed or is being checkpointed. It returns 0 if there is no such memtable. It must not
+	// be called during Apply.
 	Immutable() Instance
-	// Freeze makes the memtable immutable, for a clean stop or an operator: it is no freeze point,
-	// and changes no digest. Not during Apply. False if there is an immutable one already, or both
-	// checkpoints are of the present state.
+	// Freeze makes the current memtable immutable so that it is checkpointed, for a clean shutdown
+	// or at an operator's request. Unlike a freeze point in the log, it is local and does not
+	// affect any digest. It returns false if there is already an immutable memtable, or if both
+	// checkpoints already reflect the current state. It must not be called during Apply.
 	Freeze() bool
-	// Need is an upper bound of what the running and the next checkpoint may add to
-	// the disk, in bytes. Not during Apply.
+	// Need returns an upper bound, in bytes, on the additional disk space that the running
+	// checkpoint and the next one may use. It must not be called during Apply.
 	Need() int64
-	// Free returns how many bytes that disk has left, which may be another one than the
-	// log's. Any goroutine.
+	// Free returns the free space, in bytes, on the state machine's disk, which may differ from the
+	// log's disk. It is safe for concurrent use.
 	Free() (uint64, error)
-	// NextSlice hands out the next piece of background work: of the checkpoint of the immutable
-	// memtable, or of looking after the file. Nil: nothing to do. A checkpoint is begun only if log
-	// says that its entries are durable in the log. One slice is out at a time, until FinishSlice
-	// takes it back, both also during Apply: what Apply and views read changes its place, not its
-	// content. An error other than disk.ErrFull means that the file must not be used any more.
+	// NextSlice returns the next unit of background work, which either checkpoints the immutable
+	// memtable or maintains the store file. It returns nil if there is no work. A new checkpoint is
+	// started only if log is true, which indicates that the memtable's entries are durable in the
+	// log.
+	//
+	// At most one Slice is outstanding at a time. After running it, the caller passes it to
+	// FinishSlice. Both methods may be called during Apply, because they move data without changing
+	// the contents that Apply and views observe. If FinishSlice returns an error other than
+	// disk.ErrFull, the store file must not be used again.
 	NextSlice(log bool) Slice
 	FinishSlice(s Slice) error
-	// Shrink makes the next slices give back free space of the file even if it is little.
+	// Shrink makes subsequent slices return unused space in the store file to the file system, even
+	// if the amount is small.
 	Shrink()
-	// Checkpoints returns the instances of the newest durable checkpoint and of the
-	// one before, either of which a restart may find.
+	// Checkpoints returns the instances of the two most recent durable checkpoints. A restart may
+	// recover from either of them.
 	Checkpoints() (newest, older Instance)
-	// CheckpointBytes returns about how large the newest checkpoint is, without free space.
+	// CheckpointBytes returns the approximate size of the newest checkpoint, excluding free space
+	// in the file.
 	CheckpointBytes() int64
-	// Installed says that the newest checkpoint came by a snapshot, not from the log.
+	// Installed reports whether the newest checkpoint was installed from a snapshot rather than
+	// built from the log.
 	Installed() bool
-	// Digests returns the digests that are new since the last call. Not during Apply.
+	// Digests returns the digests that have been computed since the previous call. It must not be
+	// called during Apply.
 	Digests() []Digest
 
-	// Export reads the newest checkpoint for a peer; nil: there is none.
+	// Export opens the newest checkpoint so that it can be sent to a peer as a snapshot. It returns
+	// nil if there is no checkpoint.
 	Export() Export
-	// Import begins to install a snapshot; manifest is an Export's.
+	// Import starts installing a snapshot. manifest is the result of Export.Manifest on the sending
+	// node.
 	Import(manifest []byte) (Import, error)
-	// Adopt goes on from the state that a finished Import has put in place. Not
-	// while anything runs.
+	// Adopt switches to the state that a finished Import has installed. It must not be called while
+	// any background job is running.
 	Adopt(i Import) error
-	// Reset throws the state away: it is kept aside on the disk under a name that
-	// ends in label, and the state machine is as new. Not while anything runs. After
-	// disk.ErrFull nothing has changed.
+	// Reset returns the state machine to its initial, empty state. The old state is kept on disk
+	// under a name that ends in label. If Reset returns disk.ErrFull, nothing has changed. It must
+	// not be called while any background job is running.
 	Reset(label string) error
-	// Close gives up the files. Not while anything runs.
+	// Close closes the state machine's files. It must not be called while any background job is
+	// running.
 	Close() error
 }
 
-// Duties is the part of a state machine that depends on time. Apply never does: the master decides, and says
-// so in updates of its own. All methods belong to the owner of the Replica, and may be called during Apply
-// unless they say otherwise.
+// LeaderTasks is the time-dependent part of a state machine, such as the expiry of client leases.
+// Apply must be deterministic and cannot read a clock, so the master makes time-based decisions and
+// proposes them as ordinary updates.
+//
+// All methods are called by the goroutine that owns the Replica. Unless documented otherwise, they
+// may be called during Apply.
 type LeaderTasks interface {
-	// Observe takes in what has been applied or adopted since the last call. Not during Apply.
+	// Observe processes the changes that have been applied or installed from a snapshot since the
+	// previous call. It must not be called during Apply.
 	Observe(now Time)
-	// Lead says that this node has just got the read lease, and has observed its barrier. The other methods
-	// are called only while it keeps that lease.
+	// Lead is called when this node has acquired the master lease in ballot b and Observe has
+	// processed its barrier. The methods below are called only while the node holds that lease.
 	Lead(now Time, b Ballot)
-	// Due is when Updates has something to do; Never: not before the next Observe or Answer.
+	// Due returns the time at which Updates should next be called. It returns Never if there is no
+	// work before the next call to Observe or Answer.
 	Due() Time
-	// Updates returns a batch of at most MaxLeaderTaskBytes to propose. It may be lost, or chosen under a later master.
-	// It is empty after a slice of work that has led to none.
+	// Updates returns a batch of at most MaxLeaderTaskBytes for the master to propose. The batch
+	// may be lost, or may be chosen under a later master. It is empty if this call's bounded amount
+	// of work produced no updates.
 	Updates(now Time) [][]byte
-	// Answer answers a host's question. One that is not ready is put again after each Observe.
+	// Answer handles a query from the host. If ready is false, the query is retried after each call
+	// to Observe.
 	Answer(now Time, question any) (answer any, ready bool)
 }
 
-// MaxLeaderTaskBytes bounds a batch of a master's own updates.
+// MaxLeaderTaskBytes is the maximum size of a batch returned by LeaderTasks.Updates.
 const MaxLeaderTaskBytes = 96 << 10
 
-// ReleaseResult lets go of what a result of Apply may hold in the state machine. The code that
-// has used or drops one calls it, once.
+// ReleaseResult releases any state machine resources that a result of Apply holds. It must be
+// called exactly once for each result, after the result has been used or discarded.
 func ReleaseResult(result any) {
 	if r, holds := result.(interface{ Release() }); holds {
 		r.Release()
 	}
 }
 
-// View is an immutable state for readers on any goroutine. It is reference-counted: each holder
-// releases it once.
+// View is an immutable, reference-counted view of the state. It is safe for concurrent use. Each
+// holder must call Release exactly once.
 type View interface {
-	// Retain adds one to the count; false if it was zero, so that the view is gone.
+	// Retain increments the reference count. It returns false if the count had already dropped to
+	// zero, in which case the view must not be used.
 	Retain() bool
 	Release()
 }
 
-// Slice is a bounded piece of work for any goroutine. A crash may end it after
-// any disk operation.
+// Slice is a bounded unit of background work that may run on any goroutine. It must tolerate a
+// crash after any of its disk operations.
 type Slice interface{ Run() }
 
-// Export is a checkpoint that is read in chunks, in the order of the keys.
+// Export reads a checkpoint in chunks, in key order, so that it can be sent to a peer as a
+// snapshot.
 type Export interface {
 	Instance() Instance
 	Manifest() []byte
-	// Read returns the chunk of about max bytes whose entries come after the key
-	// (begin: the first), and its last key; on any goroutine, one at a time.
+	// Read returns a chunk of approximately max bytes and the last key in that chunk. The chunk
+	// starts at the first key if begin is set, and otherwise at the key that follows after. Read
+	// may be called from any goroutine, but not concurrently.
 	Read(after []byte, begin bool, max int) (chunk, last []byte, done bool, err error)
 	Close()
 }
 
-// ErrSnapshot says that a snapshot is not what its manifest announces.
-var ErrSnapshot = errors.New("the snapshot is not what was announced")
+// ErrSnapshot indicates that the contents of a snapshot do not match its manifest.
+var ErrSnapshot = errors.New("the snapshot does not match its manifest")
 
-// Import is a snapshot that is being installed beside the present state.
+// Import is a snapshot installation in progress. The current state remains usable until the
+// installation is finished.
 type Import interface {
 	Instance() Instance
-	// After returns the last key taken in; begin: none yet.
+	// After returns the last key that has been imported. begin is true if nothing has been imported
+	// yet.
 	After() (last []byte, begin bool)
-	// Add takes in the next chunk; in a job. Foreign bytes that are wrong give an
-	// error, and change nothing.
+	// Add imports the next chunk. It runs in a background job. If the chunk is malformed, Add
+	// returns an error and changes nothing.
 	Add(chunk []byte) error
-	// Finish verifies the whole against the manifest and puts it in place, durably;
-	// in a job. After it the snapshot is what a restart finds. After ErrSnapshot and
-	// disk.ErrFull it is not in place; after any other error nobody can tell, and the
-	// node must stop.
+	// Finish verifies the imported data against the manifest and durably installs it, so that a
+	// restart recovers from the snapshot. It runs in a background job.
+	//
+	// If Finish returns ErrSnapshot or disk.ErrFull, the snapshot was not installed. After any
+	// other error the state on disk is unknown, and the node must stop.
 	Finish() error
-	// Abort throws away what was taken in.
+	// Abort discards the imported data.
 	Abort()
 }

@@ -6,15 +6,17 @@ import (
 	"time"
 )
 
-// What a host may look at; none of it is needed to carry Effects out.
+// This file contains read-only accessors for the host. None of them is needed to execute Effects.
 
-// Role returns what the node does at the moment.
+// Role returns the node's current role.
 func (n *Node) Role() Role { return n.proposer.role }
 
-// Ballot returns the ballot of a candidate or master.
+// Ballot returns the ballot in which this node is campaigning or leading. It is meaningful only for
+// a candidate or master.
 func (n *Node) Ballot() Ballot { return n.proposer.ballot }
 
-// Promised returns the promised ballot, durable or not.
+// Promised returns the highest ballot that this node has promised. The promise may not be durable
+// yet.
 func (n *Node) Promised() Ballot { return n.acceptor.promised }
 
 // Commit returns the commit index.
@@ -23,20 +25,21 @@ func (n *Node) Commit() Instance { return n.learner.commit }
 // Applied returns the last instance that the state machine has executed.
 func (n *Node) Applied() Instance { return n.learner.applied }
 
-// Last returns the highest instance that is held or known chosen.
+// Last returns the highest instance that this node has accepted or committed.
 func (n *Node) Last() Instance { return n.acceptor.last() }
 
-// InFlight returns how many instances a master has proposed and not yet chosen.
+// InFlight returns the number of instances that this node has proposed as master and not yet
+// committed.
 func (n *Node) InFlight() int { return len(n.proposer.inFlight) }
 
-// StallTimeout returns how long this node waits for its oldest proposal before it gives up as a
-// master: a lease period, and longer after elections that got nothing chosen.
+// StallTimeout returns how long a master waits for its oldest proposal to be chosen before it steps
+// down. The timeout is one lease period, or longer after failed elections.
 func (n *Node) StallTimeout() time.Duration { return n.stallTimeout() }
 
-// Voter reports whether this incarnation is a voter.
+// Voter reports whether the membership lists this node, with its current disk, as a voter.
 func (n *Node) Voter() bool { return n.identity.member != 0 }
 
-// Cluster returns the cluster's incarnation; zero while blank.
+// Cluster returns the cluster's incarnation, or zero if this node has not joined a cluster.
 func (n *Node) Cluster() Incarnation {
 	if n.identity.genesis == nil {
 		return Incarnation{}
@@ -44,12 +47,12 @@ func (n *Node) Cluster() Incarnation {
 	return n.identity.genesis.Cluster
 }
 
-// Genesis returns how the cluster began; nil while blank.
+// Genesis returns the cluster's bootstrap record, or nil if this node has not joined a cluster.
 func (n *Node) Genesis() *Genesis { return n.identity.genesis }
 
-// Master returns the seat of the master or NoSeat. That is this node while it holds a lease, or the
-// node that has its grant. A node without a vote names the master that it heard within the last
-// lease period.
+// Master returns the current master, or NoSeat if it is unknown. A master returns itself while it
+// holds a lease. A follower returns the node that holds its unexpired lease grant. A node that
+// cannot vote returns the master that contacted it within the last lease period.
 func (n *Node) Master() Seat {
 	switch {
 	case n.proposer.role == RoleMaster:
@@ -59,14 +62,15 @@ func (n *Node) Master() Seat {
 		return NoSeat
 	case n.now < n.lease.grantEnd && n.proposer.master != NoSeat && n.lease.grant == n.acceptor.promised:
 		return n.proposer.master
-	case n.now < n.lease.heardMasterUntil && !n.votes():
-		return n.lease.heardMaster
+	case n.now < n.lease.seenMasterUntil && !n.votes():
+		return n.lease.seenMaster
 	default:
 		return NoSeat
 	}
 }
 
-// MasterUntil returns until when Master names the same node if no message comes; 0 if it names none.
+// MasterUntil returns the time at which the result of Master expires if no further message arrives.
+// It returns 0 if the master is unknown.
 func (n *Node) MasterUntil() Time {
 	switch {
 	case n.Master() == NoSeat:
@@ -76,13 +80,14 @@ func (n *Node) MasterUntil() Time {
 	case n.votes():
 		return n.lease.grantEnd
 	default:
-		return max(n.lease.grantEnd, n.lease.heardMasterUntil)
+		return max(n.lease.grantEnd, n.lease.seenMasterUntil)
 	}
 }
 
-// ProgressUntil returns until when an update can be expected to be chosen: while a majority has
-// answered one of the last two heartbeats, or, on another node, while one of them has arrived. The
-// lease would say so for a whole period after the last other voter has gone.
+// ProgressUntil returns the time until which updates can be expected to commit, or 0 if they
+// cannot. On the master, this requires that a majority has responded to one of the last two
+// heartbeats. On other nodes, it requires that one of those heartbeats has arrived. The lease is a
+// poor indicator, because it remains valid for a full period after all other voters have failed.
 func (n *Node) ProgressUntil() Time {
 	if n.Master() == NoSeat || n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft())) {
 		return 0
@@ -90,9 +95,10 @@ func (n *Node) ProgressUntil() Time {
 	return n.MasterUntil().Add(-3 * n.cfg.LeasePeriod / 5)
 }
 
-// LastHeard returns the last instance that a node holds, as far as this one has heard; 0: it hasn't.
-// A master hears of all nodes, the others mostly of the master.
-func (n *Node) LastHeard(seat Seat) Instance {
+// LastKnown returns the last committed instance that the given node is known to hold, or 0 if that
+// is unknown. The master has this information for all nodes, whereas other nodes usually have it
+// only for the master.
+func (n *Node) LastKnown(seat Seat) Instance {
 	switch p := &n.learner.peers[seat]; {
 	case seat == n.cfg.Self:
 		return n.learner.commit
@@ -107,8 +113,9 @@ func (n *Node) LastHeard(seat Seat) Instance {
 	}
 }
 
-// HeardCommit returns the highest instance that anybody said is chosen.
-func (n *Node) HeardCommit() Instance {
+// HighestKnownCommit returns the highest commit index that this node has reached or any peer has
+// reported.
+func (n *Node) HighestKnownCommit() Instance {
 	heard := n.learner.commit
 	for k := range n.learner.peers {
 		heard = max(heard, n.learner.peers[k].commit)
@@ -116,22 +123,25 @@ func (n *Node) HeardCommit() Instance {
 	return heard
 }
 
-// AcceptsRequests reports whether requests should be queued here, since they may be answered soon. That holds
-// for a master, unless its last elections got nothing chosen; for a node that bumps its ballot while
-// clients wait; and for a master that campaigns to succeed itself after a boundary.
+// AcceptsRequests reports whether the host should queue client requests on this node, because they
+// are likely to be served soon. This is true for a master, unless its recent elections failed to
+// commit anything. It is also true while a former master seeks re-election, either with client
+// requests still pending or directly after a change of voters.
 func (n *Node) AcceptsRequests() bool {
 	return n.proposer.role == RoleMaster && n.election.failedElections == 0 || len(n.proposer.carried) > 0 && n.now < n.proposer.carriedUntil ||
 		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot
 }
 
-// RefusedHistory is the reason of Refused for a peer whose directories are of another
-// life of a cluster of the same name.
+// RefusedHistory is the key in the result of Node.Refused that counts messages from a peer whose
+// log belongs to a different incarnation of the same cluster. It also counts the messages that a
+// forked node ignores.
 const RefusedHistory = "another history of this cluster"
 
-// Refused returns how often foreign input was refused, by reason.
+// Refused returns the number of rejected inputs from peers, by reason. The caller must not modify
+// the map or use it concurrently with Step.
 func (n *Node) Refused() map[string]uint64 { return n.refusals }
 
-// String prints the node in one line: role, ballots, indexes, lease.
+// String returns a one-line summary of the node's role, ballots, log indexes and lease.
 func (n *Node) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,

@@ -5,32 +5,35 @@ import (
 	"time"
 )
 
-// When a master leaves its ballot (tla/TLogLive.tla): because more is chosen than it knows, because
-// a voter has promised a higher ballot, because it gets nothing done, because its followers lag, or
-// because it is told to.
+// This file implements the conditions under which a master leaves its ballot (tla/TLogLive.tla): a
+// peer has a higher commit index, a voter has promised a higher ballot, the master makes no
+// progress, its followers cannot catch up, or an operator asks it to step down.
 
-// ballotBump is a master's wait before it raises its ballot over a promise it heard of.
+// ballotBump holds the state of a master that has learned of a higher promise and is waiting before
+// it campaigns in a higher ballot.
 type ballotBump struct {
-	higherPromise Ballot // the highest promise heard of; zero: none
-	dueAt         Time   // when the ballot is bumped, unless the owner of higherPromise is heard before
+	higherPromise Ballot // highest promise reported by a voter, or zero if there is none
+	dueAt         Time   // when to campaign, postponed while that ballot's owner is active
 }
 
-// onHigherCommit handles a peer's commit index above this master's. The master leaves its ballot at
-// once and for good, catches up, and only then campaigns again. It stays if the peer withholds the
-// entries, and they were proposed again in this ballot and can be chosen in it.
+// onHigherCommit handles a peer that reports a higher commit index than the master's. The master
+// permanently leaves its ballot, catches up as a follower, and only then campaigns again.
+//
+// As an exception, the master stays if the peer fails to deliver the entries, provided that those
+// instances were recovered during the election and can still be chosen in this ballot.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
-	n.heardCommit(from, commit)
+	n.notePeerCommit(from, commit)
 	if n.withholdsEntries(from) && commit < n.proposer.barrier && n.canChoose() {
 		return
 	}
 	n.leaveForHigherBallot()
-	n.heardCommit(from, commit) // now that it is no master, this fetches
+	n.notePeerCommit(from, commit) // starts a Fetch now that this node is no longer master
 	n.campaignWhenCaughtUp()
 }
 
-// canChoose reports whether there may still be votes enough for the oldest proposal: a peer
-// that holds its instance as chosen has none for it. A majority promised without such peers, but
-// a datacentre may have nobody else.
+// canChoose reports whether the oldest proposal can still reach a quorum. Peers that have already
+// committed that instance do not vote for it. The majority that elected this master excludes such
+// peers, but the locality rule may need one if its datacentre has no other voter.
 func (n *Node) canChoose() bool {
 	votes := n.identity.voters
 	for seat := range n.learner.peers {
@@ -41,15 +44,17 @@ func (n *Node) canChoose() bool {
 	return n.quorum().Met(votes)
 }
 
-// leaveForHigherBallot leaves the ballot but lets its clients wait for a higher one.
+// leaveForHigherBallot leaves the current ballot but keeps its client requests pending for one
+// lease period, so that they can complete if this node is re-elected.
 func (n *Node) leaveForHigherBallot() {
 	n.leaveBallot()
 	n.proposer.carriedUntil = n.now.Add(n.cfg.LeasePeriod)
 }
 
-// onHigherPromise handles an acceptor's promise above this master's ballot. Bumping the ballot at
-// once would let two live masters overtake each other for ever; so the master waits for one timeout
-// in which the owner of that promise proposes nothing.
+// onHigherPromise handles a voter that has promised a ballot above the master's. The master
+// campaigns in a higher ballot only after the owner of that promise has been silent for two fifths
+// of a lease period. If it reacted immediately, two live proposers could preempt each other
+// forever.
 func (n *Node) onHigherPromise(promised Ballot) {
 	if !n.proposer.ballot.Less(promised) {
 		return
@@ -59,15 +64,16 @@ func (n *Node) onHigherPromise(promised Ballot) {
 	}
 }
 
-// heardProposer notes that the owner of ballot b is alive and proposing in it.
-func (n *Node) heardProposer(b Ballot) {
+// noteProposer postpones a pending ballot bump if a proposer is active in ballot b, and b is at
+// least the promise that triggered the bump.
+func (n *Node) noteProposer(b Ballot) {
 	if n.proposer.role == RoleMaster && !n.proposer.bump.higherPromise.IsZero() && !b.Less(n.proposer.bump.higherPromise) {
 		n.proposer.bump.dueAt = n.now.Add(n.cfg.LeasePeriod * 2 / 5)
 	}
 }
 
-// bumpBallot campaigns above the promise that is in the way. The grants of the voters don't hinder
-// that, since they are to this node.
+// bumpBallot leaves the current ballot and campaigns in a ballot above the highest known promise.
+// Unexpired lease grants do not block this campaign, because they were made to this node.
 func (n *Node) bumpBallot() {
 	n.election.highestRound = max(n.election.highestRound, n.proposer.bump.higherPromise.Round)
 	n.leaveForHigherBallot()
@@ -77,15 +83,18 @@ func (n *Node) bumpBallot() {
 	}
 }
 
-// stepDownAndBackOff ends a mastership that makes no progress. For two lease periods this node
-// doesn't campaign, or its old grants would elect it again for ever while a healthy peer waits.
+// stepDownAndBackOff steps down and prevents this node from campaigning for two lease periods.
+// Without the back-off, the unexpired grants to this node would lock out healthy peers, and a
+// master that makes no progress could be re-elected forever.
 func (n *Node) stepDownAndBackOff() {
 	if n.proposer.role == RoleMaster && n.learner.commit < n.proposer.barrier {
-		n.election.failedElections++ // what it had to propose again may need longer than it had
+		// The recovered values were not chosen in time, so allow a longer timeout in the next
+		// ballot.
+		n.election.failedElections++
 	}
 	n.stepDown()
 	if n.lease.grant.Member == n.identity.member {
-		n.lease.grantEnd = 0 // its lease is revoked, the grant to itself is void
+		n.lease.grantEnd = 0 // the lease is revoked, so the grant to this node protects nothing
 		n.trace(Event{Action: ActDrop, Ballot: n.lease.grant})
 	}
 	n.election.abstainUntil = n.now.Add(2 * n.cfg.LeasePeriod)
@@ -99,8 +108,8 @@ func (n *Node) onDropMaster() {
 	}
 }
 
-// tickMaster does what is due, and looks whether this master still gets
-// anything done: a lease, and its oldest proposal chosen in time.
+// tickMaster runs the master's timers. The master steps down if it cannot renew its lease or its
+// oldest proposal is not chosen in time.
 func (n *Node) tickMaster() {
 	switch {
 	case n.now >= n.lease.stepDownAt, n.now >= n.stallWake():
@@ -111,14 +120,16 @@ func (n *Node) tickMaster() {
 		return
 	}
 	if n.learner.commit >= n.proposer.barrier {
-		n.proposer.carried = n.proposer.carried[:0] // their instances are chosen: apply answers
+		// The instances of the requests carried over from the previous ballot are now chosen. The
+		// host responds to those requests when it applies the instances.
+		n.proposer.carried = n.proposer.carried[:0]
 		n.lease.stepDownAt = min(n.lease.stepDownAt, n.now.Add(n.cfg.LeasePeriod))
 	}
 	n.fillToBoundary()
 	if n.tickHandOver() {
 		return
 	}
-	n.tickDoubt()
+	n.tickUnverified()
 	if n.now >= n.lease.heartbeatAt {
 		n.heartbeat()
 		n.raiseVersion()
@@ -133,7 +144,8 @@ func (n *Node) tickMaster() {
 	}
 }
 
-// bumpWake is when the master bumps its ballot; Never if no promise is in its way.
+// bumpWake returns the time at which the master campaigns in a higher ballot, or Never if no voter
+// has reported a higher promise.
 func (n *Node) bumpWake() Time {
 	if n.proposer.bump.higherPromise.IsZero() {
 		return Never
@@ -141,7 +153,8 @@ func (n *Node) bumpWake() Time {
 	return n.proposer.bump.dueAt
 }
 
-// stallWake is when the oldest proposal has waited too long; Never if none is in flight.
+// stallWake returns the time at which the oldest in-flight proposal times out, or Never if nothing
+// is in flight.
 func (n *Node) stallWake() Time {
 	if len(n.proposer.inFlight) == 0 {
 		return Never
@@ -149,8 +162,8 @@ func (n *Node) stallWake() Time {
 	return n.proposer.inFlight[0].proposedAt.Add(n.stallTimeout())
 }
 
-// stallTimeout is how long a master waits for its first lease, and for its oldest proposal: one
-// period, and longer after elections that got nothing chosen.
+// stallTimeout returns how long a master waits for its first lease and for its oldest proposal to
+// be chosen. The timeout is one lease period, and doubles after each failed election up to a limit.
 func (n *Node) stallTimeout() time.Duration {
 	return n.cfg.LeasePeriod << min(n.election.failedElections, maxTimeoutDoublings)
 }
@@ -163,30 +176,34 @@ func (n *Node) masterWake() Time {
 	return wake
 }
 
-// A master may be the only node that could send the others what is chosen, and fail to: a page of
-// its store is damaged, or its large messages are lost. It would go on serving while the others,
-// whose logs hold every update, never learn anything more. So a follower that lags for long says so,
-// and the master steps down once such followers could elect one of themselves. The new master learns
-// from their promises what is chosen.
+// A master may be the only node that can supply chosen entries to the followers, and yet be unable
+// to do so, for example because its store file is corrupt or the network drops its large messages.
+// It would keep serving while the followers never advance their commit index, even though their
+// logs together contain every update.
+//
+// To prevent this, a follower that has been stuck for some time reports that in its heartbeat
+// responses. The master steps down once the stuck followers could elect one of themselves. The new
+// master then recovers the chosen values from their promises.
 
-// lag says since when this node's commit index has been stuck below the master's.
+// lag records the commit index at which this node is stuck behind the master, and since when.
 type lag struct {
 	commit Instance
 	since  Time
 }
 
-// These are in lease periods: how long a follower lags before it says so, and how soon a master
-// steps down for that again. If only this master has the entries, the others elect it again; so it
-// waits twice as long each time, until another master gets something chosen.
+// These durations are in lease periods. lagsAfter is how long a follower must be stuck before it
+// reports the lag. The other two bound the back-off before a master steps down again for lagging
+// followers. If only that master has the entries, it will be re-elected, so the back-off doubles
+// each time until another master commits an entry.
 const (
 	lagsAfter     = 2
 	minLagBackoff = 4
 	maxLagBackoff = 1024
 )
 
-// lags reports, at a heartbeat with that commit index, whether this node has lagged for long and
-// could help to elect another master. afterSilence says that it heard no master for a while; that
-// time doesn't count.
+// lags updates the lag tracking for a heartbeat with the given commit index. It reports whether
+// this node has been stuck for long enough and could help to elect another master. afterSilence
+// indicates that the previous lease grant had expired, which restarts the measurement.
 func (n *Node) lags(commit Instance, afterSilence bool) bool {
 	l := &n.learner.lag
 	if afterSilence || l.since == 0 || commit <= n.learner.commit || l.commit != n.learner.commit {
@@ -195,20 +212,22 @@ func (n *Node) lags(commit Instance, afterSilence bool) bool {
 	return n.Lags() && (n.eligibleToLead() || n.Witness(n.cfg.Self))
 }
 
-// Lags reports whether this node has long known of chosen entries that nobody gives it.
+// Lags reports whether this node has been unable to advance its commit index for two lease periods
+// although a peer has reported a higher one.
 func (n *Node) Lags() bool {
 	l := &n.learner.lag
 	return l.since != 0 && n.now >= l.since.Add(lagsAfter*n.cfg.LeasePeriod) &&
 		slices.ContainsFunc(n.learner.peers, func(p peer) bool { return p.commit > n.learner.commit })
 }
 
-// lagBackoff keeps a master that stepped down for lagging followers from doing so again at once.
+// lagBackoff rate-limits how often a master steps down because of lagging followers.
 type lagBackoff struct {
 	until Time
 	wait  time.Duration
 }
 
-// LagBackoff returns for how long this master stays although the others learn nothing from it.
+// LagBackoff returns the remaining time during which this master will not step down because of
+// lagging followers. It returns 0 if this node is not the master.
 func (n *Node) LagBackoff() time.Duration {
 	if n.proposer.role != RoleMaster {
 		return 0
@@ -216,8 +235,8 @@ func (n *Node) LagBackoff() time.Duration {
 	return max(0, n.election.lagBackoff.until.Sub(n.now))
 }
 
-// stepDownForLagging steps down if the lagging followers can elect another master, and reports
-// whether it did.
+// stepDownForLagging steps down if the lagging followers form a majority that could elect another
+// master. It reports whether the node stepped down.
 func (n *Node) stepDownForLagging() bool {
 	lagging := SeatSet(0)
 	for _, seat := range n.identity.otherVoters {

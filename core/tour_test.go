@@ -10,44 +10,45 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A tour of the protocol: one node, n0 of three, and what it does about each input, in
-// words. Read it from top to bottom. n1 and n2 are the test; a ballot 5.2 is round 5 of
-// the member in n1's seat (members count from 1, seats from 0). The words:
+// This file is a tour of the protocol, meant to be read from top to bottom. It shows how one node,
+// n0 in a cluster of three, responds to each input. The test plays the roles of n1 and n2. Ballot
+// 5.2 is round 5 of member 2, which is n1 (member IDs start at 1, peer indexes at 0). The expected
+// effects use this notation:
 //
-//	writes …          goes to the log, durable with the next sync
-//	-> n1 n2  …       leaves at once
-//	synced -> n1  …   leaves when all that was written is durable
-//	applies … 3       the commit index: the state machine executes through instance 3
-//	may read          consistent reads are answered from memory
+//	writes …          appended to the log, and durable after the next fsync
+//	-> n1 n2  …       sent immediately
+//	synced -> n1  …   sent once all earlier writes are durable
+//	applies … 3       the commit index advances to instance 3
+//	may read          the node may serve linearizable reads from its local state
 //
-// The other tests of this package take one rule each; this one shows how they meet.
+// The other tests in this package each cover one rule. The tour shows how the rules interact.
 
 func TestTour_Election(t *testing.T) {
-	// What n0 accepted in earlier ballots may be chosen or not.
+	// n0 has entries from earlier ballots, which may or may not be chosen.
 	n := tour(t, Restored{HardState: HardState{Promised: Ballot{4, 3}}, Entries: []Entry{{1, Ballot{2, 2}, val("a")}, {2, Ballot{4, 3}, val("b")}}})
 
-	// First it asks, which changes nothing anywhere.
+	// The campaign starts with a pre-vote, which changes no durable state.
 	n.after(time.Minute, `
 		is asking
-		-> n1 n2  ask 5.1 from 1`)
-	// With a majority's yes it takes up a ballot of its own. Nobody else hears of it
-	// before that is durable, or a restart could use it twice.
+		-> n1 n2  pre-vote 5.1 from 1`)
+	// Once a majority has granted the pre-vote, n0 promises its own ballot. The Prepare waits until
+	// that promise is durable, or n0 could reuse the ballot after a restart.
 	n.hears(1, &PreVoteGranted{B: Ballot{5, 1}}, `
 		is candidate
 		writes promise 5.1
 		synced -> n1 n2  prepare 5.1 from 1`)
-	// Its own promise counts now.
+	// After the fsync, n0's own promise counts.
 	n.synced(``)
-	// With n1's it has a majority. Per instance only the value of the highest ballot may be
-	// chosen, so that is proposed again; then a barrier, before which it serves nobody.
+	// n1's promise completes the majority. In each instance, only the value with the highest ballot
+	// can have been chosen, so n0 proposes that value again. It then proposes a barrier.
 	n.hears(1, &Promise{B: Ballot{5, 1}, From: 1, Entries: []Entry{{1, Ballot{4, 3}, val("A")}, {2, Ballot{2, 2}, val("B")}}}, `
 		is master
 		writes 1="A" in 5.1
 		writes 2="b" in 5.1
 		writes 3=barrier in 5.1
-		-> n1 n2  lease 5.1 round 1 for 2s, commit 0, last 3
+		-> n1 n2  heartbeat 5.1 round 1 for 2s, commit 0, last 3
 		-> n1 n2  accept 5.1 first 1 commit 0: 1="A" 2="b" 3=barrier`)
-	// Votes: its own when its log is durable, n1's when n1 says so.
+	// n1's vote counts when it arrives, and n0's own vote counts once its log is durable.
 	n.hears(1, &Accepted{B: Ballot{5, 1}, Through: 3}, ``)
 	n.synced(`applies through 3`)
 }
@@ -55,18 +56,18 @@ func TestTour_Election(t *testing.T) {
 func TestTour_WhoIsAskedToPromise(t *testing.T) {
 	n := tour(t, Restored{HardState: HardState{Commit: 2}, Entries: []Entry{{3, Ballot{1, 2}, val("c")}}})
 
-	// A candidate that lacks what is chosen must fetch it first.
+	// A candidate that lacks chosen entries must fetch them first.
 	n.hears(1, &Prepare{B: Ballot{5, 2}, From: 2}, `synced -> n1  behind: 5.2 must catch up to 2`)
-	// One that lacks nothing gets the promise, with all that might be chosen above.
+	// An up-to-date candidate gets the promise, with all entries that might be chosen.
 	n.hears(1, &Prepare{B: Ballot{5, 2}, From: 3}, `
 		writes promise 5.2
 		synced -> n1  promise 5.2, holding 3="c" in 1.2`)
-	// The same question once more: the same answer, and it waits for the same sync.
+	// A repeated Prepare gets the same response, which waits for the same fsync.
 	n.hears(1, &Prepare{B: Ballot{5, 2}, From: 3}, `synced -> n1  promise 5.2, holding 3="c" in 1.2`)
-	// A lower ballot comes too late, with a proposal too.
-	n.hears(2, &Prepare{B: Ballot{4, 3}, From: 3}, `synced -> n2  no to 4.3: promised another; promised 5.2, commit 2`)
-	n.hears(2, &Accept{B: Ballot{4, 3}, First: 3, From: 3, Values: []Value{val("late")}}, `synced -> n2  no to 4.3: promised another; promised 5.2, commit 2`)
-	// The promised ballot's proposal takes the place of what was accepted before.
+	// A lower ballot is rejected, both in a Prepare and in an Accept.
+	n.hears(2, &Prepare{B: Ballot{4, 3}, From: 3}, `synced -> n2  nack 4.3 (promised a higher ballot), promised 5.2, commit 2`)
+	n.hears(2, &Accept{B: Ballot{4, 3}, First: 3, From: 3, Values: []Value{val("late")}}, `synced -> n2  nack 4.3 (promised a higher ballot), promised 5.2, commit 2`)
+	// A proposal in the promised ballot replaces the entry that was accepted earlier.
 	n.hears(1, &Accept{B: Ballot{5, 2}, First: 3, Commit: 2, From: 3, Values: []Value{val("d")}}, `
 		writes 3="d" in 5.2
 		synced -> n1  accepted 5.2 through 3, commit 2`)
@@ -76,45 +77,46 @@ func TestTour_Updates(t *testing.T) {
 	n := tour(t, Restored{})
 	n.reign()
 
-	// Several instances may be in flight. Each leaves at once, while the own log syncs.
+	// Several instances may be in flight. Each is sent immediately, in parallel with the local
+	// fsync.
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
 	n.does(Propose{RequestID: 8, Value: val("b")}, `
 		writes 3="b" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 3="b"`)
-	// Beyond the window the host gathers updates, for the next instance to hold them all.
+	// When the window is full, the host batches further updates into the next instance.
 	require.Equal(t, n.n.proposer.pace.window()-2, n.n.FreeSlots())
-	// n1's vote for both; with n0's own they are chosen, in order.
+	// n1 votes for both instances. They commit in order as n0's own votes become durable.
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 3, Commit: 1}, ``)
 	n.does(Durable{Through: n.n.log.lastPosition - 1}, `applies through 2`)
 	n.synced(`applies through 3`)
-	// That they are rides on the next proposal…
+	// The new commit index is piggybacked on the next proposal.
 	n.does(Propose{RequestID: 9, Value: val("c")}, `
 		writes 4="c" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 3: 4="c"`)
 	n.hears(2, &Accepted{B: Ballot{1, 1}, Through: 4, Commit: 3}, ``)
 	n.synced(`applies through 4`)
-	// … or goes alone if none follows.
+	// If no proposal follows, the commit index is sent separately.
 	n.after(CommitNoticeDelay, `-> n1 n2  commit 1.1 through 4`)
 }
 
 func TestTour_AFollower(t *testing.T) {
 	n := tour(t, Restored{})
 
-	// Two proposals overtook each other: the later one waits, without a vote.
+	// Two proposals arrive out of order. The later one is buffered without a vote.
 	n.hears(1, &Accept{B: Ballot{5, 2}, First: 1, From: 2, Values: []Value{val("b")}}, `writes promise 5.2`)
 	n.hears(1, &Accept{B: Ballot{5, 2}, First: 1, From: 1, Values: []Value{val("a")}}, `
 		writes 1="a" in 5.2
 		writes 2="b" in 5.2
 		synced -> n1  accepted 5.2 through 2, commit 0`)
-	// That a next one comes proves nothing about them; only the commit index does.
+	// A further proposal does not prove that earlier ones are chosen. Only the commit index does.
 	n.hears(1, &Accept{B: Ballot{5, 2}, First: 1, Commit: 1, From: 3, Values: []Value{val("c")}}, `
 		writes 3="c" in 5.2
 		synced -> n1  accepted 5.2 through 3, commit 1
 		applies through 1`)
-	// A new master knows 3 to be chosen. What n0 holds there is of another ballot, and may
-	// be another value: it asks for the entries.
+	// A new master reports that instance 3 is chosen. n0's entries are from another ballot and may
+	// have different values, so it fetches the chosen entries.
 	n.hears(2, &Accept{B: Ballot{6, 3}, First: 4, Commit: 3, From: 4}, `
 		writes promise 6.3
 		-> n2  fetch 2..3`)
@@ -127,8 +129,8 @@ func TestTour_AMasterThatMissedSomething(t *testing.T) {
 	n := tour(t, Restored{})
 	n.reign()
 
-	// More is chosen than it knows, so another ballot was at work. It leaves its own for
-	// good, catches up, and only then campaigns again.
+	// A peer has a higher commit index, so another master has been active. n0 permanently leaves
+	// its ballot, catches up, and only then campaigns again.
 	n.hears(2, &Chosen{B: Ballot{1, 1}, Commit: 3}, `
 		is follower
 		-> n2  fetch 2..3`)
@@ -144,20 +146,20 @@ func TestTour_Lease(t *testing.T) {
 	n.lead()
 	n.synced(``)
 
-	// n1 grants the first round. But what was chosen before is known, and applied, only
-	// with the barrier.
+	// n1 grants the first lease request. Reads must still wait until the barrier is applied,
+	// because only then does the state include all earlier updates.
 	n.hears(1, &HeartbeatReply{B: Ballot{1, 1}, Round: 1, Granted: true, Promised: Ballot{1, 1}, Last: 1}, ``)
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, `applies through 1`)
 	n.does(Applied{Through: 1}, `may read`)
-	// The next round leaves; its answer comes a quarter of a period later.
-	n.after(testLease/2, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 1`)
-	n.after(testLease/4, `-> n1 n2  lease 1.1 round 3 for 2s, commit 1, last 1`)
+	// The next lease request is sent, and its response arrives a quarter of a period later.
+	n.after(testLease/2, `-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 1`)
+	n.after(testLease/4, `-> n1 n2  heartbeat 1.1 round 3 for 2s, commit 1, last 1`)
 	n.hears(1, &HeartbeatReply{B: Ballot{1, 1}, Round: 2, Granted: true, Promised: Ballot{1, 1}, Last: 1, Commit: 1}, ``)
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
-	// The lease counts from when that request left. It runs out, and the master with it:
-	// its clients hear that nobody can know.
+	// The lease is measured from when the request was sent. When it expires, the master steps down
+	// and fails its pending requests with an unknown outcome.
 	n.after(testLease*3/4, `
 		is follower
 		may not read any more
@@ -165,45 +167,44 @@ func TestTour_Lease(t *testing.T) {
 }
 
 func TestTour_WhoGrantsALease(t *testing.T) {
-	// A node that has just started may have granted a lease before its restart: it promises
-	// nobody but the owner of the ballot that it had promised.
+	// A node may have granted a lease before it restarted. During the quarantine, it therefore
+	// promises ballots only to the owner of its last promised ballot.
 	n := tour(t, Restored{HardState: HardState{Promised: Ballot{5, 2}, LongestLease: testLease}})
-	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: just restarted; promised 5.2, commit 0`)
-	n.hears(1, &PreVote{B: Ballot{6, 2}, From: 1}, `-> n1  yes to 6.2`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  nack 6.3 (just restarted), promised 5.2, commit 0`)
+	n.hears(1, &PreVote{B: Ballot{6, 2}, From: 1}, `-> n1  pre-vote 6.2 granted`)
 	n.after(testLease+2*Drift(testLease), ``)
-	// A grant keeps the others away as well: for the period that the request carries, and
-	// for what two clocks may err.
+	// A lease grant also blocks other candidates, for the requested period plus the drift margin.
 	n.hears(1, &Heartbeat{B: Ballot{5, 2}, Round: 1, Period: testLease, First: 1}, `-> n1  granted=true 5.2 round 1, last 0, commit 0`)
 	n.after(testLease, ``)
-	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  nack 6.3 (granted a lease), promised 5.2, commit 0`)
 	n.after(2*Drift(testLease), ``)
-	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
-	// One for longer than ever is told when a restart would know of it.
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  pre-vote 6.3 granted`)
+	// A grant that is longer than any earlier grant is sent only after the new period is durable.
 	n.hears(1, &Heartbeat{B: Ballot{5, 2}, Round: 2, Period: 2 * testLease, First: 1}, `synced -> n1  granted=true 5.2 round 2, last 0, commit 0`)
-	// A master that hands over lets its grantees go, from that ballot and no other.
+	// A Release cancels the grant for exactly the released ballot.
 	n.hears(2, &Release{Ballot{4, 3}}, ``)
-	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  no to 6.3: granted a lease; promised 5.2, commit 0`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `synced -> n2  nack 6.3 (granted a lease), promised 5.2, commit 0`)
 	n.hears(1, &Release{Ballot{5, 2}}, ``)
-	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  yes to 6.3`)
+	n.hears(2, &PreVote{B: Ballot{6, 3}, From: 1}, `-> n2  pre-vote 6.3 granted`)
 }
 
 func TestTour_HandOver(t *testing.T) {
 	n := tour(t, Restored{HardState: HardState{LongestLease: testLease}})
 	n.serve()
 
-	// It admits nothing more, and waits until the successor holds everything.
+	// The master stops admitting proposals and waits until the successor holds every entry.
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
-	n.does(HandOver{To: 1, RequestID: 9}, `-> n1 n2  lease 1.1 round 2 for 2s, commit 1, last 2`)
+	n.does(HandOver{To: 1, RequestID: 9}, `-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 2`)
 	n.synced(``)
-	// Then, in one step: no more reads, the ballot is left for good, everybody may drop
-	// its grant, and n1 campaigns without waiting for the lease to run out.
+	// In a single step, the master then stops serving reads, leaves its ballot and releases the
+	// grants. n1 campaigns without waiting for the lease to expire.
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 2, Commit: 1}, `
 		is follower
 		-> n1 n2  commit 1.1 through 2
 		-> n1 n2  release 1.1
-		-> n1  stand now: 1.1 ended at 2
+		-> n1  timeout-now 1.1, commit 2
 		applies through 2
 		may not read any more
 		ends ticket 9: ""`)
@@ -213,13 +214,13 @@ func TestTour_HandOver(t *testing.T) {
 }
 
 func TestTour_TwoDatacentres(t *testing.T) {
-	// n0 and n1 are in a, n2 in b; an update counts when b has it too.
+	// n0 and n1 are in datacentre a, and n2 is in b. An update needs a vote from both datacentres.
 	n := &tourist{solo: newSoloOf(t, twoSites(), Restored{})}
 	n.lead()
 	n.synced(``)
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, ``)
-	// b is lost. An operator lets it go, on the record: that entry needs a majority, and
-	// what waited before it is chosen with it.
+	// Datacentre b is down, so an operator waives it. The waiver needs only a majority, and
+	// unblocks the entries before it.
 	n.does(Waive{Datacentre: "b", Waived: true, RequestID: 9}, `
 		writes 2=waive b in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 0: 2=waive b`)
@@ -230,8 +231,9 @@ func TestTour_TwoDatacentres(t *testing.T) {
 		ends ticket 9: ""`)
 }
 
-// Why a node says no, in the order in which it looks. The refuser's ballot and commit
-// index come with each, so that the other one can do better.
+// TestTour_Refusals lists the reasons for rejecting a ballot, in the order in which they are
+// checked. Each Nack includes the sender's promise and commit index, so that the candidate can
+// adjust its next attempt.
 func TestTour_Refusals(t *testing.T) {
 	for _, c := range []struct {
 		reason Refusal
@@ -254,7 +256,7 @@ func TestTour_Refusals(t *testing.T) {
 	}
 }
 
-// tourist is n0, whose steps are held against their description.
+// tourist wraps n0 and compares each of its steps with the expected description.
 type tourist struct{ *solo }
 
 func tour(t *testing.T, r Restored) *tourist { return &tourist{newSolo(t, r)} }
@@ -305,7 +307,7 @@ func (n *tourist) told(before seen) []string {
 	for _, r := range e.Append {
 		switch r.Kind {
 		case RecordAccepted:
-			say("writes %d=%s in %v", r.Instance, proseValue(r.Bytes), r.Ballot)
+			say("writes %d=%s in %v", r.Instance, describeValue(r.Bytes), r.Ballot)
 		case RecordSetting:
 			say("writes what is waived")
 		default:
@@ -335,7 +337,7 @@ func (n *tourist) told(before seen) []string {
 func addressed(how string, envs []Envelope) []string {
 	var to, said []string
 	for _, env := range envs {
-		words := prose(env.Msg)
+		words := describe(env.Msg)
 		if k := slices.Index(said, words); k >= 0 {
 			to[k] += fmt.Sprintf(" n%d", env.To)
 			continue

@@ -2,30 +2,31 @@ package core
 
 import "time"
 
-// Event is one spec action that a node took (tla/README.md names them), with
-// the node's abstract state after it. Times and bytes stay out.
+// Event records one action of the TLA+ specification that a node has performed, and the node's
+// abstract state afterwards. It contains no timestamps or value contents. tla/README.md lists the
+// actions.
 type Event struct {
 	Action    Action
 	Ballot    Ballot
-	Instance  Instance      // by action: proposed, accepted, committed through, …
-	ValueHash uint64        // of the value, where there is one
-	From      Seat          // the other node, where there is one
-	Round     uint64        // of a lease
-	Quorum    SeatSet       // whose promises made a master
-	Period    time.Duration // of a lease; after a restart the longest one granted
-	// State after the action.
+	Instance  Instance      // instance that the action applies to, if any
+	ValueHash uint64        // hash of the value, if the action involves one
+	From      Seat          // peer involved in the action, if any
+	Round     uint64        // heartbeat round, for lease actions
+	Quorum    SeatSet       // voters whose promises elected the master, for ActMaster
+	Period    time.Duration // lease period, or the longest period granted for ActRestart
+	// Promised, Commit and Role are the node's state after the action.
 	Promised Ballot
 	Commit   Instance
 	Role     Role
-	// State after the whole Step: the newest append asked for, and the newest that
-	// is known to be durable. What the Step claims leaves when Position is.
+	// Position is the last requested log append and Durable the last synced one, both as of the end
+	// of the Step. The Step's promises and votes are sent once Position is durable.
 	Position, Durable Position
 }
 
-// Action names an action of the spec.
+// Action identifies an action of the TLA+ specification.
 type Action uint8
 
-// The actions. String gives the spec's name.
+// The actions that appear in traces.
 const (
 	ActStart Action = 1 + iota
 	ActPromise
@@ -47,57 +48,63 @@ const (
 	ActRelease
 	ActHandOver
 	ActSetting
-	ActFollow // a promise raised by the word of a ballot's master, or by what was chosen in it
-	ActTake   // one chosen entry of a catch-up
-	ActHeld   // after a restart: one entry above the commit index
-	ActDrop   // a master that gave up drops the grant to itself
-	ActSwitch // the node enters the epoch that begins at Instance
+	ActFollow // the promise was raised by a master's message or a fetched entry
+	ActTake   // one chosen entry was appended during catch-up
+	ActHeld   // one entry above the commit index was recovered at restart
+	ActDrop   // a master that stepped down dropped its own lease grant
+	ActSwitch // the node entered the epoch that starts at Event.Instance
 )
 
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch"}
 
-// String returns the spec's name of the action.
+// String returns the name that the action has in the specification.
 func (a Action) String() string { return actionNames[a] }
 
-// Role is what a node does at the moment. An acceptor doesn't care.
+// Role is a node's current role in the protocol.
 type Role uint8
 
-// The roles.
+// The roles of a node.
 const (
-	RoleBlank     Role = iota // no genesis yet: only exchanges identities
-	RoleLearner               // stores what is chosen, votes for nothing
-	RoleFollower              // votes, waits
-	RoleAsking                // in the pre-vote: asks whether a ballot would be promised
-	RoleCandidate             // has promised itself, gathers promises
-	RoleMaster                // proposes; serves after its barrier
+	RoleBlank        Role = iota // has not joined a cluster and only exchanges identities
+	RoleLearner                  // replicates chosen entries but does not vote
+	RoleFollower                 // votes but is not campaigning
+	RolePreCandidate             // is running a pre-vote
+	RoleCandidate                // is collecting promises in Paxos phase 1
+	RoleMaster                   // proposes values, and serves clients after its barrier
 )
 
 var roleNames = [...]string{"blank", "learner", "follower", "asking", "candidate", "master"}
 
-// String returns the role as status shows it.
+// String returns the name of the role as shown in status output.
 func (r Role) String() string { return roleNames[r] }
 
-// Restarted tells, for a node that has not stepped yet, what its TLog gave back.
+// Restarted returns trace events that describe the state recovered from the TLog: an ActRestart
+// event, followed by an ActHeld event for each entry above the commit index. It must be called
+// before the first Step.
 func (n *Node) Restarted() []Event {
 	e := Event{Promised: n.acceptor.promised, Commit: n.learner.commit, Role: n.proposer.role, Period: n.lease.longestPeriod}
-	// 0: never granted
+	// For ActRestart, Round is 0 if the node has never granted a lease.
 	e.Action = ActRestart
 	e.Round = uint64(n.lease.longestPeriod)
 	events := []Event{e}
-	events[0].Instance = n.locality.setting.Members.Epoch // a store that has outlived its log has one too
+	// Take the epoch from the setting, which is available even if the node has a state machine but
+	// has lost its log.
+	events[0].Instance = n.locality.setting.Members.Epoch
 	e.Round = 0
 	e.Period = 0
 	for k, h := range n.acceptor.accepted {
-		e.Action, e.Ballot, e.Instance, e.ValueHash = ActHeld, h.ballot, n.acceptor.commit+Instance(k)+1, h.value.Hash()
+		e.Action = ActHeld
+		e.Ballot = h.ballot
+		e.Instance = n.acceptor.commit + Instance(k) + 1
+		e.ValueHash = h.value.Hash()
 		events = append(events, e)
 	}
 	return events
 }
 
-// trace adds an event with the node's state after the action. Values are hashed
-// by the caller only when tracing is wanted.
+// trace fills in the node's current state in e and appends e to the trace of this Step.
 func (n *Node) trace(e Event) {
 	e.Promised = n.acceptor.promised
 	e.Commit = n.learner.commit
@@ -105,9 +112,10 @@ func (n *Node) trace(e Event) {
 	n.effects.Trace = append(n.effects.Trace, e)
 }
 
-// addPositionsToTrace gives this Step's events their place in the log.
+// addPositionsToTrace fills in the final log positions in all events of this Step.
 func (n *Node) addPositionsToTrace() {
 	for k := range n.effects.Trace {
-		n.effects.Trace[k].Position, n.effects.Trace[k].Durable = n.log.lastPosition, n.log.durablePosition
+		n.effects.Trace[k].Position = n.log.lastPosition
+		n.effects.Trace[k].Durable = n.log.durablePosition
 	}
 }

@@ -6,54 +6,64 @@ import (
 	"fmt"
 )
 
-// Value is what one instance decides: a batch of updates, opaque to core, or a
-// control entry. It is encoded once; the same bytes go to wire, log and store
-// and are never changed or pooled.
+// Value is the payload that one instance decides. It is either a control entry or a batch of
+// updates, which this package does not interpret. A Value is encoded once, and the same bytes are
+// passed to the network, the log and the state machine. They must never be modified or returned to
+// a buffer pool.
 //
-//	+------+----------------------------------------------+
+//	+------+-----------------------------------------------+
 //	| kind | batch:   count u32, then (length u32, bytes)* |
-//	|  u8  | control: the control entry's own bytes        |
-//	+------+----------------------------------------------+
+//	|  u8  | control: payload that depends on the kind     |
+//	+------+-----------------------------------------------+
 type Value []byte
 
-// The kinds of values.
+// The kinds of values. The kind is the first byte of a Value.
 const (
-	KindBatch   byte = 1 // updates of clients
-	KindBarrier byte = 2 // a new master's own first entry: round u64, member u32
-	// KindCheckpoint is a freeze point: serial u64, only to tell two apart.
+	// KindBatch is a batch of client updates that was proposed at cluster version 1.
+	KindBatch byte = 1
+	// KindBarrier is the first new entry that a master proposes after its election. The payload is
+	// the master's ballot: round u64, member u32.
+	KindBarrier byte = 2
+	// KindCheckpoint is a freeze point, at which every node starts a checkpoint. The payload is a
+	// u64 serial number that only serves to distinguish freeze points.
 	KindCheckpoint byte = 3
-	// KindLocality is a Waiver: an operator's order about a datacentre (locality.go).
+	// KindLocality contains a Waiver, which exempts a datacentre from the locality quorum rule or
+	// ends the exemption (see locality.go).
 	KindLocality byte = 4
-	// KindVersion raises the cluster's version: u8 (version.go).
+	// KindVersion raises the cluster's protocol version. The payload is the new version as a u8
+	// (see version.go).
 	KindVersion byte = 5
-	// KindBatch2 is a batch like KindBatch, proposed while the cluster spoke version 2 to
-	// 4. So an entry does the same on every node and at every replay, whatever the
-	// cluster speaks by then.
+	// KindBatch2 is a batch that was proposed at cluster version 2, 3 or 4. Recording the version
+	// in the kind ensures that the batch has the same effect on every node and in every replay,
+	// even after the cluster has been upgraded.
 	KindBatch2 byte = 6
-	// KindMembers is the next Membership (membership.go).
+	// KindMembers contains the next Membership (see membership.go).
 	KindMembers byte = 7
-	// KindNoop fills an instance before a boundary (boundary.go); it has no bytes.
+	// KindNoop fills an unused instance before a change of voters takes effect (see boundary.go).
+	// It has no payload.
 	KindNoop byte = 8
-	// KindBatch5 is a batch that was proposed while the cluster spoke version 5 or higher.
+	// KindBatch5 is a batch that was proposed at cluster version 5 or higher.
 	KindBatch5 byte = 9
 )
 
 var noop = Value{KindNoop}
 
-// Limits on one instance.
+// Limits on the size of values.
 const (
-	MaxBatchUpdates = 4096    // updates in one value
-	MaxBatchBytes   = 4 << 20 // bytes of one value, unless it is one large update
+	MaxBatchUpdates = 4096    // maximum number of updates in a batch
+	MaxBatchBytes   = 4 << 20 // maximum size of a batch with more than one update
 	MaxValueBytes   = 48 << 20
-	// MaxFlightBytes bounds what is undecided, unless it is one value. All of it is told
-	// in one promise, and proposed again within a lease period.
+	// MaxFlightBytes limits the total size of the values that are proposed but not yet chosen,
+	// unless there is only one such value. After a failover, these values must fit in one Promise
+	// message, and the new master must be able to propose them again within a lease period.
 	MaxFlightBytes = 9 << 20
 )
 
-// BatchBytes is the length of a value of so many updates, with so many bytes.
+// BatchBytes returns the encoded size of a batch with the given number of updates and total update
+// size.
 func BatchBytes(updates, bytes int) int { return 5 + 4*updates + bytes }
 
-// EncodeBatch encodes updates as one value.
+// EncodeBatch encodes updates as a Value of kind KindBatch.
 func EncodeBatch(updates [][]byte) Value {
 	bytes := 0
 	for _, u := range updates {
@@ -69,8 +79,8 @@ func EncodeBatch(updates [][]byte) Value {
 	return v
 }
 
-// BarrierValue encodes the control entry that a new master commits in its own
-// ballot before it serves anybody.
+// BarrierValue returns the barrier for ballot b. A new master must commit this control entry before
+// it serves any request.
 func BarrierValue(b Ballot) Value {
 	v := make([]byte, 0, 13)
 	v = append(v, KindBarrier)
@@ -78,7 +88,7 @@ func BarrierValue(b Ballot) Value {
 	return binary.LittleEndian.AppendUint32(v, uint32(b.Member))
 }
 
-// Barrier returns the ballot whose barrier this is; false: it is none.
+// Barrier returns the ballot contained in a barrier entry. ok is false if v is not a valid barrier.
 func (v Value) Barrier() (b Ballot, ok bool) {
 	if v.Kind() != KindBarrier || len(v) != 13 {
 		return b, false
@@ -86,15 +96,17 @@ func (v Value) Barrier() (b Ballot, ok bool) {
 	return Ballot{Round: binary.LittleEndian.Uint64(v[1:]), Member: MemberID(binary.LittleEndian.Uint32(v[9:]))}, true
 }
 
-// MaxSettingBytes bounds an encoded Setting, which must fit the store's meta page.
+// MaxSettingBytes is the maximum size of an encoded Setting, which must fit in the meta page of the
+// store file.
 const MaxSettingBytes = 3800
 
-// CheckpointValue encodes the control entry at which every node freezes.
+// CheckpointValue returns a freeze point, the control entry at which every node starts a
+// checkpoint.
 func CheckpointValue(serial uint64) Value {
 	return binary.LittleEndian.AppendUint64(append(make([]byte, 0, 9), KindCheckpoint), serial)
 }
 
-// Kind returns the kind of value; 0 for none.
+// Kind returns the kind of the value, or 0 if the value is empty.
 func (v Value) Kind() byte {
 	if len(v) == 0 {
 		return 0
@@ -102,20 +114,21 @@ func (v Value) Kind() byte {
 	return v[0]
 }
 
-// IsBatch reports whether the value holds updates of clients.
+// IsBatch reports whether v is a batch of client updates.
 func (v Value) IsBatch() bool {
 	return v.Kind() == KindBatch || v.Kind() == KindBatch2 || v.Kind() == KindBatch5
 }
 
-// Sets reports whether the value is a control entry that a Setting keeps.
-func (v Value) Sets() bool {
+// ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
+// waiver, a version upgrade or a membership.
+func (v Value) ChangesSetting() bool {
 	return v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers
 }
 
 var errValue = errors.New("core: malformed value")
 
-// Updates returns the updates of a batch, as slices of v, and nil for a control
-// entry. Foreign bytes that are no value give an error.
+// Updates returns the updates in a batch as subslices of v. It returns nil for a control entry, and
+// an error if v is malformed.
 func (v Value) Updates() ([][]byte, error) {
 	if len(v) == 0 {
 		return nil, fmt.Errorf("%w: empty", errValue)
@@ -138,7 +151,7 @@ func (v Value) Updates() ([][]byte, error) {
 		return nil, nil
 	case KindVersion:
 		if len(v) != 2 || v[1] < 2 {
-			return nil, fmt.Errorf("%w: version in %d bytes", errValue, len(v))
+			return nil, fmt.Errorf("%w: invalid version entry of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindMembers:
@@ -152,7 +165,7 @@ func (v Value) Updates() ([][]byte, error) {
 	case KindBatch, KindBatch2, KindBatch5:
 		return batchUpdates(v[1:])
 	default:
-		return nil, fmt.Errorf("%w: kind %d", errValue, v[0])
+		return nil, fmt.Errorf("%w: unknown kind %d", errValue, v[0])
 	}
 }
 
@@ -163,28 +176,29 @@ func batchUpdates(b []byte) ([][]byte, error) {
 	n := binary.LittleEndian.Uint32(b)
 	b = b[4:]
 	if uint64(n)*4 > uint64(len(b)) {
-		return nil, fmt.Errorf("%w: %d updates in %d bytes", errValue, n, len(b))
+		return nil, fmt.Errorf("%w: %d updates cannot fit in %d bytes", errValue, n, len(b))
 	}
 	updates := make([][]byte, 0, n)
 	for range n {
 		if len(b) < 4 {
-			return nil, fmt.Errorf("%w: update cut short", errValue)
+			return nil, fmt.Errorf("%w: truncated update", errValue)
 		}
 		size := binary.LittleEndian.Uint32(b)
 		b = b[4:]
 		if uint64(size) > uint64(len(b)) {
-			return nil, fmt.Errorf("%w: update of %d bytes, %d left", errValue, size, len(b))
+			return nil, fmt.Errorf("%w: update of %d bytes, but only %d bytes remain", errValue, size, len(b))
 		}
 		updates = append(updates, b[:size:size])
 		b = b[size:]
 	}
 	if len(b) != 0 {
-		return nil, fmt.Errorf("%w: %d bytes behind the batch", errValue, len(b))
+		return nil, fmt.Errorf("%w: %d trailing bytes after the batch", errValue, len(b))
 	}
 	return updates, nil
 }
 
-// Hash is a short hash of the value for traces; it proves nothing.
+// Hash returns a non-cryptographic hash of the length and the first 64 bytes of v, for use in
+// traces. Equal hashes do not imply equal values.
 func (v Value) Hash() uint64 {
 	h := uint64(14695981039346656037)
 	for _, c := range v[:min(len(v), 64)] {

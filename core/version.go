@@ -2,63 +2,65 @@ package core
 
 import "fmt"
 
-// Version is the one number for all that nodes must agree about: what they say to each
-// other, what an entry of the log does, what logs, stores and snapshots hold. A build
-// speaks its own version and the one before, so nodes are replaced one at a time:
+// A single protocol version covers everything on which nodes must agree: the messages, the meaning
+// of log entries, and the formats of logs, store files and snapshots. A binary supports its own
+// version and the previous one, which allows rolling upgrades.
 //
-//	on a connection  the lower of both ends' versions
-//	in the log       the cluster's: the lowest, until a master has heard that every node
-//	                 speaks a higher one and an entry of KindVersion is chosen
+// A connection uses the lower of the versions that its two ends support. The log uses the cluster
+// version, which rises only after the master has seen that every node supports a higher version and
+// a KindVersion entry has been chosen. The features of a version enter the log only after that
+// entry, so every node can read every entry. The cluster version can never be lowered.
 //
-// What a version adds enters the log only after that entry, so whatever is in a log is
-// read by every node. From there on nothing goes back. To raise Version, add a line, and
-// name the last commit of the version before in cmd/arakoon/e2e/faults/upgrade_test.go:
+// To raise Version, add a line to this history, and record the last commit of the previous version
+// in cmd/arakoon/e2e/faults/upgrade_test.go:
 //
-//	1  the first
-//	2  KindVersion, KindBatch2; a genesis may say with which version the cluster began;
-//	   the apply chain has the lengths of what a KindBatch2 gives back, not the bytes
-//	3  members change: KindMembers, KindNoop, provisional waivers, Report, the epoch in envelopes
-//	4  users and roles: updates with their caller's name, changes of users; stores and
-//	   snapshots hold them
-//	5  user functions: nodes say which they have; in a KindBatch5 calls have a bound, and
-//	   a node that lacks the function stops. Features: the update that enables one, the updates of the
-//	   revised key space, and a second tree in stores and snapshots
+//	1  Initial version.
+//	2  KindVersion and KindBatch2. The genesis can record the initial version. For a
+//	   KindBatch2, the apply chain hashes the lengths of results instead of their contents.
+//	3  Membership changes: KindMembers, KindNoop, provisional waivers, Report, and the
+//	   epoch in envelopes.
+//	4  Users and roles: updates that carry the caller's name, and updates that change users.
+//	   Store files and snapshots contain the users.
+//	5  User functions: nodes advertise their functions, calls in a KindBatch5 are bounded,
+//	   and a node that lacks a called function stops. Optional features: the update that
+//	   enables one, MVCC updates, and a second tree in store files and snapshots.
 const (
 	OldestVersion = Version - 1
-	// Version is the newest that this build speaks.
+	// Version is the highest protocol version that this binary supports.
 	Version byte = 5
 )
 
-// NewerError says that a cluster has gone on to a version that this build doesn't speak.
+// NewerError is returned when the cluster uses a protocol version that this binary does not
+// support.
 type NewerError struct {
-	Cluster byte     // what the cluster speaks
-	Since   Instance // the instance that brought that version; 0: the cluster began with it
-	Speaks  byte     // the newest that this build speaks
+	Cluster    byte     // protocol version of the cluster
+	Since      Instance // instance at which that version took effect, or 0 for the bootstrap
+	MaxVersion byte     // highest version that this binary supports
 }
 
-// Error says which build to start.
+// Error describes the version mismatch and advises starting the newer binary.
 func (e *NewerError) Error() string {
-	since := "its beginning"
+	since := "bootstrap"
 	if e.Since != 0 {
 		since = fmt.Sprintf("instance %d", e.Since)
 	}
-	return fmt.Sprintf("this cluster speaks version %d since %s, this build up to %d: start the newer build again",
-		e.Cluster, since, e.Speaks)
+	return fmt.Sprintf("this cluster has used protocol version %d since %s, but this binary supports at most version %d: start the newer binary again",
+		e.Cluster, since, e.MaxVersion)
 }
 
-// speaks is the newest version that this node speaks.
-func (c *Config) speaks() byte {
-	if c.Speaks == 0 {
+// maxVersion returns the highest protocol version that this node supports.
+func (c *Config) maxVersion() byte {
+	if c.MaxVersion == 0 {
 		return Version
 	}
-	return c.Speaks
+	return c.MaxVersion
 }
 
-// Speaks returns the newest version that this node speaks.
-func (n *Node) Speaks() byte { return n.cfg.speaks() }
+// MaxVersion returns the highest protocol version that this node supports.
+func (n *Node) MaxVersion() byte { return n.cfg.maxVersion() }
 
-// Version returns the cluster's version as far as this node knows what is chosen, and
-// the instance that brought it; 0: the cluster began with it.
+// Version returns the cluster's protocol version as of this node's commit index, and the instance
+// at which that version took effect. since is 0 if the cluster was bootstrapped with that version.
 func (n *Node) Version() (version byte, since Instance) {
 	version = 1
 	if n.identity.genesis != nil {
@@ -70,23 +72,25 @@ func (n *Node) Version() (version byte, since Instance) {
 	return version, 0
 }
 
-// checkVersion refuses what a node of a newer build has left in the directory: also a
-// version that may not have been chosen yet, for nobody could tell.
+// checkVersion returns a *NewerError if the recovered state requires a newer protocol version than
+// this node supports. It also checks the accepted entries above the commit index, because they may
+// have been chosen.
 func (n *Node) checkVersion(accepted []Entry) error {
 	v, since := n.Version()
 	for _, e := range accepted {
-		if needs := e.Value.Needs(); needs > v {
+		if needs := e.Value.MinVersion(); needs > v {
 			v = needs
 			since = e.Instance
 		}
 	}
-	if v > n.cfg.speaks() {
-		return &NewerError{Cluster: v, Since: since, Speaks: n.cfg.speaks()}
+	if v > n.cfg.maxVersion() {
+		return &NewerError{Cluster: v, Since: since, MaxVersion: n.cfg.maxVersion()}
 	}
 	return nil
 }
 
-// Batch encodes updates as one value of the cluster's version.
+// Batch encodes updates as a Value, using the batch kind that corresponds to the cluster's current
+// protocol version.
 func (n *Node) Batch(updates [][]byte) Value {
 	v := EncodeBatch(updates)
 	switch version, _ := n.Version(); {
@@ -98,53 +102,54 @@ func (n *Node) Batch(updates [][]byte) Value {
 	return v
 }
 
-// spoken is the version that a node was heard to speak, in its own messages.
-type spoken struct {
+// peerVersion records the protocol version of the most recent message from a peer.
+type peerVersion struct {
 	version byte
-	heardAt Time // heard last
+	seenAt  Time // arrival time of the most recent message
 }
 
-// heardVersion notes that the sender speaks at least the version of its message. The message must
-// name this node's incarnation, or a stranger could get the version raised and lock out an older
-// voter.
-func (n *Node) heardVersion(env *Envelope) {
+// noteVersion records that the sender supports at least the protocol version of its message. Only
+// messages addressed to this node's incarnation count. Otherwise an unrelated node could cause the
+// cluster version to be raised, which would lock out a voter that runs an older binary.
+func (n *Node) noteVersion(env *Envelope) {
 	if env.ToInc != n.cfg.Incarnation {
 		return
 	}
-	n.learner.peers[env.From].spoken = spoken{max(env.Version, OldestVersion), n.now}
+	n.learner.peers[env.From].protocol = peerVersion{max(env.Version, OldestVersion), n.now}
 }
 
-// raiseVersion lets a master raise the cluster's version to what every node speaks. Of
-// each voter's seat it must have heard within a lease period, also if the disk there has
-// no vote any more. A learner that is heard of holds it back too.
+// raiseVersion proposes raising the cluster's protocol version to the highest version that all
+// nodes support. The master must have received a message from every voter within the last lease
+// period, possibly from a replacement disk that cannot vote yet. Any other node that was in contact
+// during that period, such as a learner, also limits the version.
 func (n *Node) raiseVersion() {
-	now, _ := n.Version()
-	if n.cfg.speaks() <= now || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {
+	current, _ := n.Version()
+	if n.cfg.maxVersion() <= current || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {
 		return
 	}
-	all := n.cfg.speaks()
+	all := n.cfg.maxVersion()
 	for seat, p := range n.learner.peers {
-		recent := p.spoken.version != 0 && n.now <= p.spoken.heardAt.Add(n.cfg.LeasePeriod)
+		recent := p.protocol.version != 0 && n.now <= p.protocol.seenAt.Add(n.cfg.LeasePeriod)
 		switch {
 		case Seat(seat) == n.cfg.Self:
 		case recent:
-			all = min(all, p.spoken.version)
+			all = min(all, p.protocol.version)
 		case p.voter != nil && !p.voter.Incarnation.IsZero():
 			return
 		}
 	}
-	if all > now {
+	if all > current {
 		n.proposeControl(VersionValue(all))
 	}
 }
 
-// foundedWith is the version with which a cluster begins whose first voters this node has
-// heard of: what all of them speak.
-func (n *Node) foundedWith(voters SeatSet) byte {
-	all := n.cfg.speaks()
+// bootstrapVersion returns the value of Genesis.Version for a new cluster, which is the highest
+// protocol version that all the given voters support. Version 1 is represented as 0.
+func (n *Node) bootstrapVersion(voters SeatSet) byte {
+	all := n.cfg.maxVersion()
 	for seat, p := range n.learner.peers {
 		if voters.Has(Seat(seat)) && Seat(seat) != n.cfg.Self {
-			all = min(all, p.spoken.version)
+			all = min(all, p.protocol.version)
 		}
 	}
 	if all <= 1 {
@@ -153,8 +158,8 @@ func (n *Node) foundedWith(voters SeatSet) byte {
 	return all
 }
 
-// Needs returns the lowest version in which a value can be read.
-func (v Value) Needs() byte {
+// MinVersion returns the lowest protocol version that can read v.
+func (v Value) MinVersion() byte {
 	switch {
 	case v.Kind() == KindBatch5:
 		return functionsVersion
@@ -169,13 +174,13 @@ func (v Value) Needs() byte {
 	}
 }
 
-// Needs returns the lowest version in which a record can be read, and the instance that
-// brought it; 0: none did.
-func (r *Record) Needs() (version byte, since Instance) {
+// MinVersion returns the lowest protocol version that can read r, and the instance that introduced
+// this requirement, or 0 if there is no such instance.
+func (r *Record) MinVersion() (version byte, since Instance) {
 	d := newDecoder(r.Bytes)
 	switch {
 	case r.Kind == RecordAccepted:
-		return Value(r.Bytes).Needs(), r.Instance
+		return Value(r.Bytes).MinVersion(), r.Instance
 	case r.Kind == RecordGenesis && d.U8() > 2:
 		return d.U8(), 0
 	case r.Kind == RecordSetting && d.U8() > 1:
@@ -185,9 +190,9 @@ func (r *Record) Needs() (version byte, since Instance) {
 	}
 }
 
-// SaidIn reports whether a version can express the whole message. If not, the message is not sent to
-// a node of that version, which would take it for damage.
-func (e *Envelope) SaidIn(version byte) bool {
+// EncodableIn reports whether the message can be represented in the given protocol version. If it
+// cannot, the host must not send it to a node of that version, which would treat it as corrupt.
+func (e *Envelope) EncodableIn(version byte) bool {
 	if version >= Version {
 		return true
 	}
@@ -196,27 +201,27 @@ func (e *Envelope) SaidIn(version byte) bool {
 		return m.Genesis == nil || m.Genesis.Version <= version
 	case *Accept:
 		for _, v := range m.Values {
-			if v.Needs() > version {
+			if v.MinVersion() > version {
 				return false
 			}
 		}
 	case *Promise:
-		return entriesSaidIn(m.Entries, version)
+		return entriesEncodableIn(m.Entries, version)
 	case *Entries:
-		return entriesSaidIn(m.Entries, version)
+		return entriesEncodableIn(m.Entries, version)
 	default:
 	}
 	return true
 }
 
-func entriesSaidIn(entries []Entry, version byte) bool {
+func entriesEncodableIn(entries []Entry, version byte) bool {
 	for k := range entries {
-		if entries[k].Value.Needs() > version {
+		if entries[k].Value.MinVersion() > version {
 			return false
 		}
 	}
 	return true
 }
 
-// VersionValue encodes the control entry that raises the cluster's version: version u8.
+// VersionValue returns the control entry that raises the cluster's protocol version.
 func VersionValue(version byte) Value { return Value{KindVersion, version} }

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// speak starts a node anew, as a build that speaks up to a version.
-func (c *cluster) speak(k int, version byte) {
-	c.hosts[k].cfg.Speaks = version
+// restartWithVersion restarts a node as a binary that supports the given protocol version.
+func (c *cluster) restartWithVersion(k int, version byte) {
+	c.hosts[k].cfg.MaxVersion = version
 	c.crash(k)
 	c.restart(k)
 }
@@ -19,7 +19,7 @@ func (c *cluster) speak(k int, version byte) {
 func atVersion2(t *testing.T, list string) *cluster {
 	c := newClusterOf(t, RuleMajority, seatsOf(list))
 	for _, h := range c.hosts {
-		h.cfg.Speaks = 2
+		h.cfg.MaxVersion = 2
 		c.start(h)
 	}
 	return c
@@ -33,13 +33,13 @@ func (c *cluster) versions() (all []byte) {
 	return all
 }
 
-func TestVersion_RisesOnceEveryNodeSpeaksTheHigherOne(t *testing.T) {
+func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
 	c := newCluster(t, 3)
 	c.propose(c.elect(), "a")
 	for k := range c.hosts {
 		c.run(10 * time.Second)
-		require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions(), "%d nodes speak more", k)
-		c.speak(k, Version)
+		require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions(), "%d nodes are upgraded", k)
+		c.restartWithVersion(k, Version)
 	}
 	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{Version, Version, Version}) })
 	_, since := c.hosts[0].node.Version()
@@ -49,14 +49,14 @@ func TestVersion_RisesOnceEveryNodeSpeaksTheHigherOne(t *testing.T) {
 		require.True(t, i == since || Value(v).Kind() != KindVersion, "once is enough")
 	}
 
-	c.speak(1, Version)
+	c.restartWithVersion(1, Version)
 	require.Equal(t, []byte{Version, Version, Version}, c.versions(), "a restart forgets nothing")
 	h := c.hosts[1]
-	h.cfg.Speaks = OldestVersion
+	h.cfg.MaxVersion = OldestVersion
 	_, err := New(h.cfg, h.durable, c.now)
 	newer := new(NewerError)
 	require.True(t, errors.As(err, &newer), "an old build starts: %v", err)
-	require.Equal(t, &NewerError{Cluster: Version, Since: since, Speaks: OldestVersion}, newer)
+	require.Equal(t, &NewerError{Cluster: Version, Since: since, MaxVersion: OldestVersion}, newer)
 }
 
 // Two nodes go forward and back again, as long as one has stayed.
@@ -64,7 +64,7 @@ func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
 	c := newCluster(t, 3)
 	for _, v := range []byte{Version, OldestVersion} {
 		for k := range 2 {
-			c.speak(k, v)
+			c.restartWithVersion(k, v)
 			c.elect()
 			c.run(5 * time.Second)
 			require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions())
@@ -72,13 +72,13 @@ func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
 	}
 }
 
-func TestVersion_AClusterBeginsWithWhatAllOfItsVotersSpeak(t *testing.T) {
+func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		c := newCluster(t, 3)
 		for k, h := range c.hosts {
-			h.cfg.Speaks = Version
+			h.cfg.MaxVersion = Version
 			if old && k == 2 {
-				h.cfg.Speaks = OldestVersion
+				h.cfg.MaxVersion = OldestVersion
 			}
 			c.start(h)
 		}
@@ -96,14 +96,14 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	c := newCluster(t, 3)
 	c.elect()
 	for k := range 2 {
-		c.speak(k, Version)
+		c.restartWithVersion(k, Version)
 		c.elect()
 	}
 	c.crash(2)
 	c.run(time.Minute)
 	require.Equal(t, OldestVersion, c.versions()[0])
 	c.wipe(2)
-	c.speak(2, Version)
+	c.restartWithVersion(2, Version)
 	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == Version })
 	require.False(t, c.hosts[2].node.Voter())
 }
@@ -111,19 +111,19 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 func TestNewerError_SaysWhatToDo(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster speaks version 6 since instance 7, this build up to 5: start the newer build again")
+	require.EqualError(t, err, "this cluster has used protocol version 6 since instance 7, but this binary supports at most version 5: start the newer binary again")
 }
 
 // What a version has no words for is not said in it.
-func TestEnvelope_SaidIn(t *testing.T) {
+func TestEnvelope_EncodableIn(t *testing.T) {
 	entries := func(v Value) []Entry { return []Entry{{1, Ballot{1, 1}, val("a")}, {2, Ballot{1, 1}, v}} }
 	for _, v := range []Value{VersionValue(Version), VersionValue(OldestVersion), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {
 		for _, m := range []Message{&Accept{Values: []Value{val("a"), v}}, &Promise{Entries: entries(v)}, &Entries{Entries: entries(v)}} {
 			e := Envelope{Msg: m}
-			require.True(t, e.SaidIn(Version))
-			require.Equal(t, string(v) != string(VersionValue(Version)), e.SaidIn(OldestVersion), "%T with a value of kind %d", m, v.Kind())
+			require.True(t, e.EncodableIn(Version))
+			require.Equal(t, string(v) != string(VersionValue(Version)), e.EncodableIn(OldestVersion), "%T with a value of kind %d", m, v.Kind())
 		}
 	}
-	require.False(t, (&Envelope{Msg: &Accept{Values: []Value{{KindBatch5, 0, 0, 0, 0}}}}).SaidIn(functionsVersion-1))
-	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).SaidIn(OldestVersion))
+	require.False(t, (&Envelope{Msg: &Accept{Values: []Value{{KindBatch5, 0, 0, 0, 0}}}}).EncodableIn(functionsVersion-1))
+	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).EncodableIn(OldestVersion))
 }

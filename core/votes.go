@@ -2,39 +2,41 @@ package core
 
 import "slices"
 
-// Which nodes vote. Nothing is decided by it: people want to know how many votes are left before
-// the next node fails. A node hears it from refusals and answers; and a node without a vote
-// says so to all others in turn, for a follower asks nobody.
+// This file tracks which voters are currently able to vote, so that operators can see how many more
+// failures the cluster can tolerate. The information is used only for status reporting. A node
+// infers it from the messages that it receives. Followers do not normally exchange messages, so a
+// voter that cannot vote also notifies each of its peers in turn.
 
-// Vote says whether a node votes, or why it doesn't.
+// Vote indicates whether a node is able to vote and, if it is not, the reason.
 type Vote uint8
 
-// What is known of a node's vote.
+// The voting states of a node.
 const (
-	VoteUnheard   Vote = iota // it hasn't said
-	VoteCounts                // it votes
-	VoteNone                  // it has none to lose: a learner, no member, or the cluster isn't founded
-	VoteNewDisk               // its disk isn't the one that was given the vote: wiped, or replaced
-	VoteForgotten             // its disk is an older copy of itself, and has forgotten promises
-	VoteDamaged               // its log is damaged; it votes again when it has learned what is gone
-	VoteRetired               // its disk lost the vote to another, and gets it back by an order only
+	VoteUnknown   Vote = iota // there is no recent information about the node
+	VoteCounts                // the node is able to vote
+	VoteNone                  // the node is not a voter, or the cluster is not bootstrapped
+	VoteNewDisk               // the voter's disk was wiped or replaced
+	VoteForgotten             // the voter's disk was rolled back and has lost promises
+	VoteDamaged               // the voter's log is corrupt and has not been repaired yet
+	VoteRetired               // the disk lost its vote to a replacement and must be promoted again
 )
 
-var voteWords = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
+var voteNames = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
 
-// String returns the vote as status shows it.
-func (v Vote) String() string { return voteWords[v] }
+// String returns the name of the voting state as shown in status output.
+func (v Vote) String() string { return voteNames[v] }
 
-// Lost reports whether there was a vote, and is none now.
+// Lost reports whether v describes a voter that is currently unable to vote.
 func (v Vote) Lost() bool { return v >= VoteNewDisk }
 
-// heardVote is what a peer last showed of its vote. News of a lost vote expires at until.
-type heardVote struct {
+// peerVote is the last observed voting state of a peer. A state that indicates a lost vote expires
+// at until.
+type peerVote struct {
 	vote  Vote
 	until Time
 }
 
-// Vote says whether this node votes.
+// Vote returns this node's voting state.
 func (n *Node) Vote() Vote {
 	switch {
 	case n.identity.genesis == nil || !n.identity.voters.Has(n.cfg.Self):
@@ -52,7 +54,8 @@ func (n *Node) Vote() Vote {
 	}
 }
 
-// Voters returns the seats of the voters; none until the cluster is founded.
+// Voters returns the peer table indexes of the current voters. It returns nil if this node has not
+// joined a cluster.
 func (n *Node) Voters() (seats []Seat) {
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if n.identity.voters.Has(seat) {
@@ -62,10 +65,10 @@ func (n *Node) Voters() (seats []Seat) {
 	return seats
 }
 
-// votes reports whether this node promises and accepts at all.
+// votes reports whether this node is currently able to make promises and accept values.
 func (n *Node) votes() bool { return n.Vote() == VoteCounts }
 
-// VoteOf says what this node knows of another one's vote.
+// VoteOf returns the last known voting state of the given node.
 func (n *Node) VoteOf(seat Seat) Vote {
 	switch h := n.learner.peers[seat].vote; {
 	case seat == n.cfg.Self:
@@ -73,13 +76,13 @@ func (n *Node) VoteOf(seat Seat) Vote {
 	case !n.identity.voters.Has(seat):
 		return VoteNone
 	case h.vote.Lost() && n.now >= h.until:
-		return VoteUnheard
+		return VoteUnknown
 	default:
 		return h.vote
 	}
 }
 
-// votesLeft returns the voters that aren't known to have lost their vote.
+// votesLeft returns the current voters, excluding those that are known to be unable to vote.
 func (n *Node) votesLeft() (left SeatSet) {
 	for _, seat := range n.Voters() {
 		if !n.VoteOf(seat).Lost() {
@@ -89,35 +92,35 @@ func (n *Node) votesLeft() (left SeatSet) {
 	return left
 }
 
-// noteVote takes in what a message shows of its sender's vote.
+// noteVote infers the sender's voting state from a message.
 func (n *Node) noteVote(env *Envelope) {
-	if !n.knowsThisDisk(env) {
+	if !n.matchesClusterAndDisk(env) {
 		return
 	}
 	if n.fromVoter(env) {
-		n.learner.peers[env.From].voterHeardAt = n.now
-		if env.Epoch != n.members.Epoch { // it may speak of another member id
+		n.learner.peers[env.From].voterSeenAt = n.now
+		if env.Epoch != n.members.Epoch { // the sender may have a different member ID in that epoch
 			return
 		}
 	}
-	vote := VoteUnheard
+	vote := VoteUnknown
 	v := n.voter(env.From)
 	switch m := env.Msg.(type) {
 	case *Nack:
 		vote = m.Reason.vote()
 	case *PreVoteGranted, *Promise, *Accepted, *HeartbeatReply, *Accept, *Heartbeat, *Prepare:
 		vote = VoteCounts
-	default: // learners say such things, too
+	default: // other messages are also sent by nodes that cannot vote
 	}
 	if v != nil && v.Incarnation != env.FromInc {
 		vote = VoteNewDisk
 	}
-	if vote != VoteUnheard {
-		n.learner.peers[env.From].vote = heardVote{vote, n.now.Add(2 * n.cfg.LeasePeriod)}
+	if vote != VoteUnknown {
+		n.learner.peers[env.From].vote = peerVote{vote, n.now.Add(2 * n.cfg.LeasePeriod)}
 	}
 }
 
-// vote is what a refusal tells of the vote of the refuser.
+// vote returns the voting state of a node that sent a Nack with reason r.
 func (r Refusal) vote() Vote {
 	switch r {
 	case RefusedNotVoter:
@@ -131,9 +134,10 @@ func (r Refusal) vote() Vote {
 	}
 }
 
-// tellVote says to a peer that this node has no vote, or has it again: a refusal of nothing.
-func (n *Node) tellVote(to Seat) {
-	if n.identity.member != 0 { // else its incarnation says it
+// sendVoteStatus notifies a peer that this node has lost or regained the ability to vote. The
+// notification is a Nack with a zero ballot.
+func (n *Node) sendVoteStatus(to Seat) {
+	if n.identity.member != 0 { // peers can recognize a non-voter by its incarnation
 		n.send(to, &Nack{Reason: max(RefusedPromised, n.refusal(n.nextBallot())), Promised: n.acceptor.promised, Commit: n.learner.commit})
 	}
 }

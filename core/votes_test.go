@@ -8,9 +8,9 @@ import (
 
 // What counts as a promise or a vote, and what looks like one and doesn't.
 
-// stand makes n0 a candidate whose own promise isn't durable yet, and returns its
+// campaign makes n0 a candidate whose own promise isn't durable yet, and returns its
 // ballot.
-func (s *solo) stand() Ballot {
+func (s *solo) campaign() Ballot {
 	s.wait(testLease)
 	ask := sent[*PreVote](s.eff.Send)
 	require.NotNil(s.t, ask, "%v", s.n)
@@ -21,7 +21,7 @@ func (s *solo) stand() Ballot {
 
 func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 	s := newSolo(t, Restored{})
-	b := s.stand()
+	b := s.campaign()
 	for range 3 {
 		s.hear(1, &Promise{B: b, From: 1})
 		require.Equal(t, RoleCandidate, s.n.Role(), "its own promise isn't durable, and n1's is one")
@@ -35,7 +35,7 @@ func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 // A Release may be on its way, so it asks again soon; but less and less so.
 func TestCandidate_RefusedForAGrantDoesNotAskWithoutEnd(t *testing.T) {
 	s := newSolo(t, Restored{})
-	b := s.stand()
+	b := s.campaign()
 	s.now = s.eff.Wake - 1000
 	require.Nil(t, sent[*Prepare](s.step(Tick{}).SendAfterSync), "the first waits for the disk")
 	s.synced()
@@ -63,7 +63,7 @@ func TestCandidate_APromiseThatIsNotAboutThisCampaignDoesNotCount(t *testing.T) 
 		"nothing is spoiled": func(*Promise) {},
 	} {
 		s := newSolo(t, Restored{HardState: HardState{Commit: 4}})
-		b := s.stand()
+		b := s.campaign()
 		s.synced()
 		m := &Promise{B: b, From: 5, Commit: 4}
 		spoil(m)

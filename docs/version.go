@@ -1,5 +1,6 @@
-// Package docs gives the program its version number, which is the newest heading of CHANGELOG.md:
-// no version is without its notes, and every way to build knows it.
+// Package docs provides the program's version number, which is taken from the newest heading in
+// CHANGELOG.md. This ensures that every version has release notes, and that the number is available
+// regardless of how the binary is built.
 package docs
 
 import (
@@ -10,7 +11,7 @@ import (
 //go:embed CHANGELOG.md
 var changelog string
 
-// Version is the number of this version, such as 0.1.0.
+// Version returns the program's version number, for example "0.1.0".
 func Version() string {
 	_, newest, _ := strings.Cut(changelog, "\n## ")
 	heading, _, _ := strings.Cut(newest, "\n")

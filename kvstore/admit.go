@@ -8,9 +8,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Admit implements core.StateMachine: the update can be decoded, keeps the limits,
-// and the user functions that it calls exist. The error is a *command.Error, as the
-// client gets it.
+// Admit implements core.StateMachine. It checks that the update can be decoded, is within the
+// limits, and calls only registered user functions. The error is a *command.Error that can be sent
+// to the client.
 func (s *Store) Admit(update []byte) error {
 	u, err := command.Decode(update)
 	if err != nil {
@@ -29,14 +29,14 @@ func (s *Store) Admit(update []byte) error {
 // Functions implements core.StateMachine. The names are in ascending order.
 func (s *Store) Functions() []string { return s.functionNames }
 
-// Grows implements core.StateMachine. It is false for a malformed update, which Admit refuses.
+// Grows implements core.StateMachine. It returns false for a malformed update, which Admit rejects.
 func (s *Store) Grows(update []byte) bool {
 	u, err := command.Decode(update)
 	return err == nil && grows(u)
 }
 
-// grows reports whether an update may store something. A change of users is administration, and
-// bounded: a full disk must not keep a role or a token in force.
+// grows reports whether an update may add data to the store. Changes to users do not count, because
+// their size is bounded and a full disk must not prevent revoking a role or a token.
 func grows(u command.Update) bool {
 	switch u := u.(type) {
 	case command.Set, command.Confirm, command.UserFunction:

@@ -8,9 +8,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Apply implements core.StateMachine: one result per update of a batch, none for control
-// entries. A result is a command.Result, a *Pending whose value is still to be read, or a
-// mvcc.Result. A value that can't be decoded changes nothing. After an error the store is of no more use.
+// Apply implements core.StateMachine. If wanted is true, it returns one result for each update of a
+// batch, and none for a control entry. Each result is a command.Result, an mvcc.Result, or a
+// *Pending whose value has not been read yet.
+//
+// A value that cannot be decoded changes nothing. After Apply returns an error, the store is
+// unusable.
 func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
@@ -23,8 +26,8 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	mutable.writtenEntries = 0
 	mutable.writtenBytes = 0
 	results, updates := s.execute(i, v, wanted)
-	if s.revised != nil {
-		s.endRevisedInstance(v)
+	if s.mvcc != nil {
+		s.endMVCCInstance(v)
 	}
 	mutable.base.release()
 	mutable.base = nil
@@ -48,11 +51,12 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	return results, nil
 }
 
-// failure says why instance i was not executed as on the other nodes; nil if it was.
+// failure returns an error if instance i could not be executed in the same way as on the other
+// nodes, because a read failed or a user function is missing.
 func (s *Store) failure(i core.Instance) error {
 	if err := s.txn.mutable.err; err != nil {
 		s.failedReads.Add(1)
-		return s.withRepairAdvice(fmt.Errorf("kvstore: %s: instance %d can't be applied: %w", s.opts.Path, i, err))
+		return s.withRepairAdvice(fmt.Errorf("kvstore: %s: cannot apply instance %d: %w", s.opts.Path, i, err))
 	}
 	if missing := s.txn.calls.missing; missing != nil {
 		missing.Instance = i
@@ -61,8 +65,9 @@ func (s *Store) failure(i core.Instance) error {
 	return nil
 }
 
-// freezeIfMemtableFull freezes between two freeze points if the mutable memtable has reached its
-// share of them (Options.MemtablesPerPoint), as it does on a node with little memory.
+// freezeIfMemtableFull freezes the mutable memtable early if it has reached the checkpoint limits
+// divided by Options.MemtablesPerPoint. Nodes with little memory use this to keep their memtables
+// small.
 func (s *Store) freezeIfMemtableFull() {
 	c := &s.counters
 	n := s.opts.MemtablesPerPoint
@@ -72,8 +77,8 @@ func (s *Store) freezeIfMemtableFull() {
 	}
 }
 
-// execute carries out a value and adds it to the apply chain. It returns the results, if
-// they are wanted, and the number of updates.
+// execute executes the value of instance i and adds it to the apply chain. It returns the results,
+// if wanted is true, and the number of updates.
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
 	s.txn.calls.beginInstance(v)
 	updates, err := v.Updates()
@@ -81,7 +86,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		s.chain.begin(i, 0)
 		s.chain.hashBytes(v)
 		s.chain.end()
-		if v.Sets() && err == nil {
+		if v.ChangesSetting() && err == nil {
 			setting := core.SettingAfter(s.Setting(), i, v)
 			s.setting.Store(&setting)
 		}
@@ -115,16 +120,16 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 func (s *Store) executeUpdate(encoded []byte) outcome {
 	u, err := command.Decode(encoded)
 	if err != nil {
-		// Its text may differ between versions of the decoder, so it is not part of
-		// the result.
+		// The decoder's error text is left out of the result, because results are hashed and
+		// compared across nodes, and the text may differ between versions.
 		return outcome{Result: command.Failed(command.CodeUnknownFailure, command.UnknownFailureText)}
 	}
 	return s.executeAs(command.Caller(u))
 }
 
-// countWrites adds an instance to the counters. Each update counts as at least one entry, and
-// the instance as at least its own length: the log grows even if the store doesn't, and only a
-// checkpoint lets it be truncated.
+// countWrites adds an instance to the write counters. Each update counts as at least one entry, and
+// the instance counts as at least its encoded length. The log grows even if the store does not, and
+// it can be truncated only after a checkpoint.
 func (s *Store) countWrites(v core.Value, updates int) {
 	if updates == 0 {
 		return
@@ -138,11 +143,12 @@ func (s *Store) countWrites(v core.Value, updates int) {
 	c.memtableBytes += bytes
 }
 
-// chainDigestEvery is how many instances lie between two digests of the apply chain,
-// if no freeze point comes first.
+// chainDigestEvery is the interval, in instances, at which the apply chain is recorded for
+// comparison with other nodes. It is also recorded at every freeze point.
 const chainDigestEvery = 1024
 
-// maxChainDigests bounds the chain digests that the owner hasn't collected; the newest are kept.
+// maxChainDigests limits the number of apply chain digests that are buffered until the next call to
+// Digests. The oldest are dropped first.
 const maxChainDigests = 64
 
 func (s *Store) recordChainDigest() {
@@ -152,7 +158,8 @@ func (s *Store) recordChainDigest() {
 	s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))
 }
 
-// isFreezePoint reports whether the instance just applied is a freeze point.
+// isFreezePoint reports whether the instance that was just applied is a freeze point, that is, an
+// instance at which all nodes start a checkpoint.
 func (s *Store) isFreezePoint(v core.Value) bool {
 	if v.Kind() == core.KindCheckpoint {
 		_, err := v.Updates()
@@ -161,9 +168,9 @@ func (s *Store) isFreezePoint(v core.Value) bool {
 	return s.counters.entries >= s.opts.CheckpointEntries || s.counters.bytes >= s.opts.CheckpointBytes
 }
 
-// onFreezePoint restarts the counters and freezes the mutable memtable. A node that is still
-// writing the immutable memtable skips the freeze, but restarts the counters too, so that its
-// next freeze point is that of all other nodes.
+// onFreezePoint resets the write counters and freezes the mutable memtable. A node that is still
+// writing its previous checkpoint skips the freeze. It resets the counters nevertheless, so that
+// its next freeze point matches that of the other nodes.
 func (s *Store) onFreezePoint() {
 	s.counters.entries = 0
 	s.counters.bytes = 0
@@ -173,15 +180,16 @@ func (s *Store) onFreezePoint() {
 	}
 }
 
-// freeze turns the mutable memtable into the immutable one; there must be none yet. The swap is
-// retried because the owner may publish another tree with the same content meanwhile.
+// freeze makes the mutable memtable immutable and starts a new one. There must not already be an
+// immutable memtable. The compare-and-swap is retried because the event loop may concurrently
+// publish a new tree with the same content.
 func (s *Store) freeze(point bool) {
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
 	s.txn.mutable.reset()
-	if s.revised != nil {
-		imm.revised = &immutableMemtable{memtable: s.revised.mutable.memtable}
-		s.revised.mutable.reset()
+	if s.mvcc != nil {
+		imm.mvcc = &immutableMemtable{memtable: s.mvcc.mutable.memtable}
+		s.mvcc.mutable.reset()
 	}
 	s.counters.memtableEntries = 0
 	s.counters.memtableBytes = 0
@@ -194,12 +202,14 @@ func (s *Store) freeze(point bool) {
 	}
 }
 
-// spaceCheckEvery is how many entries are written between two checks of the free disk space.
+// spaceCheckEvery is the number of entries written between two checks of the free disk space.
 const spaceCheckEvery = 1024
 
-// freezeIfSpaceLow freezes early, while the disk still has space for this checkpoint and one
-// more: freed pages can be reused only two checkpoints later. A delete needs space too, a page
-// at worst, so without this the deletes that should relieve a full disk could never be written.
+// freezeIfSpaceLow starts a checkpoint early, while the disk still has space for this checkpoint
+// and one more. Both are needed because freed pages can be reused only two checkpoints later.
+//
+// Even a delete needs space, up to one page. Without the early checkpoint, the deletes that are
+// meant to free a nearly full disk could never be written.
 func (s *Store) freezeIfSpaceLow() {
 	b := s.base.p.Load()
 	c := &s.counters
@@ -220,8 +230,8 @@ func (s *Store) Applied() core.Instance { return s.applied }
 // Chain returns the apply chain after the last Apply. It must not be called during Apply.
 func (s *Store) Chain() Chain { return s.chain.value }
 
-// History returns what the newest instances have changed. Any goroutine may ask. It may be ahead of what the
-// node has published.
+// History returns the changes made by the most recent instances. It may include instances that the
+// node has not yet published to readers. It is safe to call from any goroutine.
 func (s *Store) History() *changefeed.History { return s.changes.History() }
 
 // Setting implements core.StateMachine.
@@ -232,11 +242,11 @@ func (s *Store) Setting() []byte {
 	return nil
 }
 
-// View implements core.StateMachine; it is a *View.
+// View implements core.StateMachine. The concrete type of the result is *View.
 func (s *Store) View() core.View {
 	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), failedReads: &s.failedReads}
-	if s.revised != nil {
-		v.revised = s.revised.mutable.publish()
+	if s.mvcc != nil {
+		v.mvcc = s.mvcc.mutable.publish()
 	}
 	v.refs.Store(1)
 	return v

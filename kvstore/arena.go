@@ -2,18 +2,19 @@ package kvstore
 
 import "strings"
 
-// arena holds the keys and values of one memtable in large blocks, so that the garbage collector
-// need not visit millions of allocations. Overwritten values stay until the whole memtable is
-// dropped; freeze points bound that waste, since they count writes.
+// arena stores the keys and values of one memtable in large blocks, so that the garbage collector
+// does not have to scan millions of small allocations. Overwritten values are not freed until the
+// whole memtable is dropped. This waste is bounded, because overwrites also count towards the next
+// checkpoint.
 type arena struct {
 	keys      slab
 	values    valueBlocks
 	used      int // bytes used in the current block
-	block     int // index in values of the current block
-	blockSize int // size of the current block; 0: there is none yet
+	block     int // index of the current block in values
+	blockSize int // size of the current block, or 0 if none is allocated
 }
 
-// store copies a value and returns the entry that points at it.
+// store copies value into the arena and returns an entry that refers to the copy.
 func (a *arena) store(value []byte) entry {
 	if len(value) > maxPackedBytes {
 		a.values = append(a.values, append(make([]byte, 0, len(value)), value...))
@@ -30,29 +31,28 @@ func (a *arena) store(value []byte) entry {
 	return e
 }
 
-// slab copies keys and values into shared blocks, for the answer of one walk or for a memtable.
-// One live copy keeps its whole block alive.
+// slab is a bump allocator for the keys and values of a memtable or of one range scan. A single
+// live copy keeps its whole block from being garbage collected.
 type slab struct {
 	keys      strings.Builder
 	values    []byte
-	blockSize int // size of the newest block
+	blockSize int // size of the most recently allocated block
 }
 
-// Blocks double in size from minBlockBytes to maxBlockBytes. A key or value of more than
-// maxPackedBytes gets an allocation of its own.
+// Blocks double in size from minBlockBytes up to maxBlockBytes. A key or value larger than
+// maxPackedBytes is allocated separately.
 const (
 	minBlockBytes  = 256
 	maxBlockBytes  = 32 << 10
 	maxPackedBytes = 4 << 10
 )
 
-// nextBlockSize returns the size of the next block.
 func (s *slab) nextBlockSize() int {
 	s.blockSize = min(max(2*s.blockSize, minBlockBytes), maxBlockBytes)
 	return s.blockSize
 }
 
-// copyKey returns a copy of a key.
+// copyKey copies key into the slab and returns the copy as a string.
 func (s *slab) copyKey(key []byte) string {
 	if len(key) > maxPackedBytes {
 		return string(key)
@@ -62,7 +62,7 @@ func (s *slab) copyKey(key []byte) string {
 	return s.keys.String()[offset:]
 }
 
-// copyString returns a copy of a key that is a string.
+// copyString is like copyKey, but takes a string.
 func (s *slab) copyString(key string) string {
 	if len(key) > maxPackedBytes {
 		return strings.Clone(key)
@@ -72,7 +72,8 @@ func (s *slab) copyString(key string) string {
 	return s.keys.String()[offset:]
 }
 
-// reserve makes sure that n more bytes fit the current block of keys, and returns their offset.
+// reserve ensures that the current key block has space for n more bytes, and returns the offset at
+// which they will be written.
 func (s *slab) reserve(n int) int {
 	if s.keys.Cap()-s.keys.Len() < n {
 		s.keys = strings.Builder{}
@@ -81,7 +82,7 @@ func (s *slab) reserve(n int) int {
 	return s.keys.Len()
 }
 
-// copyValue returns a copy of a value; it is not nil.
+// copyValue copies value into the slab. The result is never nil.
 func (s *slab) copyValue(value []byte) []byte {
 	if len(value) > maxPackedBytes {
 		return append(make([]byte, 0, len(value)), value...)

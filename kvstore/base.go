@@ -9,43 +9,47 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// base is what lies below the mutable memtable: the immutable memtable, if there is one,
-// over the tree of the newest checkpoint. It never changes; when a checkpoint is
-// done, a base with the same content takes its place.
+// base is the state underneath the mutable memtable: the tree of the newest checkpoint, overlaid by
+// the immutable memtable if there is one. A base is immutable. When a checkpoint completes, it is
+// replaced by a new base with the same content.
 type base struct {
-	immutable *immutableMemtable // nil: none
-	root      *tree.Root         // nil: a store in memory only
+	immutable *immutableMemtable // nil unless a checkpoint is pending or running
+	root      *tree.Root         // nil for an in-memory store
 	file      *file
 }
 
-// immutableMemtable is a memtable that is waiting for its checkpoint or being written by it,
-// together with the rest of the state after instance applied.
+// immutableMemtable is a frozen memtable that is waiting to be checkpointed or is being
+// checkpointed. It also captures the rest of the store's state as of the instance at which it was
+// frozen.
 type immutableMemtable struct {
 	memtable
 	applied core.Instance
 	meta    meta
 	policy  *auth.Policy
-	// revised is that of the second map, with none of the state and the figures; nil while the feature is off.
-	revised *immutableMemtable
+	// mvcc is the frozen memtable of the MVCC store, or nil if the MVCC store is disabled. Only its
+	// embedded memtable is set, not the metadata or the write counters.
+	mvcc *immutableMemtable
 
-	writtenEntries, writtenBytes uint64 // entries and bytes written to it
+	writtenEntries, writtenBytes uint64 // totals written to this memtable
 
-	netKeySums    rangeSums[entry]           // sums of entry.netKeys; only the apply job uses them
-	hiddenKeySums rangeSums[prefixTombstone] // sums of hiddenKeys; only the apply job uses them
+	// netKeySums caches range sums of entry.netKeys. Only the apply job uses it.
+	netKeySums rangeSums[entry]
+	// hiddenKeySums caches range sums of prefixTombstone.hiddenKeys. Only the apply job uses it.
+	hiddenKeySums rangeSums[prefixTombstone]
 
-	progress     atomic.Uint32       // how much its checkpoint has written, from 0 to progressScale
+	progress     atomic.Uint32       // checkpoint progress, from 0 to progressScale
 	netKeysCache atomic.Pointer[int] // nil until cachedNetKeys has succeeded
 }
 
-// file is an open store file with a count of its readers. A file that a snapshot has replaced is
-// closed when the count is zero.
+// file is an open store file with a count of its readers. After a snapshot has replaced the file,
+// it is closed once the count reaches zero.
 type file struct {
 	tree  *tree.Tree
 	views atomic.Int64
 }
 
-// retain adds a reference to the base's tree. It fails if the tree has been replaced and its
-// last reference released.
+// retain adds a reference to the base's tree. It returns false if the tree has been replaced and
+// its last reference has already been released.
 func (b *base) retain() bool {
 	if b.root == nil {
 		return true
@@ -66,11 +70,11 @@ func (b *base) release() {
 	b.file.views.Add(-1)
 }
 
-// atomicBase publishes the current base. The apply job adds the immutable memtable and the owner
-// replaces the tree, both by compare-and-swap, so neither waits for the other.
+// atomicBase holds the current base. The apply job installs the immutable memtable and the event
+// loop replaces the tree. Both use compare-and-swap, so neither blocks the other.
 type atomicBase struct{ p atomic.Pointer[base] }
 
-// acquire returns the present base, retained.
+// acquire retains and returns the current base. The caller must release it.
 func (p *atomicBase) acquire() *base {
 	for {
 		if b := p.p.Load(); b.retain() {
@@ -79,10 +83,10 @@ func (p *atomicBase) acquire() *base {
 	}
 }
 
-// empty reports that nothing is visible.
+// empty reports whether the base has no immutable memtable and no keys in its tree.
 func (b *base) empty() bool { return b.immutable == nil && (b.root == nil || b.root.Keys() == 0) }
 
-// keyCount returns how many keys are visible.
+// keyCount returns the number of live keys in the base.
 func (b *base) keyCount() (int, error) {
 	n := 0
 	if b.root != nil {
@@ -95,8 +99,9 @@ func (b *base) keyCount() (int, error) {
 	return n + net, err
 }
 
-// keyCountBounds bounds the number of visible keys without reading a page. The bounds are equal
-// unless the immutable memtable has unresolved entries.
+// keyCountBounds returns lower and upper bounds on the number of live keys without reading from
+// disk. The bounds differ only if the immutable memtable has keys that have not yet been looked up
+// in the tree.
 func (b *base) keyCountBounds() (lo, hi int) {
 	if b.root != nil {
 		lo = int(b.root.Keys())
@@ -111,8 +116,8 @@ func (b *base) keyCountBounds() (lo, hi int) {
 	return lo + imm.keyDelta, lo + imm.keyDelta + imm.unresolved
 }
 
-// ascendingLookup returns a lookup in the base that is fast for ascending keys: it keeps the
-// pages on the path to the last key.
+// ascendingLookup returns a function that checks whether a key exists in the base. It is optimized
+// for keys in ascending order, because it keeps the pages on the path to the previous key.
 func (b *base) ascendingLookup() lookup {
 	below := b.treeLookup()
 	return func(key string) (bool, error) {
@@ -130,7 +135,7 @@ func (b *base) treeLookup() lookup {
 	}
 	var c *tree.Cursor
 	return func(key string) (bool, error) {
-		if c == nil { // most lookups are never called
+		if c == nil { // created lazily, because most lookup functions are never called
 			c = b.root.Cursor()
 		}
 		found := c.SeekGE(key) && string(c.Key()) == key
@@ -138,8 +143,8 @@ func (b *base) treeLookup() lookup {
 	}
 }
 
-// visibility reports whether a key is visible. If known is false the tree decides. The receiver
-// may be nil.
+// visibility reports whether key exists according to this memtable. If known is false, the memtable
+// has no information about key and the caller must consult the tree. m may be nil.
 func (m *immutableMemtable) visibility(key string) (visible, known bool) {
 	if m == nil {
 		return false, false
@@ -150,7 +155,8 @@ func (m *immutableMemtable) visibility(key string) (visible, known bool) {
 	return false, m.covers(key)
 }
 
-// count returns how many keys with the prefix are visible, given that the tree has keys of them.
+// count returns the number of live keys with the given prefix. The keys argument is the number of
+// such keys in the underlying tree.
 func (m *immutableMemtable) count(prefix string, keys int, below lookup) (int, error) {
 	if m.covers(prefix) {
 		keys = 0
@@ -166,7 +172,7 @@ func (m *immutableMemtable) count(prefix string, keys int, below lookup) (int, e
 	return keys + net, failed
 }
 
-// cachedNetKeys returns netKeys, and keeps the result for later calls.
+// cachedNetKeys is like netKeys, but caches the result.
 func (m *immutableMemtable) cachedNetKeys(below lookup) (int, error) {
 	if n := m.netKeysCache.Load(); n != nil {
 		return *n, nil
@@ -178,12 +184,12 @@ func (m *immutableMemtable) cachedNetKeys(below lookup) (int, error) {
 	return n, err
 }
 
-// find returns the value of a key.
+// find looks up key in the immutable memtable and then in the tree.
 func (b *base) find(key string) (v tree.Value, found bool, err error) {
 	return b.findWith((*tree.Root).Find, key)
 }
 
-// treeFind is tree.Root.Find or FindCached.
+// treeFind looks up a key in a tree. It is either tree.Root.Find or tree.Root.FindCached.
 type treeFind func(r *tree.Root, key string) (tree.Value, bool, error)
 
 func (b *base) findWith(find treeFind, key string) (v tree.Value, found bool, err error) {
@@ -201,7 +207,7 @@ func (b *base) findWith(find treeFind, key string) (v tree.Value, found bool, er
 	return find(b.root, key)
 }
 
-// findOver returns the value of a key in a memtable and what lies below it.
+// findOver looks up key in m and then in the underlying base b.
 func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
 	return m.findWith((*tree.Root).Find, b, key)
 }
@@ -216,7 +222,7 @@ func (m *memtable) findWith(find treeFind, b *base, key string) (stored tree.Val
 	return b.findWith(find, key)
 }
 
-// has reports whether a key is visible.
+// has reports whether key exists in the base.
 func (b *base) has(key string) (bool, error) {
 	if visible, known := b.immutable.visibility(key); known || b.root == nil {
 		return visible, nil
@@ -224,7 +230,7 @@ func (b *base) has(key string) (bool, error) {
 	return b.root.Has(key)
 }
 
-// count returns how many keys with the prefix are visible.
+// count returns the number of live keys with the given prefix.
 func (b *base) count(prefix string) (int, error) {
 	n := 0
 	if b.root != nil {
@@ -241,8 +247,8 @@ func (b *base) count(prefix string) (int, error) {
 	return b.immutable.count(prefix, n, b.treeLookup())
 }
 
-// prefixEnd returns the first key above all that have the prefix; none if there
-// is no such key.
+// prefixEnd returns the smallest key that is greater than all keys with the given prefix. The
+// second result is false if no such key exists.
 func prefixEnd(prefix string) (end string, some bool) {
 	n := len(prefix)
 	for n > 0 && prefix[n-1] == 0xff {

@@ -11,7 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// keySpace is the state as the running update sees it: a txn.
+// keySpace gives a user function access to the state as the current update sees it. It is
+// implemented by txn.
 type keySpace interface {
 	find(key string) (v tree.Value, found bool)
 	read(v *tree.Value) []byte
@@ -20,14 +21,18 @@ type keySpace interface {
 	ascend(first, last command.Bound, limit int, fn func(key string, v tree.Value) bool)
 }
 
-// calls runs the user functions of a txn.
+// calls executes the user function calls of a transaction.
 type calls struct {
 	functions command.Functions
-	// checked says that the batch is of a version in which the master has checked that the functions
-	// exist, and in which calls have a bound. Older batches must replay as they were executed.
-	checked   bool
-	bytesLeft int64                      // of command.MaxCallBytes, for the running update
-	missing   *core.MissingFunctionError // the store can't go on
+	// checked is true if the current batch uses a format in which the master has verified that all
+	// called functions exist, and in which calls are limited to command.MaxCallBytes. Batches in
+	// older formats must be replayed without these rules, as they were originally executed.
+	checked bool
+	// bytesLeft is the part of command.MaxCallBytes that the current update has not used yet.
+	bytesLeft int64
+	// missing is set if a called function is not registered in this binary. The store must then
+	// stop.
+	missing *core.MissingFunctionError
 }
 
 func (c *calls) beginInstance(v core.Value) {
@@ -35,7 +40,7 @@ func (c *calls) beginInstance(v core.Value) {
 	c.missing = nil
 }
 
-// beginUpdate renews the bound. All calls of a sequence share it.
+// beginUpdate resets the byte budget. All calls within one sequence share the budget.
 func (c *calls) beginUpdate() {
 	c.bytesLeft = math.MaxInt64
 	if c.checked {
@@ -43,14 +48,15 @@ func (c *calls) beginUpdate() {
 	}
 }
 
-// charge counts bytes against the bound, and reports whether it still holds.
+// charge subtracts bytes from the budget and reports whether the update is still within it.
 func (c *calls) charge(bytes int) bool {
 	c.bytesLeft -= int64(bytes)
 	return c.bytesLeft >= 0
 }
 
-// execute executes a call. Past the bound it fails whatever the function gives back, which
-// may have recovered from the panic that was to end it.
+// execute calls a user function. If the call exceeds the byte budget, it fails regardless of the
+// function's result, because the function may have recovered from the panic that was meant to abort
+// it.
 func (c *calls) execute(keys keySpace, u command.UserFunction) command.Result {
 	fn := c.functions[u.Name]
 	if fn == nil {
@@ -66,8 +72,9 @@ func (c *calls) execute(keys keySpace, u command.UserFunction) command.Result {
 	return result
 }
 
-// runFunction is the one place below the hosts that recovers: the function is not ours, and a
-// chosen update must not stop a node.
+// runFunction calls fn and converts a panic into a failed result. This is the only use of recover
+// in the protocol and storage layers. It is needed because fn is user code, and a chosen update
+// must not crash the node.
 func runFunction(fn command.Function, tx *functionTx, arg command.Option) (result command.Result) {
 	defer func() {
 		*tx = functionTx{}
@@ -75,15 +82,16 @@ func runFunction(fn command.Function, tx *functionTx, arg command.Option) (resul
 			result = command.Failed(command.CodeUserFunctionFailure, panicText(p))
 		}
 	}()
-	answer, err := fn(tx, copyOption(arg))
+	returned, err := fn(tx, copyOption(arg))
 	if err != nil {
 		return failedCall(err)
 	}
-	return command.Result{Option: copyOption(answer)}
+	return command.Result{Option: copyOption(returned)}
 }
 
-// copyBytes copies what passes between a function and the store, so that neither can change the
-// other's. The copy is never nil and has no spare capacity, wherever a node held the original.
+// copyBytes copies data that passes between a user function and the store, so that neither can
+// modify the other's memory. The copy is never nil and has no spare capacity, so it looks the same
+// on every node regardless of where the original was stored.
 func copyBytes(b []byte) []byte { return append(make([]byte, 0, len(b)), b...) }
 
 func copyOption(o command.Option) command.Option {
@@ -101,12 +109,12 @@ func failedCall(err error) command.Result {
 	return command.Failed(command.CodeUserFunctionFailure, err.Error())
 }
 
-// panicText describes a panic without addresses, since the text enters the apply chain and must
-// be the same on every node.
+// panicText describes a panic value without including memory addresses. The text is hashed into the
+// apply chain, so it must be the same on every node.
 func panicText(p any) string {
 	switch p := p.(type) {
 	case error:
-		return fmt.Sprint(p) // its Error may panic in its turn
+		return fmt.Sprint(p) // Sprint recovers if p.Error itself panics
 	case string:
 		return p
 	default:
@@ -114,16 +122,18 @@ func panicText(p any) string {
 	}
 }
 
-// functionTx is what a user function gets, until it returns.
+// functionTx is the command.Tx that is passed to a user function. It is valid only until the
+// function returns.
 type functionTx struct {
 	keys  keySpace
 	calls *calls
 }
 
-// access charges for one access to so many bytes before it is made. Past the bound it ends the function.
+// access charges the byte budget for one access of the given size. If the budget is exceeded, it
+// panics to abort the user function.
 func (f *functionTx) access(bytes int) {
 	if !f.calls.charge(command.CallAccessBytes + bytes) {
-		panic("the call has read and written too much")
+		panic("user function exceeded the limit on bytes read and written")
 	}
 }
 
@@ -150,7 +160,8 @@ func (f *functionTx) Delete(key string) bool {
 	return f.keys.remove(key)
 }
 
-// Range implements command.Tx. The walk ends at the bound by itself, so that no panic passes through it.
+// Range implements command.Tx. If the byte budget is exceeded, the scan stops normally before Range
+// panics, so that the panic does not unwind through the iterator.
 func (f *functionTx) Range(first, last command.Bound, limit int) (entries []command.Entry) {
 	f.keys.ascend(first, last, limit, func(key string, v tree.Value) bool {
 		within := f.calls.charge(command.CallAccessBytes + len(key) + v.Len())

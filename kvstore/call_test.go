@@ -99,7 +99,7 @@ func TestCall_AMissingFunctionStopsTheStore(t *testing.T) {
 	require.Equal(t, &command.Error{Code: notFound.Code, Message: notFound.Message}, s.Admit(command.Encode(u)))
 	require.Equal(t, notFound, applyKind(t, s, core.KindBatch2, u), "an older batch replays as it was executed")
 	_, err := s.Apply(2, batchOf(core.KindBatch5, u), false)
-	require.EqualError(t, err, `instance 2 of the log calls user function "f", which this build lacks: start a build that has it`)
+	require.EqualError(t, err, `instance 2 of the log calls user function "f", which this binary lacks: start a binary that has it`)
 	require.Equal(t, core.Instance(1), s.Applied())
 }
 

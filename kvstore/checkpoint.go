@@ -10,16 +10,20 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// checkpoint is the checkpoint in progress.
+// checkpoint describes a checkpoint that is being written.
 type checkpoint struct {
-	tree      *tree.Checkpoint
-	immutable *immutableMemtable // nil for upkeep, which frees and moves pages but changes no key
+	tree *tree.Checkpoint
+	// immutable is the memtable being written. It is nil for a maintenance checkpoint, which frees
+	// and moves pages but changes no keys.
+	immutable *immutableMemtable
 }
 
-// slice is a bounded part of the work of the running checkpoint.
+// slice is a bounded unit of checkpoint work.
 type slice struct {
 	tree *tree.Checkpoint
-	err  error // not nil ends the checkpoint; Tree.Finish returns the error
+	// err is the result of Run. A non-nil error ends the checkpoint and is then returned by
+	// Tree.Finish.
+	err error
 }
 
 // Run implements core.Slice.
@@ -38,7 +42,7 @@ func (c changes) Cleared() []tree.Range {
 	return ranges
 }
 
-// prefixBound is the upper bound of the keys with a prefix.
+// prefixBound returns the exclusive upper bound of the keys with the given prefix.
 func prefixBound(prefix string) tree.Bound {
 	end, some := prefixEnd(prefix)
 	return tree.Bound{Key: end, Some: some}
@@ -54,11 +58,11 @@ func (c changes) Edits() tree.Edits {
 // Len implements tree.Changes.
 func (c changes) Len() int { return c.entries.Len() }
 
-// edits walks over the entries.
+// edits iterates over the entries of a memtable as tree.Edit values.
 type edits struct {
 	iter   memtree.Iterator[entry]
 	values valueBlocks
-	more   bool // iter is at an entry
+	more   bool // true while iter is positioned at an entry
 }
 
 // Next implements tree.Edits.
@@ -72,22 +76,25 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
-// Full implements core.StateMachine: the mutable memtable is ahead of the checkpoint of the
-// immutable one. It may grow freely to half of its limit, and beyond that in step with the
-// checkpoint's progress. So a slow checkpoint throttles updates instead of stopping them, and
-// ends before the next freeze point. While disk space is low, updates wait for the whole
-// checkpoint.
+// Full implements core.StateMachine. It reports whether the mutable memtable is growing faster than
+// the immutable memtable is being checkpointed.
+//
+// The mutable memtable may grow freely to half of its limit, and beyond that only in proportion to
+// the checkpoint's progress. A slow checkpoint therefore throttles updates instead of stalling
+// them, and completes before the next one is due. While disk space is low, updates wait for the
+// whole checkpoint.
 func (s *Store) Full() bool {
 	imm := s.base.p.Load().immutable
 	if imm == nil || s.spaceLow {
 		return imm != nil
 	}
-	c, parts := &s.counters, progressScale/2+uint64(imm.progress.Load())*15/32
+	c := &s.counters
+	parts := progressScale/2 + uint64(imm.progress.Load())*15/32
 	all := progressScale * s.opts.MemtablesPerPoint
 	return c.memtableEntries*all >= s.opts.CheckpointEntries*parts || c.memtableBytes*all >= s.opts.CheckpointBytes*parts
 }
 
-// progressScale is the denominator of the two fractions that Full compares.
+// progressScale is the fixed-point denominator for checkpoint progress and memtable fill level.
 const progressScale = 1024
 
 // Dirty implements core.StateMachine.
@@ -115,19 +122,19 @@ func (s *Store) Freeze() bool {
 }
 
 // NextSlice implements core.StateMachine.
-func (s *Store) NextSlice(log bool) core.Slice {
+func (s *Store) NextSlice(logDurable bool) core.Slice {
 	o := &s.owner
 	if o.file == nil || o.checkpointErr != nil {
 		return nil
 	}
 	if o.sliceRunning {
-		panic("kvstore: a slice is out already")
+		panic("kvstore: NextSlice called while a slice is running")
 	}
 	if len(o.retired) > 0 {
-		s.closeRetired() // an error of a file that nobody needs any more
+		s.closeRetired() // errors are ignored, because these files are no longer needed
 	}
 	if o.running == nil {
-		s.beginCheckpoint(log)
+		s.beginCheckpoint(logDurable)
 	}
 	if o.running == nil {
 		return nil
@@ -136,39 +143,38 @@ func (s *Store) NextSlice(log bool) core.Slice {
 	return &slice{tree: o.running.tree}
 }
 
-// beginCheckpoint starts a checkpoint of the immutable memtable, if there is one and log says
-// that its instances are durable in the log. Otherwise it starts one of upkeep, if the tree
-// needs that.
-func (s *Store) beginCheckpoint(log bool) {
+// beginCheckpoint starts a checkpoint of the immutable memtable, if there is one and its instances
+// are durable in the log. Otherwise it starts a maintenance checkpoint if the tree needs one.
+func (s *Store) beginCheckpoint(logDurable bool) {
 	o := &s.owner
 	imm := s.base.p.Load().immutable
 	switch {
-	case imm != nil && log:
+	case imm != nil && logDurable:
 		m := imm.meta
 		m.incarnation = o.incarnation
 		m.contentDigests = o.contentDigests
 		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: imm.policy.Encode()}
 		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
-	case o.file.tree.Stats().Upkeep:
+	case o.file.tree.Stats().NeedsMaintenance:
 		o.running = &checkpoint{tree: o.file.tree.BeginMaintenance()}
 	}
 }
 
-// beginCheckpoint starts the checkpoint of both maps.
+// beginCheckpoint starts writing m to t, together with the MVCC memtable if there is one.
 func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree.Checkpoint {
-	state.TwoTrees = m.revised != nil
+	state.TwoTrees = m.mvcc != nil
 	if state.TwoTrees {
-		return t.BeginBoth(state, changes{&m.memtable}, changes{&m.revised.memtable})
+		return t.BeginBoth(state, changes{&m.memtable}, changes{&m.mvcc.memtable})
 	}
 	return t.Begin(state, changes{&m.memtable})
 }
 
-// FinishSlice implements core.StateMachine. After disk.ErrFull the immutable memtable is
-// still there, and the next slice begins anew.
+// FinishSlice implements core.StateMachine. After disk.ErrFull, the immutable memtable is kept and
+// the next slice restarts the checkpoint.
 func (s *Store) FinishSlice(done core.Slice) error {
 	o := &s.owner
 	if !o.sliceRunning {
-		panic("kvstore: no slice is out")
+		panic("kvstore: FinishSlice called without a running slice")
 	}
 	o.sliceRunning = false
 	c := o.running
@@ -191,8 +197,8 @@ func (s *Store) FinishSlice(done core.Slice) error {
 	return nil
 }
 
-// publishCheckpoint puts the tree of a finished checkpoint into the base, in place of the old
-// tree and of the memtable that was written. The visible content doesn't change.
+// publishCheckpoint replaces the old tree and the checkpointed memtable with the newly written
+// tree. The visible content does not change.
 func (s *Store) publishCheckpoint(c *checkpoint) {
 	o := &s.owner
 	root := o.file.tree.Root()
@@ -215,15 +221,17 @@ func (s *Store) publishCheckpoint(c *checkpoint) {
 	}
 }
 
-// assertSameKeyCount stops the node before it serves from a checkpoint that has lost or gained keys.
+// assertSameKeyCount panics if next cannot have the same number of keys as b. This stops the node
+// before it serves reads from a checkpoint that has lost or gained keys.
 func assertSameKeyCount(b, next *base) {
 	lo, hi := b.keyCountBounds()
 	if from, to := next.keyCountBounds(); from < lo || to > hi {
-		panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, not %d to %d", next.root.Meta().Applied, from, to, lo, hi))
+		panic(fmt.Sprintf("kvstore: checkpoint of instance %d has %d to %d keys, want %d to %d", next.root.Meta().Applied, from, to, lo, hi))
 	}
 }
 
-// recordContentDigest keeps the content digest of a freeze point.
+// recordContentDigest saves the content digest of a completed checkpoint if it was taken at a
+// freeze point, where other nodes have a digest to compare it with.
 func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 	if !m.meta.atFreezePoint {
 		return

@@ -174,7 +174,7 @@ func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
 }
 
 // TestDiskFull_TriesAgain fills the disk under a checkpoint. Nothing is lost, and it
-// is written when there is room.
+// is written when there is free space.
 func TestDiskFull_TriesAgain(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})

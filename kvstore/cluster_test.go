@@ -45,7 +45,7 @@ func newTestCluster(t *testing.T, size int, speaks byte, o Options) *testCluster
 	for k := range size {
 		random := rand.NewChaCha8([32]byte{byte(k)})
 		cfg := replica.Config{Dir: "tlog", Rand: func(p []byte) { _, _ = random.Read(p) }, Core: core.Config{
-			ClusterID: "test", Seats: seats, Self: core.Seat(k), LeasePeriod: testLeasePeriod, Seed: uint64(k), Speaks: speaks}}
+			ClusterID: "test", Seats: seats, Self: core.Seat(k), LeasePeriod: testLeasePeriod, Seed: uint64(k), MaxVersion: speaks}}
 		n := &testNode{disk: simdisk.NewMem(0)}
 		o.Disk, o.Path = n.disk, "node.db"
 		var err error

@@ -9,21 +9,25 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Copy describes a store file that is built from a checkpoint.
+// Copy describes a new store file to be built from a checkpoint, for example a backup.
 type Copy struct {
 	Disk disk.Disk
-	Path string // a file there is replaced only by a whole and verified copy
-	// Owner is the log directory that the checkpoint was written beside. Zero makes a backup: it
-	// has no users, so that it holds no hashes of tokens, and no node starts from it.
+	// Path is the destination. An existing file is replaced only after the copy is complete and
+	// verified.
+	Path string
+	// Owner identifies the log directory that the copy belongs to. If it is zero, the copy is a
+	// backup. A backup omits the users, so that it contains no token hashes, and a node cannot
+	// start from it.
 	Owner core.Incarnation
-	// BeforeChunk is told the bytes that are about to be added; an error ends the copy. It may be nil.
+	// BeforeChunk, if not nil, is called with the size of each chunk before the chunk is written.
+	// Returning an error aborts the copy.
 	BeforeChunk func(bytes int) error
 }
 
-// copyChunk is how much of a checkpoint is read at a time, in bytes.
+// copyChunk is the number of bytes read from the checkpoint at a time.
 const copyChunk = 1 << 20
 
-// Build makes the file from a checkpoint.
+// Build writes the store file from the exported checkpoint e.
 func (c Copy) Build(e core.Export) error {
 	m, err := decodeManifest(e.Manifest())
 	if err != nil {
@@ -48,7 +52,8 @@ func (c Copy) Build(e core.Export) error {
 func (c Copy) fill(in core.Import, e core.Export) (err error) {
 	var chunk, last []byte
 	for begin, done := true, false; !done && err == nil; begin = false {
-		if chunk, last, done, err = e.Read(last, begin, copyChunk); err == nil && c.BeforeChunk != nil {
+		chunk, last, done, err = e.Read(last, begin, copyChunk)
+		if err == nil && c.BeforeChunk != nil {
 			err = c.BeforeChunk(len(chunk))
 		}
 		if err == nil {
@@ -58,14 +63,16 @@ func (c Copy) fill(in core.Import, e core.Export) (err error) {
 	return err
 }
 
-// Cluster returns the incarnation of the cluster that the state is of; zero: it doesn't say.
+// Cluster returns the incarnation of the cluster that the store belongs to, or zero if the store
+// does not record it.
 func (s *Store) Cluster() core.Incarnation {
-	setting, _ := core.DecodeSetting(s.Setting()) // one that can't be read names no cluster
+	setting, _ := core.DecodeSetting(s.Setting()) // an undecodable setting yields the zero incarnation
 	return setting.Members.Cluster
 }
 
-// SetInFile sets a key in a store file that nobody has open, without an instance. The file holds
-// what no log led to then, so it becomes a backup: no node starts from it.
+// SetInFile sets a key directly in a store file, bypassing the log. The file must not be open
+// elsewhere. Because its content no longer corresponds to any log, the file is marked as a backup,
+// and a node cannot start from it.
 func SetInFile(d disk.Disk, path, key string, value []byte) (err error) {
 	t, err := tree.Open(d, path, tree.Options{})
 	if err != nil {
@@ -81,12 +88,12 @@ func SetInFile(d disk.Disk, path, key string, value []byte) (err error) {
 	state.State = m.encode()
 	c := t.Begin(state, &oneEdit{edit: tree.Edit{Key: key, Value: value}})
 	for failed := error(nil); failed == nil && !c.Done(); {
-		failed = c.Run() // Finish returns it
+		failed = c.Run() // Finish returns this error
 	}
 	return t.Finish(c)
 }
 
-// oneEdit is the tree.Changes, and the tree.Edits, of one key.
+// oneEdit implements tree.Changes and tree.Edits for a single key.
 type oneEdit struct {
 	edit  tree.Edit
 	given bool

@@ -141,7 +141,7 @@ func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 }
 
 // Nobody reads a large value that an update gives until its client's turn comes. Meanwhile
-// it stays as it was, and lets go of its place when it is told to.
+// it stays as it was, and unpins its pages when it is released.
 func TestPending_KeepsTheValueBefore(t *testing.T) {
 	s := withLarge(t)
 	replace := func(wanted string) any {
@@ -158,7 +158,7 @@ func TestPending_KeepsTheValueBefore(t *testing.T) {
 	}
 	require.True(t, ResultOf(inFile).Equal(command.Result{Option: command.Some(make([]byte, large))}))
 	require.True(t, ResultOf(inMemory).Equal(command.Result{Option: command.Some(make([]byte, 2*large))}))
-	require.Zero(t, s.owner.file.views.Load(), "the place of a result that was read is still held")
+	require.Zero(t, s.owner.file.views.Load(), "the pages of a result that was read are still pinned")
 	require.Equal(t, command.Result{Option: command.Some([]byte("small"))}, replace(""))
 }
 
@@ -204,7 +204,7 @@ func TestApply_BuildsNoUnwantedResults(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// What has no room is not read: a short query may name a large value many times.
+// A value is not read unless memory is reserved for it: a short query may name a large value many times.
 func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 	s := withLarge(t)
 	v := view(s)
@@ -227,8 +227,8 @@ func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 				return left >= 0
 			})
 		})
-		require.Negative(t, left, "%T asked for no room", q)
-		require.Less(t, took, uint64(large), "bytes allocated by %T without room", q)
+		require.Negative(t, left, "%T reserved no memory", q)
+		require.Less(t, took, uint64(large), "bytes allocated by %T without a reservation", q)
 	}
 }
 

@@ -6,21 +6,26 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// cursor is a merging iterator over the visible keys, ascending or descending. It has up to four
-// inputs, newest first: the write set of a sequence, the mutable memtable, the immutable
-// memtable and the tree. For each key the newest input wins. An input seeks past the ranges that
-// the prefix tombstones of a newer one hide.
+// cursor is a merging iterator over the live keys, in ascending or descending order. It has up to
+// four inputs, from newest to oldest: the write set of a sequence, the mutable memtable, the
+// immutable memtable and the tree. For each key, the newest input takes precedence. An input skips
+// the ranges that are hidden by the prefix tombstones of a newer input.
 type cursor struct {
 	memtables     [3]memtableCursor // newest first
-	memtableCount int               // how many of memtables are in use
+	memtableCount int               // number of elements of memtables in use
 	tree          treeCursor
 	descending    bool
-	current       int                  // the input that has the current key; memtableCount: the tree; -1: none
-	knownEmpty    *emptyRanges         // used and extended by ascending walks; may be nil
-	reserve       func(bytes int) bool // called with Passing after each LongWalk skipped entries; may be nil
+	// current is the index of the input that holds the current key. The value memtableCount denotes
+	// the tree, and -1 means that the cursor is not positioned at a key.
+	current int
+	// knownEmpty, if not nil, caches ranges without live keys. Ascending scans use and extend it.
+	knownEmpty *emptyRanges
+	// reserve, if not nil, is called with Passing after every LongWalk skipped entries. The scan
+	// ends if it returns false.
+	reserve func(bytes int) bool
 }
 
-// memtableCursor is a place in a memtable.
+// memtableCursor is a position in a memtable.
 type memtableCursor struct {
 	memtable *memtable
 	iter     memtree.Iterator[entry]
@@ -29,7 +34,8 @@ type memtableCursor struct {
 	entry    entry
 }
 
-// newCursor returns an unpositioned cursor over memtables, newest first, and the base.
+// newCursor returns an unpositioned cursor that merges b with the given memtables, which are
+// ordered newest first.
 func newCursor(b *base, memtables ...*memtable) cursor {
 	c := cursor{current: -1}
 	for _, l := range memtables {
@@ -51,7 +57,7 @@ func (c *cursor) addMemtable(m *memtable) {
 	}
 }
 
-// err returns why the walk ended early; nil: it didn't.
+// err returns the read error that ended the scan early, if any.
 func (c *cursor) err() error {
 	if c.tree.c == nil {
 		return nil
@@ -68,7 +74,7 @@ func (c *cursor) key() string {
 	return c.tree.copies.copyKey(c.tree.key)
 }
 
-// value returns the present entry's value, which nobody may change.
+// value returns the value of the current entry. The caller must not modify it.
 func (c *cursor) value() tree.Value {
 	if c.current < c.memtableCount {
 		t := &c.memtables[c.current]
@@ -77,7 +83,7 @@ func (c *cursor) value() tree.Value {
 	return c.tree.value()
 }
 
-// seek goes to the first key at or above key, to walk up.
+// seek starts an ascending scan at the first key that is greater than or equal to key.
 func (c *cursor) seek(key string) {
 	c.descending = false
 	for i := range c.memtableCount {
@@ -87,7 +93,8 @@ func (c *cursor) seek(key string) {
 	c.skipInvisible()
 }
 
-// seekBelow goes to the last key below key, or to key itself if inclusive, to walk down.
+// seekBelow starts a descending scan at the last key that is less than key, or less than or equal
+// to key if inclusive is true.
 func (c *cursor) seekBelow(key string, inclusive bool) {
 	c.descending = true
 	for i := range c.memtableCount {
@@ -97,7 +104,7 @@ func (c *cursor) seekBelow(key string, inclusive bool) {
 	c.skipInvisible()
 }
 
-// last goes to the last key, to walk down.
+// last starts a descending scan at the last key.
 func (c *cursor) last() {
 	c.descending = true
 	for i := range c.memtableCount {
@@ -108,7 +115,7 @@ func (c *cursor) last() {
 	c.skipInvisible()
 }
 
-// next goes to the next entry in the walk's direction.
+// next advances to the next live key in the direction of the scan.
 func (c *cursor) next() {
 	if c.current < c.memtableCount {
 		c.memtables[c.current].step(c.descending)
@@ -118,7 +125,7 @@ func (c *cursor) next() {
 	c.skipInvisible()
 }
 
-// skipInvisible advances the inputs until the cursor is at a visible key or at the end.
+// skipInvisible skips deleted keys until the cursor is at a live key or is exhausted.
 func (c *cursor) skipInvisible() {
 	for passed := 0; !c.resolveOrSkip(); passed++ {
 		if passed == skipsBeforeCaching && c.knownEmpty != nil && !c.descending {
@@ -126,24 +133,25 @@ func (c *cursor) skipInvisible() {
 			return
 		}
 		if passed%LongWalk == LongWalk-1 && c.reserve != nil && !c.reserve(Passing) {
-			c.skipTo(tree.Bound{}) // the walk ends
+			c.skipTo(tree.Bound{}) // exhaust all inputs to end the scan
 		}
 	}
 }
 
-// A query reports long work to its reserve function (see View.QueryWithin): for LongWalk entries
-// that it skips or looks up, it passes Passing in place of a size.
+// A long-running query reports its progress to the reserve callback of View.QueryWithin. After
+// skipping LongWalk deleted entries, or before looking up more than LongWalk entries, it calls
+// reserve with Passing instead of a size in bytes.
 const (
 	LongWalk = 1000
 	Passing  = -1
 )
 
-// skipsBeforeCaching is how many invisible entries a walk skips one by one before it uses
-// emptyRanges.
+// skipsBeforeCaching is the number of deleted entries that a scan skips one by one before it starts
+// using the emptyRanges cache.
 const skipsBeforeCaching = 64
 
-// skipInvisibleCached continues skipInvisible through a long stretch of deleted keys. It jumps
-// over ranges that are known to be empty, and records the stretch for later walks.
+// skipInvisibleCached continues skipInvisible through a long run of deleted keys. It jumps over
+// ranges that are known to be empty, and caches the whole run for later scans.
 func (c *cursor) skipInvisibleCached() {
 	from, some := c.peekKey()
 	for key, more := from, some; more; key, more = c.peekKey() {
@@ -162,7 +170,7 @@ func (c *cursor) skipInvisibleCached() {
 	}
 }
 
-// peekKey returns the key that comes next, visible or not.
+// peekKey returns the next key of the merged inputs, whether or not it is deleted.
 func (c *cursor) peekKey() (key string, some bool) {
 	c.current = c.nearest()
 	switch {
@@ -175,7 +183,7 @@ func (c *cursor) peekKey() (key string, some bool) {
 	}
 }
 
-// skipTo moves all inputs up to a bound.
+// skipTo moves all inputs forward to the given bound. An open bound exhausts them.
 func (c *cursor) skipTo(to tree.Bound) {
 	for i := range c.memtableCount {
 		c.memtables[i].ok = false
@@ -189,8 +197,8 @@ func (c *cursor) skipTo(to tree.Bound) {
 	}
 }
 
-// resolveOrSkip reports whether the cursor is at a visible key or at the end. If not, it skips
-// one tombstone or one hidden range.
+// resolveOrSkip reports whether the cursor is at a live key or is exhausted. Otherwise it skips one
+// tombstone or one deleted prefix and returns false.
 func (c *cursor) resolveOrSkip() bool {
 	c.current = c.nearest()
 	if c.current < 0 {
@@ -212,8 +220,8 @@ func (c *cursor) resolveOrSkip() bool {
 	return false
 }
 
-// nearest returns the input whose key comes first in the walk's direction, numbered like
-// cursor.current. Among equal keys the newest input wins.
+// nearest returns the index of the input whose key comes first in the direction of the scan, using
+// the same numbering as cursor.current. Ties go to the newest input.
 func (c *cursor) nearest() int {
 	best := -1
 	for i := range c.memtableCount {
@@ -234,7 +242,8 @@ func (c *cursor) before(a, b string) bool {
 	return a < b
 }
 
-// hidden returns the prefix tombstone of a newer memtable that hides the input's key, if any.
+// hidden reports whether a prefix tombstone in a newer memtable hides the current key of the given
+// input, and returns that prefix.
 func (c *cursor) hidden(input int) (prefix string, hidden bool) {
 	for i := range input {
 		l := c.memtables[i].memtable
@@ -274,7 +283,7 @@ func (c *cursor) skipPrefix(input int, prefix string) {
 	}
 }
 
-// skipShadowed moves all inputs that are older than the given one past key.
+// skipShadowed moves all inputs that are older than the given input past key.
 func (c *cursor) skipShadowed(input int, key string) {
 	for i := input + 1; i < c.memtableCount; i++ {
 		if t := &c.memtables[i]; t.ok && t.key == key {
@@ -289,7 +298,8 @@ func (c *cursor) skipShadowed(input int, key string) {
 func (t *memtableCursor) load(ok bool) {
 	t.ok = ok
 	if ok {
-		t.key, t.entry = t.iter.Key(), t.iter.Value()
+		t.key = t.iter.Key()
+		t.entry = t.iter.Value()
 	}
 }
 
@@ -315,7 +325,7 @@ func (t *memtableCursor) step(down bool) {
 	}
 }
 
-// treeCursor is a position in the tree. c is nil if the store has no tree. key is valid until
+// treeCursor is a position in the tree. c is nil if the store has no tree. key is valid only until
 // the cursor moves.
 type treeCursor struct {
 	c   *tree.Cursor
@@ -343,7 +353,7 @@ func (t *treeCursor) seekBelow(key string, inclusive bool) {
 		return
 	}
 	if inclusive {
-		key += "\x00" // the first key above it
+		key += "\x00" // the immediate successor of key
 	}
 	t.load(t.c.SeekLT(key))
 }
@@ -362,18 +372,19 @@ func (t *treeCursor) step(down bool) {
 	}
 }
 
-// value returns the value: a copy, or one that is still to be read.
+// value returns the current value. A value that is in memory is copied, and any other value is read
+// from the file on demand.
 func (t *treeCursor) value() tree.Value {
 	v := t.c.Find()
 	if !v.InFile() {
-		b, _ := v.Read() // can't fail: the value is in memory
+		b, _ := v.Read() // cannot fail, because the value is in memory
 		v = tree.ValueOf(t.copies.copyValue(b))
 	}
 	return v
 }
 
-// walkKeys calls fn at each entry within the bounds, in the cursor's direction,
-// until limit of them were seen (limit < 0: all) or fn gives false.
+// walkKeys calls fn for each key in the cursor's direction. It stops when inside or fn returns
+// false, or after limit keys. A negative limit means no limit.
 func walkKeys(c *cursor, inside func(key string) bool, limit int, fn func(key string) bool) error {
 	for c.valid() && limit != 0 {
 		key := c.key()
@@ -388,7 +399,7 @@ func walkKeys(c *cursor, inside func(key string) bool, limit int, fn func(key st
 	return c.err()
 }
 
-// seekFirst goes to the first key inside the lower bound.
+// seekFirst positions c at the first key that satisfies the lower bound.
 func seekFirst(c *cursor, first command.Bound) {
 	c.seek(first.Key)
 	if c.valid() && !first.AdmitsAsLower(c.key()) {
@@ -396,7 +407,7 @@ func seekFirst(c *cursor, first command.Bound) {
 	}
 }
 
-// seekLast goes to the last key inside the upper bound.
+// seekLast positions c at the last key that satisfies the upper bound.
 func seekLast(c *cursor, high command.Bound) {
 	if high.Some {
 		c.seekBelow(high.Key, high.Inclusive)
@@ -405,19 +416,20 @@ func seekLast(c *cursor, high command.Bound) {
 	}
 }
 
-// listItemOverhead is the memory that an item of a list needs beside its key and value, in
-// bytes.
+// listItemOverhead is the memory, in bytes, that one item of a result list needs in addition to its
+// key and value.
 const listItemOverhead = 48
 
-// visitor receives the entries of a walk: first reserve gets the size, then fn gets the entry,
-// whose value may still be in the file. The walk ends when either returns false.
+// visitor receives the entries of a scan. For each entry, reserve is called with its size, and then
+// fn is called with the entry, whose value may not have been read from the file yet. The scan ends
+// when either function returns false.
 type visitor struct {
-	reserve func(bytes int) bool // nil: no limit
+	reserve func(bytes int) bool // nil if memory is not limited
 	fn      func(key string, value tree.Value) bool
 }
 
-// readingVisitor returns a visitor that reads each value for fn. It stops at the first error,
-// which it stores in failed.
+// readingVisitor returns a visitor that reads each value and passes it to fn. It stops at the first
+// read error and stores it in *failed.
 func readingVisitor(fn func(key string, value []byte), failed *error) visitor {
 	return visitor{fn: func(key string, stored tree.Value) bool {
 		value, err := stored.Read()
@@ -429,7 +441,7 @@ func readingVisitor(fn func(key string, value []byte), failed *error) visitor {
 	}}
 }
 
-// ascend walks up from first and stops behind last, or after limit entries.
+// ascend visits at most limit entries between first and last, in ascending order.
 func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visitor) error {
 	if limit == 0 {
 		return nil
@@ -440,7 +452,7 @@ func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visito
 	return walkKeys(&c, last.AdmitsAsUpper, limit, r.boundTo(&c))
 }
 
-// descend walks down from high and stops below low, as ascend does.
+// descend visits at most limit entries between high and low, in descending order.
 func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor) error {
 	if limit == 0 {
 		return nil
@@ -459,7 +471,7 @@ func (r visitor) boundTo(c *cursor) func(string) bool {
 	}
 }
 
-// ascendKeys walks up as ascend, without reading values.
+// ascendKeys is like ascend, but visits only the keys and does not read values.
 func ascendKeys(m *memtable, b *base, first, last command.Bound, limit int, reserve func(int) bool, fn func(string)) error {
 	if limit == 0 {
 		return nil

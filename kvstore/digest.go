@@ -10,18 +10,19 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Digest is the content digest: the sum, modulo 2^128, of a hash per entry. The
-// empty content has the zero Digest.
+// Digest is a content digest: the sum, modulo 2^128, of the hashes of all entries. The digest of an
+// empty store is zero.
 type Digest = tree.Digest
 
-// contentSum is the content digest as nodes exchange it: a hash of the number of keys, of d, and
-// of the rest: the totals of the second tree, if there is one, and the encoded policy, if there are users.
+// contentSum returns the content digest in the form that nodes exchange: a hash of the key count, d
+// and rest. The rest argument contains the totals of the MVCC tree, if there is one, followed by
+// the encoded policy, if there are users.
 func contentSum(keys uint64, d Digest, rest []byte) [16]byte {
 	sum := sha256.Sum256(append(appendTotals(nil, tree.Totals{Keys: keys, Sum: d}), rest...))
 	return [16]byte(sum[:16])
 }
 
-// totalsBytes is the length of what appendTotals appends.
+// totalsBytes is the encoded size of a tree.Totals.
 const totalsBytes = 3 * 8
 
 func appendTotals(b []byte, t tree.Totals) []byte {
@@ -44,48 +45,51 @@ func contentDigest(root *tree.Root) core.Digest {
 	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), rest)}
 }
 
-// maxScratch is the largest buffer that is kept between uses, in bytes.
+// maxScratch is a size in bytes that exceeds chainBuffer. Only tests use it, to build large values.
 const maxScratch = 64 << 10
 
-// chainBuffer is how many bytes are buffered before they are hashed. A larger buffer is no
-// faster.
+// chainBuffer is the number of bytes that are buffered before they are hashed. A larger buffer does
+// not improve performance.
 const chainBuffer = 8 << 10
 
-// Chain is the apply chain after some instance.
+// Chain is a value of the apply chain, the running hash of all applied instances and their results.
 type Chain [sha256.Size]byte
 
-// String prints all of it in hex.
+// String returns the full hash in hexadecimal.
 func (c Chain) String() string { return hex.EncodeToString(c[:]) }
 
-// digest returns the chain after instance i in the form that nodes exchange.
+// digest converts c, the apply chain after instance i, to the form that nodes exchange.
 func (c Chain) digest(i core.Instance) core.Digest {
 	return core.Digest{Instance: i, Kind: core.DigestChain, Sum: [16]byte(c[:16])}
 }
 
-// chainHasher computes the apply chain. Per instance it is SHA-256 of
+// chainHasher computes the apply chain, the running hash of all applied instances and their
+// results. For each instance, the new value is the SHA-256 of
 //
 //	previous chain, instance u64, count u32, then per update
 //	length u32, encoded update, code u32, length u32, message,
 //	0 u8 | 1 u8 length u32 value, count u64
 //
-// with little-endian numbers. A control entry has count 0, then length u32 and
-// the value.
+// with little-endian numbers. A control entry has count 0, followed by its length as u32 and its
+// value.
 //
-// From version 2 of the cluster on only the length of a result's value is hashed, not its
-// bytes: a short update may give a large one. The digests of the content cover those.
-// The message of a denial, or of a change of users that failed, counts as empty.
-// Of a revised update the chain has summaryOf, without the text of a refusal.
+// From cluster version 2 on, only the length of a result's value is hashed, because a short update
+// can return a large value. The content digests cover the bytes of such values.
+//
+// The message of an authorization failure or of a failed user change is hashed as the empty string.
+// For an MVCC update, the result of summaryOf is hashed, without the message if the request was
+// rejected.
 type chainHasher struct {
 	value Chain
 	hash  hash.Hash
-	buf   []byte // bytes that are not hashed yet
+	buf   []byte // bytes that have not been hashed yet
 }
 
 func newChainHasher() chainHasher { return chainHasher{hash: sha256.New()} }
 
 func (c *chainHasher) begin(i core.Instance, updates int) {
 	c.hash.Reset()
-	if c.buf == nil { // many stores are only opened and read
+	if c.buf == nil { // allocated lazily, because many stores are only opened for reading
 		c.buf = make([]byte, 0, chainBuffer)
 	}
 	c.buf = append(c.buf[:0], c.value[:]...)
@@ -93,8 +97,8 @@ func (c *chainHasher) begin(i core.Instance, updates int) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(updates))
 }
 
-// hashUpdate hashes an update and its outcome. If whole is set it hashes value, the bytes of the
-// outcome's value; otherwise only their length.
+// hashUpdate hashes an update and its outcome. If whole is true, it includes value, which holds the
+// bytes returned by the update. Otherwise it includes only their length.
 func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, value []byte, whole bool) {
 	c.hashBytes(update)
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(o.Code))
@@ -111,16 +115,17 @@ func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, valu
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, uint64(o.Count))
 }
 
-// maxChainedText is the longest text of a failure in the chain before version 2, in bytes.
+// maxChainedText is the maximum length, in bytes, of a failure message in the apply chain before
+// cluster version 2.
 const maxChainedText = 1 << 20
 
-// chainsValues reports whether the chain covers the values and long failure texts of a batch's
-// results, as it does before version 2. The batch's own kind decides, not the cluster's present
-// version, so that a replay gives the same chain on every node.
+// chainsValues reports whether the apply chain includes the result values and long failure messages
+// of a batch, as it did before cluster version 2. This depends on the batch's own format rather
+// than the current cluster version, so that a replay produces the same hash on every node.
 func chainsValues(batch core.Value) bool { return batch.Kind() == core.KindBatch }
 
-// hashBytes hashes the length of b and b. A large b bypasses the buffer. Enough of the buffer
-// stays free for the fixed fields between two calls.
+// hashBytes hashes b, preceded by its length. A large b bypasses the buffer. The buffer always
+// keeps enough free space for the fixed-size fields that are appended between two calls.
 func (c *chainHasher) hashBytes(b []byte) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(len(b)))
 	if len(c.buf)+len(b)+32 <= cap(c.buf) {

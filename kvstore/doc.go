@@ -1,8 +1,7 @@
-// Package kvstore is the state machine: it executes chosen updates in order, writes
-// checkpoints of what they made to a file, and publishes immutable views for
-// readers.
+// Package kvstore implements the replicated state machine. It executes chosen updates in log order,
+// writes checkpoints of the resulting state to a file, and publishes immutable views for readers.
 //
-// # Picture
+// # Overview
 //
 //	Apply(i, value) -> decode -> txn -> results -> apply chain
 //	                              | write
@@ -15,89 +14,92 @@
 //	               |              v
 //	               +-----> tree (kvstore/tree)   -> Export -> a peer's Import
 //
-// A [Store] is deterministic (the same values give the same results, chain,
-// contents and freeze points on every node) and total: whatever bytes an instance
-// holds, Apply gives one result per update and goes on. What fails changes
-// nothing: a sequence, however deep its failing step, and a user function. Only at a call of a
-// function that this build lacks it stops, since other nodes have executed that.
+// A [Store] is deterministic: the same log produces the same results, digests, contents and freeze
+// points on every node. Apply accepts any bytes as the value of an instance and returns one result
+// per update. A failed update changes nothing. This includes user functions, and sequences that
+// fail in a deeply nested step. The only input that stops the store is a call to a user function
+// that is missing from this binary, because other nodes have executed that call.
 //
 // # Memtables
 //
-// A memtable holds entries (a value or a tombstone per key) and prefix tombstones, over the
-// older state "below" it. A prefix tombstone knows how many keys it hides, so deleting a
-// prefix doesn't visit the keys in the tree. An entry records whether it shadows a key below,
-// or leaves that unresolved until keys are counted, so a set reads nothing. The entries lie in a
-// copy-on-write B+tree (package memtree).
+// A memtable is an overlay on an older, underlying state. It holds entries (a value or a tombstone
+// per key) and prefix tombstones. A prefix tombstone records how many keys it hides, so deleting a
+// prefix does not visit the keys in the tree. An entry records whether it shadows an underlying
+// key. A set leaves this unresolved until keys are counted, so that it needs no read. The entries
+// are stored in a copy-on-write B+tree (package memtree).
 //
-// A freeze makes the mutable memtable immutable and begins a new one. When the checkpoint of
-// the immutable memtable is done, the new tree replaces it and the old tree. The visible
-// content stays the same, so this may happen in the middle of an Apply.
+// A freeze makes the mutable memtable immutable and starts a new one. When the checkpoint of the
+// immutable memtable completes, the new tree replaces both that memtable and the old tree. The
+// visible content stays the same, so this may happen in the middle of an Apply.
 //
 // # Checkpoints
 //
-// A freeze point is an instance at which every node freezes, because the counters of writes
-// have reached their limit or the master has proposed a checkpoint. The store's owner, the
-// node's loop, gets the checkpoint's work in slices (NextSlice), runs each on any goroutine,
-// and hands it back (FinishSlice).
-// Between checkpoints the slices free pages and shrink the file.
-// After a restart the store is at its newest checkpoint, and the log brings the
-// rest.
+// A freeze point is an instance at which every node freezes its memtable, because the write
+// counters have reached their limit or the master has proposed a checkpoint. The store's owner,
+// which is the node's event loop, obtains the checkpoint work in bounded slices (NextSlice), runs
+// each slice on any goroutine, and returns it (FinishSlice). Between checkpoints, slices free pages
+// and shrink the file. After a restart the store opens at its newest checkpoint, and the later
+// instances are replayed from the log.
 //
-// A checkpoint is also what another node can install: an Export gives its entries
-// in chunks, an Import builds a file of them beside the present one.
+// A checkpoint also serves as a snapshot for another node. An Export returns its entries in chunks,
+// and an Import builds a new file from them next to the current store file.
 //
 // # Cost
 //
-// The cost of an update depends on its own size, not on what is stored. A stored value is read
-// only to compare it with one of the same length. Results are built only if a client waits for
-// them, and a large one is read when it is sent ([Pending]). Updates walk through a stretch of
-// deleted keys only once (emptyRanges), and count the keys under a prefix by blocks (rangeSums).
+// The cost of an update depends on its own size, not on the size of the stored data. A stored value
+// is read only to compare it with a value of the same length. Results are built only if a client is
+// waiting for them, and a large result is read when it is sent ([Pending]). Updates scan a run of
+// deleted keys only once (emptyRanges), and count the keys under a prefix using cached block sums
+// (rangeSums).
 //
 // # Views
 //
-// A [View] never changes and may be read from many goroutines. It is reference-counted: as
-// long as it is retained, the pages of its tree are not used again. Taking one
-// copies nothing, but makes the next updates copy the nodes that they touch.
+// A [View] is immutable and safe for concurrent use. It is reference-counted, and the pages of its
+// tree are not reused while it is retained. Creating a view copies nothing, but later updates must
+// copy the memtable nodes that they modify.
 //
-// # Watchers
+// # Watches
 //
-// Each write to the mutable memtable that has an effect is noted in the store's history (package changefeed),
-// so a refused update leaves no note. A restart, a snapshot and a reset begin the history anew.
+// Each effective write to the mutable memtable is recorded in the store's change feed (package
+// changefeed), so a rejected update produces no change. A restart, a snapshot installation and a
+// reset all clear the change feed.
 //
 // # Users
 //
-// The users and their roles (package auth) are part of the state. An update is checked when it
-// is applied, a query against the policy of its view. Checkpoints and snapshots hold the policy,
-// backups don't.
+// Users and their roles (package auth) are part of the state. An update is authorized when it is
+// applied, and a query is authorized against the policy of its view. Checkpoints and snapshots
+// contain the policy. Backups do not.
 //
-// # The revised key space
+// # The MVCC store
 //
-// Once the feature "revisions" is enabled there is a second map, made like the first, whose tree is the
-// file's second. Package mvcc keeps all that etcd's clients see in it. Freezes, checkpoints, snapshots
-// and content digests cover both maps. A command.MVCCUpdate is executed on it, [View.MVCC] reads it, and
-// package lessor ends its leases and compacts it. While the feature is off, no byte differs from those of a
-// build without it.
+// Enabling the feature "revisions" adds a second map, which has the same structure as the first and
+// is stored in the second tree of the file. Package mvcc keeps the etcd key space in this map.
+// Freezes, checkpoints, snapshots and content digests cover both maps. A command.MVCCUpdate writes
+// to the MVCC store, [View.MVCC] reads it, and package lessor expires its leases and compacts it.
+// While the feature is disabled, the store writes exactly the same bytes as a version without the
+// feature.
 //
 // # Digests
 //
-// The apply chain hashes (previous chain, instance, updates, results) per
-// instance: two nodes with the same chain executed the same history with the
-// same outcome. The content digest is a sum over the entries, so it does not
-// depend on the history: two nodes with the same content have the same digest. The
-// tree computes it, per subtree, when it writes a checkpoint. Nodes exchange and
-// compare both. They guard against faults and bugs, not against crafted collisions.
+// The apply chain is a running hash of (previous hash, instance, updates, results) for each
+// instance. Two nodes with the same apply chain have executed the same history with the same
+// results. The content digest is a sum over the entries, so two nodes with the same content have
+// the same digest regardless of their history. The tree computes the content digest per subtree
+// when it writes a checkpoint. Nodes exchange and compare both digests. The digests detect faults
+// and bugs, but not deliberately crafted collisions.
 //
 // # Reading order
 //
-//   - The store: store.go, bind.go (which log it belongs to).
-//   - A write: admit.go, apply.go, txn.go (all or nothing), execute.go (each kind of update),
-//     call.go (user functions), pending.go (results).
-//   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable
-//     over the tree), rangesums.go.
-//   - A read: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
-//   - Both: users.go (what the caller may do).
-//   - The revised key space: revisions.go (the gate, updates, roles), revisedmap.go (the second map), restore.go.
+//   - The store: store.go, bind.go (association with a log directory).
+//   - Writes: admit.go, apply.go, txn.go (atomicity), execute.go (each kind of update), call.go
+//     (user functions), pending.go (results).
+//   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable over
+//     the tree), rangesums.go.
+//   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
+//   - Authorization of reads and writes: users.go.
+//   - The MVCC store: revisions.go (feature gate, updates, authorization), mvccmap.go (the second
+//     map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, copy.go (backups and head.db).
-//   - Figures and the need for disk space: stats.go.
+//   - Statistics and disk space estimates: stats.go.
 package kvstore

@@ -8,14 +8,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// emptyRanges caches ranges that have no visible key, but may have many tombstones. The first
-// walk through a range records it, and later walks jump over it. ends maps the first key of each
-// range to its exclusive end; no two ranges overlap.
+// emptyRanges caches key ranges that contain no live key but may contain many tombstones. The first
+// scan through such a range records it, and later scans jump over it.
 type emptyRanges struct {
+	// ends maps the first key of each range to its exclusive upper bound. The ranges do not
+	// overlap.
 	ends btree.Map[string, tree.Bound]
 }
 
-// end returns the end of the range that contains key, if there is one.
+// end returns the upper bound of the cached range that contains key, if there is one.
 func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
 	if s.ends.Len() == 0 {
 		return end, false
@@ -28,9 +29,12 @@ func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
 	return end, inside
 }
 
-// add notes that nothing is visible from a key up to a bound.
+// add records that the range [from, to) contains no live key, merging it with cached ranges that it
+// overlaps or touches.
 func (s *emptyRanges) add(from string, to tree.Bound) {
-	from, to.Key = strings.Clone(from), strings.Clone(to.Key) // keys lie many to a block of memory
+	// Clone the keys, so that the cache does not pin the large memory blocks that they point into.
+	from = strings.Clone(from)
+	to.Key = strings.Clone(to.Key)
 	s.ends.Descend(from, func(key string, e tree.Bound) bool {
 		if !e.Some || from <= e.Key {
 			from = key
@@ -54,8 +58,8 @@ func (s *emptyRanges) add(from string, to tree.Bound) {
 	s.ends.Set(from, to)
 }
 
-// splitAt removes a key that has become visible from its range. Otherwise walks would miss the
-// key.
+// splitAt removes key from the cached range that contains it. It must be called whenever a key is
+// set, or later scans would skip that key.
 func (s *emptyRanges) splitAt(key string) {
 	if s.ends.Len() == 0 {
 		return

@@ -1,18 +1,26 @@
 package kvstore
 
-// entry is a memtable's record for one key: flags and the place of the value in the arena. It is
-// one word without a pointer, so that millions of them cost the garbage collector nothing. Zero
-// means no entry.
+// entry is a memtable's record for one key. It packs flags and the location of the value in the
+// arena into one word without pointers, so that the garbage collector does not have to scan
+// millions of entries. The zero value means that there is no entry.
 //
 //	bit 0 present | 1 deleted | 2 shadows | 3 unresolved | 4 whole block | 5..17 length | 18..33 offset | 34.. block
 type entry uint64
 
 const (
-	entryPresent    entry = 1 << iota // set in every entry, so that none is zero
-	entryDeleted                      // a tombstone: the key is visible below, and removed here
-	entryShadows                      // the key is also visible below, and no prefix tombstone hides it
-	entryUnresolved                   // it is unknown whether the key is visible below
-	entryWholeBlock                   // the value is a block of its own; length and offset are unused
+	// entryPresent is set in every entry, so that no entry is zero.
+	entryPresent entry = 1 << iota
+	// entryDeleted marks a tombstone for a key that exists in the underlying state.
+	entryDeleted
+	// entryShadows is set if the key also exists in the underlying state and no prefix tombstone
+	// hides it there.
+	entryShadows
+	// entryUnresolved is set if the key has not been looked up in the underlying state, so it is
+	// unknown whether the entry adds a key or overwrites one.
+	entryUnresolved
+	// entryWholeBlock is set if the value occupies a whole block. The length and offset bits are
+	// then unused.
+	entryWholeBlock
 )
 
 const (
@@ -28,7 +36,8 @@ func (e entry) deleted() bool    { return e&entryDeleted != 0 }
 func (e entry) shadows() bool    { return e&entryShadows != 0 }
 func (e entry) unresolved() bool { return e&entryUnresolved != 0 }
 
-// netKeys is by how much the entry changes the number of visible keys.
+// netKeys returns the entry's effect on the key count: -1 for a tombstone, 0 for an overwrite, and
+// 1 for a new key.
 func (e entry) netKeys(key string, below lookup) (int, error) {
 	switch {
 	case e.deleted():
@@ -46,11 +55,11 @@ func (e entry) netKeys(key string, below lookup) (int, error) {
 	}
 }
 
-// valueBlocks hold the values of a memtable. Blocks are only appended, and written only where no
-// entry points yet, so views may read a copy of the slice without a lock.
+// valueBlocks holds the values of a memtable. Blocks are only appended, and bytes that an entry
+// refers to are never modified, so views can read a copy of the slice without locking.
 type valueBlocks [][]byte
 
-// of returns an entry's value, which nobody may change.
+// of returns the value of e. The caller must not modify it.
 func (v valueBlocks) of(e entry) []byte {
 	if e.deleted() {
 		return nil

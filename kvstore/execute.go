@@ -7,8 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// execute executes an update or a step of a sequence. It doesn't return the previous value of a
-// TestAndSet or Replace: steps don't need it, and run handles those at the top level.
+// execute executes an update or one step of a sequence. It does not return the previous value for
+// TestAndSet or Replace, because steps do not need it and txn.run handles these updates at the top
+// level.
 func (t *txn) execute(u command.Update) command.Result {
 	switch u := u.(type) {
 	case command.Set:
@@ -67,7 +68,7 @@ func (t *txn) testAndSet(u command.TestAndSet) (before tree.Value, some bool) {
 	return before, some
 }
 
-// store stores the value, or removes the key for none.
+// store sets key to wanted, or deletes key if wanted is None.
 func (t *txn) store(key string, wanted command.Option) {
 	if wanted.Some {
 		t.set(key, wanted.Bytes)

@@ -13,21 +13,22 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// A snapshot is logical: its entries in ascending order, so that the receiver
-// builds a dense file of its own.
+// manifest describes a snapshot. A snapshot is a logical copy of the store: it lists the entries in
+// ascending key order, and the receiver builds its own compact file from them.
 //
-// Manifest, little-endian; the meta's incarnation is zero:
+// The manifest is encoded in little-endian byte order. The incarnation in its meta field is zero.
 //
 //	+---------+----------+------+--------+--------+---------+-------+--------+--------+
 //	| version | instance | keys | sum hi | sum lo | meta    | meta  | policy | CRC32C |
 //	|   u8    |   u64    | u64  |  u64   |  u64   | len u16 | bytes | bytes  |  u32   |
 //	+---------+----------+------+--------+--------+---------+-------+--------+--------+
 //
-// The version is 1 if the policy is empty, else 2. With the revised key space it is 3: keys and sum of
-// the second tree stand before the policy, and each key in a chunk has one byte in front, which says
-// its tree. So the snapshot is still one ascending list, and a key still says where to resume.
+// The version is 1 if the policy is empty, 2 if it is not, and 3 if the MVCC store is enabled. In
+// version 3, the key count and sum of the MVCC tree precede the policy, and each key in a chunk is
+// prefixed with one byte that identifies its tree. The snapshot thus remains a single sorted list,
+// and a transfer can still be resumed from a key.
 //
-// Chunk; its CRC covers what comes after it:
+// The entries are sent in chunks. The CRC covers the rest of the chunk.
 //
 //	+--------+-------+----------------------------------------------------+
 //	| CRC32C | count | per entry: key length u32, value length u32, bytes |
@@ -38,21 +39,22 @@ type manifest struct {
 	keys    uint64
 	sum     Digest
 	meta    meta
-	policy  []byte       // auth.Policy, encoded
-	second  *tree.Totals // nil: there is one tree
+	policy  []byte       // encoded auth.Policy
+	second  *tree.Totals // totals of the MVCC tree, or nil if there is none
 }
 
-// What keys begin with in a snapshot of two trees.
+// In a snapshot that contains two trees, each key is prefixed with the tag of its tree.
 const (
 	firstTreeTag  = "\x00"
 	secondTreeTag = "\x01"
 )
 
-const twoTreesManifest = 3 // its version
+// twoTreesManifest is the manifest version of a snapshot that includes the MVCC tree.
+const twoTreesManifest = 3
 
 var (
-	errManifest = errors.New("kvstore: malformed manifest of a snapshot")
-	errChunk    = errors.New("kvstore: malformed chunk of a snapshot")
+	errManifest = errors.New("kvstore: malformed snapshot manifest")
+	errChunk    = errors.New("kvstore: malformed snapshot chunk")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
@@ -90,7 +92,7 @@ func (m *manifest) encode() []byte {
 func decodeManifest(b []byte) (manifest, error) {
 	le := binary.LittleEndian
 	if len(b) < manifestHeader+4 {
-		return manifest{}, fmt.Errorf("%w: %d bytes", errManifest, len(b))
+		return manifest{}, fmt.Errorf("%w: too short (%d bytes)", errManifest, len(b))
 	}
 	body := b[:len(b)-4]
 	if crc32.Checksum(body, castagnoli) != le.Uint32(b[len(body):]) {
@@ -98,7 +100,7 @@ func decodeManifest(b []byte) (manifest, error) {
 	}
 	metaEnd := manifestHeader + int(le.Uint16(body[manifestHeader-2:]))
 	if metaEnd > len(body) {
-		return manifest{}, fmt.Errorf("%w: meta state cut short", errManifest)
+		return manifest{}, fmt.Errorf("%w: truncated metadata", errManifest)
 	}
 	first := readTotals(body[9:])
 	rest := body[metaEnd:]
@@ -121,7 +123,7 @@ func decodeManifest(b []byte) (manifest, error) {
 	return m, nil
 }
 
-// export is a checkpoint that is read for a peer.
+// export implements core.Export. It reads a checkpoint in chunks, for example to send it to a peer.
 type export struct {
 	root        *tree.Root
 	file        *file
@@ -138,7 +140,8 @@ func (s *Store) Export() core.Export {
 	root := o.file.tree.Root()
 	m, err := decodeMeta(root.Meta().State)
 	if err != nil {
-		panic(fmt.Sprintf("kvstore: own meta state: %v", err)) // it was decoded or written by this process
+		// unreachable, because this process decoded or wrote the metadata
+		panic(fmt.Sprintf("kvstore: cannot decode the metadata of the open store file: %v", err))
 	}
 	m.incarnation = core.Incarnation{}
 	o.file.views.Add(1)
@@ -165,12 +168,15 @@ func (e *export) Close() {
 func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
 	w := chunkWriter{chunk: make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), last: after, limit: limit, lowestKey: string(after)}
 	if !begin {
-		w.lowestKey += "\x00" // the first key above it
+		w.lowestKey += "\x00" // the immediate successor of the last key sent
 	}
 	if e.manifest.second == nil {
 		done, err = w.fill(e.root, "")
-	} else if done, err = w.fill(e.root, firstTreeTag); done && err == nil {
-		done, err = w.fill(e.root.Second(), secondTreeTag)
+	} else {
+		done, err = w.fill(e.root, firstTreeTag)
+		if done && err == nil {
+			done, err = w.fill(e.root.Second(), secondTreeTag)
+		}
 	}
 	if err != nil {
 		e.failedReads.Add(1)
@@ -180,19 +186,20 @@ func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, 
 	return w.chunk, w.last, done, nil
 }
 
-// chunkWriter fills one chunk.
+// chunkWriter encodes entries into one snapshot chunk.
 type chunkWriter struct {
-	lowestKey   string // the lowest key that it may hold
+	lowestKey   string // inclusive lower bound for the keys in this chunk
 	limit       int
 	chunk, last []byte
 	count       uint32
 }
 
-// fill adds the entries of a tree, each key behind the tag, and reports whether it has come to their end.
+// fill appends entries from root until the chunk is full, prefixing each key with tag. It reports
+// whether it reached the end of the tree.
 func (w *chunkWriter) fill(root *tree.Root, tag string) (done bool, err error) {
 	from, inside := strings.CutPrefix(max(w.lowestKey, tag), tag)
 	if !inside {
-		return true, nil // earlier chunks had all of this tree
+		return true, nil // earlier chunks covered this whole tree
 	}
 	c := root.Cursor()
 	at := c.SeekGE(from)
@@ -218,14 +225,14 @@ func appendEntry(chunk, key, value []byte) []byte {
 	return append(append(chunk, key...), value...)
 }
 
-// finishChunk fills in the chunk's header: count and checksum.
+// finishChunk writes the entry count and the checksum into the chunk's header.
 func finishChunk(chunk []byte, count uint32) {
 	binary.LittleEndian.PutUint32(chunk[4:], count)
 	binary.LittleEndian.PutUint32(chunk, crc32.Checksum(chunk[4:], castagnoli))
 }
 
-// eachEntry calls fn with the entries of a chunk until one gives an error; values
-// are slices of the chunk.
+// eachEntry calls fn for each entry of the chunk b, and stops at the first error. The values passed
+// to fn alias b.
 func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 	le := binary.LittleEndian
 	if len(b) < chunkHeader || crc32.Checksum(b[4:], castagnoli) != le.Uint32(b) {
@@ -234,13 +241,13 @@ func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 	rest := b[chunkHeader:]
 	for range le.Uint32(b[4:]) {
 		if len(rest) < entryHeader {
-			return fmt.Errorf("%w: entry cut short", errChunk)
+			return fmt.Errorf("%w: truncated entry", errChunk)
 		}
 		keyLen := uint64(le.Uint32(rest))
 		valueLen := uint64(le.Uint32(rest[4:]))
 		rest = rest[entryHeader:]
 		if keyLen+valueLen > uint64(len(rest)) {
-			return fmt.Errorf("%w: entry cut short", errChunk)
+			return fmt.Errorf("%w: truncated entry", errChunk)
 		}
 		if err := fn(string(rest[:keyLen]), rest[keyLen:keyLen+valueLen]); err != nil {
 			return err
@@ -248,16 +255,17 @@ func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 		rest = rest[keyLen+valueLen:]
 	}
 	if len(rest) > 0 {
-		return fmt.Errorf("%w: %d bytes behind its entries", errChunk, len(rest))
+		return fmt.Errorf("%w: %d trailing bytes after the entries", errChunk, len(rest))
 	}
 	return nil
 }
 
-// checkChunk verifies a chunk's format and that its keys ascend, from above last if some is set.
+// checkChunk verifies that a chunk is well formed and that its keys are in ascending order. If some
+// is true, the keys must also be greater than last.
 func checkChunk(b []byte, last string, some bool) error {
 	return eachEntry(b, func(key string, _ []byte) error {
 		if some && key <= last {
-			return fmt.Errorf("%w: key %.40q comes after %.40q", errChunk, key, last)
+			return fmt.Errorf("%w: key %.40q is out of order after %.40q", errChunk, key, last)
 		}
 		last = key
 		some = true

@@ -22,8 +22,8 @@ func TestChunk_MalformedEntriesAreRefused(t *testing.T) {
 	all := func(string, []byte) error { return nil }
 	require.NoError(t, eachEntry(seal(1, 1, 0, 0, 0, 1, 0, 0, 0, 'k', 'v'), all))
 	for want, b := range map[string][]byte{ // every case stands alone
-		"entry cut short":            seal(1, 1, 0, 0, 0),
-		"2 bytes behind its entries": seal(0, 'x', 'y'),
+		"truncated entry":                    seal(1, 1, 0, 0, 0),
+		"2 trailing bytes after the entries": seal(0, 'x', 'y'),
 	} {
 		err := eachEntry(b, all)
 		require.ErrorIs(t, err, errChunk)
@@ -42,9 +42,9 @@ func TestManifest_MalformedMetaIsRefused(t *testing.T) {
 		return b
 	}
 	for want, b := range map[string][]byte{ // every case stands alone
-		"cut short": spoiled(manifestHeader-2, good[manifestHeader-2]+1),
-		"version 0": spoiled(manifestHeader, 0),
-		"flags 0x8": spoiled(manifestHeader+1, 0x80),
+		"truncated metadata": spoiled(manifestHeader-2, good[manifestHeader-2]+1),
+		"version 0":          spoiled(manifestHeader, 0),
+		"flags 0x8":          spoiled(manifestHeader+1, 0x80),
 	} {
 		_, err := decodeManifest(b)
 		require.ErrorIs(t, err, errManifest)
@@ -101,7 +101,7 @@ func TestProgress_NamesWhatRuns(t *testing.T) {
 	require.Equal(t, uint64(4), s.Stats().Keys)
 }
 
-// A store in memory has no file to need room for, and can be set aside as well.
+// A store in memory has no file that needs free space, and can be set aside as well.
 func TestMemoryStore_CanBeSetAside(t *testing.T) {
 	s := New(Options{})
 	require.NoError(t, s.Bind(core.Incarnation{5}))
@@ -115,7 +115,7 @@ func TestMemoryStore_CanBeSetAside(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// A checkpoint under way ends with the file that it writes.
+// A running checkpoint ends with the file that it writes.
 func TestReset_AbandonsARunningCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 4, CheckpointBytes: 1 << 30})

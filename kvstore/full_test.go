@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// A store on a disk that has as much room as the replica wants before it even refuses
-// growth (judgeSpace: Need and a segment of 64 MiB), from which keys are deleted.
+// A store on a disk that has as much free space as the replica wants before it even refuses
+// growth (Need and a segment of 64 MiB), from which keys are deleted.
 func TestFull_DeletesFreeADisk(t *testing.T) {
 	t.Run("keys", func(t *testing.T) {
 		deletesFreeADisk(t, func(k string) command.Update { return command.Delete{Key: k} })
@@ -24,8 +24,8 @@ func TestFull_DeletesFreeADisk(t *testing.T) {
 	})
 }
 
-// nearlyFull returns a store on a disk that has as much room as the replica wants before
-// it refuses growth (judgeSpace: Need and a segment).
+// nearlyFull returns a store on a disk that has as much free space as the replica wants before
+// it refuses growth (Need and a segment).
 func nearlyFull(t *testing.T, segment int64) (*simdisk.Mem, *Store) {
 	const n = fullKeys
 	d := simdisk.NewMem(300 << 20)
@@ -90,7 +90,7 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 	}
 	free, _ := d.Free()
 	t.Logf("%d checkpoints, free %d MB", s.Stats().Checkpoints, free>>20)
-	require.Zero(t, full, "the checkpoint never finds room: %+v", s.Stats().Tree)
+	require.Zero(t, full, "the checkpoint never finds enough free space: %+v", s.Stats().Tree)
 }
 
 // What is deleted comes back to a disk that needs it, also if it is less than a quarter.

@@ -9,18 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// snapshotImport installs a snapshot: it builds a second file from the entries of a peer's
-// checkpoint, and finally renames it over the store file.
+// snapshotImport implements core.Import. It builds a temporary file from the entries of a peer's
+// checkpoint, and then renames that file over the store file.
 type snapshotImport struct {
 	manifest manifest
 	builder  *tree.Builder
 	lastKey  string
-	begun    bool // lastKey is valid
-	finished bool // the rename is durable: a restart finds the new file
+	begun    bool // true once lastKey is valid
+	finished bool // true once the rename is durable
 }
 
-// errMemory is given for what a store in memory can't do.
-var errMemory = errors.New("kvstore: a store in memory takes no snapshot")
+// errMemory is returned by Import for an in-memory store.
+var errMemory = errors.New("kvstore: cannot install a snapshot into an in-memory store")
 
 // Import implements core.StateMachine.
 func (s *Store) Import(manifest []byte) (core.Import, error) {
@@ -45,7 +45,7 @@ func (i *snapshotImport) Instance() core.Instance { return i.manifest.applied }
 // After implements core.Import.
 func (i *snapshotImport) After() (last []byte, begin bool) { return []byte(i.lastKey), !i.begun }
 
-// Add implements core.Import. It checks the whole chunk first, so a malformed chunk adds
+// Add implements core.Import. It validates the whole chunk first, so a malformed chunk adds
 // nothing.
 func (i *snapshotImport) Add(chunk []byte) error {
 	if err := checkChunk(chunk, i.lastKey, i.begun); err != nil {
@@ -73,7 +73,7 @@ func (i *snapshotImport) addEntry(key string, value []byte) error {
 		return i.builder.Add(key, value)
 	}
 	if strings.HasPrefix(key, secondTreeTag) {
-		if err := i.builder.TurnToSecond(); err != nil {
+		if err := i.builder.BeginSecondTree(); err != nil {
 			return err
 		}
 	}
@@ -95,18 +95,18 @@ func (i *snapshotImport) Finish() error {
 	return nil
 }
 
-// Abort implements core.Import. If the partial file can't be removed, the next Open removes it.
+// Abort implements core.Import. If the partial file cannot be removed, the next Open removes it.
 func (i *snapshotImport) Abort() {
 	if !i.finished {
 		_ = i.builder.Abort()
 	}
 }
 
-// Adopt implements core.StateMachine. Existing views go on reading the old file.
+// Adopt implements core.StateMachine. Existing views continue to read the old file.
 func (s *Store) Adopt(i core.Import) error {
 	in := i.(*snapshotImport)
 	if !in.finished {
-		panic("kvstore: a snapshot is adopted that isn't in place")
+		panic("kvstore: Adopt called with an unfinished snapshot import")
 	}
 	t, err := tree.Open(s.opts.Disk, s.opts.Path, s.opts.tree())
 	if err != nil {
@@ -116,6 +116,8 @@ func (s *Store) Adopt(i core.Import) error {
 	if err := s.load(t); err != nil {
 		return err
 	}
-	_ = s.closeRetired() // now, not at the next slice: it may be as large as the new one
+	// Close the old file now rather than at the next checkpoint slice, because it may use as much
+	// disk space as the new one.
+	_ = s.closeRetired()
 	return nil
 }

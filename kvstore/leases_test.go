@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
 
-func newRevisedCluster(t *testing.T, r lessor.Retention) *testCluster {
+func newMVCCCluster(t *testing.T, r lessor.Retention) *testCluster {
 	c := newTestCluster(t, 3, 0, Options{Revisions: r})
 	require.NoError(t, c.submit(enableRevisions).Err)
 	return c
@@ -74,7 +74,7 @@ func (c *testCluster) lastsFor(since core.Time) time.Duration {
 }
 
 func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{})
+	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 5})
 	c.revise(mvcc.Put{Key: "k", Lease: 1})
 	require.True(t, c.consult(lessor.KeepAlive{ID: 1}).Lease.Renewed)
@@ -98,7 +98,7 @@ func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
 }
 
 func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{})
+	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 10})
 	c.consult(lessor.KeepAlive{ID: 1})
 	c.pass(8 * time.Second)
@@ -120,7 +120,7 @@ func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 
 // The last Tick before the change comes right after the grant.
 func TestLease_NeverRenewedIsNotShortenedByANewMaster(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{})
+	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 100})
 	c.pass(900 * time.Millisecond)
 	granted := c.now
@@ -131,8 +131,8 @@ func TestLease_NeverRenewedIsNotShortenedByANewMaster(t *testing.T) {
 	require.GreaterOrEqual(t, c.consult(lessor.TimeToLive{ID: 2}).Remaining, 5*time.Second-used)
 }
 
-func TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{})
+func TestLease_AKeepAliveWaitsForTheExpireThatIsInFlight(t *testing.T) {
+	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
 	c.consult(lessor.KeepAlive{ID: 1})
 	m := c.master()
@@ -145,7 +145,7 @@ func TestLease_AKeepAliveWaitsForTheExpireThatIsUnderWay(t *testing.T) {
 
 // The others have accepted an Expire when its master is cut off. The next one knows so only at its barrier.
 func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{})
+	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
 	c.consult(lessor.KeepAlive{ID: 1})
 	clear(c.answers)
@@ -169,7 +169,7 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 	answered, ended := 0, 0
 	for seed := range uint64(6) {
-		rng, c := rand.New(rand.NewPCG(seed, 9)), newRevisedCluster(t, lessor.Retention{})
+		rng, c := rand.New(rand.NewPCG(seed, 9)), newMVCCCluster(t, lessor.Retention{})
 		holders := make([]holder, 12)
 		for range 4000 {
 			c.disturb(rng)
@@ -266,7 +266,7 @@ func (h *holder) hear(a replica.Response) {
 // Limit: leases that end in one update
 func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 	const leases, keysEach = 3000, 2
-	c := newRevisedCluster(t, lessor.Retention{})
+	c := newMVCCCluster(t, lessor.Retention{})
 	m := c.master()
 	for id := range int64(leases) {
 		m.Submit(replica.Request{Update: command.Encode(envelope(mvcc.Grant{ID: 1 + id, TTL: 5}))})
@@ -284,7 +284,7 @@ func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 }
 
 func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
-	c := newRevisedCluster(t, lessor.Retention{Age: 40 * time.Second})
+	c := newMVCCCluster(t, lessor.Retention{Age: 40 * time.Second})
 	began := c.now
 	c.revise(mvcc.Put{Key: "k"})
 	old := c.revise(mvcc.Put{Key: "k"}).Revision
@@ -303,7 +303,7 @@ func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
 
 func TestCompaction_ByBytesOrNever(t *testing.T) {
 	for _, keep := range []int64{1000, -1} {
-		c := newRevisedCluster(t, lessor.Retention{Age: -1, Bytes: keep})
+		c := newMVCCCluster(t, lessor.Retention{Age: -1, Bytes: keep})
 		for i := range 8 {
 			r := c.revise(mvcc.Put{Key: "k", Value: make([]byte, 500)})
 			if i == 5 {

@@ -8,13 +8,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
 )
 
-// clearedDegree is the degree of the tree of prefix tombstones. Every write after a published view
-// copies its path, so small nodes win.
+// clearedDegree is the degree of the B-tree that holds prefix tombstones. Small nodes perform
+// better, because a write after a view is published must copy every node on its path.
 const clearedDegree = 16
 
-// prefixTombstone hides all keys with a prefix in the state below its memtable.
+// prefixTombstone marks all keys with a given prefix as deleted in the state underneath its
+// memtable.
 type prefixTombstone struct {
-	hiddenKeys int // how many keys with the prefix are visible below
+	hiddenKeys int // number of keys with the prefix in the underlying state
 }
 
 type (
@@ -22,30 +23,38 @@ type (
 	prefixMap = btree.Map[string, prefixTombstone]
 )
 
-// sortedMap is what entryMap and prefixMap have in common.
+// sortedMap is the read-only interface shared by entryMap and prefixMap.
 type sortedMap[V any] interface {
 	Len() int
 	GetAt(index int) (key string, value V, found bool)
 	Ascend(from string, fn func(key string, value V) bool)
 }
 
-// memtable is a sorted set of writes over an older state, which is said to lie below it. A
-// lookup tries the entries first, then the prefix tombstones (cleared), then the state below.
+// memtable is a sorted set of writes that overlays an older, underlying state. A lookup checks the
+// entries first, then the prefix tombstones in cleared, and then the underlying state.
 //
-// No cleared prefix begins with another. So only the greatest one that is not above a key can
-// cover that key.
+// No prefix in cleared starts with another prefix in cleared. Therefore a key can only be covered
+// by the greatest prefix that is less than or equal to it.
 type memtable struct {
-	entries    entryMap
-	values     valueBlocks // the blocks that the entries point into
-	cleared    prefixMap
-	keyDelta   int // keys visible here minus keys visible below, without unresolved entries
-	shadowing  int // entries whose key is known to be visible below, tombstones among them
-	tombstones int // entries of deleted keys
-	unresolved int // entries whose key may or may not be visible below
-	blobs      int // sets that need a blob in the tree, overwritten ones included
+	entries entryMap
+	values  valueBlocks // storage for the values of the entries
+	cleared prefixMap
+	// keyDelta is the net change in the key count relative to the underlying state. It excludes the
+	// entries that are counted in unresolved.
+	keyDelta int
+	// shadowing is the number of entries, including tombstones, whose key is known to exist in the
+	// underlying state.
+	shadowing int
+	// tombstones is the number of entries that mark a deleted key.
+	tombstones int
+	// unresolved is the number of entries whose key has not been looked up in the underlying state.
+	unresolved int
+	// blobs is the number of values written that are too large to be stored inline in the tree,
+	// including values that have since been overwritten.
+	blobs int
 }
 
-// lookup says whether a key is visible below a memtable.
+// lookup reports whether a key exists in the state underneath a memtable.
 type lookup func(key string) (bool, error)
 
 func newMemtable() memtable {
@@ -55,12 +64,12 @@ func newMemtable() memtable {
 // empty reports whether the memtable has neither entries nor prefix tombstones.
 func (m *memtable) empty() bool { return m.entries.Len() == 0 && m.cleared.Len() == 0 }
 
-// maxTouchedPages bounds how many pages of the tree hold what the memtable changes: one for each entry,
-// and two for each cleared prefix, at its ends.
+// maxTouchedPages returns an upper bound on the number of leaf pages that a checkpoint of m
+// rewrites: one per entry, and one at each end of every deleted prefix.
 func (m *memtable) maxTouchedPages() int { return m.entries.Len() + 2*m.cleared.Len() }
 
-// clone returns a copy-on-write copy. It takes constant time, but each later write to the
-// original copies one path.
+// clone returns a copy-on-write copy of m in constant time. Later writes to m must copy the tree
+// nodes that they modify.
 func (m *memtable) clone() memtable {
 	s := *m
 	s.entries = m.entries.Clone()
@@ -71,7 +80,7 @@ func (m *memtable) clone() memtable {
 	return s
 }
 
-// covers reports whether a prefix tombstone hides key in the state below.
+// covers reports whether a prefix tombstone hides key in the underlying state.
 func (m *memtable) covers(key string) bool {
 	if m.cleared.Len() == 0 {
 		return false
@@ -80,16 +89,18 @@ func (m *memtable) covers(key string) bool {
 	return ok
 }
 
-// covering returns the cleared prefix that key has.
+// covering returns the prefix of the prefix tombstone that covers key, if there is one.
 func (m *memtable) covering(key string) (prefix string, ok bool) {
 	m.cleared.Descend(key, func(p string, _ prefixTombstone) bool {
-		prefix, ok = p, strings.HasPrefix(key, p)
+		prefix = p
+		ok = strings.HasPrefix(key, p)
 		return false
 	})
 	return prefix, ok
 }
 
-// adjustCounts counts an entry that was added (by = 1) or removed (by = -1).
+// adjustCounts updates the memtable's counters for an entry that was added (by = 1) or removed (by
+// = -1).
 func (m *memtable) adjustCounts(e entry, by int) {
 	switch {
 	case e == 0:
@@ -106,21 +117,24 @@ func (m *memtable) adjustCounts(e entry, by int) {
 	}
 }
 
-// entryCounts classifies the entries under a prefix as the fields of memtable do. foundBelow
-// counts the unresolved entries whose key a lookup found below.
+// entryCounts holds the same counters as memtable, restricted to the entries under one prefix.
+// foundBelow is the number of unresolved entries whose key turned out to exist in the underlying
+// state.
 type entryCounts struct{ entries, shadowing, tombstones, unresolved, foundBelow int }
 
-// netKeys is by how much the entries change the number of keys that are visible: those
-// that are new, less those removed.
+// netKeys returns the net change in the key count: the number of keys added minus the number of
+// keys deleted.
 func (t entryCounts) netKeys() int { return t.resolvedNetKeys() + t.unresolved - t.foundBelow }
 
-// resolvedNetKeys is netKeys without the unresolved entries.
+// resolvedNetKeys is like netKeys, but excludes the entries that needed a lookup in the underlying
+// state.
 func (t entryCounts) resolvedNetKeys() int {
 	return t.entries - t.unresolved - t.shadowing - t.tombstones
 }
 
-// countEntries counts the entries with the prefix, from the memtable's totals where those
-// suffice. It looks up unresolved entries in key order, so that each page is read once.
+// countEntries counts the entries with the given prefix, using the memtable's totals where
+// possible. Keys that must be looked up in the underlying state are visited in order, so that each
+// page is read only once.
 func (m *memtable) countEntries(prefix string, below lookup) (t entryCounts, err error) {
 	if m.unresolved == 0 {
 		all := entryCounts{entries: m.entries.Len(), shadowing: m.shadowing, tombstones: m.tombstones}
@@ -138,7 +152,8 @@ func (m *memtable) countEntries(prefix string, below lookup) (t entryCounts, err
 		if e.unresolved() && err == nil {
 			t.unresolved++
 			var met bool
-			if met, err = below(key); met {
+			met, err = below(key)
+			if met {
 				t.foundBelow++
 			}
 		}
@@ -152,7 +167,7 @@ func (m *memtable) countEntries(prefix string, below lookup) (t entryCounts, err
 	return t, err
 }
 
-// netKeys returns the number of keys visible here minus the number visible below.
+// netKeys returns the net change in the key count relative to the underlying state.
 func (m *memtable) netKeys(below lookup) (int, error) {
 	if m.unresolved == 0 {
 		return m.keyDelta, nil
@@ -161,21 +176,22 @@ func (m *memtable) netKeys(below lookup) (int, error) {
 	return m.keyDelta + t.unresolved - t.foundBelow, err
 }
 
-// clearedBelow counts the keys below that the memtable has cleared under prefix.
+// clearedBelow returns the number of underlying keys that are hidden by the prefix tombstones under
+// prefix.
 func (m *memtable) clearedBelow(prefix string) int {
 	sum := 0
 	ascendPrefix(&m.cleared, prefix, func(_ string, c prefixTombstone) { sum += c.hiddenKeys })
 	return sum
 }
 
-// countCleared returns how many cleared prefixes begin with prefix.
+// countCleared returns the number of prefix tombstones whose prefix starts with prefix.
 func (m *memtable) countCleared(prefix string) (n int) {
 	ascendPrefix(&m.cleared, prefix, func(string, prefixTombstone) { n++ })
 	return n
 }
 
-// unclearedBelow returns how many keys with the prefix in the state below are not hidden by a
-// prefix tombstone, given their total.
+// unclearedBelow returns the number of underlying keys with the given prefix that no prefix
+// tombstone hides. The below argument is the total number of such keys, hidden or not.
 func (m *memtable) unclearedBelow(prefix string, below int) int {
 	if m.cleared.Len() == 0 {
 		return below
@@ -186,15 +202,18 @@ func (m *memtable) unclearedBelow(prefix string, below int) int {
 	return below - m.clearedBelow(prefix)
 }
 
-// clear removes all keys with the prefix and returns their number. keys is how many of them the
-// state below has. One prefix tombstone hides those; the memtable's own entries are dropped.
+// clear deletes all keys with the given prefix and returns how many were deleted. The keys argument
+// is the number of such keys in the underlying state. These are hidden by a single prefix
+// tombstone, and the memtable's own entries with the prefix are removed.
 func (m *memtable) clear(prefix string, keys int, below lookup) (int, error) {
 	left := m.unclearedBelow(prefix, keys)
 	t, err := m.countEntries(prefix, below)
 	if err != nil {
 		return 0, err
 	}
-	if n := m.countCleared(prefix); left > 0 || n > 1 { // one tombstone replaces many, which later calls need not visit
+	// Add a tombstone if it hides more keys, or if it replaces several narrower tombstones that
+	// later calls would otherwise have to visit.
+	if n := m.countCleared(prefix); left > 0 || n > 1 {
 		dropPrefix(&m.cleared, prefix, n)
 		m.cleared.Set(prefix, prefixTombstone{hiddenKeys: keys})
 	}
@@ -216,7 +235,7 @@ func allHavePrefix(m *entryMap, prefix string) bool {
 	return strings.HasPrefix(first, prefix) && strings.HasPrefix(last, prefix)
 }
 
-// ascendPrefix calls fn with what m holds for keys with the prefix.
+// ascendPrefix calls fn, in ascending order, for each element of m whose key has the given prefix.
 func ascendPrefix[V any](m sortedMap[V], prefix string, fn func(string, V)) {
 	m.Ascend(prefix, func(key string, v V) bool {
 		if !strings.HasPrefix(key, prefix) {
@@ -227,9 +246,9 @@ func ascendPrefix[V any](m sortedMap[V], prefix string, fn func(string, V)) {
 	})
 }
 
-// dropPrefix removes the n keys with the prefix, one by one if they are few, else
-// by making the map anew without them: it loads keys in order ten times as fast
-// as it removes them.
+// dropPrefix removes the n keys with the given prefix from m. A few keys are deleted one by one.
+// Otherwise the map is rebuilt without them, because bulk loading sorted keys is ten times faster
+// than deleting them.
 func dropPrefix(m *prefixMap, prefix string, n int) {
 	if n < 100 || n < m.Len()/10 {
 		keys := make([]string, 0, n)

@@ -73,7 +73,7 @@ func setsOf(keys []string, each int, asSequence bool) (values []core.Value) {
 	return values
 }
 
-// BenchmarkApply takes a view after each instance, as a node does. The figures are per set. A store takes five
+// BenchmarkApply takes a view after each instance, as a node does. The results are per set. A store takes five
 // rounds over the keys, so a fifth of the sets add one.
 func BenchmarkApply(b *testing.B) {
 	for _, c := range []struct {

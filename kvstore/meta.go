@@ -10,28 +10,35 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// meta is what a state holds besides its entries and its policy (tree.Meta.Extra).
-// It is stored with every checkpoint (tree.Meta.State), little-endian:
+// meta holds the store's state other than its entries and its access policy, which is kept in
+// tree.Meta.Extra. It is saved in tree.Meta.State with every checkpoint, in little-endian byte
+// order:
 //
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //	| version | flags| incarnation | chain | entries | bytes | setting        | digests                  |
 //	|   u8=1  |  u8  |   16 bytes  |  32   |   u64   |  u64  | len u16, bytes | count u8, (u64, 16 bytes)|
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //
-// flags: 1 a freeze point; 2 there is a setting. The content digest of the
-// checkpoint itself isn't among the digests: the tree's own sums give it. Beside a long
-// setting the oldest digests are left out, so that all fits the page.
+// Flag 1 marks a checkpoint at a freeze point, and flag 2 indicates that a setting is present. The
+// digests do not include the content digest of the checkpoint itself, which is computed from the
+// sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
+// fits in the page.
 type meta struct {
-	incarnation    core.Incarnation // of the log directory that it belongs to; zero: none yet
-	atFreezePoint  bool             // the checkpoint's instance is a freeze point
+	// incarnation identifies the log directory that the store belongs to, or is zero if there is
+	// none.
+	incarnation core.Incarnation
+	// atFreezePoint is true if the checkpoint was taken at a freeze point, an instance at which all
+	// nodes checkpoint.
+	atFreezePoint  bool
 	chain          Chain
 	entries        uint64 // entries written since the last freeze point
-	bytes          uint64 // bytes of their keys and values
-	setting        []byte // core.Setting, encoded; nil: none
+	bytes          uint64 // bytes written since the last freeze point
+	setting        []byte // encoded core.Setting, or nil if there is none
 	contentDigests []core.Digest
 }
 
-// keptContentDigests is how many of the latest freeze points keep their content digest.
+// keptContentDigests is the number of recent content digests that are kept for comparison with
+// other nodes.
 const keptContentDigests = 16
 
 const (
@@ -42,8 +49,8 @@ const (
 	metaDigestBytes = 8 + 16
 )
 
-// errMeta is given for bytes that are no meta.
-var errMeta = errors.New("kvstore: malformed meta state")
+// errMeta is wrapped by every error that decodeMeta returns.
+var errMeta = errors.New("kvstore: malformed checkpoint metadata")
 
 func (m *meta) encode() []byte {
 	le := binary.LittleEndian
@@ -70,17 +77,17 @@ func (m *meta) encode() []byte {
 func decodeMeta(b []byte) (meta, error) {
 	le := binary.LittleEndian
 	if len(b) < metaHeader+3 {
-		return meta{}, fmt.Errorf("%w: %d bytes", errMeta, len(b))
+		return meta{}, fmt.Errorf("%w: too short (%d bytes)", errMeta, len(b))
 	}
 	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting) != 0 {
-		return meta{}, fmt.Errorf("%w: version %d, flags %#x", errMeta, b[0], b[1])
+		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, b[0], b[1])
 	}
 	m := meta{atFreezePoint: b[1]&metaFreezePoint != 0, incarnation: core.Incarnation(b[2:18]), chain: Chain(b[18:50]),
 		entries: le.Uint64(b[50:]), bytes: le.Uint64(b[58:])}
 	size := int(le.Uint16(b[66:]))
 	rest := b[68:]
 	if size > core.MaxSettingBytes || size >= len(rest) || size > 0 && b[1]&metaSetting == 0 {
-		return meta{}, fmt.Errorf("%w: setting of %d bytes", errMeta, size)
+		return meta{}, fmt.Errorf("%w: invalid setting length %d", errMeta, size)
 	}
 	if b[1]&metaSetting != 0 {
 		m.setting = append(make([]byte, 0, size), rest[:size]...)
@@ -88,7 +95,7 @@ func decodeMeta(b []byte) (meta, error) {
 	count := int(rest[size])
 	rest = rest[size+1:]
 	if count > keptContentDigests || len(rest) != count*metaDigestBytes {
-		return meta{}, fmt.Errorf("%w: %d marks in %d bytes", errMeta, count, len(rest))
+		return meta{}, fmt.Errorf("%w: invalid digest list (%d digests in %d bytes)", errMeta, count, len(rest))
 	}
 	for ; count > 0; count-- {
 		m.contentDigests = append(m.contentDigests, core.Digest{Instance: core.Instance(le.Uint64(rest)), Kind: core.DigestContent, Sum: [16]byte(rest[8:24])})
@@ -97,7 +104,8 @@ func decodeMeta(b []byte) (meta, error) {
 	return m, nil
 }
 
-// withDigest returns a copy of digests with m appended, cut to the newest keptContentDigests.
+// withDigest returns a copy of digests with m appended, keeping only the newest keptContentDigests
+// elements.
 func withDigest(digests []core.Digest, m core.Digest) []core.Digest {
 	digests = append(slices.Clone(digests), m)
 	return digests[max(0, len(digests)-keptContentDigests):]

@@ -50,7 +50,7 @@ func TestMeta_RoundTrips(t *testing.T) {
 	require.EqualValues(t, 7, back.meta.contentDigests[len(back.meta.contentDigests)-1].Instance, "the newest marks stay")
 }
 
-// TestMeta_FormatIsFixed keeps stores of earlier builds readable.
+// TestMeta_FormatIsFixed keeps stores of earlier versions readable.
 func TestMeta_FormatIsFixed(t *testing.T) {
 	m := meta{incarnation: core.Incarnation{0xaa}, atFreezePoint: true, chain: Chain{0xbb}, entries: 1, bytes: 2, setting: []byte("set"),
 		contentDigests: []core.Digest{{Instance: 3, Kind: core.DigestContent, Sum: [16]byte{0xcc}}}}

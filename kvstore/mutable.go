@@ -6,28 +6,31 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// mutableMemtable is the memtable that updates write to. It lies over the base and belongs to
-// the apply job. It counts writes by a rule that is the same on every node, since freeze points
-// depend on the counts.
+// mutableMemtable is the memtable that updates write to. It overlays the base and is owned by the
+// apply job. It must count writes identically on every node, because the counts determine the
+// instances at which all nodes checkpoint.
 type mutableMemtable struct {
 	memtable
 	base       *base       // retained while Apply runs, nil otherwise
-	published  *memtable   // the clone that views share; nil after each write
-	arena      arena       // holds the keys and values
-	knownEmpty emptyRanges // ranges without a visible key, here or in the base
-	err        error       // the first failed read of the base; the state is invalid after it
+	published  *memtable   // clone shared by views, reset to nil by every write
+	arena      arena       // storage for keys and values
+	knownEmpty emptyRanges // cached ranges without live keys in the memtable or the base
+	// err is the first error from reading the base. Once it is set, the state is invalid.
+	err error
 
-	changes *changefeed.Recorder // is told of each write that has an effect; nil in the second map
+	// changes records each effective write for watchers. It is nil for the memtable of the MVCC
+	// store.
+	changes *changefeed.Recorder
 
-	writtenEntries, writtenBytes int // written by the instance that is being applied
+	writtenEntries, writtenBytes int // totals for the instance that is being applied
 }
 
 func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
 	return mutableMemtable{memtable: newMemtable(), changes: changes}
 }
 
-// reset begins an empty memtable. It reuses no memory: the old memtable lives on as the
-// immutable one.
+// reset starts an empty memtable. It does not reuse memory, because the previous memtable remains
+// in use as the immutable memtable.
 func (m *mutableMemtable) reset() {
 	m.memtable = newMemtable()
 	m.published = nil
@@ -41,19 +44,19 @@ func (m *mutableMemtable) fail(err error) {
 	}
 }
 
-// countWrite counts an entry, and the bytes of its key and value.
+// countWrite counts one written entry with the given total size of key and value.
 func (m *mutableMemtable) countWrite(bytes int) {
 	m.writtenEntries++
 	m.writtenBytes += bytes
 }
 
-func (m *mutableMemtable) tellWatchers(kind watch.Kind, key string, value []byte) {
+func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte) {
 	if m.changes != nil {
 		m.changes.Note(kind, key, value)
 	}
 }
 
-// find returns the value of a key.
+// find looks up key in the memtable and then in the base. A read error is recorded in m.err.
 func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 	if e, ok := m.entries.Get(key); ok {
 		return tree.ValueOf(m.values.of(e)), !e.deleted()
@@ -68,7 +71,7 @@ func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 	return v, found && err == nil
 }
 
-// read returns a value that was found. Nobody may change it.
+// read returns the bytes of v, recording any read error in m.err. The caller must not modify them.
 func (m *mutableMemtable) read(v *tree.Value) []byte {
 	b, err := v.Read()
 	if err != nil {
@@ -77,7 +80,7 @@ func (m *mutableMemtable) read(v *tree.Value) []byte {
 	return b
 }
 
-// has reports whether the key is visible.
+// has reports whether key exists in the memtable or the base.
 func (m *mutableMemtable) has(key string) bool {
 	if e, ok := m.entries.Get(key); ok {
 		return !e.deleted()
@@ -85,7 +88,7 @@ func (m *mutableMemtable) has(key string) bool {
 	return m.hasBelow(key)
 }
 
-// hasBelow reports whether the base has the key and no prefix tombstone hides it.
+// hasBelow reports whether key exists in the base and is not hidden by a prefix tombstone.
 func (m *mutableMemtable) hasBelow(key string) bool {
 	if m.covers(key) {
 		return false
@@ -97,12 +100,13 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 	return found
 }
 
-// set stores a value. It copies key and value, which would otherwise keep a large batch alive.
-// It doesn't read the base: whether the key exists there too stays unresolved.
+// set stores value under key. It copies both, because they would otherwise keep a large batch in
+// memory. To avoid a disk read, it does not check whether the key also exists in the base, and
+// marks a new entry as unresolved instead.
 func (m *mutableMemtable) set(key string, value []byte) {
 	m.published = nil
 	m.countWrite(len(key) + len(value))
-	m.tellWatchers(watch.Set, key, value)
+	m.recordChange(watch.Set, key, value)
 	m.knownEmpty.splitAt(key)
 	if tree.NeedsBlob(key, value) {
 		m.blobs++
@@ -118,26 +122,27 @@ func (m *mutableMemtable) set(key string, value []byte) {
 	m.replace(slot, e)
 }
 
-// slot returns the place of a key's entry. That of a new key is zero, and must be replaced.
+// slot returns a pointer to the entry for key. For a new key the entry is zero, and the caller must
+// overwrite it.
 func (m *mutableMemtable) slot(key string) *entry {
 	return m.entries.Slot(key, m.arena.keys.copyString)
 }
 
-// replace puts an entry into a slot.
+// replace stores e in slot and updates the memtable's counters.
 func (m *mutableMemtable) replace(slot *entry, e entry) {
 	m.adjustCounts(*slot, -1)
 	m.adjustCounts(e, 1)
 	*slot = e
 }
 
-// copyValue copies a value into the memtable's memory.
+// copyValue copies value into the arena and returns an entry that refers to the copy.
 func (m *mutableMemtable) copyValue(value []byte) entry {
 	e := m.arena.store(value)
 	m.values = m.arena.values
 	return e
 }
 
-// remove removes a key, and reports whether it was visible: if not, nothing was written.
+// remove deletes key and reports whether it existed. If it did not exist, nothing is written.
 func (m *mutableMemtable) remove(key string) (visible bool) {
 	before, here := m.entries.Get(key)
 	below := before.shadows()
@@ -150,7 +155,7 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	}
 	m.published = nil
 	m.countWrite(len(key))
-	m.tellWatchers(watch.Delete, key, nil)
+	m.recordChange(watch.Delete, key, nil)
 	if below {
 		m.replace(m.slot(key), tombstone)
 	} else {
@@ -160,7 +165,7 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 	return true
 }
 
-// clearPrefix removes all keys with the prefix and returns their number.
+// clearPrefix deletes all keys with the given prefix and returns how many were deleted.
 func (m *mutableMemtable) clearPrefix(prefix string) int {
 	below := 0
 	if !m.covers(prefix) {
@@ -176,12 +181,12 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 		m.fail(err)
 	}
 	if count > 0 {
-		m.tellWatchers(watch.DeletePrefix, prefix, nil)
+		m.recordChange(watch.DeletePrefix, prefix, nil)
 	}
 	return count
 }
 
-// publish returns a clone of the memtable for views. The clone never changes.
+// publish returns an immutable clone of the memtable for use by views.
 func (m *mutableMemtable) publish() *memtable {
 	if m.published == nil {
 		s := m.clone()

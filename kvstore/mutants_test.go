@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// ARAKOON_INJECT=name switches a planted bug on for the tests of this package.
+// ARAKOON_INJECT=name enables an injected bug for the tests of this package.
 func init() {
 	if name := os.Getenv("ARAKOON_INJECT"); name != "" {
 		if err := core.Inject(name); err != nil {

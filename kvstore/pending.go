@@ -9,26 +9,32 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Pending is the result of an update whose large value hasn't been read yet. One batch may give
-// thousands of these, too many to read at once. A Pending pins its value, in memory or in the
-// file, until Release, which must be called exactly once.
+// Pending is the result of an update that returns a large value which has not been read yet.
+// Reading is deferred because one batch can produce thousands of such values, too many to hold in
+// memory at once.
+//
+// A Pending pins its value, in memory or in the store file, until Release is called. Release must
+// be called exactly once.
 type Pending struct {
-	value       tree.Value
-	base        *base          // retained to pin the value's pages; nil if the value is in memory
-	failedReads *atomic.Uint64 // reads that met an error
+	value tree.Value
+	// base is retained to pin the pages that hold the value. It is nil if the value is in memory.
+	base        *base
+	failedReads *atomic.Uint64 // points to Store.failedReads
 }
 
-// maxCopiedValue is the largest value of a result that is copied at once, in bytes.
+// maxCopiedValue is the size, in bytes, of the largest value that is copied into a result
+// immediately. Larger values are returned as a *Pending.
 const maxCopiedValue = 4 << 10
 
-// okResult is boxed once, since most updates give it.
+// okResult is the result of most updates. It is converted to an interface once to avoid an
+// allocation per update.
 var okResult any = command.Result{}
 
-// result is what Apply returns for an update.
+// result converts the outcome of an update to the value that Apply returns.
 func (s *Store) result(o *outcome) any {
 	switch {
-	case o.revised != nil:
-		return s.revisedResult(o.revised)
+	case o.mvccResult != nil:
+		return s.mvccApplyResult(o.mvccResult)
 	case !o.some && o.Code == command.CodeOK && o.Count == 0 && o.Message == "":
 		return okResult
 	case !o.some:
@@ -40,49 +46,50 @@ func (s *Store) result(o *outcome) any {
 	p := &Pending{value: o.value, failedReads: &s.failedReads}
 	if o.value.InFile() {
 		p.base = s.txn.mutable.base
-		p.base.retain() // can't fail: Apply holds a reference
+		p.base.retain() // cannot fail, because Apply holds a reference
 	}
 	return p
 }
 
-// Len is the length of the value in bytes.
+// Len returns the length of the value in bytes.
 func (p *Pending) Len() int { return p.value.Len() }
 
-// Memory returns the value if it is in memory, where the Pending keeps it; else nil.
+// Memory returns the value if it is held in memory, or nil if it must be read from the store file.
 func (p *Pending) Memory() []byte {
 	if p.base != nil {
 		return nil
 	}
-	b, _ := p.value.Read() // can't fail
+	b, _ := p.value.Read() // cannot fail, because the value is in memory
 	return b
 }
 
-// Read returns the result, complete. The update was executed, also if its value can't be
-// read.
+// Read reads the value and returns the complete result. If the read fails, the result has
+// CodeUnknownFailure, although the update was executed.
 func (p *Pending) Read() command.Result {
 	value, err := p.value.Read()
 	if err != nil {
 		p.failedReads.Add(1)
-		return command.Failed(command.CodeUnknownFailure, "the update was executed, but this node can't read the value before it: "+err.Error())
+		return command.Failed(command.CodeUnknownFailure, "the update was executed, but this node cannot read the previous value: "+err.Error())
 	}
 	return command.Result{Option: command.Some(value)}
 }
 
-// Release lets go of the value.
+// Release unpins the value.
 func (p *Pending) Release() {
 	if p.base != nil {
 		p.base.release()
 	}
 }
 
-// ResultOf turns a result of Apply into a command.Result. It reads and releases a *Pending. Of a
-// mvcc.Result it gives what the apply chain has, with the revision as Count.
+// ResultOf converts a result returned by Apply to a command.Result. A *Pending is read and
+// released. An mvcc.Result is reduced to the summary that is hashed into the apply chain, with the
+// revision in Count.
 func ResultOf(result any) command.Result {
 	if p, isPending := result.(*Pending); isPending {
 		defer p.Release()
 		return p.Read()
 	}
-	if r, isRevised := result.(mvcc.Result); isRevised {
+	if r, isMVCC := result.(mvcc.Result); isMVCC {
 		return summaryOf(&r)
 	}
 	return result.(command.Result)

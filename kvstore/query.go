@@ -9,16 +9,16 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Query evaluates a query. Lists come in reading order (package command). What
-// can't be read for a damaged page is refused as a whole, and so is what the
-// view's policy denies to the caller.
+// Query evaluates q against the view. Lists are ordered as documented in package command. The whole
+// query fails if it encounters a corrupt page or if the view's policy denies it to the caller.
 func (v *View) Query(q command.Query) command.QueryResult {
 	return v.QueryWithin(q, func(int) bool { return true })
 }
 
-// QueryWithin is Query for a caller that limits the memory of answers. It calls reserve with a
-// size before it reads a value and for each item of a list, and with Passing after each LongWalk
-// entries that it skips. If reserve returns false the query stops, and the answer is incomplete.
+// QueryWithin is like Query, but lets the caller limit the memory used by the result. It calls
+// reserve with a size in bytes before it reads a value and for each item of a list. It also calls
+// reserve with Passing after every LongWalk skipped entries. If reserve returns false, the query
+// stops and the result is incomplete.
 func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult {
 	caller, q := command.QueryCaller(q)
 	if err := v.policy.CheckQuery(caller, q); err != nil {
@@ -27,13 +27,14 @@ func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) comman
 	}
 	a, err := v.query(caller, q, reserve)
 	if err != nil {
-		return command.Refused(command.CodeUnknownFailure, "this node can't read its store: "+err.Error())
+		return command.Refused(command.CodeUnknownFailure, "this node cannot read its store: "+err.Error())
 	}
 	return a
 }
 
-// QueryInMemory is Query for a caller that must not wait, nor work for long. It answers Get and Exists if
-// they are allowed, read nothing from disk, and have a value of at most maxBytes. Otherwise ok is false.
+// QueryInMemory is a fast path of Query for callers that must not block. It handles only Get and
+// Exists queries that are authorized, need no disk read, and return at most maxBytes. For any other
+// query, ok is false.
 func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.QueryResult, ok bool) {
 	caller, q := command.QueryCaller(q)
 	if v.policy.CheckQuery(caller, q) != nil {
@@ -42,8 +43,9 @@ func (v *View) QueryInMemory(q command.Query, maxBytes int) (a command.QueryResu
 	switch q := q.(type) {
 	case command.Get:
 		stored, found, err := v.memtable.findWith((*tree.Root).FindCached, v.base, q.Key)
+		// Read cannot fail, because FindCached returns only values that are in memory.
 		a.Value, _ = stored.Read()
-		if !found { // it can't fail: the value is in memory
+		if !found {
 			a = command.Refused(command.CodeNotFound, command.NotFoundText)
 		}
 		return a, err == nil && len(a.Value) <= maxBytes
@@ -120,7 +122,7 @@ func (v *View) satisfies(q command.Assert) (bool, error) {
 	return bytes.Equal(value, q.Value.Bytes), v.countFailure(err)
 }
 
-// option reads a key's value. more is false if reserve refused its size.
+// option reads the value of key. more is false if reserve declined the memory for the value.
 func (v *View) option(key string, reserve func(int) bool) (o command.Option, more bool, err error) {
 	stored, found, err := v.find(key)
 	if err != nil || !found {
@@ -133,36 +135,39 @@ func (v *View) option(key string, reserve func(int) bool) (o command.Option, mor
 	return command.Some(value), true, v.countFailure(err)
 }
 
-// deferredValues are the large values of an answer, with their indexes in it. They are read only
-// after memory for the whole answer has been reserved.
+// deferredValues collects the large values of a query result, along with their indexes in the
+// result. They are read only after memory for the whole result has been reserved.
 type deferredValues struct {
 	indexes []int
 	values  []tree.Value
 }
 
-// bytes returns the value, or puts off reading it.
-func (l *deferredValues) bytes(place int, stored *tree.Value) []byte {
+// bytes returns the value if it is in memory. Otherwise it queues the value to be read later and
+// returns nil.
+func (l *deferredValues) bytes(index int, stored *tree.Value) []byte {
 	if stored.InFile() {
-		l.indexes, l.values = append(l.indexes, place), append(l.values, *stored)
+		l.indexes = append(l.indexes, index)
+		l.values = append(l.values, *stored)
 		return nil
 	}
-	b, _ := stored.Read() // can't fail: the value is in memory
+	b, _ := stored.Read() // cannot fail, because the value is in memory
 	return b
 }
 
-// read calls fn with each value.
-func (l *deferredValues) read(fn func(place int, value []byte)) error {
-	for i, place := range l.indexes {
+// read reads each queued value and passes it to fn along with its index in the result.
+func (l *deferredValues) read(fn func(index int, value []byte)) error {
+	for i, index := range l.indexes {
 		value, err := l.values[i].Read()
 		if err != nil {
 			return err
 		}
-		fn(place, value)
+		fn(index, value)
 	}
 	return nil
 }
 
-// options reads the values of keys, and returns the last key that is absent; -1: none.
+// options reads the values of keys. missing is the index of the last key that does not exist, or -1
+// if all exist.
 func (v *View) options(keys []string, reserve func(int) bool) (options []command.Option, missing int, err error) {
 	if !reserve(listItemOverhead * len(keys)) {
 		return nil, -1, nil
@@ -185,7 +190,8 @@ func (v *View) options(keys []string, reserve func(int) bool) (options []command
 	return options, missing, v.countFailure(large.read(func(i int, value []byte) { options[i].Bytes = value }))
 }
 
-// multiGet names the last absent key, if there is one.
+// multiGet returns the values of keys. If any keys do not exist, it fails with CodeNotFound and the
+// last such key.
 func (v *View) multiGet(keys []string, reserve func(int) bool) (command.QueryResult, error) {
 	options, missing, err := v.options(keys, reserve)
 	if missing >= 0 {
@@ -209,14 +215,15 @@ func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bo
 	return command.QueryResult{Keys: keys}, err
 }
 
-// A list that has shortList items gets room for its limit at once, up to longList: most lists are either
-// very short or full.
+// When a result list reaches shortList items, its capacity is grown in one step to the query's
+// limit, but at most to longList. Most lists are either very short or reach their limit.
 const (
 	shortList = 16
 	longList  = 1024
 )
 
-// appendItem appends to the list of an answer that has at most limit items; < 0: any number.
+// appendItem appends item to a result list that will hold at most limit items. A negative limit
+// means no limit.
 func appendItem[T any](list []T, item T, limit int32) []T {
 	if len(list) == shortList && limit > shortList {
 		list = slices.Grow(list, min(int(limit), longList)-shortList)
@@ -224,7 +231,7 @@ func appendItem[T any](list []T, item T, limit int32) []T {
 	return append(list, item)
 }
 
-// walk is ascend or descend.
+// walk is the signature shared by the ascend and descend functions.
 type walk func(l *memtable, b *base, from, to command.Bound, limit int, r visitor) error
 
 func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func(int) bool) (command.QueryResult, error) {

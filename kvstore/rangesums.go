@@ -5,21 +5,22 @@ import (
 	"sort"
 )
 
-// rangeSums computes sums over key ranges of an immutable map. It caches the sum of each block
-// of sumBlock neighbours, so that repeated questions don't visit every entry again. It is not
+// rangeSums computes sums over key ranges of an immutable map. It caches the sum of each block of
+// sumBlock consecutive entries, so that repeated queries do not visit every entry again. It is not
 // safe for concurrent use.
 type rangeSums[V any] struct {
-	blocks []int // unknownSum until first needed
+	blocks []int // sum per block, or unknownSum if not yet computed
 }
 
 const (
-	sumBlock   = 128 // entries
+	sumBlock   = 128 // entries per block
 	unknownSum = math.MinInt
 )
 
-// prefix is the sum of value over the entries whose keys have the prefix.
+// prefix returns the sum of value(key, v) over the entries of m whose keys have the given prefix.
 func (s *rangeSums[V]) prefix(m sortedMap[V], prefix string, value func(string, V) int) (sum int) {
-	from, to := rank(m, prefix), m.Len()
+	from := rank(m, prefix)
+	to := m.Len()
 	if end, some := prefixEnd(prefix); some {
 		to = rank(m, end)
 	}
@@ -35,7 +36,7 @@ func (s *rangeSums[V]) prefix(m sortedMap[V], prefix string, value func(string, 
 	return sum
 }
 
-// block is the sum over a whole block.
+// block returns the sum for block k, computing and caching it if necessary.
 func (s *rangeSums[V]) block(m sortedMap[V], k int, value func(string, V) int) int {
 	for len(s.blocks) <= k {
 		s.blocks = append(s.blocks, unknownSum)
@@ -46,7 +47,7 @@ func (s *rangeSums[V]) block(m sortedMap[V], k int, value func(string, V) int) i
 	return s.blocks[k]
 }
 
-// sumOf is the sum over the entries from one index up to another.
+// sumOf returns the sum of value(key, v) over the entries with indexes in [from, to).
 func sumOf[V any](m sortedMap[V], from, to int, value func(string, V) int) (sum int) {
 	first, _, _ := m.GetAt(from)
 	m.Ascend(first, func(key string, v V) bool {
@@ -57,7 +58,7 @@ func sumOf[V any](m sortedMap[V], from, to int, value func(string, V) int) (sum 
 	return sum
 }
 
-// rank is the number of keys below key.
+// rank returns the number of keys in m that are less than key.
 func rank[V any](m sortedMap[V], key string) int {
 	return sort.Search(m.Len(), func(i int) bool {
 		k, _, _ := m.GetAt(i)

@@ -64,7 +64,7 @@ type milestone struct {
 	setting  string
 	content  Digest
 	keys     uint64
-	revised  revisedMilestone
+	mvcc     mvccMilestone
 	results  string
 }
 
@@ -75,7 +75,7 @@ func milestoneOf(t *testing.T, s *Store, results []any) milestone {
 	keys, content, err := v.Scan()
 	require.NoError(t, err)
 	return milestone{chain: s.Chain(), counters: [2]uint64{s.counters.entries, s.counters.bytes}, setting: string(s.Setting()),
-		content: content, keys: keys, revised: revisedMilestoneOf(t, s, v), results: fmt.Sprint(results)}
+		content: content, keys: keys, mvcc: mvccMilestoneOf(t, s, v), results: fmt.Sprint(results)}
 }
 
 // undisturbed are the milestones of a store in memory, and its digests.
@@ -177,7 +177,7 @@ func (d *disturbed) step() bool {
 			require.True(d.t, d.marks[m], "chain mark of %d", m.Instance)
 		case core.DigestContent:
 			at := d.miles[m.Instance-1]
-			require.Equal(d.t, contentSum(at.keys, at.content, at.revised.inDigest()), m.Sum, "content mark of %d", m.Instance)
+			require.Equal(d.t, contentSum(at.keys, at.content, at.mvcc.inDigest()), m.Sum, "content mark of %d", m.Instance)
 			chain := at.chain.digest(m.Instance)
 			require.True(d.t, d.marks[chain], "instance %d is no freeze point", m.Instance)
 		}
@@ -196,7 +196,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
 			d := &disturbed{t: t, rng: rng, disk: simdisk.NewMem(0), log: randomLog(rng, 150)}
 			if seed%2 == 1 {
-				d.log = withRevised(rng, d.log[:90])
+				d.log = withMVCC(rng, d.log[:90])
 			}
 			d.miles, d.marks = undisturbed(t, d.log)
 			d.disk.FailAfter(rng.IntN(20))

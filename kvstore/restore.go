@@ -9,17 +9,22 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// RestoreFunction names the call whose argument is an encoded mvcc.Part. It needs the role admin on all
-// keys, and enables the feature revisions. The store executes it itself. It travels as a call of a user
-// function since not every build of this version has it: so a master refuses it while a node lacks it, and
-// such a node stops where it would otherwise go on with another state.
+// RestoreFunction is the name of the built-in function that restores part of the MVCC store. Its
+// argument is an encoded mvcc.Part. It requires the admin role on all keys, and enables the feature
+// "revisions".
+//
+// The store executes a restore itself, but the log carries it as a user function call because not
+// every binary of this protocol version supports it. This way the master rejects a restore while
+// any node lacks support, and such a node stops instead of continuing with a diverged state.
 const RestoreFunction = "arakoon.restore"
 
-// WithRestore returns the user functions and RestoreFunction, for a node to admit and announce.
+// WithRestore returns a copy of functions that also contains RestoreFunction, so that a node admits
+// restore calls and announces its support for them to its peers.
 func WithRestore(functions command.Functions) command.Functions {
 	all := command.Functions{}
 	maps.Copy(all, functions)
 	all[RestoreFunction] = func(command.Tx, command.Option) (command.Option, error) {
+		// This text is hashed into the apply chain, so it must not change.
 		return command.None, errors.New("it can't be a step of a sequence")
 	}
 	return all
@@ -29,7 +34,7 @@ func (s *Store) restore(caller string, part []byte) outcome {
 	if o := s.executeFeatureUpdate(caller, command.EnableFeature{Name: command.FeatureRevisions}); o.Code != command.CodeOK {
 		return o
 	}
-	space := s.revised.use(s.txn.mutable.base)
+	space := s.mvcc.use(s.txn.mutable.base)
 	r := mvcc.Restore(space, part)
 	if r.Refusal == mvcc.ErrUnreadable {
 		space.succeeded(cmp.Or(space.Err(), r.Err()))

@@ -10,35 +10,42 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
 
-// ErrRevisionsOff is the failure of whatever needs the revised key space before that is enabled.
+// ErrRevisionsOff is returned for requests to the MVCC store before the feature "revisions" is
+// enabled.
 var ErrRevisionsOff error = &command.Error{Code: command.CodeNotSupported,
-	Message: "the feature revisions is off: turn it on with arakoon feature enable revisions"}
+	Message: "the revisions feature is disabled. Next: arakoon feature enable revisions"}
 
-// Bounds of the revised updates of one instance, in bytes. A short one may write or return many megabytes.
+// These limits, in bytes, apply to all MVCC updates of one instance together. They are needed
+// because a short update can write or return many megabytes.
 const (
-	// maxInstanceWrites: beyond it the remaining ones fail. It can change only with the cluster's version.
+	// Once an instance has written more than maxInstanceWrites, its remaining MVCC updates fail.
+	// All nodes must use the same limit, so it can change only with the cluster version.
 	maxInstanceWrites = 256 << 20
-	// maxInstanceResults: beyond it their clients get no large results.
+	// Once the large results of an instance exceed maxInstanceResults, further large results are
+	// dropped and their clients receive an error.
 	maxInstanceResults = 64 << 20
 )
 
-// ballotKey is the store's own entry in the second map, below those of package mvcc. It holds the
-// highest ballot whose barrier has been applied since the feature was enabled.
+// ballotKey is an internal key in the MVCC map that sorts before all keys of package mvcc. Its
+// value is the highest ballot whose barrier (a new master's first log entry) has been applied since
+// the MVCC store was enabled.
 const ballotKey = "\x00ballot"
 
-// Revised returns the revised key space, or nil while the feature is off. Each call gives a new Reader,
-// for one goroutine, which is valid while the view is retained. It checks no roles: see CheckMVCC.
+// MVCC returns a reader for the MVCC store, or nil if the feature "revisions" is disabled. Each
+// call returns a new Reader, which is not safe for concurrent use and is valid while the view is
+// retained. The Reader does not check permissions. Use CheckMVCC for that.
 func (v *View) MVCC() mvcc.Reader {
-	if v.revised == nil {
+	if v.mvcc == nil {
 		return nil
 	}
-	return &mapReader{memtable: v.revised, base: v.base.second(), failedReads: v.failedReads}
+	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads}
 }
 
-// CheckMVCC returns nil if the view's policy allows a request to a user. Otherwise it returns a
-// *command.Error: ErrRevisionsOff, or one with CodeDenied. Updates are checked again when they are applied.
+// CheckMVCC returns nil if the view's policy allows user to make the request. Otherwise it returns
+// a *command.Error: ErrRevisionsOff, an error with CodeDenied, or an error with CodeUnknownFailure
+// if the store cannot be read. Updates are checked again when they are applied.
 func (v *View) CheckMVCC(user string, request mvcc.Request) error {
-	if v.revised == nil {
+	if v.mvcc == nil {
 		return ErrRevisionsOff
 	}
 	if v.policy.Open() {
@@ -48,15 +55,18 @@ func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 	if err := checkFootprint(v.policy, user, mvcc.FootprintOf(r, request)); r.Err() == nil {
 		return err
 	}
-	return command.Errorf(command.CodeUnknownFailure, "this node can't read its store: %v", r.Err())
+	return command.Errorf(command.CodeUnknownFailure, "this node cannot read its store: %v", r.Err())
 }
 
-// CheckLeases returns nil if a user may use the leases of a request (mvcc.LeasesUsed): each has no key, or one that
-// the user may write. So a stranger's key doesn't get onto a lock's lease, and if one does, its holder can still
-// keep it alive. The master checks this before it proposes; it is not checked again.
+// CheckLeases returns nil if user may use the leases in the request (see mvcc.LeasesUsed). Each
+// lease must either have no keys or have at least one key that user may write.
+//
+// This prevents another user from attaching a key to the lease of a lock. If such a key is attached
+// anyway, the lock's holder can still keep the lease alive. The master performs this check before
+// proposing, and it is not repeated when the update is applied.
 func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
 	ids := mvcc.LeasesUsed(request)
-	for i := 0; v.revised != nil && i < len(ids) && denial == nil; i++ {
+	for i := 0; v.mvcc != nil && i < len(ids) && denial == nil; i++ {
 		mvcc.EachKeyOfLease(v.MVCC(), ids[i], func(key string) bool {
 			denial = v.policy.Require(user, command.Grant{Role: command.RoleWrite, Prefix: key})
 			return denial != nil
@@ -65,17 +75,20 @@ func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
 	return denial
 }
 
-// features returns the names of those that are on.
+// features returns the names of the enabled features.
 func (v *View) features() []string {
-	if v.revised == nil {
+	if v.mvcc == nil {
 		return nil
 	}
 	return []string{command.FeatureRevisions}
 }
 
-// MVCCResultOf returns what Apply has given for a command.MVCCUpdate. The error is a *command.Error; the
-// key space's own refusals are in the result. With CodeUnknownFailure the update was executed, with any other
-// code nothing happened: CodeDenied, CodeNotSupported (the feature is off), CodeMaxConnections (try again).
+// MVCCResultOf converts the result that Apply returned for a command.MVCCUpdate. If the MVCC store
+// itself rejected the request, this is reported in the mvcc.Result.
+//
+// Any error is a *command.Error. CodeUnknownFailure means that the update was executed but its
+// result was dropped. Any other code means that nothing was changed, for example CodeDenied,
+// CodeNotSupported (the feature is disabled) or CodeMaxConnections (try again).
 func MVCCResultOf(result any) (mvcc.Result, error) {
 	if r, executed := result.(mvcc.Result); executed {
 		return r, nil
@@ -83,93 +96,99 @@ func MVCCResultOf(result any) (mvcc.Result, error) {
 	return mvcc.Result{}, ResultOf(result).Err()
 }
 
-// summaryOf is the part of a result that enters the apply chain. The rest follows from the state.
+// summaryOf returns the part of an MVCC result that is hashed into the apply chain. The rest of the
+// result is determined by the state.
 func summaryOf(r *mvcc.Result) command.Result {
 	summary := command.Result{Count: int(r.Revision)}
 	switch {
 	case r.Refusal != 0:
-		summary.Code, summary.Message = command.CodeBadInput, r.Refusal.Error()
+		summary.Code = command.CodeBadInput
+		summary.Message = r.Refusal.Error()
 	case r.Succeeded:
 		summary.Message = "succeeded"
 	}
 	return summary
 }
 
-// Duties implements core.StateMachine; it is a *lessor.Lessor.
-func (s *Store) LeaderTasks() core.LeaderTasks { return s.keeper }
+// LeaderTasks implements core.StateMachine. The concrete type of the result is *lessor.Lessor.
+func (s *Store) LeaderTasks() core.LeaderTasks { return s.lessor }
 
-// admitFeatureUpdate keeps clients from speaking for the master, or for its clock.
+// admitFeatureUpdate validates a client's FeatureUpdate. It rejects unknown features, requests that
+// only the master may propose, and attempts to set the lease clock.
 func admitFeatureUpdate(u command.FeatureUpdate) error {
-	envelope, isRevised := u.(command.MVCCUpdate)
-	if !isRevised {
+	envelope, isMVCC := u.(command.MVCCUpdate)
+	if !isMVCC {
 		return command.CheckFeature(u.(command.EnableFeature).Name)
 	}
 	request, err := mvcc.Decode(envelope.Request)
 	if err != nil {
 		return command.Errorf(command.CodeBadInput, "%v", err)
 	}
-	mastersOwn := envelope.Ballot != ""
+	masterOnly := envelope.Ballot != ""
 	switch r := request.(type) {
 	case mvcc.Renewed, mvcc.Expire, mvcc.Tick:
-		mastersOwn = true
+		masterOnly = true
 	case mvcc.Grant:
-		mastersOwn = mastersOwn || r.Clock != 0
+		masterOnly = masterOnly || r.Clock != 0
 	default:
 	}
-	if mastersOwn {
-		return command.Errorf(command.CodeBadInput, "only the master renews and ends leases, and sets their clock")
+	if masterOnly {
+		return command.Errorf(command.CodeBadInput, "only the master may renew or expire leases, or set the lease clock")
 	}
 	return nil
 }
 
-// executeFeatureUpdate executes an update if the policy allows it to the caller.
+// executeFeatureUpdate executes u if the policy allows caller to do so.
 func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) outcome {
-	if envelope, isRevised := u.(command.MVCCUpdate); isRevised {
-		return s.executeRevised(caller, envelope)
+	if envelope, isMVCC := u.(command.MVCCUpdate); isMVCC {
+		return s.executeMVCC(caller, envelope)
 	}
 	err := cmp.Or(s.Policy().CheckUpdate(caller, u), command.CheckFeature(u.(command.EnableFeature).Name))
-	if err == nil && s.revised == nil {
-		s.revised = newRevisedSpace(s.keeper)
-		s.revised.use(s.txn.mutable.base)
+	if err == nil && s.mvcc == nil {
+		s.mvcc = newMVCCSpace(s.lessor)
+		s.mvcc.use(s.txn.mutable.base)
 	}
 	return policyOutcome(err)
 }
 
-func (s *Store) executeRevised(caller string, u command.MVCCUpdate) outcome {
-	if s.revised == nil {
+func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
+	if s.mvcc == nil {
 		return policyOutcome(ErrRevisionsOff)
 	}
-	space := s.revised.use(s.txn.mutable.base)
-	if err := s.mayExecuteRevised(caller, u); err != nil {
+	space := s.mvcc.use(s.txn.mutable.base)
+	if err := s.mayExecuteMVCC(caller, u); err != nil {
 		return policyOutcome(err)
 	}
 	r := mvcc.Execute(space, u.Request)
 	if r.Refusal == mvcc.ErrUnreadable {
 		space.succeeded(cmp.Or(space.Err(), r.Err()))
 	}
-	return outcome{Result: summaryOf(&r), revised: &r, textUnchained: r.Refusal != 0}
+	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
 }
 
-func (s *Store) mayExecuteRevised(caller string, u command.MVCCUpdate) error {
-	space, policy := s.revised, s.Policy()
+func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
+	space := s.mvcc
+	policy := s.Policy()
 	switch {
 	case space.mutable.writtenBytes > maxInstanceWrites:
-		return command.Errorf(command.CodeMaxConnections, "the updates before it have written too much at once: nothing was done, try again")
+		return command.Errorf(command.CodeMaxConnections, "earlier updates in the same batch exceeded the write limit: nothing was changed, try again")
 	case u.Ballot != "":
 		if newest, _ := space.Get(ballotKey); u.Ballot < string(newest) {
-			return command.Errorf(command.CodeNotMaster, "another master has begun since")
+			return command.Errorf(command.CodeNotMaster, "the update was proposed by a previous master")
 		}
 		return nil
 	case policy.Open():
 		return nil
 	}
-	request, _ := mvcc.Decode(u.Request) // nil has no footprint, and Execute refuses it
+	// If decoding fails, request is nil and touches no keys. mvcc.Execute rejects the update later.
+	request, _ := mvcc.Decode(u.Request)
 	return checkFootprint(policy, caller, mvcc.FootprintOf(space, request))
 }
 
-// checkFootprint applies the roles on prefixes to revised keys.
+// checkFootprint checks that user has the roles required for the MVCC keys in f. Roles on key
+// prefixes apply to the MVCC store in the same way as to the native key space.
 func checkFootprint(p *auth.Policy, user string, f mvcc.Footprint) error {
-	err := p.CheckUpdate(user, command.Nop{}) // it is a user
+	err := p.CheckUpdate(user, command.Nop{}) // fails if the user does not exist
 	if f.Admin || f.Master {
 		err = p.Require(user, command.Grant{Role: command.RoleAdmin})
 	}
@@ -190,12 +209,13 @@ func checkSpans(p *auth.Policy, user string, role command.Role, spans []mvcc.Spa
 	return err
 }
 
-// revisedResult is what Apply returns for a revised update that was executed.
-func (s *Store) revisedResult(r *mvcc.Result) any {
+// mvccApplyResult returns the value that Apply reports for an executed MVCC update. A large result
+// is replaced by an error once the instance has exceeded maxInstanceResults.
+func (s *Store) mvccApplyResult(r *mvcc.Result) any {
 	if size := resultBytes(r); size > maxCopiedValue {
-		s.revised.resultBytes += size
-		if s.revised.resultBytes > maxInstanceResults {
-			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its answer was dropped: too many large ones wait")
+		s.mvcc.resultBytes += size
+		if s.mvcc.resultBytes > maxInstanceResults {
+			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its response was dropped because too many large responses are pending")
 		}
 	}
 	return *r
@@ -211,53 +231,57 @@ func resultBytes(r *mvcc.Result) (n int) {
 	return n
 }
 
-// endRevisedInstance notes a barrier, and adds what an instance has done to the second map, its writes and
-// its failure, to the figures of the first. The first map's base must still be retained.
-func (s *Store) endRevisedInstance(v core.Value) {
-	space := s.revised
-	plain := &s.txn.mutable
+// endMVCCInstance finishes an instance for the MVCC store. It records the ballot if v is a barrier,
+// and adds the MVCC write counts and any read error to those of the native memtable. The native
+// memtable's base must still be retained.
+func (s *Store) endMVCCInstance(v core.Value) {
+	space := s.mvcc
+	native := &s.txn.mutable
 	if b, isBarrier := v.Barrier(); isBarrier {
-		if newest, _ := space.use(plain.base).Get(ballotKey); lessor.BallotBytes(b) > string(newest) {
+		if newest, _ := space.use(native.base).Get(ballotKey); lessor.BallotBytes(b) > string(newest) {
 			space.Set(ballotKey, []byte(lessor.BallotBytes(b)))
 		}
 	}
 	if !space.used {
 		return
 	}
-	err := s.keeper.NoteState(space)
-	plain.fail(cmp.Or(space.Err(), err))
-	plain.writtenEntries += space.mutable.writtenEntries
-	plain.writtenBytes += space.mutable.writtenBytes
+	err := s.lessor.NoteState(space)
+	native.fail(cmp.Or(space.Err(), err))
+	native.writtenEntries += space.mutable.writtenEntries
+	native.writtenBytes += space.mutable.writtenBytes
 	space.base = nil
 	space.mutable.base = nil
 	space.used = false
 	space.resultBytes = 0
 }
 
-// loadRevised begins anew with the second map of a base that has no immutable memtable. It reads all leases.
-func (s *Store) loadRevised(b *base) error {
+// loadMVCC initializes the MVCC store from b and loads all leases into the lessor. b must not have
+// an immutable memtable.
+func (s *Store) loadMVCC(b *base) error {
 	if b.root == nil || !b.root.Meta().TwoTrees {
-		s.revised = nil
-		return s.keeper.Load(nil)
+		s.mvcc = nil
+		return s.lessor.Load(nil)
 	}
-	s.revised = newRevisedSpace(s.keeper)
+	s.mvcc = newMVCCSpace(s.lessor)
 	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads}
-	err := s.keeper.Load(r)
+	err := s.lessor.Load(r)
 	return s.withRepairAdvice(cmp.Or(r.Err(), err))
 }
 
-// revisedMemtable returns the second map's mutable memtable; nil while the feature is off.
-func (s *Store) revisedMemtable() *memtable {
-	if s.revised == nil {
+// mvccMemtable returns the mutable memtable of the MVCC store, or nil if the MVCC store is
+// disabled.
+func (s *Store) mvccMemtable() *memtable {
+	if s.mvcc == nil {
 		return nil
 	}
-	return &s.revised.mutable.memtable
+	return &s.mvcc.mutable.memtable
 }
 
-// revisedMemtable returns the second map's immutable memtable; nil if the feature was off.
-func (m *immutableMemtable) revisedMemtable() *memtable {
-	if m.revised == nil {
+// mvccMemtable returns the frozen memtable of the MVCC store, or nil if the MVCC store was disabled
+// when m was frozen.
+func (m *immutableMemtable) mvccMemtable() *memtable {
+	if m.mvcc == nil {
 		return nil
 	}
-	return &m.revised.memtable
+	return &m.mvcc.memtable
 }

@@ -41,22 +41,22 @@ func rarelyFrozen(d *simdisk.Mem) *Store {
 	return s
 }
 
-// withRevised puts updates of the revised key space between the values of a log. The first of them come
+// withMVCC puts updates of the MVCC store between the values of a log. The first of them come
 // before the feature is enabled.
-func withRevised(rng *rand.Rand, plain []core.Value) (log []core.Value) {
+func withMVCC(rng *rand.Rand, plain []core.Value) (log []core.Value) {
 	enableAt := rng.IntN(len(plain) / 3)
 	for i, v := range plain {
 		if log = append(log, v); i == enableAt {
 			log = append(log, updatesValue(enableRevisions))
 		}
 		if rng.IntN(2) == 0 {
-			log = append(log, updatesValue(randomRevised(rng, i), set("ax1", "beside"), randomRevised(rng, i)))
+			log = append(log, updatesValue(randomMVCCUpdate(rng, i), set("ax1", "beside"), randomMVCCUpdate(rng, i)))
 		}
 	}
 	return log
 }
 
-func randomRevised(rng *rand.Rand, age int) command.Update {
+func randomMVCCUpdate(rng *rand.Rand, age int) command.Update {
 	key, lease := fmt.Sprintf("ax%d", rng.IntN(9)), int64(1+rng.IntN(3))
 	switch rng.IntN(10) {
 	case 0:
@@ -75,14 +75,14 @@ func randomRevised(rng *rand.Rand, age int) command.Update {
 	}
 }
 
-// revisedMilestone is the second map and what the keeper knows of it; zero while the feature is off.
-type revisedMilestone struct {
+// mvccMilestone is the second map and the lessor's view of it; zero while the feature is off.
+type mvccMilestone struct {
 	enabled bool
 	totals  tree.Totals
 	leases  [3]mvcc.Lease
 }
 
-func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
+func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	r := v.MVCC()
 	if m.enabled = r != nil; !m.enabled {
 		return m
@@ -93,10 +93,10 @@ func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
 		return true
 	})
 	require.EqualValues(t, m.totals.Keys, r.Count("", "\xff"))
-	s.keeper.Observe(1)
+	s.lessor.Observe(1)
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
-		status, _ := s.keeper.Answer(1, lessor.TimeToLive{ID: int64(i + 1)})
+		status, _ := s.lessor.Answer(1, lessor.TimeToLive{ID: int64(i + 1)})
 		require.Equal(t, m.leases[i], status.(lessor.LeaseStatus).Lease)
 	}
 	require.NoError(t, r.Err())
@@ -104,7 +104,7 @@ func revisedMilestoneOf(t *testing.T, s *Store, v *View) (m revisedMilestone) {
 }
 
 // inDigest is what the second map adds to the content digest.
-func (m revisedMilestone) inDigest() []byte {
+func (m mvccMilestone) inDigest() []byte {
 	if !m.enabled {
 		return nil
 	}
@@ -119,7 +119,7 @@ func TestSecondMap_ReadsAndCountsLikeAMap(t *testing.T) {
 	}
 	s, want := rarelyFrozen(simdisk.NewMem(0)), map[string]bool{}
 	for step := range 2000 {
-		switch k, space := key(), s.revised.use(s.base.p.Load()); rng.IntN(12) {
+		switch k, space := key(), s.mvcc.use(s.base.p.Load()); rng.IntN(12) {
 		case 0:
 			space.DeletePrefix(k)
 			maps.DeleteFunc(want, func(key string, _ bool) bool { return strings.HasPrefix(key, k) })
@@ -189,7 +189,7 @@ func TestAdmit_LetsNoClientSpeakForTheMaster(t *testing.T) {
 	require.False(t, s.Grows(command.Encode(envelope(mvcc.Compact{Revision: 2}))))
 }
 
-func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
+func TestMVCC_ObeysTheRolesOnPrefixes(t *testing.T) {
 	s := New(Options{})
 	as := func(user string, u command.Update) command.Update { return command.UpdateAs{User: user, Update: u} }
 	applyValue(s, updatesValue(as("root", command.AddUser{Name: "root"}), as("root", command.AddUser{Name: "ann"}),
@@ -224,7 +224,7 @@ func TestRevised_ObeysTheRolesOnPrefixes(t *testing.T) {
 }
 
 // An Expire that only its master had accepted may be chosen behind the barriers of later ones.
-func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
+func TestMVCC_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	s := New(Options{})
 	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Grant{ID: 1})))
 	earlier, later := core.Ballot{Round: 255, Member: 3}, core.Ballot{Round: 256, Member: 1}
@@ -242,7 +242,7 @@ func TestRevised_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 }
 
 // Limit: what the updates of etcd's clients in one batch write, and return
-func TestRevised_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
+func TestMVCC_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 	s := New(Options{})
 	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Put{Key: "k", Value: make([]byte, mvcc.MaxValueBytes)})))
 	again := envelope(mvcc.Put{Key: "k", IgnoreValue: true, Previous: true})
@@ -278,7 +278,7 @@ func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
 }
 
 // With any page damaged a store refuses to open, or each read and update is right or fails.
-func TestRevised_DamageIsNeverServedOrBuiltOn(t *testing.T) {
+func TestMVCC_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)
 	applyValue(s, updatesValue(envelope(mvcc.Grant{ID: 1})))
@@ -337,7 +337,7 @@ func TestImport_RefusesASnapshotWithoutAllOfTheSecondTree(t *testing.T) {
 	require.ErrorIs(t, in.Finish(), core.ErrSnapshot)
 }
 
-func TestRevised_AnExpireSparesALaterLeaseWithTheSameID(t *testing.T) {
+func TestMVCC_AnExpireSparesALaterLeaseWithTheSameID(t *testing.T) {
 	s, grant := rarelyFrozen(simdisk.NewMem(0)), envelope(mvcc.Grant{ID: 1})
 	late := envelope(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}})
 	applyValue(s, updatesValue(grant, envelope(mvcc.Revoke{ID: 1}), grant, late))

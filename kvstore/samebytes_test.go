@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// TestFeatureOff_WritesTheBytesOfBefore is V12: the hashes are those of a build that had no features. One
-// that changes means that older builds may no longer read what a cluster without features writes.
+// TestFeatureOff_WritesTheBytesOfBefore is V12: the hashes are those of a version that had no features. One
+// that changes means that older versions may no longer read what a cluster without features writes.
 func TestFeatureOff_WritesTheBytesOfBefore(t *testing.T) {
 	c := newTestCluster(t, 1, command.UsersVersion, Options{CheckpointEntries: 40, VacuumPages: 8})
 	var got []string

@@ -17,7 +17,7 @@ import (
 func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
 	s = onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 12, CheckpointBytes: 300})
 	if log = randomLog(rng, 60); rng.IntN(2) == 0 {
-		log = withRevised(rng, log)
+		log = withMVCC(rng, log)
 	}
 	for _, v := range log {
 		applyValue(s, slices.Clone(v))

@@ -9,24 +9,28 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Stats describes a store, for people and metrics.
+// Stats holds statistics about a store, for status output and metrics.
 type Stats struct {
-	Tree  tree.Stats // zero without a file
+	Tree  tree.Stats // zero if there is no store file
 	Cache tree.CacheStats
 
-	MutableEntries, ImmutableEntries int    // entries in memory
-	MutableBytes, ImmutableBytes     uint64 // keys and values written to the memtables, overwritten ones included
-	SinceFreezePoint                 uint64 // entries since the last freeze point
-	FailedReads                      uint64 // reads that met a page they couldn't read
+	MutableEntries, ImmutableEntries int // number of entries in each memtable
+	// MutableBytes and ImmutableBytes are the bytes of keys and values written to each memtable,
+	// including values that have since been overwritten.
+	MutableBytes, ImmutableBytes uint64
+	// SinceFreezePoint is the number of entries written since the last cluster-wide checkpoint.
+	SinceFreezePoint uint64
+	// FailedReads is the number of reads that failed on a corrupt or unreadable page.
+	FailedReads uint64
 
-	Checkpoints    int           // finished by this process
-	PagesWritten   int           // pages that this process's checkpoints wrote
+	Checkpoints    int           // checkpoints completed by this process
+	PagesWritten   int           // pages written by the checkpoints of this process
 	Checkpoint     core.Instance // instance of the newest checkpoint
-	Keys           uint64        // number of plain keys in that checkpoint
-	Content        Digest        // content digest of these
-	ContentDigests []core.Digest // content digests of the last freeze points, ascending
+	Keys           uint64        // number of native keys in the newest checkpoint
+	Content        Digest        // content digest of the native keys in the newest checkpoint
+	ContentDigests []core.Digest // content digests of recent checkpoints, oldest first
 
-	MVCC mvcc.Counters // zero while the feature is off
+	MVCC mvcc.Counters // zero if the MVCC store is disabled
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
@@ -34,22 +38,25 @@ func (s *Stats) Bytes() uint64 {
 	return (s.Tree.Pages-s.Tree.FreePages)*pageBytes + s.MutableBytes + s.ImmutableBytes
 }
 
-// Stats returns the figures. Owner only, not during Apply.
+// Stats returns the store's statistics. It must be called from the event loop, and not during
+// Apply.
 func (s *Store) Stats() Stats {
 	b := s.base.p.Load()
 	c := &s.counters
 	o := &s.owner
-	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.revisedMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
+	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.mvccMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
 		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
-	st.MVCC = s.keeper.Counters()
+	st.MVCC = s.lessor.Counters()
 	if b.immutable != nil {
 		st.ImmutableEntries = b.immutable.entries.Len()
 		st.ImmutableBytes = b.immutable.writtenBytes
-		st.ImmutableEntries += entriesIn(b.immutable.revisedMemtable())
+		st.ImmutableEntries += entriesIn(b.immutable.mvccMemtable())
 	}
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()
-		st.Checkpoint, st.Keys, st.Content = b.root.Meta().Applied, b.root.Keys(), b.root.Sum()
+		st.Checkpoint = b.root.Meta().Applied
+		st.Keys = b.root.Keys()
+		st.Content = b.root.Sum()
 	}
 	if s.opts.Cache != nil {
 		st.Cache = s.opts.Cache.Stats()
@@ -64,14 +71,16 @@ func entriesIn(m *memtable) int {
 	return m.entries.Len()
 }
 
-// Progress says what the running checkpoint does, and how many of how many entries
-// it has written; "" if there is none. Owner only, while no slice is out.
-func (s *Store) Progress() (what string, done, total uint64) {
+// Progress returns the name of the running checkpoint task, the amount of work done, and the total
+// amount. The name is empty if no checkpoint is running. Progress must be called from the event
+// loop while no slice is running.
+func (s *Store) Progress() (task string, done, total uint64) {
 	switch r := s.owner.running; {
 	case r == nil:
 		return "", 0, 0
 	case r.immutable == nil:
 		st := s.owner.file.tree.Stats()
+		// This name is reported in the JSON status of a node, so it must not change.
 		return "store upkeep", 0, st.ToFree + st.VacuumPages
 	default:
 		done, total = r.tree.Progress()
@@ -79,13 +88,13 @@ func (s *Store) Progress() (what string, done, total uint64) {
 	}
 }
 
-// Bounds of what a checkpoint adds to the file: every entry may cost a page of its
-// own, but no page is written twice, so no more than there are; branch pages and
-// the free list come on top.
+// These constants are used to bound how much a checkpoint grows the file. In the worst case every
+// entry rewrites a separate page, but no page is written twice, so the rewritten pages cannot
+// exceed the file size. Branch pages and the free list are added to that.
 const (
 	pageBytes  = 4096
-	needBranch = 16      // one branch page or page of a list for so many others, at least
-	needFixed  = 1 << 20 // bytes
+	needBranch = 16      // allow one branch or free list page per this many other pages
+	needFixed  = 1 << 20 // fixed allowance in bytes
 )
 
 // Need implements core.StateMachine.
@@ -93,10 +102,10 @@ func (s *Store) Need() int64 {
 	if s.owner.file == nil {
 		return 0
 	}
-	have := s.owner.file.tree.Stats().FileBytes
-	need := s.mutableSpace(have)
+	fileBytes := s.owner.file.tree.Stats().FileBytes
+	need := s.mutableSpace(fileBytes)
 	if imm := s.base.p.Load().immutable; imm != nil {
-		need += checkpointSpace(have, imm.writtenBytes, imm.policy, &imm.memtable, imm.revisedMemtable())
+		need += checkpointSpace(fileBytes, imm.writtenBytes, imm.policy, &imm.memtable, imm.mvccMemtable())
 	}
 	return need
 }
@@ -104,27 +113,30 @@ func (s *Store) Need() int64 {
 // Free implements core.StateMachine.
 func (s *Store) Free() (uint64, error) {
 	if s.opts.Disk == nil {
-		return math.MaxUint64, nil // it needs none
+		return math.MaxUint64, nil // an in-memory store never runs out of disk space
 	}
 	return s.opts.Disk.Free()
 }
 
-// mutableSpace is checkpointSpace for the mutable memtables.
-func (s *Store) mutableSpace(have int64) int64 {
-	return checkpointSpace(have, s.counters.memtableBytes, s.Policy(), &s.txn.mutable.memtable, s.revisedMemtable())
+// mutableSpace returns an upper bound on the disk space needed to checkpoint the mutable memtables.
+func (s *Store) mutableSpace(fileBytes int64) int64 {
+	return checkpointSpace(fileBytes, s.counters.memtableBytes, s.Policy(), &s.txn.mutable.memtable, s.mvccMemtable())
 }
 
-// checkpointSpace bounds what the checkpoint of a policy and of memtables, to which size bytes were written,
-// adds to a file of have bytes. A memtable may be nil.
-func checkpointSpace(have int64, size uint64, policy *auth.Policy, memtables ...*memtable) int64 {
-	var entries, apart int64
+// checkpointSpace returns an upper bound on the bytes that a checkpoint of the policy and the
+// memtables adds to a file of fileBytes. size is the number of bytes written to the memtables. Nil
+// memtables are ignored.
+func checkpointSpace(fileBytes int64, size uint64, policy *auth.Policy, memtables ...*memtable) int64 {
+	var entries, blobs int64
 	for _, m := range memtables {
 		if m != nil {
-			entries, apart = entries+int64(m.maxTouchedPages()), apart+int64(min(m.blobs, m.entries.Len()))
+			entries += int64(m.maxTouchedPages())
+			blobs += int64(min(m.blobs, m.entries.Len()))
 		}
 	}
-	rewritten := min(entries*pageBytes, have)
-	added := 2*int64(size) + entries*entryHeader + apart*pageBytes // of which the last page may be all but empty
+	rewritten := min(entries*pageBytes, fileBytes)
+	// Each blob needs an allowance of one page, because its last page may be almost empty.
+	added := 2*int64(size) + entries*entryHeader + blobs*pageBytes
 	sum := rewritten + added + int64(policy.Size())
 	return sum + sum/needBranch + needFixed
 }

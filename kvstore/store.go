@@ -16,44 +16,59 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Freeze points come after so many keys written, or so many bytes of keys and
-// values, by default.
+// By default, a checkpoint is triggered after this many keys, or this many bytes of keys and
+// values, have been written.
 const (
 	DefaultCheckpointEntries = 1 << 20
 	DefaultCheckpointBytes   = 128 << 20
 )
 
-// DefaultHistoryBytes is how many bytes of the newest changes are kept for watchers, by default.
+// DefaultHistoryBytes is the default size of the buffer of recent changes that is kept for
+// watchers.
 const DefaultHistoryBytes = 32 << 20
 
-// Options are fixed for the life of a Store. CheckpointEntries and CheckpointBytes must be the
-// same on all nodes of a cluster: with other freeze points digests are not compared. So must be
-// what a function of one name does.
+// Options configures a Store. The options cannot change after the Store is created.
+//
+// CheckpointEntries and CheckpointBytes must be the same on all nodes of a cluster. Otherwise the
+// nodes checkpoint at different instances, and their content digests cannot be compared. A user
+// function with a given name must also behave identically on all nodes.
 type Options struct {
-	Disk  disk.Disk   // nil: a store in memory only, without checkpoints
-	Path  string      // of the store file on Disk
-	Cache *tree.Cache // of pages; nil: a small one of its own
+	// Disk holds the store file. If it is nil, the store is in-memory and writes no checkpoints.
+	Disk disk.Disk
+	// Path is the path of the store file on Disk.
+	Path string
+	// Cache is the page cache. If it is nil, the store uses a small private cache.
+	Cache *tree.Cache
 
-	CheckpointEntries uint64 // 0: DefaultCheckpointEntries
-	CheckpointBytes   uint64 // 0: DefaultCheckpointBytes
-	// MemtablesPerPoint divides the writes between two freeze points among that many memtables, each
-	// with its own checkpoint. It saves memory and changes no digest; 0: 1.
+	// CheckpointEntries is the number of written keys that triggers a checkpoint. Zero selects
+	// DefaultCheckpointEntries.
+	CheckpointEntries uint64
+	// CheckpointBytes is the number of written bytes that triggers a checkpoint. Zero selects
+	// DefaultCheckpointBytes.
+	CheckpointBytes uint64
+	// MemtablesPerPoint splits the writes between two cluster-wide checkpoints (freeze points)
+	// across this many memtables, each with its own local checkpoint. A higher value saves memory
+	// and does not affect digests. Zero means 1.
 	MemtablesPerPoint uint64
-	// VacuumPages is the threshold for shrinking the file: more than this many pages, and more than
-	// a quarter of the file, must be free; 0: tree.DefaultVacuumPages.
+	// VacuumPages is the threshold for shrinking the file. The file shrinks when more than this
+	// many pages, and more than a quarter of the file, are free. Zero selects
+	// tree.DefaultVacuumPages.
 	VacuumPages int
-	// SlicePages is how many pages a slice of a checkpoint writes, about; 0: 256.
+	// SlicePages is the approximate number of pages that one slice of checkpoint work writes. Zero
+	// means 256.
 	SlicePages int
-	// HistoryBytes bounds the changes that are kept for watchers; 0: DefaultHistoryBytes.
+	// HistoryBytes limits the size of the recent changes that are kept for watchers. Zero selects
+	// DefaultHistoryBytes.
 	HistoryBytes int
-	// Revisions says how much history of the revised key space this node keeps as master.
+	// Revisions specifies how much MVCC history is retained while this node is master.
 	Revisions lessor.Retention
 
-	Limits    command.Limits // zero: command.DefaultLimits
+	// Limits restricts the size of updates. The zero value selects command.DefaultLimits.
+	Limits    command.Limits
 	Functions command.Functions
 }
 
-// RegisterFunction adds a user function. A name that is taken panics.
+// RegisterFunction adds a user function. It panics if the name is already registered.
 func (o *Options) RegisterFunction(name string, fn command.Function) {
 	if o.Functions == nil {
 		o.Functions = command.Functions{}
@@ -71,59 +86,67 @@ func (o *Options) setDefaults() {
 	o.MemtablesPerPoint = max(o.MemtablesPerPoint, 1)
 }
 
-// tree returns the options of the store's file.
+// tree returns the options for opening the store file.
 func (o *Options) tree() tree.Options {
 	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages}
 }
 
-// Store is the state machine of one node. It implements core.StateMachine, which says which
-// methods belong to the apply job, which to the owner (the node's loop), and which may overlap.
+// Store is the state machine of one node. It implements core.StateMachine, whose documentation
+// specifies which methods are called by the apply job, which are called by the owner (the node's
+// event loop), and which may run concurrently.
 type Store struct {
 	opts          Options
-	base          atomicBase // what the apply job and the owner share
+	base          atomicBase // shared by the apply job and the event loop
 	changes       *changefeed.Recorder
-	keeper        *lessor.Lessor
+	lessor        *lessor.Lessor
 	functionNames []string
 
-	// These fields belong to the apply job.
+	// The following fields are owned by the apply job.
 	applied      core.Instance
 	chain        chainHasher
 	txn          txn
-	revised      *revisedSpace // nil while the feature is off
+	mvcc         *mvccSpace // nil until the MVCC store is enabled
 	counters     counters
 	setting      atomic.Pointer[[]byte]
 	policy       atomic.Pointer[auth.Policy]
-	chainDigests []core.Digest // not yet collected by the owner
-	applyErr     error         // once set, every Apply fails with it
-	spaceLow     bool          // the disk lacks space for two checkpoints of the mutable memtable
+	chainDigests []core.Digest // not yet returned by Digests
+	applyErr     error         // sticky error returned by every later Apply
+	// spaceLow is true if the disk lacks the space for two checkpoints of the mutable memtable.
+	spaceLow bool
 
 	owner       owner
 	failedReads atomic.Uint64
 }
 
-// counters say how much was written, by a rule that is the same on every node.
+// counters tracks the volume of writes. Every node counts in the same way, so that all nodes
+// checkpoint at the same instances.
 type counters struct {
-	entries, bytes                 uint64 // since the last freeze point
-	memtableEntries, memtableBytes uint64 // since the last freeze
-	entriesAtSpaceCheck            uint64 // memtableEntries at the last check of free disk space
+	// entries and bytes count the writes since the last freeze point (cluster-wide checkpoint).
+	entries, bytes uint64
+	// memtableEntries and memtableBytes count the writes to the current mutable memtable.
+	memtableEntries, memtableBytes uint64
+	// entriesAtSpaceCheck is the value of memtableEntries when free disk space was last checked.
+	entriesAtSpaceCheck uint64
 }
 
-// owner is the state that only the store's owner touches, never the apply job.
+// owner holds the state that is accessed only by the node's event loop, never by the apply job.
 type owner struct {
-	file              *file   // nil: in memory only, or not yet made
-	retired           []*file // replaced files that views may still read
-	incarnation       core.Incarnation
-	mayRebind         bool          // Keep succeeded, so Bind may change the incarnation
-	contentDigests    []core.Digest // content digests of the last freeze points
-	unreportedDigests []core.Digest // those of contentDigests that are not yet collected
+	file        *file   // nil if the store is in-memory or the file is not yet created
+	retired     []*file // replaced files that views may still read
+	incarnation core.Incarnation
+	// mayRebind is set when Keep succeeds. It allows Bind to associate the store with a different
+	// log directory.
+	mayRebind         bool
+	contentDigests    []core.Digest // content digests of the most recent freeze points
+	unreportedDigests []core.Digest // content digests not yet returned by Digests
 	running           *checkpoint
 	sliceRunning      bool  // true between NextSlice and FinishSlice
-	checkpointErr     error // once set, no checkpoint or export begins
-	pagesWritten      int   // pages that checkpoints wrote
-	checkpointsDone   int   // finished checkpoints, without those of upkeep
+	checkpointErr     error // sticky error that prevents further checkpoints and exports
+	pagesWritten      int   // total pages written by checkpoints
+	checkpointsDone   int   // completed checkpoints, excluding maintenance checkpoints
 }
 
-// New returns an empty store in memory, before the first instance. It ignores opts.Disk.
+// New returns an empty in-memory store that has applied no instances. It ignores opts.Disk.
 func New(opts Options) *Store {
 	opts.setDefaults()
 	opts.Disk = nil
@@ -131,16 +154,19 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes), keeper: lessor.New(opts.Revisions)}
-	s.txn.calls.functions, s.functionNames = opts.Functions, opts.Functions.Names()
+	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes), lessor: lessor.New(opts.Revisions)}
+	s.txn.calls.functions = opts.Functions
+	s.functionNames = opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)
 	s.base.p.Store(&base{})
 	return s
 }
 
-// Open opens the store on a disk, at its newest checkpoint; the log has what came
-// after it. If there is none, Bind makes it. A damaged, foreign or newer file is
-// refused (tree.ErrDamaged, tree.ErrForeign, tree.ErrNewer).
+// Open opens the store file and loads its newest checkpoint. Later instances must be replayed from
+// the log. If the file does not exist, it is created by Bind.
+//
+// Open returns tree.ErrDamaged if the file is corrupt, tree.ErrForeign if it is not a store file,
+// and tree.ErrNewer if it was written in a newer format.
 func Open(opts Options) (*Store, error) {
 	opts.setDefaults()
 	s := newStore(opts)
@@ -160,10 +186,10 @@ func Open(opts Options) (*Store, error) {
 	return s, nil
 }
 
-// partSuffix is the end of the name of a snapshot that is being installed.
+// partSuffix is appended to the file name of a snapshot while it is being installed.
 const partSuffix = ".part"
 
-// load sets the store's state to the newest checkpoint of a tree.
+// load initializes the store from the newest checkpoint in t.
 func (s *Store) load(t *tree.Tree) error {
 	m, err := decodeMeta(t.Meta().State)
 	if err != nil {
@@ -198,10 +224,10 @@ func (s *Store) load(t *tree.Tree) error {
 		s.chainDigests = append(s.chainDigests, s.chain.value.digest(s.applied))
 	}
 	s.base.p.Store(&base{root: root, file: o.file})
-	return s.loadRevised(s.base.p.Load())
+	return s.loadMVCC(s.base.p.Load())
 }
 
-// create makes the file of an empty state.
+// create creates and loads an empty store file.
 func (s *Store) create() error {
 	m := meta{incarnation: s.owner.incarnation}
 	t, err := tree.Create(s.opts.Disk, s.opts.Path, tree.Meta{State: m.encode()}, s.opts.tree())
@@ -211,12 +237,12 @@ func (s *Store) create() error {
 	return s.load(t)
 }
 
-// retire lets go of the open file, for another one to take its place: it is
-// closed when no view needs it.
+// retire detaches the current store file so that another file can replace it. The old file is
+// closed later, once no view references it.
 func (s *Store) retire() {
 	o := &s.owner
 	if o.sliceRunning {
-		panic("kvstore: the file changes while a slice is out")
+		panic("kvstore: store file replaced while a slice is running")
 	}
 	if o.running != nil {
 		o.file.tree.Abandon(o.running.tree)
@@ -227,7 +253,7 @@ func (s *Store) retire() {
 	o.file = nil
 }
 
-// closeRetired closes the files that nobody reads any more.
+// closeRetired closes the replaced store files that are no longer referenced by any view.
 func (s *Store) closeRetired() error {
 	o := &s.owner
 	var failed error
@@ -247,7 +273,8 @@ func (s *Store) closeRetired() error {
 // emptyBytes is an upper bound on the size of an empty store file.
 const emptyBytes = 16 * tree.PageSize
 
-// Reset implements core.StateMachine. The file is renamed, and views on it stay.
+// Reset implements core.StateMachine. It renames the store file and creates an empty one. Existing
+// views continue to read the old file.
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
 		s.txn.mutable = newMutableMemtable(s.changes)
@@ -259,10 +286,10 @@ func (s *Store) Reset(label string) error {
 		s.setting.Store(nil)
 		s.policy.Store(nil)
 		s.changes.Restart(0)
-		return s.loadRevised(&base{})
+		return s.loadMVCC(&base{})
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes {
-		return fmt.Errorf("%w: no room for a new store beside %s", disk.ErrFull, s.opts.Path)
+		return fmt.Errorf("%w: not enough free space to create a new store file next to %s", disk.ErrFull, s.opts.Path)
 	}
 	s.retire()
 	if err := s.opts.Disk.Rename(s.opts.Path, s.opts.Path+"."+label); err != nil {
@@ -274,7 +301,7 @@ func (s *Store) Reset(label string) error {
 	return s.create()
 }
 
-// Close implements core.StateMachine. Views can't be read after it.
+// Close implements core.StateMachine. Views must not be read after Close.
 func (s *Store) Close() error {
 	o := &s.owner
 	if o.file == nil {
@@ -290,12 +317,13 @@ func (s *Store) Close() error {
 	return failed
 }
 
-// withRepairAdvice adds advice for the operator to the error of a damaged or unreadable store
-// file. The file may be moved away, since the log or a peer has all that it holds.
+// withRepairAdvice appends recovery instructions to err if it reports a corrupt or unreadable store
+// file. It is safe to move such a file away, because its contents can be rebuilt from the log or
+// from a peer.
 func (s *Store) withRepairAdvice(err error) error {
 	if !errors.Is(err, tree.ErrDamaged) && !errors.Is(err, disk.ErrIO) {
 		return err
 	}
-	return fmt.Errorf("%w; move %s away and start again: the node makes the store anew from its log or from a peer "+
-		"(a cluster of one whose log begins later wants a backup)", err, s.opts.Path)
+	return fmt.Errorf("%w; move %s away and start again: the node rebuilds the store from its log or from a peer "+
+		"(a single-node cluster with a truncated log must be restored from a backup)", err, s.opts.Path)
 }

@@ -10,34 +10,40 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// txn executes one top-level update on the mutable memtable.
+// txn executes one top-level update against the mutable memtable.
 //
-// A sequence or user function writes to writeSet, which is committed only if all of it succeeds,
-// so a failure leaves nothing behind. Steps read through writeSet. The exceptions are
-// DeletePrefix and AssertRange, which see its prefix tombstones but not its entries, as in
-// Arakoon.
+// A sequence or user function writes to writeSet, which is committed only if the whole update
+// succeeds, so a failure has no effect. Later steps see the contents of writeSet. The exceptions
+// are DeletePrefix and AssertRange, which see its prefix tombstones but not its entries, as in the
+// OCaml Arakoon.
 type txn struct {
-	mutable         mutableMemtable
-	calls           calls
-	atomic          bool        // a sequence or a user function runs
-	writeSet        memtable    // empty unless atomic
-	knownEmpty      emptyRanges // ranges that the prefix tombstones of writeSet have emptied
-	maxFailureText  int         // the longest text of a failure in the apply chain, in bytes
-	longFailureText string      // the text for the chain, if it may be longer than the client's
+	mutable    mutableMemtable
+	calls      calls
+	atomic     bool        // true while a sequence or user function is running
+	writeSet   memtable    // uncommitted writes, empty unless atomic is true
+	knownEmpty emptyRanges // cached ranges deleted by the prefix tombstones in writeSet
+	// maxFailureText is the maximum length, in bytes, of a failure message in the apply chain.
+	maxFailureText int
+	// longFailureText, if not empty, is hashed into the apply chain instead of the failure message
+	// that is sent to the client, which is truncated at a lower limit.
+	longFailureText string
 }
 
-// outcome is the result of a top-level update. Its value is kept outside of Result.Option, since
-// it may be large and is read only on demand.
+// outcome is the result of a top-level update. The returned value is kept outside Result.Option,
+// because it may be large and is read only on demand.
 type outcome struct {
 	command.Result
-	value   tree.Value
-	some    bool         // there is a value
-	revised *mvcc.Result // the whole result of a revised update; Result sums it up
-	// textUnchained keeps Message out of the apply chain, so that builds may word it differently.
+	value tree.Value
+	some  bool // true if value is set
+	// mvccResult is the full result of an MVCC update. The embedded Result then holds only a
+	// summary.
+	mvccResult *mvcc.Result
+	// textUnchained excludes Message from the apply chain hash, so that its wording may differ
+	// between versions.
 	textUnchained bool
 }
 
-// chainedText returns the text of an outcome for the apply chain.
+// chainedText returns the message of o that is hashed into the apply chain.
 func (t *txn) chainedText(o *outcome) string {
 	if o.textUnchained {
 		return ""
@@ -66,7 +72,7 @@ func (t *txn) run(u command.Update) outcome {
 	}
 }
 
-// atomically executes an update all or nothing.
+// atomically executes u and commits its writes only if it succeeds.
 func (t *txn) atomically(u command.Update) command.Result {
 	entries, bytes := t.mutable.writtenEntries, t.mutable.writtenBytes
 	t.calls.beginUpdate()
@@ -74,7 +80,8 @@ func (t *txn) atomically(u command.Update) command.Result {
 	result := t.execute(u)
 	t.atomic = false
 	if result.Code == command.CodeOK {
-		// keep the steps' counts; commit must not count them again
+		// The steps have already counted their writes. Save the counters so that the commit does
+		// not count them twice.
 		entries = t.mutable.writtenEntries
 		bytes = t.mutable.writtenBytes
 		t.commit()
@@ -86,8 +93,8 @@ func (t *txn) atomically(u command.Update) command.Result {
 	return result
 }
 
-// commit moves what a sequence wrote into the memtable. Prefixes come first: a key that was
-// written before its prefix was deleted stays.
+// commit applies the write set to the mutable memtable. Prefix deletions are applied first, so a
+// key that the sequence wrote survives even if a later step deleted its prefix.
 func (t *txn) commit() {
 	t.writeSet.cleared.Scan(func(prefix string, _ prefixTombstone) bool {
 		t.mutable.clearPrefix(prefix)
@@ -103,7 +110,7 @@ func (t *txn) commit() {
 	})
 }
 
-// find returns the value of a key.
+// find looks up key in the write set and then in the store.
 func (t *txn) find(key string) (v tree.Value, found bool) {
 	if t.atomic {
 		if e, ok := t.writeSet.entries.Get(key); ok {
@@ -116,10 +123,11 @@ func (t *txn) find(key string) (v tree.Value, found bool) {
 	return t.mutable.find(key)
 }
 
-// read returns the bytes of a value that was found.
+// read returns the bytes of a value that was returned by find.
 func (t *txn) read(v *tree.Value) []byte { return t.mutable.read(v) }
 
-// ascend calls fn with the entries within the bounds, limit at most, until it gives false.
+// ascend calls fn for at most limit entries between first and last, in ascending order. It stops
+// early if fn returns false.
 func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v tree.Value) bool) {
 	if limit == 0 {
 		return
@@ -131,7 +139,7 @@ func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v
 	}
 }
 
-// has reports whether a key is there.
+// has reports whether key exists, taking the write set into account.
 func (t *txn) has(key string) bool {
 	if t.atomic {
 		if e, ok := t.writeSet.entries.Get(key); ok {
@@ -144,7 +152,7 @@ func (t *txn) has(key string) bool {
 	return t.mutable.has(key)
 }
 
-// hasValue reports whether the key's value is want. It reads the stored value only if the
+// hasValue reports whether the value of key equals want. It reads the stored value only if the
 // lengths match, so a small request never causes a large read.
 func (t *txn) hasValue(key string, want command.Option) bool {
 	v, found := t.find(key)
@@ -158,7 +166,7 @@ func (t *txn) equal(v *tree.Value, found bool, want command.Option) bool {
 	return v.Len() == len(want.Bytes) && bytes.Equal(t.mutable.read(v), want.Bytes)
 }
 
-// set stores a value, which nobody changes before the update ends.
+// set stores value under key. The caller must not modify value until the update completes.
 func (t *txn) set(key string, value []byte) {
 	if !t.atomic {
 		t.mutable.set(key, value)
@@ -169,7 +177,7 @@ func (t *txn) set(key string, value []byte) {
 	t.writeSet.entries.Set(key, entryPresent|entryWholeBlock|entry(len(t.writeSet.values)-1)<<blockShift)
 }
 
-// remove removes a key and reports whether it was there.
+// remove deletes key and reports whether it existed.
 func (t *txn) remove(key string) bool {
 	if !t.atomic {
 		return t.mutable.remove(key)
@@ -182,8 +190,9 @@ func (t *txn) remove(key string) bool {
 	return true
 }
 
-// deletePrefix removes the keys with the prefix and returns their number, which a
-// sequence doesn't need. Keys that the sequence wrote stay as it left them.
+// deletePrefix deletes the keys with the given prefix and returns how many were deleted. Inside a
+// sequence it returns 0, because the count is not needed, and it does not affect keys that the
+// sequence itself has written.
 func (t *txn) deletePrefix(prefix string) int {
 	if !t.atomic {
 		return t.mutable.clearPrefix(prefix)
@@ -196,8 +205,8 @@ func (t *txn) deletePrefix(prefix string) int {
 	return 0
 }
 
-// assertRange compares the keys with the prefix to the expected ones. After a mismatch it reads
-// only as many keys as the failure's text can show.
+// assertRange checks that the keys with u.Prefix are exactly u.Keys. After a mismatch, it reads
+// only as many keys as fit in the failure message.
 func (t *txn) assertRange(u command.AssertRange) command.Result {
 	var shown []string
 	same := true
@@ -221,8 +230,9 @@ func (t *txn) assertRange(u command.AssertRange) command.Result {
 	return command.Failed(command.CodeAssertionFailed, command.RangeMismatch(u.Keys, shown))
 }
 
-// keysBefore calls fn with the keys with the prefix that were there before the sequence, and
-// that its DeletePrefixes have left, ascending, until it gives false.
+// keysBefore calls fn, in ascending order, for each key with the given prefix that existed before
+// the current sequence and has not been removed by one of its DeletePrefix steps. It stops early if
+// fn returns false.
 func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 	c := newCursor(t.mutable.base, &t.mutable.memtable)
 	c.knownEmpty = &t.mutable.knownEmpty
@@ -253,8 +263,8 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 	}
 }
 
-// removed reports whether a DeletePrefix of the running sequence has removed key, and where the
-// removed range ends.
+// removed reports whether a DeletePrefix step of the current sequence has removed key, and returns
+// the upper bound of the removed range.
 func (t *txn) removed(key string) (end tree.Bound, removed bool) {
 	end, removed = t.knownEmpty.end(key)
 	if removed {

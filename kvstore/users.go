@@ -7,17 +7,20 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Policy returns the users and their roles after the last update that was applied; nil if there
-// are none. Any goroutine may ask. A store that lags, or is empty after a Reset, has the policy of
-// its own instance, which may be open when the cluster no longer is.
+// Policy returns the users and their roles as of the last applied update, or nil if there are no
+// users. It is safe to call from any goroutine.
+//
+// A store that is lagging, or empty after a Reset, returns an outdated policy. That policy may
+// allow unrestricted access even though the cluster now has users.
 func (s *Store) Policy() *auth.Policy { return s.policy.Load() }
 
-// Policy returns the users and their roles after the view's instance; nil if there are none.
-// Query and QueryWithin obey it, the other methods read whatever they are asked for.
+// Policy returns the users and their roles as of the view's instance, or nil if there are no users.
+// Query, QueryWithin and QueryInMemory enforce the policy. The methods that read keys directly do
+// not.
 func (v *View) Policy() *auth.Policy { return v.policy }
 
-// executeAs executes an update if the policy allows it to the caller. The check is made here, in
-// the order of the log, so no update gets past the revocation of its role.
+// executeAs executes u if the policy allows caller to do so. Authorization happens here, in log
+// order, so that an update cannot take effect after the role that it needs has been revoked.
 func (s *Store) executeAs(caller string, u command.Update) outcome {
 	policy := s.Policy()
 	switch u := u.(type) {
@@ -39,7 +42,8 @@ func (s *Store) executeAs(caller string, u command.Update) outcome {
 	return s.txn.run(u)
 }
 
-// policyOutcome is the outcome of an update that ends with an error of package auth, or nil.
+// policyOutcome converts err, which is nil or a *command.Error, to the outcome of an update. The
+// error message is excluded from the apply chain, so its wording may differ between versions.
 func policyOutcome(err error) outcome {
 	var failure *command.Error
 	if !errors.As(err, &failure) {

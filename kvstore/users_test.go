@@ -55,7 +55,7 @@ func TestUsers_AViewKeepsItsPolicy(t *testing.T) {
 		require.Equal(t, command.CodeDenied, applyAs(s, "alice", set("a", "2")))
 		get := command.QueryAs{User: "alice", Query: command.Get{Key: "a"}}
 		require.Equal(t, command.QueryResult{Value: []byte("1")}, before.Query(get))
-		require.Equal(t, command.Refused(command.CodeDenied, `alice is no user, and lacks the role read on "a"`), view(s).Query(get))
+		require.Equal(t, command.Refused(command.CodeDenied, `alice is not a known user and lacks the role read on "a"`), view(s).Query(get))
 		require.Equal(t, command.CodeDenied, before.Query(get.Query).Code)
 		require.NoError(t, s.Reset("old"))
 		require.True(t, s.Policy().Open())
@@ -112,7 +112,7 @@ func TestCopy_ABackupLeavesNoHashInTheFile(t *testing.T) {
 	require.False(t, bytes.Contains(file, tokenHash))
 }
 
-// Builds may word a denial differently, and still have the same chain.
+// Versions may word a denial differently, and still have the same chain.
 func TestUsers_OnlyTheCodeOfADenialIsChained(t *testing.T) {
 	s := New(Options{})
 	addUsers(t, s)

@@ -12,20 +12,19 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// View is the state after one instance. It never changes; any number of
-// goroutines may read it, as long as one of them has it retained. The values it
-// gives are shared: nobody changes them.
+// View is an immutable snapshot of the state after one instance. It is safe for concurrent use as
+// long as it is retained. The values that it returns are shared and must not be modified.
 //
-// A read that meets a damaged page gives an error, never a partial answer.
+// A read that encounters a corrupt page returns an error instead of silently omitting data.
 type View struct {
 	memtable    *memtable
-	revised     *memtable // of the second map; nil while the feature is off
+	mvcc        *memtable // memtable of the MVCC store, or nil if it is disabled
 	base        *base
 	applied     core.Instance
 	chain       Chain
 	policy      *auth.Policy
 	refs        atomic.Int64
-	failedReads *atomic.Uint64 // reads that met an error, of all views of the store
+	failedReads *atomic.Uint64 // points to Store.failedReads
 }
 
 // Retain implements core.View.
@@ -41,24 +40,24 @@ func (v *View) Retain() bool {
 	}
 }
 
-// Release implements core.View. The last one lets go of the tree's pages.
+// Release implements core.View. Releasing the last reference unpins the pages of the tree.
 func (v *View) Release() {
 	switch n := v.refs.Add(-1); {
 	case n == 0:
 		v.base.release()
 	case n < 0:
-		panic("kvstore: view released once too often")
+		panic("kvstore: view released more often than it was retained")
 	}
 }
 
-// Applied is the instance after which this is the state.
+// Applied returns the last instance that is reflected in the view.
 func (v *View) Applied() core.Instance { return v.applied }
 
-// Chain is the apply chain after that instance.
+// Chain returns the apply chain hash as of the view's last instance.
 func (v *View) Chain() Chain { return v.chain }
 
-// KeyCount returns the number of keys. It looks up each unresolved entry of the memtables, so it
-// may be slow after many sets.
+// KeyCount returns the number of keys. It must look up recently set keys in the tree to determine
+// whether they are new, so it can be slow after many sets that have not been checkpointed.
 func (v *View) KeyCount() (int, error) { return v.keyCount(func(int) bool { return true }) }
 
 func (v *View) keyCount(reserve func(int) bool) (int, error) {
@@ -83,12 +82,12 @@ func (v *View) Get(key string) (value []byte, found bool, err error) {
 	return value, err == nil, v.countFailure(err)
 }
 
-// find returns the value of key, without reading a large one.
+// find looks up key without reading a large value from disk.
 func (v *View) find(key string) (stored tree.Value, found bool, err error) {
 	return v.memtable.findOver(v.base, key)
 }
 
-// Exists reports whether key has a value.
+// Exists reports whether key exists.
 func (v *View) Exists(key string) (bool, error) {
 	if e, ok := v.memtable.entries.Get(key); ok {
 		return !e.deleted(), nil
@@ -100,7 +99,7 @@ func (v *View) Exists(key string) (bool, error) {
 	return found, v.countFailure(err)
 }
 
-// countFailure counts err as a failed read unless it is nil, and returns it.
+// countFailure increments the failed read counter if err is not nil, and returns err.
 func (v *View) countFailure(err error) error {
 	if err != nil {
 		v.failedReads.Add(1)
@@ -108,16 +107,18 @@ func (v *View) countFailure(err error) error {
 	return err
 }
 
-// Ascend calls fn with the lowest limit entries within the bounds, ascending;
-// limit < 0: with all of them. After an error fn saw the entries before it.
+// Ascend calls fn for the first limit entries between first and last, in ascending order. A
+// negative limit means no limit. If Ascend returns an error, fn may already have been called for
+// earlier entries.
 func (v *View) Ascend(first, last command.Bound, limit int, fn func(key string, value []byte)) error {
 	var failed error
 	err := ascend(v.memtable, v.base, first, last, limit, readingVisitor(fn, &failed))
 	return v.countFailure(cmp.Or(err, failed))
 }
 
-// AscendWhile calls fn with the entries within the bounds, ascending, until fn returns false. It calls
-// reserve as QueryWithin does; if that returns false, the error is ErrNotReserved.
+// AscendWhile calls fn for the entries between first and last, in ascending order, until fn returns
+// false. It calls reserve in the same way as QueryWithin, and returns ErrNotReserved if reserve
+// returns false.
 func (v *View) AscendWhile(first, last command.Bound, reserve func(bytes int) bool, fn func(key string, value []byte) bool) error {
 	var failed, refused error
 	err := ascend(v.memtable, v.base, first, last, -1, visitor{func(bytes int) bool {
@@ -133,19 +134,21 @@ func (v *View) AscendWhile(first, last command.Bound, reserve func(bytes int) bo
 	return cmp.Or(refused, v.countFailure(cmp.Or(err, failed)))
 }
 
-// ErrNotReserved says that a walk has ended because its caller has no memory for more.
-var ErrNotReserved = errors.New("kvstore: no memory for the next entry")
+// ErrNotReserved is returned by AscendWhile when the caller's reserve function declines the memory
+// for the next entry.
+var ErrNotReserved = errors.New("kvstore: cannot reserve memory for the next entry")
 
-// Descend calls fn with the highest limit entries within the bounds, descending;
-// limit < 0: with all of them. After an error fn saw the entries before it.
+// Descend calls fn for the last limit entries between low and high, in descending order. A negative
+// limit means no limit. If Descend returns an error, fn may already have been called for earlier
+// entries.
 func (v *View) Descend(high, low command.Bound, limit int, fn func(key string, value []byte)) error {
 	var failed error
 	err := descend(v.memtable, v.base, high, low, limit, readingVisitor(fn, &failed))
 	return v.countFailure(cmp.Or(err, failed))
 }
 
-// Scan reads all plain entries and returns their number and content digest. For the newest checkpoint
-// Stats has both without a scan.
+// Scan reads all entries of the native key space and returns their count and content digest. For
+// the newest checkpoint, Store.Stats provides both without a scan.
 func (v *View) Scan() (keys uint64, content Digest, err error) {
 	var scratch []byte
 	err = v.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {
@@ -157,7 +160,8 @@ func (v *View) Scan() (keys uint64, content Digest, err error) {
 	return keys, content, err
 }
 
-// Content is Scan's digest: it reads all entries. If it can't, it is zero.
+// Content reads all entries and returns their content digest, like Scan. It returns the zero Digest
+// if a read fails.
 func (v *View) Content() Digest {
 	_, content, err := v.Scan()
 	if err != nil {
@@ -166,14 +170,15 @@ func (v *View) Content() Digest {
 	return content
 }
 
-// Check reads all entries, and verifies their order and that KeyCount agrees with them.
+// Check reads all entries and verifies that they are in order and that their number matches
+// KeyCount.
 func (v *View) Check() error {
 	count := 0
 	last := ""
 	wrong := ""
 	err := v.Ascend(command.Open(), command.Open(), -1, func(key string, _ []byte) {
 		if count > 0 && key <= last && wrong == "" {
-			wrong = fmt.Sprintf("key %q comes after %q", key, last)
+			wrong = fmt.Sprintf("key %q is out of order after %q", key, last)
 		}
 		count++
 		last = key
@@ -188,7 +193,7 @@ func (v *View) Check() error {
 	case wrong != "":
 		return fmt.Errorf("kvstore: %s", wrong)
 	case count != expected:
-		return fmt.Errorf("kvstore: %d entries, %d expected", count, expected)
+		return fmt.Errorf("kvstore: scan found %d entries, but the key count is %d", count, expected)
 	}
 	return nil
 }

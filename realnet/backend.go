@@ -16,42 +16,45 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Server implements native.Backend and admin.Backend with the methods of this file, of orders.go
-// and of backup.go. Any goroutine may call them.
+// The methods in this file, admin.go and backup.go implement native.Backend and admin.Backend. They
+// are safe for concurrent use.
 
-// Submit hands over a connection's calls, all or none of them: ErrBusy when too
-// many wait.
+// Submit queues either all of the calls for the event loop or none of them. It returns
+// replica.ErrBusy if the mailbox is full and native.ErrStopped if the server has stopped.
 func (s *Server) Submit(calls []*native.Call) error { return s.mail.putCalls(calls) }
 
-// Admit says whether an update may ever be executed, on the session's goroutine.
+// Admit validates an update on the calling goroutine. It returns an error if the update can never
+// be executed.
 func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
 
-// Reads returns the published view and its lease, for readers on any goroutine.
+// Reads returns the ReadView through which any goroutine can read the published state.
 func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
 
-// History returns what the newest instances have changed.
+// History returns the change feed of recently applied instances.
 func (s *Server) History() *changefeed.History { return s.store.History() }
 
-// Clock is the node's clock, as the core's lease ends mean it.
+// Clock returns the current time on the monotonic clock that is used for leases.
 func (s *Server) Clock() core.Time { return sys.BootClock() }
 
-// Status is the newest published status, at most statusEvery old in a busy node.
+// Status returns the most recently published status. On a busy node it is at most statusInterval
+// old.
 func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
 
-// Version is the version that the cluster speaks, by the newest published status.
+// Version returns the cluster's protocol version according to the most recently published status.
 func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Version }
 
-// Policy returns the users and roles after the last instance that this node has applied.
+// Policy returns the users and roles as of the last instance that this node has applied.
 func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 
-// PolicyPending reports whether a node with TLS still catches up after its start. Its policy may be from
-// before there were users meanwhile.
+// PolicyPending reports whether TLS is enabled and the node is still catching up after startup.
+// During that time, Policy may be stale and may even predate the creation of the first user.
 func (s *Server) PolicyPending() bool { return s.protection.files != nil && s.loop.starting.Load() }
 
-// Protection describes the node's TLS, and how far it is open.
+// Protection describes the node's TLS configuration and any ways in which the node is unprotected.
 func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy().Open()) }
 
-// singleton reports whether this node is the only voter; before there is a cluster, by its file.
+// singleton reports whether this node is the only voter. Before the cluster is bootstrapped, the
+// result is based on the configuration file.
 func (s *Server) singleton() bool {
 	if voters := s.loop.published.Load().Members.Voters; len(voters) > 0 {
 		return len(voters) == 1 && voters[0].Name == s.cfg.Name
@@ -59,8 +62,9 @@ func (s *Server) singleton() bool {
 	return !slices.ContainsFunc(s.cfg.Nodes, func(n peer.Node) bool { return !n.Learner && n.Name != s.cfg.Name })
 }
 
-// LocalView returns this node's newest view, asking the loop if none is at hand;
-// nil when the server stops.
+// LocalView returns this node's newest view and its instance, requesting a view from the event loop
+// if none is published. It returns nil if the state is not readable, or if the server is overloaded
+// or stopping. The caller must release the view.
 func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	if view, at, ok := s.Reads().Local(); ok {
 		return view.(*kvstore.View), at
@@ -81,13 +85,13 @@ func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	}
 }
 
-// Leased reports whether this node is master and holds a lease at this moment.
+// Leased reports whether this node is the master and currently holds the lease.
 func (s *Server) Leased() bool { return s.Reads().Leased(s.Clock) }
 
-// Vitals returns what the loop, the workers and the disks have last published.
+// Vitals returns the latest health measurements of the event loop, the workers and the disks.
 func (s *Server) Vitals() admin.Vitals {
 	sample := s.loop.sample.Load()
-	return admin.Vitals{SinceLastTurn: s.Clock().Sub(core.Time(s.loop.lastTurn.Load())), Behind: s.loop.behind.Load(),
+	return admin.Vitals{SinceLastIteration: s.Clock().Sub(core.Time(s.loop.lastIteration.Load())), Behind: s.loop.behind.Load(),
 		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: &s.workers.watches, Hanging: s.workers.hanging(time.Now()),
 		DiskSize: s.diskSize(), LostFile: s.lostFile()}
 }

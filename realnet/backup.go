@@ -18,9 +18,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// Backup writes a checkpoint, copies it to a compact and verified store file, and returns that file
-// for reading; closing the reader removes it. It waits while maxBackups are running, and gives up when
-// cancel is closed.
+// Backup writes a checkpoint, copies it to a compacted and verified store file, and returns a
+// reader for that file. Closing the reader removes the file. If maxBackups backups are already
+// running, Backup waits up to backupWait for one to finish. It fails if cancel is closed.
 func (s *Server) Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error) {
 	if err := s.backups.begin(cancel, backupWait); err != nil {
 		return 0, nil, err
@@ -33,7 +33,8 @@ func (s *Server) Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser,
 	return c.size, c, nil
 }
 
-// copyStore makes a copy for a backup that has its turn.
+// copyStore creates the temporary copy of the store for a backup. The caller must hold a backup
+// slot.
 func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
 	e, size, err := s.exportStore(cancel)
 	if err != nil {
@@ -45,7 +46,8 @@ func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
 	}
 	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
 	err = kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
-		return errors.Join(goneErr(cancel), s.backups.checkSpace(int64(bytes))) // others take space too
+		// Check the free space before every chunk, because other writers share the disk.
+		return errors.Join(errIfCanceled(cancel), s.backups.checkSpace(int64(bytes)))
 	}}.Build(e)
 	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
@@ -53,7 +55,8 @@ func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
 	return openCopy(s.backups, path)
 }
 
-// exportStore writes a checkpoint and opens it. size is about the bytes of a copy.
+// exportStore writes a checkpoint and opens it for export. size is the estimated size of a copy, in
+// bytes.
 func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64, err error) {
 	written := make(chan error, 1)
 	s.Checkpoint(func(err error) { written <- err })
@@ -65,7 +68,9 @@ func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64,
 	if err != nil {
 		return nil, 0, err
 	}
-	var opened core.Export // the loop may set it after a cancel
+	// Do not use the named results here, because the event loop may run the closure after a
+	// cancellation has made this function return.
+	var opened core.Export
 	var bytes int64
 	err = s.onLoop(cancel, func() {
 		file := &s.loop.sample.Load().Store.Tree
@@ -81,22 +86,22 @@ func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64,
 	return opened, bytes, nil
 }
 
-// goneErr returns an error once cancel is closed.
-func goneErr(cancel <-chan struct{}) error {
+// errIfCanceled returns an error if cancel is closed, and nil otherwise.
+func errIfCanceled(cancel <-chan struct{}) error {
 	select {
 	case <-cancel:
-		return errors.New("the client has gone")
+		return errors.New("the client disconnected")
 	default:
 		return nil
 	}
 }
 
-// storeCopy is a backup that is being read.
+// storeCopy is an io.ReadCloser for the temporary file of a backup.
 type storeCopy struct {
 	disk.File
 	backups      *backups
 	path         string
-	began        time.Time // being read
+	began        time.Time // time at which the copy was opened for reading
 	offset, size int64
 }
 
@@ -128,16 +133,17 @@ func (c *storeCopy) Read(p []byte) (int, error) {
 	return 0, err
 }
 
-// Close removes the copy.
+// Close removes the temporary file and releases the backup slot.
 func (c *storeCopy) Close() error {
 	defer c.backups.end()
 	return errors.Join(c.File.Close(), c.backups.disk.Remove(c.path))
 }
 
-// backupInfix is in the names of copies.
+// backupInfix separates the store file name from the sequence number in the name of a temporary
+// backup file.
 const backupInfix = ".backup-"
 
-// removeCopies removes what a crash left of backups.
+// removeCopies removes temporary backup files left behind by a crash.
 func removeCopies(d disk.Disk, storeFile string) error {
 	names, err := d.List(".")
 	if err != nil {
@@ -153,39 +159,43 @@ func removeCopies(d disk.Disk, storeFile string) error {
 	return nil
 }
 
-// Bounds of the copies of the store that are made for backups.
+// These constants limit the resources used by backups.
 const (
-	maxBackups    = 2                // at a time; the next client waits
-	backupWait    = time.Minute      // for so long
-	backupReserve = 512 << 20        // bytes that they leave free, but not more than half of what there was
-	minBackupRate = 1 << 20          // bytes per second that a client takes at least, while another one waits
-	backupGrace   = 10 * time.Second // before that counts
+	maxBackups = 2           // maximum number of concurrent backups
+	backupWait = time.Minute // how long a client waits for a backup slot
+	// backupReserve is the number of bytes that backups leave free on the disk. It is capped at
+	// half of the space that was free when they started.
+	backupReserve = 512 << 20
+	// minBackupRate is the minimum rate, in bytes per second, at which a client must read its
+	// backup while another client is waiting for a slot.
+	minBackupRate = 1 << 20
+	backupGrace   = 10 * time.Second // time before minBackupRate is enforced
 )
 
 var (
 	errManyBackups = &command.Error{Code: command.CodeMaxConnections,
-		Message: fmt.Sprintf("%d backups of this node are under way: try again later, or another node", maxBackups)}
-	errSlowBackup = errors.New("its client takes too little at a time, and another one waits for its backup")
+		Message: fmt.Sprintf("%d backups of this node are already running: try again later or use another node", maxBackups)}
+	errSlowBackup = errors.New("the client is reading too slowly while another client is waiting for a backup")
 )
 
-// backups limits the running backups of a node: their number, and the disk space of their copies
-// together.
+// backups limits the number of concurrent backups on a node and the total disk space used by their
+// temporary files.
 type backups struct {
 	disk    disk.Disk
-	slots   chan struct{} // as many as may be under way
-	waiting atomic.Int32  // clients that wait for a turn
-	number  atomic.Uint64 // of the newest copy; it is in its name
+	slots   chan struct{} // semaphore with capacity maxBackups
+	waiting atomic.Int32  // number of clients waiting for a slot
+	number  atomic.Uint64 // sequence number of the most recent temporary file
 
 	mu      sync.Mutex
 	running int
-	reserve uint64 // bytes that stay free; set by the first of those under way
+	reserve uint64 // bytes to keep free, set by the first running backup
 }
 
 func newBackups(d disk.Disk) *backups {
 	return &backups{disk: d, slots: make(chan struct{}, maxBackups)}
 }
 
-// begin waits for a slot, until cancel is closed or wait has passed.
+// begin acquires a backup slot. It fails if cancel is closed or no slot becomes free within wait.
 func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
 	b.waiting.Add(1)
 	defer b.waiting.Add(-1)
@@ -204,7 +214,7 @@ func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
 	}
 }
 
-// end frees the slot, after the copy has been removed.
+// end releases a backup slot. The temporary file must already have been removed.
 func (b *backups) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -215,7 +225,8 @@ func (b *backups) end() {
 	<-b.slots
 }
 
-// checkSpace returns an error if writing more bytes would eat into the reserve.
+// checkSpace returns an error if writing the given number of additional bytes would reduce the free
+// space below the reserve.
 func (b *backups) checkSpace(more int64) error {
 	free, err := b.disk.Free()
 	if err != nil {
@@ -227,14 +238,14 @@ func (b *backups) checkSpace(more int64) error {
 		b.reserve = min(backupReserve, free/2)
 	}
 	if free < b.reserve || int64(min(free-b.reserve, math.MaxInt64)) < more {
-		return fmt.Errorf("the disk has no room for a copy of the store: %d MiB are free, the copy takes %d, and %d must stay free",
+		return fmt.Errorf("not enough disk space for a copy of the store: %d MiB are free, the copy needs %d MiB, and %d MiB must stay free",
 			free>>20, more>>20, b.reserve>>20)
 	}
 	return nil
 }
 
-// tooSlow reports whether a client that has taken so many bytes since began holds up another
-// one.
+// tooSlow reports whether a client that has read taken bytes since began is below minBackupRate
+// while another client is waiting for a slot.
 func (b *backups) tooSlow(taken int64, began time.Time) bool {
 	d := time.Since(began)
 	return b.waiting.Load() > 0 && d > backupGrace && float64(taken) < minBackupRate*d.Seconds()

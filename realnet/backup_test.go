@@ -30,7 +30,7 @@ func TestBackups_TakeTurns(t *testing.T) {
 }
 
 // Limit: room that all backups leave free
-func TestBackups_LeaveRoomTogether(t *testing.T) {
+func TestBackups_LeaveFreeSpaceTogether(t *testing.T) {
 	d := simdisk.NewMem(1 << 40)
 	b := newBackups(d)
 	d.SetCapacity(100 << 20)
@@ -42,11 +42,11 @@ func TestBackups_LeaveRoomTogether(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.begin(nil, nettest.Timeout))
 	require.NoError(t, b.checkSpace(10<<20))
-	require.ErrorContains(t, b.checkSpace(11<<20), "60 MiB are free, the copy takes 11, and 50 must stay free",
+	require.ErrorContains(t, b.checkSpace(11<<20), "60 MiB are free, the copy needs 11 MiB, and 50 MiB must stay free",
 		"a second copy must not take half of what the first one left")
 	b.end()
 	b.end()
-	require.NoError(t, b.checkSpace(30<<20), "all are gone: it counts anew")
+	require.NoError(t, b.checkSpace(30<<20), "all are gone: the reserve is computed again")
 }
 
 // Limit: what a client takes of its backup while another one waits

@@ -19,93 +19,106 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// Config is everything that a Server needs to know. Start copies what it keeps.
+// Config holds the settings of a Server. Start makes a copy of it.
 type Config struct {
 	ClusterID string
-	Nodes     peer.Nodes // in any order: the founders; later this node and at least one member
-	Name      string     // of this node; one of Nodes
-	Release   string     // version number of the program, for the metrics
-	// ClusterIncarnation is that of the only cluster that this node may belong to, as its
-	// status shows it; empty: any, or a new one.
+	// Nodes lists the cluster's nodes in any order. To bootstrap a cluster, it must contain all
+	// initial voters. Afterwards it must contain this node and at least one member.
+	Nodes   peer.Nodes
+	Name    string // name of this node, which must be listed in Nodes
+	Release string // release version of the binary, reported in metrics
+	// ClusterIncarnation restricts this node to the cluster with the given incarnation, in the
+	// format shown in the status. If it is empty, the node may join any cluster or bootstrap a new
+	// one.
 	ClusterIncarnation string
 
-	// Home is the node's directory, TLogDir the directory of its log: an absolute
-	// path, or one relative to Home; empty: Home itself.
+	// Home is the node's data directory. TLogDir is the log directory, either absolute or relative
+	// to Home, and defaults to Home.
 	Home    string
 	TLogDir string
-	// TLXDir is the directory of compressed segments, in the same way; empty:
-	// where the log is.
+	// TLXDir is the directory for compressed log segments, either absolute or relative to Home. It
+	// defaults to the log directory.
 	TLXDir string
-	// StoreDir is the directory of the store, in the same way, and StoreFile its name
-	// there; empty: NAME.db in Home.
+	// StoreDir is the directory of the store file, either absolute or relative to Home, and
+	// defaults to Home. StoreFile is the name of the file and defaults to the node name followed by
+	// ".db".
 	StoreDir  string
 	StoreFile string
-	// HeadDir is the directory of HeadFile, in the same way; empty: there is none. After each piece of it
-	// that is written the node waits HeadThrottling times as long as that took.
+	// HeadDir is the directory of HeadFile, either absolute or relative to Home. If it is empty, no
+	// such file is written. After writing each chunk of the file, the node sleeps for
+	// HeadThrottling times the duration of the write.
 	HeadDir        string
 	HeadThrottling float64
-	// Disk is where log and store live; nil: the operating system's files below these
-	// directories.
+	// Disk holds the log and the store file. If it is nil, the operating system's file system is
+	// used with the directories configured above.
 	Disk disk.Disk
 
-	StoreCache int64 // of the store's pages; 0: DefaultStoreCache
-	// The store is written to its pages after so many changed entries or bytes, or
-	// after so much time with changes. The first two must be the same on every node.
-	// 0: 1,048,576, 128 MiB, 30 s.
+	StoreCache int64 // page cache size in bytes (default DefaultStoreCache)
+	// A checkpoint is written after CheckpointEntries changed entries (default 1,048,576), after
+	// CheckpointBytes changed bytes (default 128 MiB), or when a change is older than
+	// CheckpointPeriod (default 30 s). The first two settings must be the same on every node.
 	CheckpointEntries int
 	CheckpointBytes   int64
 	CheckpointPeriod  time.Duration
-	// So much log stays below the checkpoint: bytes (negative: 1 GiB), and entries.
+	// RetentionBytes and RetentionEntries specify how much log to keep before the checkpoint. A
+	// negative RetentionBytes selects the default of 1 GiB.
 	RetentionBytes   int64
 	RetentionEntries uint64
-	NoCompression    bool // old segments stay as they were written
-	// As master the node compacts the revised key space's history that is older than HistoryAge (0: an hour),
-	// or beyond HistoryBytes (0: 1 GiB). Negative: no such limit.
+	NoCompression    bool // disables compression of old log segments
+	// The master compacts MVCC history that is older than HistoryAge (default one hour) or exceeds
+	// HistoryBytes (default 1 GiB). A negative value disables the corresponding limit.
 	HistoryAge   time.Duration
 	HistoryBytes int64
 
-	LeasePeriod      time.Duration // 0: core.DefaultLease
-	BootstrapWithout []string      // voters to go on without at first boot
-	Rule             core.Rule     // how updates are counted; only the maker of a cluster reads it
-	Master           string        // the only node that may lead; empty: any full voter
-	Preferred        []string      // nodes that lead whenever they can
-	StableFor        time.Duration // how long a preferred node must have been caught up; 0: two lease periods
-	TLogMaxSize      int64         // a log segment is rolled at this size; 0: 64 MiB
-	TLogMaxEntries   int           // or at this many entries; 0: no such rule
+	LeasePeriod      time.Duration // defaults to core.DefaultLease
+	BootstrapWithout []string      // voters not to wait for when bootstrapping
+	Rule             core.Rule     // quorum rule, used only when bootstrapping the cluster
+	Master           string        // if set, the only node that may become master
+	Preferred        []string      // nodes that take over leadership whenever they can
+	// StableFor is how long a preferred node must have been caught up before it takes over
+	// leadership. The default is two lease periods.
+	StableFor      time.Duration
+	TLogMaxSize    int64 // maximum log segment size in bytes (default 64 MiB)
+	TLogMaxEntries int   // maximum entries per log segment, or 0 for no limit
 
-	// ReadOnly refuses clients' updates, and answers every read from this node's own
-	// state.
+	// ReadOnly makes the node reject client updates and serve all reads from its local state.
 	ReadOnly bool
-	// MaxValueBytes refuses a client's value of this length or more; 0: command.MaxValueBytes.
+	// MaxValueBytes makes the node reject values of this length or longer. The default is
+	// command.MaxValueBytes.
 	MaxValueBytes int
-	// Reporting is how often the statistics of clients are logged and begin anew; 0: never.
+	// Reporting is the interval at which client statistics are logged and reset. Zero disables
+	// reporting.
 	Reporting time.Duration
 
-	// CatchUpOnly opens no port for clients and operators; the node never leads and asks for no vote.
+	// CatchUpOnly makes the node open only its messaging port. Such a node never becomes master and
+	// does not request to become a voter.
 	CatchUpOnly bool
-	OnlyPeer    string // the only node that it speaks to; empty: all
+	OnlyPeer    string // if set, messages are sent only to this node
 
-	// Etcd serves etcd's API on the node's EtcdPort; a node with such a port needs it. Quiet watchers there
-	// that ask for it hear of the progress once per EtcdProgressPeriod; 0: every 5 s.
+	// Etcd starts the etcd API server. It is required if the node has an EtcdPort.
+	// EtcdProgressPeriod is the interval between progress notifications to idle etcd watchers that
+	// request them, and defaults to 5 s.
 	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
 
 	TLS       TLS
-	Functions command.Functions // user functions; a name means the same on every node
+	Functions command.Functions // user functions, which must behave identically on all nodes
 	Limits    guard.Limits
-	Log       *slog.Logger // nil: discarded
-	// LogComponents adds the attribute LogComponent to the lines of those parts that Arakoon gives
-	// levels of their own.
+	Log       *slog.Logger // if nil, log output is discarded
+	// LogComponents adds the LogComponent attribute to log records from the components for which
+	// the OCaml Arakoon has separate log levels.
 	LogComponents bool
 
-	// These listeners are used instead of listening on the node's own addresses; the Server closes them.
+	// These listeners, if set, are used instead of listening on the node's configured addresses.
+	// The Server closes them.
 	ClientListener net.Listener
 	PeerListener   net.Listener
 	AdminListener  net.Listener
-	EtcdListener   net.Listener // needs an EtcdPort as well
+	EtcdListener   net.Listener // requires EtcdPort to be set as well
 }
 
-// LogComponent is the key of the attribute that names a part of the node; the others are its values.
+// LogComponent is the log attribute key that identifies a component of the node. The other
+// constants are its values.
 const (
 	LogComponent = "component"
 	LogClients   = "client_protocol"
@@ -115,7 +128,7 @@ const (
 	LogServer    = "server" // the admin port
 )
 
-// logOf returns the log of a part of the node.
+// logOf returns the logger for a component of the node.
 func (c *Config) logOf(component string) *slog.Logger {
 	if !c.LogComponents {
 		return c.Log
@@ -123,7 +136,7 @@ func (c *Config) logOf(component string) *slog.Logger {
 	return c.Log.With(LogComponent, component)
 }
 
-// DefaultStoreCache is how much memory the pages of a store get, in bytes.
+// DefaultStoreCache is the default size of the store's page cache, in bytes.
 const DefaultStoreCache = 512 << 20
 
 func orDefault64(v *int64, d int64) {
@@ -132,8 +145,8 @@ func orDefault64(v *int64, d int64) {
 	}
 }
 
-// bySeat orders nodes so that index is seat: voters by name, then learners, which may
-// come and go while the seats of the voters stay.
+// bySeat orders nodes by their peer index: first voters and then learners, each sorted by name.
+// Adding or removing a learner therefore does not change the index of any voter.
 func bySeat(a, b peer.Node) int {
 	switch {
 	case a.Learner == b.Learner:
@@ -145,8 +158,7 @@ func bySeat(a, b peer.Node) int {
 	}
 }
 
-// prepare fills in defaults, gives the nodes their seats, and says what is wrong, if
-// anything is.
+// prepare fills in defaults, sorts the nodes by peer index, and validates the configuration.
 func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors(c.tlsPorts())
@@ -169,13 +181,13 @@ func (c *Config) prepare() error {
 	case c.Home == "" && c.Disk == nil:
 		return fmt.Errorf("realnet: node %q has no home directory", c.Name)
 	case c.TLS.Paths.Cert == "" && (c.TLS.Service || c.TLS.Admin):
-		return fmt.Errorf("realnet: node %q shall speak TLS, and has no certificate", c.Name)
+		return fmt.Errorf("realnet: node %q is configured to use TLS but has no certificate", c.Name)
 	case c.self() < 0:
 		return fmt.Errorf("realnet: node %q is not one of the cluster's nodes", c.Name)
 	}
 	for _, name := range append(slices.Clone(c.Preferred), c.Master) {
 		if name != "" && c.Nodes.Find(name) == nil {
-			return fmt.Errorf("realnet: node %q, which may or shall lead, is not one of the cluster's nodes", name)
+			return fmt.Errorf("realnet: master or preferred node %q is not one of the cluster's nodes", name)
 		}
 	}
 	for i := range c.Nodes {
@@ -195,11 +207,11 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 	}
 	for _, p := range []int{n.ClientPort, n.MessagingPort, n.AdminPort, n.EtcdPort} {
 		if p < 0 || p > 65535 {
-			return fmt.Errorf("realnet: node %q has port %d", n.Name, p)
+			return fmt.Errorf("realnet: node %q has invalid port %d", n.Name, p)
 		}
 	}
 	if self && n.EtcdPort != 0 && (c.Etcd == nil || n.Witness || c.ReadOnly) {
-		return fmt.Errorf("realnet: node %q has a port for etcd's clients: that needs Config.Etcd, and a node that is no witness and not read-only", n.Name)
+		return fmt.Errorf("realnet: node %q has an etcd port, which requires Config.Etcd and is not supported on witness or read-only nodes", n.Name)
 	}
 	if !self && n.MessagingPort == 0 {
 		return fmt.Errorf("realnet: node %q has no messaging port", n.Name)
@@ -207,10 +219,10 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 	return nil
 }
 
-// self returns this node's seat, or -1 if Nodes lacks its name.
+// self returns the index of this node in Nodes, or -1 if it is not listed.
 func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 
-// coreConfig derives the core's configuration.
+// coreConfig returns the core.Config for this node.
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
 		Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly}

@@ -42,5 +42,5 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 func TestSegment_ADiskThatIsTooSmallIsRefused(t *testing.T) {
 	_, err := (&Config{}).segmentSize(sized{size: minDisk - 1})
 	require.ErrorIs(t, err, disk.ErrFull)
-	require.ErrorContains(t, err, "the disk of the log has 63 MiB, a node needs 64 MiB at least")
+	require.ErrorContains(t, err, "the log disk has 63 MiB, but a node needs at least 64 MiB")
 }

@@ -1,61 +1,65 @@
-// Package realnet is the production host: it gives one replica.Replica sockets, files, a clock and
-// goroutines, and adds nothing to what the protocol decides. The simulator is the other host.
+// Package realnet is the production host. It runs a replica.Replica with real sockets, files,
+// goroutines and a real clock, and makes no protocol decisions of its own. The simulator is the
+// other host.
 //
-// This package has the node's loop and its workers. Each of the three ports has a package of its
-// own, which doesn't import this one:
+// This package contains the node's event loop and its workers. Each of the three ports is served by
+// a separate package that does not import this one:
 //
 //	clients   --> native ---calls-----> +---------+
 //	peers     --> peer ----messages---> | mailbox | <--finished jobs--+
-//	operators --> admin ---orders-----> +---------+                   |
+//	operators --> admin ---requests---> +---------+                   |
 //	                                         |                        |
-//	              native <---answers--- +----v----+                   |
+//	              native <--responses-- +----v----+                   |
 //	              peer <----messages--- |  loop   | --jobs--> workers (sync, apply, ...)
 //	              admin <---status----- +---------+
 //
-// The ports share package guard (limits, connection slots, warnings, the audit) and package metrics
-// (histograms). Under TLS package tlslistener stands in front of each, and tells it the caller's identity.
-// Package epoll lets a few goroutines serve the small requests of all clients.
-// A fourth port, for etcd's clients, is optional: the program hands package etcd in through package backend.
+// The ports share package guard (limits, connection slots, rate-limited warnings and the audit log)
+// and package metrics (histograms). When TLS is enabled, package tlslistener wraps each port and
+// provides the caller's identity. Package epoll allows a few goroutines to serve the small requests
+// of all clients. An optional fourth port serves the etcd API. The main program supplies its
+// implementation, package etcd, through the interfaces in package backend.
 //
-// # The way of a write
+// # Write path
 //
 //	realnet/native    handleUpdate, or queueUpdate           from the socket to the mailbox
 //	realnet           passInputs                             from the mailbox to the Replica
-//	core/replica      Submit, propose                        many updates become one value
-//	core              onPropose                              a record for the log, Accept for the peers
-//	core/tlog         Append, NextSync, writeAndSync         to the disk, on each voter
-//	core              onDurable, onAccepted, advanceCommit   a quorum has it: it is chosen
-//	kvstore           Apply                                  executed in memory; a checkpoint comes later
-//	core/replica      finishApply                            published to readers, then answered
-//	realnet/native    DeliverAnswers, or writeLoop           back to the socket
+//	core/replica      Submit, propose                        updates are batched into one value
+//	core              onPropose                              log record, Accept messages for peers
+//	core/tlog         Append, NextSync, writeAndSync         written to disk on each voter
+//	core              onDurable, onAccepted, advanceCommit   chosen once a quorum has accepted it
+//	kvstore           Apply                                  applied in memory, checkpointed later
+//	core/replica      finishApply                            published to readers, then acknowledged
+//	realnet/native    DeliverResponses, or writeLoop         response written to the socket
 //
 // # Goroutines
 //
-// One goroutine, the loop, owns the Replica. In each turn it drains the mailbox, reads the clock
-// once after that, passes the inputs to the Replica, flushes once, and carries out the Output in its
-// order. It never blocks on a socket or on the disk.
+// A single goroutine, the event loop, owns the Replica. Each iteration drains the mailbox, reads
+// the clock once, passes the inputs to the Replica, calls Flush, and handles the resulting Output.
+// The event loop never blocks on network or disk I/O.
 //
-// Each kind of job has its own worker. So a sync that takes a second delays votes but no heartbeats,
-// and a checkpoint delays neither.
+// Each kind of job has its own worker goroutine. A slow fsync therefore delays votes but not
+// heartbeats, and a checkpoint delays neither.
 //
-// # Bounds
+// # Limits
 //
-// Every queue has a bound (guard.Limits). A full mailbox refuses a client's call with
-// replica.ErrBusy, and blocks a peer's reader, so that TCP slows the peer down.
+// Every queue is bounded (see guard.Limits). When the mailbox is full, client requests fail with
+// replica.ErrBusy and the goroutines that read from peers block, so that TCP flow control slows the
+// peers down.
 //
 // # Failures
 //
-// Malformed input closes its connection, with a reason in the log and a counter in the status.
-// A failed sync stops the server: Done is closed, Err says why, and nothing more is sent.
+// Malformed input closes the connection, logs the reason and increments a counter in the status. A
+// failed fsync stops the server: no more messages are sent, the Done channel is closed, and Err
+// returns the cause.
 //
 // # Reading order
 //
-//	config, server, listen        the configuration; start and stop
-//	protection, protectionlog     TLS on the ports; what the node says of certificates and users
-//	mailbox, loop, workers        the way of every input
-//	backend, orders, backup, head what packages native and admin ask of the node
-//	etcd                          what package etcd asks of it
+//	config, server, listen        configuration, startup and shutdown
+//	protection, protectionlog     TLS setup, and warnings about certificates and users
+//	mailbox, loop, workers        input processing
+//	backend, admin, backup, head  the methods used by packages native and admin
+//	etcd                          the methods used by package etcd
 //	disks, splitdisk, resources   directories, disk space and memory
-//	lag, hanging, jobmeter        how a slow node or a slow job is noticed
-//	planted                       switches for planted bugs, in test builds only
+//	lag, hanging, jobmeter        detecting slow nodes and slow jobs
+//	mutants                       enabling injected bugs, in test builds only
 package realnet

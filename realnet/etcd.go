@@ -10,21 +10,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// startEtcd serves etcd's clients, if the node has a port for them. The loop doesn't run yet.
+// startEtcd starts the etcd API server if the node has an etcd port. It must be called before the
+// event loop starts.
 func (s *Server) startEtcd(listeners []net.Listener) {
 	if len(listeners) == 0 {
 		return
 	}
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, ProgressPeriod: c.EtcdProgressPeriod,
-		Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.service.Admission(), Limits: c.Limits, Log: c.Log}, s, listeners)
+		Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.native.Admission(), Limits: c.Limits, Log: c.Log}, s, listeners)
 	s.loop.flushed = func() {
-		s.service.Published()
+		s.native.Published()
 		s.etcd.Published()
 	}
 }
 
-// etcdStats returns how the admin port gets the figures of the port, once that has started; nil without one.
+// etcdStats returns a function that reports the statistics of the etcd port, or nil if the node has
+// no such port. The function must not be called before startEtcd.
 func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 	if len(listeners) == 0 {
 		return nil
@@ -40,8 +42,9 @@ func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done
 // StoreStats implements backend.Node.
 func (s *Server) StoreStats() *kvstore.Stats { return &s.loop.sample.Load().Store }
 
-// EtcdMembers implements backend.Node. The log doesn't know the ports for etcd's clients, so a member that
-// this node's file lacks is taken to have the same port number as this node.
+// EtcdMembers implements backend.Node. The replicated membership does not include etcd ports, so a
+// member that is missing from this node's configuration file is assumed to use the same port number
+// as this node.
 func (s *Server) EtcdMembers() (all []backend.Member) {
 	for _, m := range s.admin.Membership().Members {
 		at := peer.Node{IPs: m.IPs}
@@ -51,7 +54,7 @@ func (s *Server) EtcdMembers() (all []backend.Member) {
 		}
 		member := backend.Member{Name: m.Name, Voter: m.Voter, Messaging: at.Addresses(m.MessagingPort)}
 		if port != 0 && !m.Witness {
-			member.Front = at.Addresses(port)
+			member.Etcd = at.Addresses(port)
 		}
 		all = append(all, member)
 	}

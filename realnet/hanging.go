@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	hangsAfter     = time.Second            // from then on a job that is under way counts as hanging
-	hangCheckEvery = 250 * time.Millisecond // how often one looks
+	hangsAfter        = time.Second            // running time after which a job is considered hung
+	hangCheckInterval = 250 * time.Millisecond // interval between checks for hung jobs
 )
 
-// importHangsAfter replaces hangsAfter for the import of a snapshot, whose last job verifies the whole
-// store.
+// importHangsAfter is used instead of hangsAfter for snapshot imports, because the last import job
+// verifies the entire store file.
 const importHangsAfter = time.Minute
 
-// hanging lists the jobs that hang.
+// hanging returns the jobs that have been running long enough to be considered hung.
 func (w *workers) hanging(now time.Time) (all []admin.HangPage) {
 	for k := range w.watches {
 		after := hangsAfter
@@ -31,36 +31,36 @@ func (w *workers) hanging(now time.Time) (all []admin.HangPage) {
 	return all
 }
 
-// hangLogger logs when a job begins to hang, and when that is over.
+// hangLogger logs a warning when a job hangs and another when the job finishes.
 type hangLogger struct {
 	log   *slog.Logger
 	node  string
-	known map[string]float64 // seconds, as last seen
+	known map[string]float64 // last observed running time of each hung job, in seconds
 }
 
-// observe logs the difference between the jobs that hang now and those of the last call.
+// observe logs the jobs that have started or stopped hanging since the previous call.
 func (t *hangLogger) observe(hanging []admin.HangPage) {
 	now := make(map[string]float64, len(hanging))
 	for _, h := range hanging {
 		now[h.Job] = h.Seconds
 	}
-	for job, seconds := range t.known { // any order
-		if now[job] < seconds { // else it is the same one
-			t.log.Warn("a job that hung has ended", "node", t.node, "job", job, "seconds", seconds)
+	for job, seconds := range t.known { // iteration order does not matter
+		if now[job] < seconds { // the job has finished, or a newer one has replaced it
+			t.log.Warn("a hung job has finished", "node", t.node, "job", job, "seconds", seconds)
 			delete(t.known, job)
 		}
 	}
 	for _, h := range hanging {
-		if _, told := t.known[h.Job]; !told {
-			t.log.Warn("a job hangs: its disk is slow, or doesn't answer", "node", t.node, "job", h.Job, "reason", h.String())
+		if _, logged := t.known[h.Job]; !logged {
+			t.log.Warn("a job is hanging: the disk is slow or unresponsive", "node", t.node, "job", h.Job, "reason", h.String())
 		}
 	}
 	t.known = now
 }
 
-// watchHangs tells the node's log of jobs that hang, until the workers end.
+// watchHangs periodically checks for hung jobs and logs them, until the workers stop.
 func (w *workers) watchHangs(t *hangLogger) {
-	tick := time.NewTicker(hangCheckEvery)
+	tick := time.NewTicker(hangCheckInterval)
 	defer tick.Stop()
 	for {
 		select {

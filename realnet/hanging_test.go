@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// A job counts while it is under way, whatever kind it is, and the log says once that it
+// A job counts while it is running, whatever kind it is, and the log says once that it
 // hangs and once that this is over.
 func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 	var text bytes.Buffer
@@ -33,7 +33,7 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 		s.Begin(at)
 		require.Empty(t, w.hanging(at.Add(after-1)), "%v", kind)
 		_, longest := s.Read(at.Add(after))
-		require.Equal(t, after, longest, "%v: the longest of late is still under way", kind)
+		require.Equal(t, after, longest, "%v: the longest of late is still running", kind)
 		for i := range 3 {
 			hanging := w.hanging(at.Add(after + time.Duration(i)*time.Second))
 			require.Len(t, hanging, 1, "%v", kind)
@@ -53,8 +53,8 @@ func TestHanging_TheNextJobIsAnotherOne(t *testing.T) {
 	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 9}})
 	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 1}})
 	teller.observe(nil)
-	require.Equal(t, 2, strings.Count(text.String(), "a job hangs"), "%s", &text)
-	require.Equal(t, 2, strings.Count(text.String(), "has ended"), "%s", &text)
+	require.Equal(t, 2, strings.Count(text.String(), "a job is hanging"), "%s", &text)
+	require.Equal(t, 2, strings.Count(text.String(), "has finished"), "%s", &text)
 }
 
 // stalling is a disk whose syncs wait while gate is locked.
@@ -104,7 +104,7 @@ func TestHanging_ADiskThatDoesNotAnswerIsSeen(t *testing.T) {
 		return strings.Contains(body, `arakoon_alarms{name="hanging"} 1`)
 	})
 	require.Equal(t, "sync", s.admin.StatusPage(false).Hanging[0].Job)
-	require.GreaterOrEqual(t, s.admin.StatusPage(false).Longest, 1.0)
+	require.GreaterOrEqual(t, s.admin.StatusPage(false).LongestSync, 1.0)
 	nettest.Eventually(t, "not ready", func() bool {
 		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
 		return strings.Contains(body, "disk failed: a sync of the log")

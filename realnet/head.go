@@ -16,37 +16,39 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// HeadFile is the name of the copy of a checkpoint that a collapse leaves in Config.HeadDir, where
-// Arakoon's scripts look for it. A running node never reads it; one that has no store starts from it.
-// Of a witness it is the store itself.
+// HeadFile is the name of the checkpoint copy that a collapse writes to Config.HeadDir, where
+// scripts written for the OCaml Arakoon expect it. A running node never reads this file, but a node
+// without a store file restores from it at startup. On a witness, it is the store file itself.
 const HeadFile = "head.db"
 
-// errNoSpace ends a copy that would take the space that log and store may need.
-var errNoSpace = errors.New("it must leave half of what is free on its disk, and space for some files of the log")
+// errNoSpace aborts a copy that would use disk space that the log or the store may need.
+var errNoSpace = errors.New("the copy would use more than half of the free disk space or leave too little for the log")
 
-// headSpareSegments is how many files of the log must fit beside head.db, so that no update is refused for it.
+// headSpareSegments is the number of log segments that must still fit on the disk after head.db is
+// written, so that writing it never causes updates to be rejected.
 const headSpareSegments = 4
 
-// keepsHead reports whether the node has a head.db beside its store.
+// keepsHead reports whether the node maintains a head.db in addition to its store file.
 func (c *Config) keepsHead() bool { return c.HeadDir != "" && c.StoreFile != HeadFile }
 
 func (c *Config) headPath() string { return filepath.Join(c.resolve(c.HeadDir), HeadFile) }
 
-// WriteHead replaces head.db by a copy of a new checkpoint, one at a time, and tells which part of it
-// is done. Where the disk lacks room it only says so in the log: a collapse is to free space.
+// WriteHead writes a checkpoint and replaces head.db with a copy of it, calling progress with the
+// fraction completed. Concurrent calls run one at a time. If there is not enough disk space,
+// WriteHead logs a warning and returns nil, because a collapse must still be able to free space.
 func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) error {
 	if !s.cfg.keepsHead() {
 		return nil
 	}
 	select {
-	case s.headTurn <- struct{}{}:
-		defer func() { <-s.headTurn }()
+	case s.headLock <- struct{}{}:
+		defer func() { <-s.headLock }()
 	case <-cancel:
 		return native.ErrStopped
 	}
 	err := s.writeHead(cancel, progress)
 	if errors.Is(err, errNoSpace) || errors.Is(err, disk.ErrFull) {
-		s.cfg.Log.Warn("head.db is left out for lack of room; the node doesn't need it", "node", s.cfg.Name, "file", s.cfg.headPath(), "reason", err)
+		s.cfg.Log.Warn("skipped writing the optional head.db because of insufficient disk space", "node", s.cfg.Name, "file", s.cfg.headPath(), "reason", err)
 		return nil
 	}
 	return err
@@ -80,11 +82,11 @@ func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) 
 		if left, err := d.Free(); err == nil && left < spare {
 			return errNoSpace
 		}
-		return goneErr(cancel)
+		return errIfCanceled(cancel)
 	}}.Build(e)
 }
 
-// pause waits for d, or until cancel is closed.
+// pause sleeps for d or until cancel is closed.
 func pause(cancel <-chan struct{}, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -92,8 +94,8 @@ func pause(cancel <-chan struct{}, d time.Duration) {
 	}
 }
 
-// setForeignHeadAside keeps a head.db that is none of ours: it may be all that is left of an older
-// cluster.
+// setForeignHeadAside renames an existing head.db that was not written by this implementation,
+// because it may be the only remaining copy of an older cluster's data.
 func (s *Server) setForeignHeadAside(d disk.Disk) error {
 	f, err := d.Open(HeadFile)
 	if errors.Is(err, disk.ErrNotExist) {
@@ -104,14 +106,14 @@ func (s *Server) setForeignHeadAside(d disk.Disk) error {
 	}
 	begin := make([]byte, 16)
 	_, err = f.ReadAt(begin, 0)
-	_ = f.Close() // it was only read
+	_ = f.Close() // the file was only read
 	if err != nil && err != io.EOF || tree.HasMagic(begin) {
 		return err
 	}
-	return s.setHeadAside(d, "it is no file of this server")
+	return s.setHeadAside(d, "the file was not written by this implementation of Arakoon")
 }
 
-// setHeadAside renames head.db to the first head.db.old-N that is free.
+// setHeadAside renames head.db to head.db.old-N, using the lowest unused N.
 func (s *Server) setHeadAside(d disk.Disk, why string) error {
 	names, err := d.List(".")
 	if err != nil || !slices.Contains(names, HeadFile) {
@@ -121,12 +123,13 @@ func (s *Server) setHeadAside(d disk.Disk, why string) error {
 	for k := 1; slices.Contains(names, aside); k++ {
 		aside = fmt.Sprintf("%s.old-%d", HeadFile, k)
 	}
-	s.cfg.Log.Warn("an old head.db is moved aside; remove it if you don't need it", "node", s.cfg.Name, "reason", why, "new_name", aside)
+	s.cfg.Log.Warn("moving an old head.db aside: remove it if it is no longer needed", "node", s.cfg.Name, "reason", why, "new_name", aside)
 	return errors.Join(d.Rename(HeadFile, aside), d.SyncDir("."))
 }
 
-// prepareStore opens the directory of head.db, deals with one that has outlived the node's home, and reports
-// whether the store was made from it. The store's directory must be locked.
+// prepareStore opens the directory of head.db and handles a head.db that remains after the node's
+// other files were lost. It reports whether the store file was restored from head.db. The caller
+// must hold the lock on the store directory.
 func (s *Server) prepareStore() (fromHead bool, err error) {
 	c := &s.cfg
 	if c.StoreFile == HeadFile && c.resolve(c.StoreDir) != c.resolve("") {
@@ -142,51 +145,53 @@ func (s *Server) prepareStore() (fromHead bool, err error) {
 	if err != nil || slices.Contains(names, c.StoreFile) {
 		return false, err
 	}
-	hasLog, _ := tlog.Exists(s.logDisk, ".") // an error shows when it is opened
+	hasLog, _ := tlog.Exists(s.logDisk, ".") // any error is reported when the log is opened
 	switch err := s.copyHeadToStore(); {
 	case err == nil:
-		c.Log.Warn("there was no store, so it was made from head.db", "node", c.Name, "file", c.headPath())
+		c.Log.Warn("restored the missing store file from head.db", "node", c.Name, "file", c.headPath())
 		return true, nil
-	case errors.Is(err, tree.ErrOCaml) && !hasLog: // an empty store in its place would look like lost data
+	case errors.Is(err, tree.ErrOCaml) && !hasLog: // starting with an empty store would look like data loss
 		return false, err
 	case !errors.Is(err, disk.ErrNotExist):
-		c.Log.Warn("there is no store, and head.db can't take its place: the state must come from the log or from other nodes",
+		c.Log.Warn("the store file is missing and cannot be restored from head.db: the state will be recovered from the log or from other nodes",
 			"node", c.Name, "file", c.headPath(), "reason", err)
 	}
 	return false, nil
 }
 
-// dropOldWitnessStore lets a witness whose home was wiped begin anew. Its store lies elsewhere, and
-// may be of a cluster that is gone.
+// dropOldWitnessStore moves a witness's store file aside if the witness has no log, so that it
+// starts from scratch after its home directory was wiped. The store file is kept in a different
+// directory and may belong to a cluster that no longer exists.
 func (s *Server) dropOldWitnessStore() error {
 	if exists, err := tlog.Exists(s.logDisk, "."); exists || err != nil {
 		return err
 	}
-	return s.setHeadAside(s.storeDisk, "this witness has no log any more")
+	return s.setHeadAside(s.storeDisk, "this witness no longer has a log")
 }
 
-// copyHeadToStore makes the store from head.db, if a node wrote that. It is a checkpoint then like
-// any store that has outlived its log, and is held against the cluster by the same rules. A backup
-// lacks the users, and may have been edited.
+// copyHeadToStore creates the store file from head.db. The result is validated against the cluster
+// in the same way as any other store file whose log was lost. The file must have been written by a
+// node. A backup is rejected because it contains no users and may have been edited.
 func (s *Server) copyHeadToStore() error {
 	head, err := kvstore.Open(kvstore.Options{Disk: s.headDisk, Path: HeadFile})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = head.Close() }() // it was only read
+	defer func() { _ = head.Close() }() // the file was only read
 	e := head.Export()
 	if e == nil {
 		return disk.ErrNotExist
 	}
 	defer e.Close()
 	if head.Owner().IsZero() || head.Cluster().IsZero() {
-		return errors.New("it is a backup, or doesn't say of which cluster it is")
+		return errors.New("the file is a backup or does not record which cluster it belongs to")
 	}
 	return kvstore.Copy{Disk: s.storeDisk, Path: s.cfg.StoreFile, Owner: head.Owner()}.Build(e)
 }
 
-// undoStoreFromHead removes a store that was made from head.db for a start that failed, so that the
-// operator has one file to think about.
+// undoStoreFromHead removes a store file that was restored from head.db during a failed startup, so
+// that the operator has only one file to deal with. It returns failure with the path of head.db
+// added.
 func (s *Server) undoStoreFromHead(failure error) error {
-	return errors.Join(fmt.Errorf("%w; the store in question is %s", failure, s.cfg.headPath()), s.storeDisk.Remove(s.cfg.StoreFile))
+	return errors.Join(fmt.Errorf("%w (the store was restored from %s)", failure, s.cfg.headPath()), s.storeDisk.Remove(s.cfg.StoreFile))
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Limit: disk space for `head.db`
-func TestHead_IsLeftOutWhereTheDiskLacksRoom(t *testing.T) {
+func TestHead_IsSkippedWhenTheDiskLacksSpace(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.HeadDir, c.TLogMaxSize = t.TempDir(), 1<<20 })
 	tr.write(0, 10)
 	s := tr.servers[0]
@@ -24,7 +24,7 @@ func TestHead_IsLeftOutWhereTheDiskLacksRoom(t *testing.T) {
 		require.Len(t, names, files)
 	}
 	tr.stop(0)
-	require.Contains(t, tr.logs.String(), "head.db is left out for lack of room")
+	require.Contains(t, tr.logs.String(), "skipped writing the optional head.db because of insufficient disk space")
 }
 
 func TestHead_OfAnotherClusterIsRefused(t *testing.T) {

@@ -59,12 +59,12 @@ func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	s := tr.servers[0]
 	// The client polls for the members, so its connections could be busy when the slots are needed.
 	require.NoError(t, tr.client.Close())
-	nettest.Eventually(t, "all slots are free", func() bool { return s.service.Slots().Stats().Open == 0 })
+	nettest.Eventually(t, "all slots are free", func() bool { return s.native.Slots().Stats().Open == 0 })
 	var code int
 	nettest.Eventually(t, "it has caught up", func() bool { code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
 	for range 2 {
 		p := &guard.Slot{}
-		require.True(t, s.service.Slots().Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
+		require.True(t, s.native.Slots().Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
 		p.SetBusy()
 	}
 	nettest.Connect(t, s.ClientAddrs()[0])
@@ -73,7 +73,7 @@ func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 		return code == http.StatusServiceUnavailable
 	})
 	_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
-	require.Equal(t, "[-]clients failed: clients are refused: 2 connections have requests under way, 2 of them from 127.0.0.1\nnot ready\n", body)
+	require.Equal(t, "[-]clients failed: clients are refused: 2 connections have requests in flight, 2 of them from 127.0.0.1\nnot ready\n", body)
 }
 
 // Damage counts whichever reader meets it, here a peer that wants a snapshot.

@@ -8,27 +8,28 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// catchUpLag is how many instances a node must lack before that is called catching
-// up: in a busy cluster some are always under way.
+// catchUpLag is the number of unapplied instances above which a node is reported as catching up. A
+// smaller backlog is normal in a busy cluster.
 const catchUpLag core.Instance = 1000
 
-// jobMeter watches background work, to say how fast it goes. It belongs to the
-// loop's goroutine.
+// jobMeter measures the rate of progress of background work. It is used only by the event loop
+// goroutine.
 type jobMeter struct{ baselines map[string]baseline }
 
-// baseline is when a job was seen first, and how far it was then.
+// baseline records when a job was first observed and its progress at that time.
 type baseline struct {
 	seenAt time.Time
 	done   uint64
 }
 
-// jobProgress is how far a job is, in a unit of its own.
+// jobProgress is the progress of a background job, in job-specific units.
 type jobProgress struct {
 	name        string
 	done, total uint64
 }
 
-// read computes the rate and remaining time of jobs, and forgets the jobs that have ended.
+// read computes the rate and remaining time of each job, and discards the baselines of jobs that
+// have finished.
 func (m *jobMeter) read(now time.Time, jobs []jobProgress) []admin.JobPage {
 	seen := make(map[string]baseline, len(jobs))
 	pages := make([]admin.JobPage, 0, len(jobs))
@@ -58,7 +59,7 @@ func (j *jobProgress) page(b baseline, now time.Time) admin.JobPage {
 	return p
 }
 
-// jobsOf lists the work that a status tells of.
+// jobsOf returns the background work that is in progress according to st.
 func jobsOf(st *replica.Status) []jobProgress {
 	var jobs []jobProgress
 	switch {

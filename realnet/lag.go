@@ -8,31 +8,34 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// A node that needs longer than behindAfter to apply what it has heard of is behind; it has caught up
-// when that takes less than caughtUpWithin.
+// A node is considered behind if it takes longer than behindAfter to apply the entries that it
+// knows to be chosen. It has caught up again once that takes no longer than caughtUpWithin.
 const (
 	behindAfter    = 2 * time.Second
 	caughtUpWithin = behindAfter / 8
 )
 
-// lagTracker decides whether a node keeps up with the master. It measures time, because a thousand
-// instances may be a gigabyte. A node that is behind stalls the cluster as soon as its vote is needed.
+// lagTracker determines whether a node is keeping up with the master. A node that is behind stalls
+// the cluster as soon as its vote is needed. Lag is measured in time instead of instances, because
+// instances vary widely in size.
 type lagTracker struct {
-	known  bool          // a master is known, so goal and since are valid
-	goal   core.Instance // the highest instance known to be chosen at the time since
+	known  bool          // true if a master is known and target and since are valid
+	target core.Instance // highest instance known to be chosen when since was set
 	since  core.Time
 	behind bool
 }
 
-// firstGoal is what was chosen when a node first heard of a master. Until the node has applied that, its
-// state may be of any age: a new disk goes through the whole history.
-type firstGoal struct {
+// startupTarget is the commit index at the time when the node first learned of a master. Until the
+// node has applied this instance, its state may be arbitrarily old. For example, a node with an
+// empty disk replays the entire history.
+type startupTarget struct {
 	fixed    bool
 	instance core.Instance
 }
 
-// reached takes in a status, and reports whether the node has applied the goal as far as it is known.
-func (g *firstGoal) reached(st *replica.Status) bool {
+// reached reports whether the node has applied the target instance. Until a master is known, it
+// first updates the target from st.
+func (g *startupTarget) reached(st *replica.Status) bool {
 	if !g.fixed {
 		g.fixed = st.Master != ""
 		g.instance = max(st.HeardCommit, st.ReplayThrough)
@@ -42,20 +45,20 @@ func (g *firstGoal) reached(st *replica.Status) bool {
 
 func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 	if st.Master == "" && !native.AwaitsReelection(st) {
-		*p = lagTracker{behind: true} // until it has shown otherwise
+		*p = lagTracker{behind: true} // assume the node is behind until it has caught up
 		return
 	}
 	if !p.known {
 		p.known = true
-		p.goal = st.HeardCommit
+		p.target = st.HeardCommit
 		p.since = now
 	}
 	took := now.Sub(p.since)
-	if st.Applied < p.goal {
+	if st.Applied < p.target {
 		p.behind = p.behind || took > behindAfter
 		return
 	}
 	p.behind = p.behind && took > caughtUpWithin
-	p.goal = st.HeardCommit
+	p.target = st.HeardCommit
 	p.since = now
 }

@@ -27,7 +27,7 @@ func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	require.True(t, look("n1", 780, 770), "it has taken long until now")
 	require.False(t, look("n1", 790, 780))
 	for heard := core.Instance(800); heard < 100_000; heard += 1000 {
-		require.False(t, look("n1", heard, heard-1000), "under way, under load")
+		require.False(t, look("n1", heard, heard-1000), "in flight, under load")
 	}
 	for range 25 {
 		look("n1", 200_000, 100_000)
@@ -35,8 +35,8 @@ func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	require.True(t, look("n1", 200_000, 100_000), "it stands still")
 }
 
-func TestFirstGoal_IsWhatTheFirstMasterHadChosen(t *testing.T) {
-	var g firstGoal
+func TestStartupTarget_IsTheFirstMastersCommitIndex(t *testing.T) {
+	var g startupTarget
 	require.False(t, g.reached(&replica.Status{Applied: 3, ReplayThrough: 5}), "it replays")
 	require.True(t, g.reached(&replica.Status{Applied: 5, ReplayThrough: 5}), "alone it has to go by what it has")
 	require.False(t, g.reached(&replica.Status{Applied: 5, HeardCommit: 90, Master: "n1"}))

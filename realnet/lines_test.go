@@ -15,7 +15,7 @@ type stopped struct {
 }
 
 func (s stopped) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == "this node is master and serves" {
+	if r.Message == "this node is master and serves requests" {
 		<-s.goOn
 	}
 	return nil

@@ -8,12 +8,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
 
-// listeners are the open ports of a node.
+// listeners holds the open listeners for each of a node's ports.
 type listeners struct {
 	client, peer, admin, etcd []net.Listener
 }
 
-// listen opens the node's ports, or takes the listeners that the Config brings.
+// listen opens the node's ports, using the listeners from the Config where they are provided.
 func (s *Server) listen() (*listeners, error) {
 	n := &s.cfg.Nodes[s.cfg.self()]
 	ls := &listeners{}
@@ -50,7 +50,6 @@ func (s *Server) listen() (*listeners, error) {
 	return ls, nil
 }
 
-// close gives the ports back.
 func (ls *listeners) close() {
 	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd} {
 		for _, l := range group {

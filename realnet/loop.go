@@ -14,58 +14,63 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// statusEvery is how old a published status may get while the loop is busy.
-const statusEvery = 10 * time.Millisecond
+// statusInterval is the maximum age of the published status while the event loop is busy.
+const statusInterval = 10 * time.Millisecond
 
-// idleTurn is how often the loop turns at least, so that one can see it alive.
-const idleTurn = 5 * time.Second
+// idleInterval is the maximum time between event loop iterations. It allows the liveness check to
+// distinguish an idle loop from a stuck one.
+const idleInterval = 5 * time.Second
 
-// loop is the goroutine that owns the Replica.
+// loop is the event loop that owns the Replica.
 type loop struct {
 	r            *replica.Replica
 	mail         *mailbox
 	workers      *workers
-	setVersion   func(version byte, since core.Instance) // what the cluster speaks
+	setVersion   func(version byte, since core.Instance) // reports the cluster's protocol version
 	setDirectory func(peer.Directory)
 	send         func([]core.Envelope)
-	answer       func([]replica.Response)
-	flushed      func() // tells the watchers
+	respond      func([]replica.Response)
+	flushed      func() // notifies watchers after each Flush
 	now          func() core.Time
 	log          *slog.Logger
 
 	timer   *time.Timer
-	timerAt core.Time // when the timer fires; Never: it has fired
+	timerAt core.Time // expiry time of timer, or core.Never if it is not running
 
-	directory peer.Directory // the last one given to setDirectory
+	directory peer.Directory // last value passed to setDirectory
 
-	leadingSince core.Time // since when the Replica leads; Never: it didn't at the end of the last turn
+	// leadingSince is the time at which this node became master, or core.Never if it was not the
+	// master at the end of the last iteration.
+	leadingSince core.Time
 
 	published       atomic.Pointer[replica.Status]
 	statusAt        core.Time
 	publishedMaster core.Seat
 	lag             lagTracker
-	behind          atomic.Bool // a copy of lag.behind for other goroutines
-	firstGoal       firstGoal
-	starting        atomic.Bool  // firstGoal is not reached
-	lastTurn        atomic.Int64 // when the loop turned last, for /livez
+	behind          atomic.Bool // copy of lag.behind for other goroutines
+	startupTarget   startupTarget
+	starting        atomic.Bool  // true until startupTarget is reached
+	lastIteration   atomic.Int64 // time of the last iteration, reported by /livez
 
-	store    *kvstore.Store        // nil: it is not sampled
-	running  [replica.JobKinds]int // jobs that the workers have not yet returned
+	store    *kvstore.Store        // store to sample, or nil to disable sampling
+	running  [replica.JobKinds]int // number of outstanding jobs of each kind
 	meter    jobMeter
 	sample   atomic.Pointer[storeSample]
-	sampleAt core.Time // when the next sample is due
+	sampleAt core.Time // time at which the next sample is due
 }
 
-// storeSample is the published statistics of the store and of background work.
+// storeSample is a published snapshot of the store's statistics and the progress of background
+// work.
 type storeSample struct {
 	Store kvstore.Stats
 	Jobs  []admin.JobPage
 }
 
-// sampleEvery is how often the store is sampled.
-const sampleEvery = 100 * time.Millisecond
+// sampleInterval is the minimum interval between samples of the store's statistics.
+const sampleInterval = 100 * time.Millisecond
 
-// newLoop prepares a loop; publish makes a status available from the start.
+// newLoop returns an event loop that is ready to run. It publishes an initial status so that one is
+// always available.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time, log *slog.Logger) *loop {
 	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
 		flushed: func() {}, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
@@ -76,37 +81,38 @@ func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time
 	return l
 }
 
-// run turns until the mailbox is stopped (nil) or the Replica says Fatal.
+// run executes the event loop. It returns nil when the mailbox is stopped, or the error if the
+// Replica reports a fatal one.
 //
-// One clock reading per drain, taken after it: whatever is handed over had
-// arrived by then, so no reading is older than an input that it serves.
+// Each iteration reads the clock once, after draining the mailbox. This guarantees that the time
+// passed with an input is never earlier than the input's arrival, which lease checks rely on.
 func (l *loop) run() error {
 	defer l.timer.Stop()
 	var in inputs
 	for {
 		l.mail.drain(&in)
 		if in.stop {
-			l.finishJobs(&in, core.Time(l.lastTurn.Load()))
+			l.finishJobs(&in, core.Time(l.lastIteration.Load()))
 			return nil
 		}
 		now := l.now()
-		l.lastTurn.Store(int64(now))
+		l.lastIteration.Store(int64(now))
 		l.passInputs(&in, now)
 		in.reset()
 		l.sampleStore(now)
 		out := l.r.Flush(now)
 		l.leadingSince = l.leadsSince(now)
 		if out.Fatal != nil {
-			l.startJobs(out.Jobs) // the Replica needs every job back before it is closed
+			l.startJobs(out.Jobs) // every job must finish before the Replica is closed
 			return out.Fatal
 		}
-		l.carryOut(out)
+		l.handleOutput(out)
 		l.wait(now, l.publishIfDue(now, out.Wake))
 	}
 }
 
-// leadsSince returns since when the Replica leads, now if it has just begun to, and Never if
-// it doesn't.
+// leadsSince returns the time at which this node became master, or core.Never if it is not the
+// master. It returns now if the node was elected during the current iteration.
 func (l *loop) leadsSince(now core.Time) core.Time {
 	if !l.r.Leads() {
 		return core.Never
@@ -114,12 +120,15 @@ func (l *loop) leadsSince(now core.Time) core.Time {
 	return min(l.leadingSince, now)
 }
 
-// passInputs gives the inputs to the Replica. Finished jobs come first, so that messages meet the newest
-// durable and applied state. Clients' calls come last, so that they form one batch.
+// passInputs passes the inputs to the Replica. Finished jobs go first, so that messages are
+// processed against the newest durable and applied state. Client calls go last, so that they form a
+// single batch.
 func (l *loop) passInputs(in *inputs, now core.Time) {
 	l.finishJobs(in, now)
 	for i := range in.messages {
-		if l.directory.Seats[in.messages[i].From].Name == in.senders[i] { // else the seat went to another node meanwhile
+		// Drop the message if the sender's peer index has been reassigned to another node since the
+		// message was queued.
+		if l.directory.Seats[in.messages[i].From].Name == in.senders[i] {
 			l.r.Deliver(now, in.messages[i])
 		}
 	}
@@ -131,7 +140,7 @@ func (l *loop) passInputs(in *inputs, now core.Time) {
 	}
 }
 
-// finishJobs gives the Replica the results of jobs.
+// finishJobs returns finished jobs to the Replica.
 func (l *loop) finishJobs(in *inputs, now core.Time) {
 	for _, j := range in.finished {
 		l.running[j.Kind]--
@@ -139,7 +148,7 @@ func (l *loop) finishJobs(in *inputs, now core.Time) {
 	}
 }
 
-// startJobs lets the workers run jobs.
+// startJobs dispatches jobs to the workers.
 func (l *loop) startJobs(jobs []*replica.Job) {
 	for _, j := range jobs {
 		l.running[j.Kind]++
@@ -147,8 +156,8 @@ func (l *loop) startJobs(jobs []*replica.Job) {
 	}
 }
 
-// carryOut does what an Output asks, in its order.
-func (l *loop) carryOut(out *replica.Output) {
+// handleOutput performs the actions in out, in the order that replica.Output requires.
+func (l *loop) handleOutput(out *replica.Output) {
 	l.setVersion(out.Version, out.Since)
 	if out.Peers != nil {
 		l.setPeers(out.Peers)
@@ -158,13 +167,14 @@ func (l *loop) carryOut(out *replica.Output) {
 	}
 	l.startJobs(out.Jobs)
 	if len(out.Responses) > 0 {
-		l.answer(out.Responses)
+		l.respond(out.Responses)
 	}
 	l.flushed()
 }
 
-// deliverAnswers routes answers by their tags: an order has a callback, a client's request a Call.
-func deliverAnswers(answers []replica.Response) {
+// deliverResponses dispatches responses according to their tags. A tag is either a callback
+// function or, for a native protocol request, a *native.Call.
+func deliverResponses(answers []replica.Response) {
 	for i := range answers {
 		if callback, ok := answers[i].Tag.(func(replica.Response)); ok {
 			callback(answers[i])
@@ -173,14 +183,15 @@ func deliverAnswers(answers []replica.Response) {
 	native.DeliverResponses(answers)
 }
 
-// setPeers gives the transport a new table of seats.
+// setPeers passes a new peer table to the transport.
 func (l *loop) setPeers(seats []core.Peer) {
 	l.directory.Seats = slices.Clone(seats)
 	l.setDirectory(l.directory)
 }
 
-// meet asks the Replica to give a name a seat, from any goroutine. The channel is closed when the
-// transport has the outcome.
+// meet asks the Replica to add the named node to the peer table. The returned channel is closed
+// once the transport has the updated table or the request has failed. It is safe for concurrent
+// use.
 func (l *loop) meet(name string) <-chan struct{} {
 	done := make(chan struct{})
 	err := l.mail.putTask(func(r *replica.Replica, now core.Time) {
@@ -195,18 +206,19 @@ func (l *loop) meet(name string) <-chan struct{} {
 	return done
 }
 
-// finishLastJobs returns the last jobs to the Replica, after the loop and the workers have ended. No
-// Flush follows, so nothing more is sent or written.
+// finishLastJobs returns the remaining jobs to the Replica after the event loop and the workers
+// have stopped. It does not call Flush, so nothing more is sent or written.
 func (l *loop) finishLastJobs() {
 	var in inputs
 	l.mail.drain(&in)
-	l.finishJobs(&in, core.Time(l.lastTurn.Load()))
+	l.finishJobs(&in, core.Time(l.lastIteration.Load()))
 }
 
-// publishIfDue publishes a status at most every statusEvery, but at once if there is another master. It
-// returns when the loop has to turn at the latest: at wake, or when what it has not published is due.
+// publishIfDue publishes the status if statusInterval has elapsed or the master has changed. It
+// returns the deadline for the next iteration, which is wake or, if earlier, the time at which a
+// postponed status must be published.
 func (l *loop) publishIfDue(now, wake core.Time) core.Time {
-	due := l.statusAt.Add(statusEvery)
+	due := l.statusAt.Add(statusInterval)
 	if now < due && l.r.Master() == l.publishedMaster {
 		return min(wake, due)
 	}
@@ -223,20 +235,21 @@ func (l *loop) publish(now core.Time) {
 	}
 	l.lag.observe(now, &st)
 	l.behind.Store(l.lag.behind)
-	l.starting.Store(!l.firstGoal.reached(&st))
+	l.starting.Store(!l.startupTarget.reached(&st))
 	admin.LogChanges(l.log, l.published.Swap(&st), &st)
-	l.statusAt, l.publishedMaster = now, l.r.Master()
+	l.statusAt = now
+	l.publishedMaster = l.r.Master()
 }
 
-// sampleStore publishes the store's statistics. It must not race with a job that changes them, so it
-// runs before Flush starts new jobs, and not while an apply job runs.
+// sampleStore publishes the store's statistics. To avoid racing with a job that modifies them, it
+// must be called before Flush starts new jobs, and it does nothing while an apply job is running.
 func (l *loop) sampleStore(now core.Time) {
 	if l.store == nil || now < l.sampleAt || l.running[replica.JobApply] > 0 {
 		return
 	}
-	l.sampleAt = now.Add(sampleEvery)
+	l.sampleAt = now.Add(sampleInterval)
 	f := &storeSample{Store: l.store.Stats()}
-	f.Store.ContentDigests = slices.Clone(f.Store.ContentDigests) // the store goes on with its own
+	f.Store.ContentDigests = slices.Clone(f.Store.ContentDigests) // the store keeps modifying its slice
 	jobs := jobsOf(l.published.Load())
 	if l.running[replica.JobCheckpoint] == 0 {
 		if what, done, total := l.store.Progress(); what != "" {
@@ -247,18 +260,18 @@ func (l *loop) sampleStore(now core.Time) {
 		f.Jobs = l.sample.Load().Jobs
 	}
 	if f.Store.FailedReads > 0 && l.sample.Load().Store.FailedReads == 0 {
-		l.log.Error("the store is damaged: reads of what stands there fail; move the store's file away and start the node again", "node", l.published.Load().Name)
+		l.log.Error("the store is damaged and reads of the affected data are failing: move the store file away and restart the node", "node", l.published.Load().Name)
 	}
 	l.sample.Store(f)
 }
 
-// wait sleeps until there is input, or until wake. A timer that is already set
-// to an earlier time stays: setting it costs more than one turn too many.
+// wait blocks until input arrives or until wake. A timer that is already set to an earlier time is
+// left unchanged, because resetting it costs more than an extra iteration.
 func (l *loop) wait(now, wake core.Time) {
 	if wake <= now {
 		return
 	}
-	wake = min(wake, now.Add(idleTurn))
+	wake = min(wake, now.Add(idleInterval))
 	if l.timerAt == core.Never || wake < l.timerAt {
 		l.timer.Reset(max(wake.Sub(now), 0))
 		l.timerAt = wake

@@ -27,7 +27,7 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 	mail := newMailbox(cfg.Limits)
 	l := newLoop(r, mail, startWorkers(mail.putFinished), now, slog.New(slog.DiscardHandler))
 	l.send = func([]core.Envelope) { t.Error("a node alone has nobody to speak to") }
-	l.answer = func([]replica.Response) {}
+	l.respond = func([]replica.Response) {}
 	t.Cleanup(func() {
 		l.workers.stop()
 		require.NoError(t, r.Close())
@@ -63,7 +63,7 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 	require.Greater(t, sampled, put)
 }
 
-func TestLoop_TurnsByItselfAndPublishes(t *testing.T) {
+func TestLoop_IteratesWhileIdleAndPublishes(t *testing.T) {
 	l := loneLoop(t, sys.BootClock)
 	require.False(t, l.published.Load().Serving)
 	done := make(chan error)

@@ -9,17 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// inputs is what one drain of the mailbox takes out.
+// inputs holds the inputs for one iteration of the event loop.
 type inputs struct {
 	finished []*replica.Job
 	messages []core.Envelope
 	senders  []string                            // senders[i] is the name of the node that sent messages[i]
-	tasks    []func(*replica.Replica, core.Time) // to run on the loop's goroutine
+	tasks    []func(*replica.Replica, core.Time) // functions to run on the event loop goroutine
 	calls    []*native.Call
 	stop     bool
 }
 
-// reset empties the slices for reuse and forgets what they pointed at.
+// reset empties the slices for reuse and clears their elements so that they can be garbage
+// collected.
 func (in *inputs) reset() {
 	clear(in.finished)
 	clear(in.messages)
@@ -28,9 +29,9 @@ func (in *inputs) reset() {
 	*in = inputs{finished: in.finished[:0], messages: in.messages[:0], senders: in.senders[:0], tasks: in.tasks[:0], calls: in.calls[:0]}
 }
 
-// mailbox is where inputs wait for the loop: two sets of slices that change
-// places, and one wake-up for all that came since the last drain. A channel per
-// input would cost a wake-up each, and wake-ups are what limits throughput.
+// mailbox queues inputs for the event loop. It is double-buffered and wakes the loop only once for
+// all inputs that arrive between two drains. Sending each input on a channel would cost one wake-up
+// per input, and wake-ups are the main limit on throughput.
 type mailbox struct {
 	maxCalls, maxBytes int
 
@@ -38,11 +39,11 @@ type mailbox struct {
 	in        inputs
 	callBytes int
 	peerBytes int
-	drained   *sync.Cond // peers' readers wait here while peerBytes is at its bound
+	drained   *sync.Cond // blocks peer readers while peerBytes is at its limit
 	closed    bool
 	signalled bool
 
-	wake chan struct{} // capacity 1: "something is in"
+	wake chan struct{} // signals that inputs are waiting (capacity 1)
 }
 
 func newMailbox(l guard.Limits) *mailbox {
@@ -51,8 +52,8 @@ func newMailbox(l guard.Limits) *mailbox {
 	return m
 }
 
-// signal wakes the loop unless that was done already since the last drain. The
-// caller holds mu.
+// signal wakes the event loop unless it has already been signalled since the last drain. The caller
+// must hold mu.
 func (m *mailbox) signal() {
 	if !m.signalled {
 		m.signalled = true
@@ -60,7 +61,8 @@ func (m *mailbox) signal() {
 	}
 }
 
-// putCalls queues all of a connection's calls, or none.
+// putCalls queues either all of the calls or none of them. It returns replica.ErrBusy if they do
+// not fit and native.ErrStopped if the mailbox is closed.
 func (m *mailbox) putCalls(calls []*native.Call) error {
 	size := 0
 	for _, c := range calls {
@@ -80,8 +82,8 @@ func (m *mailbox) putCalls(calls []*native.Call) error {
 	return nil
 }
 
-// putMessages queues a peer's messages of size bytes, and blocks while the mailbox is full. It returns
-// false if the mailbox is closed.
+// putMessages queues messages from a peer, whose total encoded size is size bytes. It blocks while
+// the mailbox is full and returns false if the mailbox is closed.
 func (m *mailbox) putMessages(from string, envs []core.Envelope, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -100,8 +102,8 @@ func (m *mailbox) putMessages(from string, envs []core.Envelope, size int) bool 
 	return true
 }
 
-// putFinished queues a finished job, even after stop, because the Replica must get every job back. It
-// needs no bound: the Replica limits its jobs.
+// putFinished queues a finished job. It does so even after stop, because every job must be returned
+// to the Replica. No limit is needed because the Replica bounds the number of outstanding jobs.
 func (m *mailbox) putFinished(j *replica.Job) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,7 +111,8 @@ func (m *mailbox) putFinished(j *replica.Job) {
 	m.signal()
 }
 
-// putTask queues a function to run on the loop's goroutine.
+// putTask queues a function to run on the event loop goroutine. It returns replica.ErrBusy if the
+// mailbox is full and native.ErrStopped if it is closed.
 func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,9 +127,9 @@ func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	return nil
 }
 
-// putOwedTask queues the end of what an earlier task began. It isn't refused for a full mailbox: there
-// are no more of them than of those tasks.
-func (m *mailbox) putOwedTask(f func(*replica.Replica, core.Time)) {
+// putFollowUpTask queues a task that completes an operation started by an earlier task. It ignores
+// the mailbox limit, which is safe because each accepted task has at most one follow-up.
+func (m *mailbox) putFollowUpTask(f func(*replica.Replica, core.Time)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.closed {
@@ -135,7 +138,7 @@ func (m *mailbox) putOwedTask(f func(*replica.Replica, core.Time)) {
 	}
 }
 
-// stop asks the loop to end; what comes later is refused.
+// stop asks the event loop to exit and closes the mailbox to further calls, messages and tasks.
 func (m *mailbox) stop() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,20 +148,20 @@ func (m *mailbox) stop() {
 	m.drained.Broadcast()
 }
 
-// drain swaps what is there into in, which must be empty.
+// drain moves all queued inputs into in, which must be empty.
 func (m *mailbox) drain(in *inputs) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stop := m.in.stop
 	*in, m.in = m.in, *in
-	m.in.stop = stop // stopped for good
+	m.in.stop = stop // the stop flag stays set permanently
 	m.callBytes = 0
 	m.peerBytes = 0
 	if m.signalled {
 		m.signalled = false
 		select {
 		case <-m.wake:
-		default: // the loop took it when it woke up
+		default: // the event loop already consumed the signal
 		}
 	}
 	m.drained.Broadcast()

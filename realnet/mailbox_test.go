@@ -63,7 +63,7 @@ func TestMailbox_CallsAreTakenAllOrNone(t *testing.T) {
 	require.NoError(t, m.putCalls(callsOf(1, 400)))
 }
 
-func TestMailbox_PeersWaitForRoom(t *testing.T) {
+func TestMailbox_PeersWaitForCapacity(t *testing.T) {
 	m := newMailbox(guard.Limits{MailboxCalls: 10, MailboxBytes: 1000})
 	require.True(t, m.putMessages("n1", make([]core.Envelope, 1), 5000), "one large message must pass")
 	var wg sync.WaitGroup
@@ -86,7 +86,7 @@ func TestMailbox_StopReleasesAndRefusesEverybody(t *testing.T) {
 		require.True(t, m.putMessages("n1", nil, 900))
 		accepted := make(chan bool, 1)
 		go func() { accepted <- m.putMessages("n1", make([]core.Envelope, 1), 200) }()
-		synctest.Wait() // it waits for room now
+		synctest.Wait() // it waits for capacity now
 		m.stop()
 		require.False(t, <-accepted)
 		require.ErrorIs(t, m.putCalls(callsOf(1, 1)), native.ErrStopped)

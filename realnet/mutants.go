@@ -9,9 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A binary built with the tag "mutants" takes the names of bugs from
-// ARAKOON_INJECT, separated by commas, to show that the checks of real processes
-// notice them.
+// A binary built with the "mutants" tag enables the injected bugs listed in the comma-separated
+// ARAKOON_INJECT environment variable. This is used to verify that the end-to-end tests detect
+// those bugs.
 func init() {
 	for _, name := range strings.FieldsFunc(os.Getenv("ARAKOON_INJECT"), func(r rune) bool { return r == ',' }) {
 		if err := core.Inject(name); err != nil {

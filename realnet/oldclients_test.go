@@ -67,7 +67,7 @@ func TestTLS_OldClientsConnectOnlyWhereTheFileSaysSo(t *testing.T) {
 	paths := oldCertificates(t)
 	for name, version := range map[string]uint16{"tls_version = 1.0": tls.VersionTLS10, "no tls_version": 0} {
 		t.Run(name, func(t *testing.T) {
-			l := newLocked(t, 1, func(c *Config) {
+			l := newSecuredCluster(t, 1, func(c *Config) {
 				c.TLS.Paths, c.TLS.Protocol.MinVersion, c.TLS.ValidateService = paths, version, true
 			})
 			s := l.servers[l.master()]

@@ -18,18 +18,18 @@ import (
 
 // The nodes ask each other with their own certificates, which are no user's. The end-to-end suite "monitoring" covers more states.
 func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
-	l := newLocked(t, 2, mutual)
+	l := newSecuredCluster(t, 2, mutual)
 	l.withAdminUser()
 	certificate := l.tlsOf("root")
 	nettest.Eventually(t, "a page with both nodes", func() bool {
 		_, page := l.https(t, certificate, request{path: "/"})
 		require.True(t, strings.HasSuffix(page, "</html>\n"), page)
-		return strings.Count(page, "<dt>up for</dt>") == 2
+		return strings.Count(page, "<dt>uptime</dt>") == 2
 	})
 }
 
 func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
-	l := newLocked(t, 1, func(c *Config) { c.TLS.Admin = false }) // no page needs an identity for its own sake
+	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // no page needs an identity for its own sake
 	root, ctx := l.withAdminUser(), patient(t)
 	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
 	require.NoError(t, root.AddUser(ctx, "alice"))
@@ -48,20 +48,20 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	check(nil, request{path: "/keys", token: token}, http.StatusOK, `href="/keys?prefix=p%2f"`)
 	check(nil, request{path: "/keys?prefix=q/", token: token}, http.StatusForbidden, "alice lacks the role read")
 	check(nil, request{path: "/keys?prefix=p/&start=q", token: token}, http.StatusOK, "No keys")
-	check(l.tlsOf("stranger"), request{path: "/keys"}, http.StatusForbidden, "stranger is no user")
+	check(l.tlsOf("stranger"), request{path: "/keys"}, http.StatusForbidden, "stranger is not a known user")
 	check(foreignTLS(t, l, "root"), request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
 	check(nil, request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
-	check(l.tlsOf("root"), request{path: "/keys", host: "evil.example"}, http.StatusForbidden, "foreign web page")
+	check(l.tlsOf("root"), request{path: "/keys", host: "evil.example"}, http.StatusForbidden, "cross-site request")
 
 	require.NoError(t, root.AddUser(ctx, command.Anonymous))
 	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read, Prefix: "p/"}))
 	check(nil, request{path: "/keys"}, http.StatusOK, "shared")
-	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token is no user")
+	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token does not belong to any user")
 }
 
 // The ports are those of arakoon dev.
 func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
-	l := newLocked(t, 1, func(c *Config) { c.TLS.Admin, c.TLS.ValidateService = false, true })
+	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin, c.TLS.ValidateService = false, true })
 	ctx, port := patient(t), l.servers[0].AdminAddr()
 	require.NoError(t, l.as("alice").Set(ctx, "k", []byte("secret")))
 	code, page := nettest.HTTPGet(t, port, "/keys")

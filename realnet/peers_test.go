@@ -66,14 +66,14 @@ func (tr *trio) machine(name string, edit func(*Config), others ...int) int {
 	return len(tr.servers) - 1
 }
 
-// insist repeats an order about server i until it is done.
-func (tr *trio) insist(verb core.MemberOp, i int, old string) {
+// insist repeats a membership request about server i until it is done.
+func (tr *trio) insist(op core.MemberOp, i int, old string) {
 	tr.t.Helper()
-	order := core.MemberRequest{Op: verb, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
+	req := core.MemberRequest{Op: op, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
 	err, done := errors.New("not asked"), make(chan error, 1)
 	for end := time.Now().Add(nettest.Timeout); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Time) {
-			r.ChangeMembers(now, order, func(a replica.Response) { done <- a.Err })
+			r.ChangeMembers(now, req, func(a replica.Response) { done <- a.Err })
 		}))
 		err = <-done
 	}
@@ -108,7 +108,7 @@ func (tr *trio) linked(i int, name string, port int) {
 func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testing.T) {
 	tr := foundedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 1) // its seats are nobody else's
-	tr.voteSays(added, "n1 knows no member a. Next, if this node is new to the cluster: arakoon member add a")
+	tr.voteSays(added, "n1 does not recognize a as a member. Next, if this node is new to the cluster: arakoon member add a")
 	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
 	require.Nil(t, tr.servers[1].peers.Peer("a"))
 	tr.insist(core.MemberOpAddLearner, added, "")
@@ -117,7 +117,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	tr.voteSays(added, "")
 
 	tr.insist(core.MemberOpRemove, 0, "")
-	tr.voteSays(0, "if it was removed, switch it off")
+	tr.voteSays(0, "shut it down if it was removed")
 	tr.logged("arakoon member add a", "a learner was added", "a member has become a voter", "a member was removed", "this node was removed")
 	tr.stop(0)
 	p := tr.servers[1].peers.Peer("n0")
@@ -137,10 +137,10 @@ func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 		tr.start(i)
 	}
 	tr.start(added)
-	tr.voteSays(added, "if it was removed, switch it off")
+	tr.voteSays(added, "shut it down if it was removed")
 }
 
-func TestPeers_ANodeThatSleptLearnsFromStrangers(t *testing.T) {
+func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {
 	tr := foundedTrio(t, 3, nil)
 	tr.stop(0)
 	a := tr.machine("a", nil, 2)
@@ -159,14 +159,14 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 	tr := foundedTrio(t, 3, nil)
 	twin := tr.machine("n2", nil, 0, 1)
 	tr.voteSays(twin, "is connected to another process called n2")
-	tr.logged("a peer doesn't let this node in", "two processes say that they are n2")
+	tr.logged("a peer refused this node's connection", "two processes claim to be n2")
 	require.Zero(t, tr.servers[twin].peers.Counters()["frames_in"], "it was told something")
 	require.Zero(t, tr.servers[twin].peers.Counters()["frames_out"], "it was listened to")
 
 	tr.stop(2)
 	tr.voteSays(twin, "")
 	tr.everywhere("the new address", func(s *Server) bool { return s.Status().Members.Voters[2].Address == tr.nodes[twin].LogAddress() })
-	tr.logged("a voter votes again", "a member has another address")
+	tr.logged("a voter has regained its vote", "a member's address has changed")
 
 	tr.start(2) // at the address that the others' files have
 	tr.voteSays(2, "this disk was replaced")

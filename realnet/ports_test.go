@@ -22,7 +22,7 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		for !strings.Contains(text.String(), "trying again") {
+		for !strings.Contains(text.String(), "port is in use, retrying") {
 			time.Sleep(time.Millisecond)
 		}
 		_ = taken.Close() // an error shows in the next line
@@ -31,7 +31,7 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, l.Close())
 	<-ended
-	require.Equal(t, 1, strings.Count(text.String(), "trying again"), "one line: %s", text.String())
+	require.Equal(t, 1, strings.Count(text.String(), "port is in use, retrying"), "one line: %s", text.String())
 }
 
 // Limit: time for a port that is taken to become free

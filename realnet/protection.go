@@ -15,21 +15,28 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// TLS says how a node encrypts. Without a certificate in Paths everything is clear text; with one, the
-// messaging port speaks mutual TLS.
+// TLS configures encryption for a node. If Paths contains no certificate, all ports use plaintext.
+// Otherwise the messaging port uses mutual TLS, and the remaining fields control the other ports.
 type TLS struct {
 	Paths    certs.Paths
-	Protocol certs.Protocol // versions below 1.2 count on the client port only
+	Protocol certs.Protocol // versions below TLS 1.2 apply only to the client port
 
-	Service, ValidateService bool // the client port speaks TLS only; it requires a certificate
-	Admin, ValidateAdmin     bool // the same for the admin port, which otherwise speaks both
-	Optional                 bool // all ports speak clear text too, and peers are dialled in it if TLS fails
+	// Service requires TLS on the client port. ValidateService also requires clients to present a
+	// certificate.
+	Service, ValidateService bool
+	// Admin requires TLS on the admin port, which otherwise accepts both TLS and plaintext.
+	// ValidateAdmin also requires TLS clients to present a certificate.
+	Admin, ValidateAdmin bool
+	// Optional makes all ports accept plaintext as well, and makes the node fall back to plaintext
+	// if a TLS connection to a peer fails.
+	Optional bool
 }
 
-// ErrCertificate is in the error of a start whose certificate, key or CA can't be read.
-var ErrCertificate = errors.New("the files for TLS can't be used")
+// ErrCertificate is wrapped by the error that Start returns if the certificate, key or CA file
+// cannot be loaded.
+var ErrCertificate = errors.New("cannot load the TLS files")
 
-// tlsPorts is how many ports speak TLS, at most.
+// tlsPorts returns the maximum number of ports on this node that can use TLS.
 func (c *Config) tlsPorts() int {
 	if c.TLS.Paths.Cert == "" {
 		return 0
@@ -40,23 +47,23 @@ func (c *Config) tlsPorts() int {
 	return 3
 }
 
-// protection is a node's TLS, and what the node says of it.
+// protection holds a node's TLS state and produces its security warnings.
 type protection struct {
 	cfg   *Config
-	files *certs.Files // nil: clear text
+	files *certs.Files // nil if TLS is disabled
 	ports map[string]*tlslistener.Port
 
-	certificate atomic.Pointer[certificateState] // nil in clear text
+	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
 }
 
-// certificateState is what the last look at the files has found. Signatures are checked for it, so it
-// isn't made anew for each question.
+// certificateState is the result of the most recent inspection of the certificate files. It is
+// cached because computing it involves verifying signatures.
 type certificateState struct {
 	client.Certificate
 	problems []string
 }
 
-// openProtection reads the node's certificate, if it has one.
+// openProtection loads the node's certificate, if one is configured.
 func openProtection(cfg *Config) (*protection, error) {
 	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}}
 	if cfg.TLS.Paths.Cert == "" {
@@ -70,26 +77,27 @@ func openProtection(cfg *Config) (*protection, error) {
 	return p, nil
 }
 
-// wrap puts TLS in front of the listeners.
+// wrap replaces the listeners of the TLS-enabled ports with TLS listeners.
 func (p *protection) wrap(ls *listeners) {
 	if p.files == nil {
 		return
 	}
-	t, turns := &p.cfg.TLS, tlslistener.NewTurns()
+	t := &p.cfg.TLS
+	turns := tlslistener.NewCPUSemaphore()
 	wrap := func(sockets []net.Listener, c tlslistener.Config) {
 		c.Node = p.cfg.Name
 		c.Files = p.files
-		c.Turns = turns
+		c.CPU = turns
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
-		c.Optional = t.Optional && !c.ClearText
+		c.Optional = t.Optional && !c.AllowPlaintext
 		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
 			sockets[i] = p.ports[c.Name].Listen(l)
 		}
 	}
 	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
-	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, ClearText: !t.Admin, Refusal: admin.TLSRefusal()})
+	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
 	if t.Service {
 		wrap(ls.client, tlslistener.Config{Name: "client", Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
@@ -98,7 +106,7 @@ func (p *protection) wrap(ls *listeners) {
 	}
 }
 
-// peerDialer is how this node connects to others.
+// peerDialer returns the dialer for connections to the messaging ports of other nodes.
 func (p *protection) peerDialer() certs.Dialer {
 	if p.files == nil {
 		return certs.Dialer{}
@@ -106,7 +114,7 @@ func (p *protection) peerDialer() certs.Dialer {
 	return certs.Dialer{TLS: p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false), Optional: p.cfg.TLS.Optional}
 }
 
-// clientDialer is how this node connects to the client ports of others.
+// clientDialer returns the dialer for connections to the client ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
 	if !p.cfg.TLS.Service {
 		return certs.Dialer{}
@@ -114,15 +122,17 @@ func (p *protection) clientDialer() certs.Dialer {
 	return p.peerDialer()
 }
 
-// adminRules says for what the admin port wants an identity while the cluster has no users.
+// adminRules returns the rules that determine which admin port requests require a client
+// certificate while the cluster has no users.
 func (p *protection) adminRules() admin.Rules {
 	t := &p.cfg.TLS
 	encrypted := t.Admin && !t.Optional
-	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService, OrdersNeedIdentity: (t.Admin || t.Service) && !t.Optional,
+	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService, AdminNeedsIdentity: (t.Admin || t.Service) && !t.Optional,
 		KeysNeedIdentity: t.ValidateService && !t.Optional}
 }
 
-// inspectFiles takes changed files, and notes what is wrong with the certificate.
+// inspectFiles reloads the TLS files if they have changed and records any problems with the
+// certificate.
 func (p *protection) inspectFiles() {
 	p.files.Current()
 	b, ignored := p.files.Last()
@@ -132,47 +142,49 @@ func (p *protection) inspectFiles() {
 	}
 	st.DaysLeft = certs.DaysLeft(st.Expires)
 	if err := b.Check(p.cfg.Name); err != nil {
-		st.problems = append(st.problems, fmt.Sprintf("others will refuse this node's certificate: %v", err))
+		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
 	} else if st.DaysLeft <= certs.WarnDays {
 		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
 	}
 	if ignored != nil {
-		st.problems = append(st.problems, fmt.Sprintf("the files for TLS have changed, and the former ones stay in use: %v", ignored))
+		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
 	}
 	p.certificate.Store(st)
 }
 
-// What a node says where it is open.
+// These warnings describe the ways in which a node can be unprotected.
 const (
-	clearEverywhere = "clear text: whoever reaches a port can read all that is sent, use it without a name, and speak for a node. Next: arakoon tls init, then restart the nodes"
-	clearClients    = "clients speak clear text: whoever reaches the client port can read all that is sent, and use it without a name. Next: tls_service = true"
-	clearOptional   = "tls_optional is on: whoever speaks clear text is let in, also as a node. Next, once no connection is in clear text: remove that line"
-	openToAll       = "the cluster has no users: whoever connects may read, write and give orders. Next, with a client's certificate: arakoon user add NAME"
-	openToHolders   = "the cluster has no users: whoever has a certificate may read, write and give orders. Next: arakoon user add NAME"
+	warnPlaintext        = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
+	warnPlaintextClients = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
+	warnTLSOptional      = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
+	warnNoUsers          = "the cluster has no users: anyone who connects can read, write and administer it. Next, with a client certificate: arakoon user add NAME"
+	warnNoUsersWithTLS   = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME"
 )
 
-// unencrypted says what travels in clear text; "" if nothing does.
+// unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""
+// otherwise.
 func (p *protection) unencrypted() string {
 	switch t := &p.cfg.TLS; {
 	case p.files == nil:
-		return clearEverywhere
+		return warnPlaintext
 	case t.Optional:
-		return clearOptional
+		return warnTLSOptional
 	case !t.Service:
-		return clearClients
+		return warnPlaintextClients
 	}
 	return ""
 }
 
-// withoutUsers says how far a cluster without users is open.
+// withoutUsers returns the warning for a cluster that has no users.
 func (p *protection) withoutUsers() string {
 	if t := &p.cfg.TLS; t.ValidateService && !t.Optional {
-		return openToHolders
+		return warnNoUsersWithTLS
 	}
-	return openToAll
+	return warnNoUsers
 }
 
-// describe is what clients and operators are told; open says that the cluster has no users.
+// describe returns the security status reported to clients and operators. open must be true if the
+// cluster has no users.
 func (p *protection) describe(open bool) client.Protection {
 	d := client.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
 	if text := p.unencrypted(); text != "" {
@@ -187,19 +199,21 @@ func (p *protection) describe(open bool) client.Protection {
 	}
 	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
 		if port := p.ports[name]; port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
-			d.ClearText = appendClearText(d.ClearText, name, port.Stats())
+			d.ClearText = appendPlaintextUse(d.ClearText, name, port.Stats())
 		}
 	}
 	return d
 }
 
-// clearLately is for how long a connection in clear text is told of after it was made.
-const clearLately = 3 * time.Second
+// plaintextReportPeriod is how long a plaintext connection is reported after it was accepted, even
+// if it has since been closed.
+const plaintextReportPeriod = 3 * time.Second
 
-// appendClearText adds a sentence if a port is still used in clear text.
-func appendClearText(list []string, port string, st tlslistener.Stats) []string {
-	if st.ClearOpen == 0 && (st.LastClear == nil || time.Since(st.LastClear.Time) > clearLately) {
+// appendPlaintextUse appends a message to list if the port has open or recent plaintext
+// connections.
+func appendPlaintextUse(list []string, port string, st tlslistener.Stats) []string {
+	if st.PlaintextOpen == 0 && (st.LastPlaintext == nil || time.Since(st.LastPlaintext.Time) > plaintextReportPeriod) {
 		return list
 	}
-	return append(list, fmt.Sprintf("the %s port gets connections in clear text: %d are open, the last came from %s", port, st.ClearOpen, st.LastClear.Address))
+	return append(list, fmt.Sprintf("the %s port is receiving plaintext connections: %d are open, the last came from %s", port, st.PlaintextOpen, st.LastPlaintext.Address))
 }

@@ -9,18 +9,19 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
-// protectionLog writes a line whenever something changes about a node's protection. A warning about the
-// end of a certificate changes every day.
+// protectionLog logs changes to a node's certificate and access control. A warning about an
+// expiring certificate is repeated daily, because its text includes the number of days left.
 type protectionLog struct {
 	log         *slog.Logger
 	certificate certificateState
-	open        bool // the line about a cluster without users was the last one about users
+	open        bool // true if the cluster was last logged as having no users
 }
 
-// watchProtection follows the certificate's files and the users until the node has stopped. It has a
-// goroutine of its own because a file may hang.
+// watchProtection monitors the certificate files and the cluster's users until the node stops. It
+// runs on its own goroutine because reading a file may block indefinitely.
 func (s *Server) watchProtection() {
-	p, l := s.protection, protectionLog{log: s.cfg.Log.With("node", s.cfg.Name)}
+	p := s.protection
+	l := protectionLog{log: s.cfg.Log.With("node", s.cfg.Name)}
 	if text := p.unencrypted(); text != "" {
 		l.log.Warn(text)
 	}
@@ -31,7 +32,8 @@ func (s *Server) watchProtection() {
 			p.inspectFiles()
 			l.noteCertificate(p.certificate.Load())
 		}
-		if st := s.Status(); st.Master != "" && st.Applied >= st.HeardCommit { // else the users may be yet to come
+		// Wait until the node has caught up, because unapplied entries may create users.
+		if st := s.Status(); st.Master != "" && st.Applied >= st.HeardCommit {
 			l.noteUsers(s.Policy().Open(), p.withoutUsers())
 		}
 		select {
@@ -61,7 +63,7 @@ func (l *protectionLog) noteUsers(open bool, warning string) {
 	case open && !l.open:
 		l.log.Warn(warning)
 	case !open && l.open:
-		l.log.Info("the cluster has users now: each may do what its roles say")
+		l.log.Info("the cluster has users now: role-based access control is in effect")
 	}
 	l.open = open
 }

@@ -8,28 +8,29 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
 
-// memoryOverhead is what a node needs beside the cache of its store, in bytes:
-// memory tables, queues, buffers, and room for the collector.
+// memoryOverhead is the number of bytes that a node needs in addition to the store's page cache,
+// for memtables, queues, buffers and garbage collector headroom.
 const memoryOverhead = 640 << 20
 
-// minMemory is with how much a node can start, in bytes: one update of the largest size
-// goes through its queues, its log and its memory tables at once.
+// minMemory is the minimum number of bytes that a node needs to start. It allows an update of the
+// maximum size to be held in the queues, the log and the memtables at the same time.
 const minMemory = 192 << 20
 
-// outsideHeap is which part of a process's memory the collector doesn't see: the binary,
-// pages of files, the kernel's buffers for connections.
+// outsideHeap specifies that 1/outsideHeap of the memory limit is reserved for memory that the Go
+// runtime does not manage, such as the binary, file pages and kernel socket buffers.
 const outsideHeap = 8
 
-// FitProcess raises the process's resource limits, and fits c and the garbage collector to the memory
-// that the control group, GOMEMLIMIT and the machine allow. It affects the whole process, so Start
-// doesn't call it. The error says which resource is lacking.
+// FitProcess raises the process's resource limits and adjusts c and the garbage collector to the
+// memory allowed by the cgroup, GOMEMLIMIT and the machine. It returns an error that names the
+// resource if a limit is too low. Start does not call FitProcess, because it affects the whole
+// process.
 func FitProcess(c *Config) error {
 	if err := sys.RaiseLimits(); err != nil {
 		return err
 	}
 	limit, from := sys.MemoryLimit("/")
 	limit -= limit / outsideHeap
-	if set := debug.SetMemoryLimit(-1); set < limit { // of the environment
+	if set := debug.SetMemoryLimit(-1); set < limit { // a negative argument only queries the limit
 		limit = set
 		from = "GOMEMLIMIT"
 	}
@@ -44,19 +45,19 @@ func FitProcess(c *Config) error {
 	return nil
 }
 
-// gcPercent returns by how much the heap may grow between two collections. The cache counts as live heap
-// even while it is empty. With Go's 100 a node without data would fill as much memory again with garbage,
-// and pay for a page fault at each step.
+// gcPercent returns the GOGC value to use with a page cache of the given size. The cache counts as
+// live heap even while it is empty. With Go's default of 100, a node without any data would
+// accumulate as much garbage as the size of the cache, and would incur page faults while doing so.
 func gcPercent(cacheBytes int64) int {
 	const garbageBytes, least = 128 << 20, 5
 	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
 }
 
-// fitMemory shrinks the cache and the limits to fit limit bytes, and returns how many the node will
-// use. from names the origin of the limit.
+// fitMemory reduces the cache size and queue limits to fit in limit bytes, and returns the number
+// of bytes that the node will use. from names the source of the limit for use in messages.
 func (c *Config) fitMemory(limit int64, from string) (uses int64, err error) {
 	if limit < minMemory {
-		return 0, fmt.Errorf("realnet: a node needs %d MiB of memory, and %s leaves it %d MiB: allow it %d MiB or more",
+		return 0, fmt.Errorf("realnet: a node needs %d MiB of memory, but %s leaves it only %d MiB: raise the limit to at least %d MiB",
 			minMemory>>20, from, limit>>20, (minMemory+minMemory/(outsideHeap-1))>>20+1)
 	}
 	orDefault64(&c.StoreCache, DefaultStoreCache)
@@ -66,8 +67,8 @@ func (c *Config) fitMemory(limit int64, from string) (uses int64, err error) {
 		return wanted, nil
 	}
 	c.StoreCache = min(c.StoreCache, max(limit-memoryOverhead, limit/4))
-	c.Limits.Scarcity = int((DefaultStoreCache + memoryOverhead + limit - 1) / limit)
-	c.Log.Warn("the node does with less memory than it would like", "node", c.Name, "limit", from, "uses_mib", limit>>20,
+	c.Limits.MemoryDivisor = int((DefaultStoreCache + memoryOverhead + limit - 1) / limit)
+	c.Log.Warn("the node is running with less memory than recommended", "node", c.Name, "limit", from, "uses_mib", limit>>20,
 		"wants_mib", wanted>>20, "store_cache_mib", c.StoreCache>>20)
 	return limit, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Whatever a node may take, its cache and all that it lets wait fit in, with room for its
+// Whatever a node may take, its cache and all that it lets wait fit in, with space for its
 // memory tables.
 func TestMemory_CacheAndBoundsFitTheLimit(t *testing.T) {
 	for _, c := range []struct{ limit, cache, wantCache, uses int64 }{ // MiB
@@ -39,11 +39,11 @@ func TestMemory_CacheAndBoundsFitTheLimit(t *testing.T) {
 func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 	cfg := Config{Log: slog.New(slog.DiscardHandler)}
 	_, err := cfg.fitMemory(minMemory-1, "/sys/fs/cgroup/memory.max")
-	require.EqualError(t, err, "realnet: a node needs 192 MiB of memory, and /sys/fs/cgroup/memory.max leaves it 191 MiB: allow it 220 MiB or more")
+	require.EqualError(t, err, "realnet: a node needs 192 MiB of memory, but /sys/fs/cgroup/memory.max leaves it only 191 MiB: raise the limit to at least 220 MiB")
 }
 
 // Clients may take all of each at once, while a checkpoint is written and the next one fills.
-func TestMemory_HasRoomForAllThatIsBounded(t *testing.T) {
+func TestMemory_CoversAllBoundedQueues(t *testing.T) {
 	require.LessOrEqual(t, 2*kvstore.DefaultCheckpointBytes+native.MaxMemory, memoryOverhead)
 }
 

@@ -28,8 +28,8 @@ const (
 // A request touches the keys under two prefixes, which may be the same: p/ is the one that roles are on.
 var places = []struct{ name, first, last string }{{"inside", "p/", "p/"}, {"outside", "q/", "q/"}, {"both", "p/", "q/"}}
 
-// verb is a row of the table of roles.
-type verb struct {
+// operation is a row of the table of roles.
+type operation struct {
 	name    string
 	needs   command.Role
 	places  int // how many of places it has; 0: it is about all keys
@@ -58,7 +58,7 @@ func sequence(steps ...command.Update) command.Update { return command.Sequence{
 
 var value = command.Some([]byte("v"))
 
-var verbs = []verb{
+var operations = []operation{
 	{"get", read, 2, func(p, _ string) (wire.Op, []byte) { return querying(command.Get{Key: p + "k"}) }},
 	{"local get", read, 2, func(p, _ string) (wire.Op, []byte) { return wire.OpGet, nettest.Dirty(command.Get{Key: p + "k"}) }},
 	{"exists", read, 2, func(p, _ string) (wire.Op, []byte) { return querying(command.Exists{Key: p + "k"}) }},
@@ -126,8 +126,8 @@ var callers = []struct {
 	{"auditor", command.Grant{Role: read}}, {"editor", command.Grant{Role: write}}, {"chief", command.Grant{Role: rule}},
 }
 
-func withCallers(t *testing.T) *locked {
-	l := newLocked(t, 1, func(c *Config) {
+func withCallers(t *testing.T) *securedCluster {
+	l := newSecuredCluster(t, 1, func(c *Config) {
 		c.Functions = command.Functions{"nothing": func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }}
 	})
 	root, ctx := l.withAdminUser(), patient(t)
@@ -141,15 +141,15 @@ func withCallers(t *testing.T) *locked {
 	return l
 }
 
-// rawSession is one user's connection to the only node. It is made anew when an answer has ended it.
+// rawSession is one user's connection to the only node. It reconnects when a response has closed it.
 type rawSession struct {
-	l      *locked
+	l      *securedCluster
 	dialer certs.Dialer
 	conn   net.Conn
 	reader *bufio.Reader
 }
 
-func (l *locked) rawAs(user string) *rawSession {
+func (l *securedCluster) rawAs(user string) *rawSession {
 	s := &rawSession{l: l, dialer: certs.Dialer{TLS: l.tlsOf(user)}}
 	l.t.Cleanup(s.close)
 	return s
@@ -187,12 +187,12 @@ func (s *rawSession) ask(t *testing.T, op wire.Op, request []byte) wire.Reply {
 	return reply
 }
 
-// TestRoles_Table tries every verb, as every kind of caller, on keys inside its prefix, outside, and both.
+// TestRoles_Table tries every operation, as every kind of caller, on keys inside its prefix, outside, and both.
 func TestRoles_Table(t *testing.T) {
 	l := withCallers(t)
 	for _, c := range callers {
 		session, name := l.rawAs(c.name), cmp.Or(c.name, command.Anonymous)
-		for _, v := range verbs {
+		for _, v := range operations {
 			for _, p := range places[:max(v.places, 1)] {
 				place, inside := p.name, p.name == "inside"
 				if v.places == 0 {
@@ -217,7 +217,7 @@ func TestRoles_Table(t *testing.T) {
 }
 
 func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	alice, ctx := l.as("alice"), patient(t)
 	require.NoError(t, alice.Set(ctx, "p/k", nil), "a cluster without users is open")
 	require.ErrorContains(t, alice.AddUser(ctx, "bob"), "first user")
@@ -246,11 +246,11 @@ func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
 
 // Arakoon's clients raise ArakoonBadInput for 0x26, with the message, and keep the connection.
 func TestRoles_OldClientsGetACodeThatTheyKnow(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	s := l.rawAs("alice")
 	s.send(t, append(nettest.Set("k", "v"), wire.AppendCommand(nil, wire.OpWhoMaster)...))
-	want := wire.AppendString(binary.LittleEndian.AppendUint32(nil, 0x26), `denied: alice is no user, and lacks the role write on "k"`)
+	want := wire.AppendString(binary.LittleEndian.AppendUint32(nil, 0x26), `denied: alice is not a known user and lacks the role write on "k"`)
 	want = wire.AppendOption(wire.AppendOK(want), command.Some([]byte("n0")))
 	got := make([]byte, len(want))
 	_, err := io.ReadFull(s.reader, got)
@@ -259,7 +259,7 @@ func TestRoles_OldClientsGetACodeThatTheyKnow(t *testing.T) {
 }
 
 func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	for _, u := range []command.Update{command.UpdateAs{User: "root", Update: command.AddUser{Name: "eve"}}, command.Set{Key: "k"}} {
 		request := wire.AppendString(wire.AppendCommand(nil, wire.OpChangeUser), command.Encode(u))
@@ -267,11 +267,11 @@ func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
 	}
 }
 
-// A certificate of another CA may have any name. On a port that lets strangers in, it is a stranger's.
+// A certificate of another CA may have any name. On a port that accepts unauthenticated clients, it counts as anonymous.
 func TestRoles_AForeignCertificateIsAnonymous(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	err := l.clientWith(foreignTLS(t, l, "root")).Set(patient(t), "k", nil)
 	require.ErrorIs(t, err, client.ErrDenied)
-	require.ErrorContains(t, err, `anonymous is no user, and lacks the role write on "k"; its certificate is ignored: TLS: the certificate is signed by a CA that isn't trusted`)
+	require.ErrorContains(t, err, `anonymous is not a known user and lacks the role write on "k"; the client certificate was ignored: TLS: the certificate is signed by an untrusted CA`)
 }

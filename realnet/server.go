@@ -26,7 +26,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Server is one running node.
+// Server is a running Arakoon node. Its methods are safe for concurrent use.
 type Server struct {
 	cfg     Config
 	replica *replica.Replica
@@ -35,37 +35,37 @@ type Server struct {
 	mail    *mailbox
 	workers *workers
 	peers   *peer.Transport
-	service *native.Server
+	native  *native.Server
 	admin   *admin.Server // listens only if the node has an admin port
-	etcd    backend.Port  // nil: the node has no port for etcd's clients
+	etcd    backend.Port  // nil if the node has no etcd port
 
 	protection *protection
 
 	logDisk      disk.Disk
 	storeDisk    disk.Disk
-	storeLock    disk.Unlocker // nil: the log has it
-	headDisk     disk.Disk     // nil: the node keeps no head.db
-	segmentBytes int64         // at which a file of the log is full
+	storeLock    disk.Unlocker // nil if the log holds the directory lock
+	headDisk     disk.Disk     // nil if the node does not maintain head.db
+	segmentBytes int64         // maximum size of a log segment
 	backups      *backups
-	headTurn     chan struct{} // holds a value while head.db is written
-	endLog       func()        // writes the last lines
+	headLock     chan struct{} // semaphore held while head.db is being written
+	endLog       func()        // flushes and stops the asynchronous logger
 
 	clientAddrs, peerAddrs []net.Addr
 
 	stopOnce sync.Once
-	done     chan struct{} // closed when everything has stopped
-	err      error         // why; set before done is closed
+	done     chan struct{} // closed when shutdown is complete
+	err      error         // cause of the shutdown, set before done is closed
 }
 
-// Start recovers the node's log, listens, and returns a running Server. It fails
-// if the configuration is wrong, the log is refused or in use by another process,
-// or an address is taken.
+// Start opens the node's ports, recovers its log and store, and returns a running Server. It
+// returns an error if the configuration is invalid, an address is in use, or the log cannot be
+// recovered or is locked by another process.
 func Start(cfg Config) (*Server, error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err
 	}
 	cfg.Functions = kvstore.WithRestore(cfg.Functions)
-	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headTurn: make(chan struct{}, 1)}
+	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headLock: make(chan struct{}, 1)}
 	var err error
 	if s.protection, err = openProtection(&s.cfg); err != nil {
 		return nil, err
@@ -96,11 +96,13 @@ func (s *Server) open() (err error) {
 	}
 	if err == nil {
 		if s.cfg.storeSharesLogDir() {
-			s.unlock() // for the log to take
+			s.unlock() // the log takes this lock itself
 		}
 		s.replica, err = s.openReplica()
 	}
-	if err != nil && fromHead && !errors.Is(err, disk.ErrLocked) { // else another process has the store by now
+	// Remove a store file that was just restored from head.db, unless another process has locked
+	// the directory and may be using the file.
+	if err != nil && fromHead && !errors.Is(err, disk.ErrLocked) {
 		err = s.undoStoreFromHead(err)
 	}
 	if err != nil {
@@ -113,28 +115,28 @@ func (s *Server) open() (err error) {
 	return nil
 }
 
-// unlock gives the directory of the store up.
+// unlock releases the lock on the store directory, if it is held.
 func (s *Server) unlock() {
 	if s.storeLock != nil {
-		_ = s.storeLock.Unlock() // nothing was written through it
+		_ = s.storeLock.Unlock() // a failure to unlock cannot lose data
 		s.storeLock = nil
 	}
 }
 
-// openStore opens the store at its newest checkpoint. It removes what a process before
-// this one left half made, so nobody else may have the directory.
+// openStore opens the store at its newest checkpoint. It removes temporary files left by a previous
+// process, so the caller must hold the lock on the store directory.
 func (s *Server) openStore() (*kvstore.Store, error) {
 	if err := removeCopies(s.storeDisk, s.cfg.StoreFile); err != nil {
 		return nil, err
 	}
 	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: uint64(s.cfg.Limits.Scarcity), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.Scarcity}
+		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.MemoryDivisor}
 	opts.Revisions.Age = s.cfg.HistoryAge
 	opts.Revisions.Bytes = s.cfg.HistoryBytes
 	store, err := kvstore.Open(opts)
 	if err != nil {
-		return nil, fmt.Errorf("realnet: store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
+		return nil, fmt.Errorf("realnet: cannot open the store in %s: %w", s.cfg.resolve(s.cfg.StoreDir), err)
 	}
 	return store, nil
 }
@@ -162,26 +164,28 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 	return r, nil
 }
 
-// preallocate is how far ahead of use segments are filled with zeros, in bytes: a
-// sync that need not extend the file is a third faster.
+// preallocate is the number of bytes by which log segments are zero-filled ahead of the write
+// position. An fsync is about a third faster if it does not have to extend the file.
 const preallocate = 4 << 20
 
-// reserveSegments is how many segments' worth of disk the log keeps in reserve.
+// reserveSegments is the amount of disk space that the log reserves for use when the disk is full,
+// in segments.
 const reserveSegments = 2
 
-// random fills b from the system's generator, which can't fail on Linux.
+// random fills b with bytes from the system's random number generator, which cannot fail on Linux.
 func random(b []byte) { _, _ = crand.Read(b) }
 
-// start starts the workers, the three ports and the loop.
+// start starts the workers, the servers for all ports, and the event loop.
 func (s *Server) start(ls *listeners) {
 	s.cfg.Log, s.endLog = sys.StartAsyncLog(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
-	s.clientAddrs, s.peerAddrs = addrsOf(ls.client), addrsOf(ls.peer)
+	s.clientAddrs = addrsOf(ls.client)
+	s.peerAddrs = addrsOf(ls.peer)
 	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
 	s.loop.store = s.store
-	s.loop.answer = deliverAnswers
+	s.loop.respond = deliverResponses
 	s.startPeers(ls.peer)
 	s.startServices(ls)
 	about := []any{"node", s.cfg.Name, "cluster", s.cfg.ClusterID, "clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs)}
@@ -197,7 +201,7 @@ func (s *Server) start(ls *listeners) {
 	}()
 }
 
-// startPeers connects the loop to the other nodes.
+// startPeers starts the peer transport and connects it to the event loop.
 func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
@@ -213,40 +217,43 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	}
 }
 
-// sendToOnlyPeer drops what is for other nodes than Config.OnlyPeer. It runs on the loop's goroutine.
+// sendToOnlyPeer sends the messages addressed to Config.OnlyPeer and drops all others. It runs on
+// the event loop goroutine.
 func (s *Server) sendToOnlyPeer(all []core.Envelope) {
 	s.peers.Send(slices.DeleteFunc(slices.Clone(all), func(e core.Envelope) bool { return s.loop.directory.Seats[e.To].Name != s.cfg.OnlyPeer }))
 }
 
-// startServices serves the client port and the admin port. Both servers exist before either
-// starts, because the first client may already ask for the members.
+// startServices starts the servers for the client, etcd and admin ports. The admin server is
+// created before the client server starts, because the client server uses it to respond to
+// membership requests.
 func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
-	s.service = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
+	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
-		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleTurn, Limits: c.Limits, Log: c.logOf(LogServer),
+		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
-		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.service)
-	s.loop.flushed = s.service.Published
-	s.service.Start()
+		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
+	s.loop.flushed = s.native.Published
+	s.native.Start()
 	s.startEtcd(ls.etcd)
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])
 	}
 }
 
-// finish stops everything once the loop has ended, with the reason of that.
+// finish shuts down all components after the event loop has exited. cause is the error returned by
+// the loop, or nil.
 func (s *Server) finish(cause error) {
 	s.mail.stop()
 	if cause != nil {
-		s.cfg.Log.Error("node stops: it can no longer keep its promises", "node", s.cfg.Name, "reason", cause)
+		s.cfg.Log.Error("node is stopping because of a fatal error", "node", s.cfg.Name, "reason", cause)
 	}
-	s.peers.Close() // nothing may be said any more
-	s.service.Close()
+	s.peers.Close() // close first so that no more messages are sent
+	s.native.Close()
 	if s.etcd != nil {
 		s.etcd.Close()
 	}
@@ -260,25 +267,26 @@ func (s *Server) finish(cause error) {
 	close(s.done)
 }
 
-// Close stops the node without a hand-over, and waits until all of its goroutines have ended. Running
-// disk jobs finish first; clients that wait for an answer lose their connections. It returns what Err
-// returns.
+// Close stops the node without transferring leadership and waits for its goroutines to exit.
+// Running disk jobs are allowed to finish. Clients that are waiting for a response are
+// disconnected. Close returns the same error as Err.
 func (s *Server) Close() error {
 	s.stopOnce.Do(s.mail.stop)
 	<-s.done
 	return s.err
 }
 
-// stopGrace is how long a stopping node keeps answering, so that its clients learn of the next master.
-// An update whose connection just closed would have an unknown outcome.
+// stopGrace is how long a stopping node continues to respond, so that its clients can be redirected
+// to the new master. Closing their connections immediately would leave the outcome of in-flight
+// updates unknown.
 const stopGrace = 100 * time.Millisecond
 
-// Stop ends the node so that nobody notices: a master hands over first; then what
-// was applied is written to the store, so that the next start has nothing to
-// replay; then it is as Close. When ctx ends the rest is left out.
+// Stop shuts the node down gracefully. If the node is the master, it first transfers leadership. It
+// then writes a checkpoint, so that the next startup has nothing to replay, and calls Close. If ctx
+// is done, Stop skips the remaining steps and calls Close immediately.
 func (s *Server) Stop(ctx context.Context) error {
 	if err := s.Await(ctx, s.prepareStop); err != nil {
-		s.cfg.Log.Warn("the stop is not as clean as it could be", "node", s.cfg.Name, "reason", err)
+		s.cfg.Log.Warn("graceful shutdown did not complete", "node", s.cfg.Name, "reason", err)
 	}
 	select {
 	case <-time.After(stopGrace):
@@ -288,18 +296,19 @@ func (s *Server) Stop(ctx context.Context) error {
 	return s.Close()
 }
 
-// Done is closed when the node has stopped, by Close or by itself.
+// Done returns a channel that is closed when the node has stopped, either because of Close or
+// because of a fatal error.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Err says, once Done is closed, why the node stopped by itself: a failed sync,
-// or a state that must not be. nil after a Close.
+// Err returns the error that stopped the node, such as a failed fsync or corrupt state. It returns
+// nil after a clean shutdown. Err must not be called before the Done channel is closed.
 func (s *Server) Err() error { return s.err }
 
-// ClientAddrs are the addresses on which clients are served.
+// ClientAddrs returns the addresses on which the node listens for clients.
 func (s *Server) ClientAddrs() []net.Addr { return s.clientAddrs }
 
-// PeerAddrs are the addresses on which peers are listened to.
+// PeerAddrs returns the addresses on which the node listens for peers.
 func (s *Server) PeerAddrs() []net.Addr { return s.peerAddrs }
 
-// AdminAddr is the address of the admin listener, nil without one.
+// AdminAddr returns the address of the admin port, or nil if the node has none.
 func (s *Server) AdminAddr() net.Addr { return s.admin.Addr() }

@@ -269,7 +269,7 @@ func TestStart_RefusesWhatCannotWork(t *testing.T) {
 		"has no home directory":             func(c *Config) { c.Home = "" },
 		"is not one of the cluster's nodes": func(c *Config) { c.Name = "x" },
 		"has no ip":                         func(c *Config) { c.Nodes[0].IPs = nil },
-		"has port 70000":                    func(c *Config) { c.Nodes[0].MessagingPort = 70000 },
+		"has invalid port 70000":            func(c *Config) { c.Nodes[0].MessagingPort = 70000 },
 		"has no messaging port":             func(c *Config) { c.Nodes = append(c.Nodes, peer.Node{Name: "n1", IPs: []string{"127.0.0.1"}}) },
 		"1 to 255 are allowed":              func(c *Config) { c.Nodes = append(c.Nodes, peer.Node{Name: strings.Repeat("n", 256)}) },
 		"lease period":                      func(c *Config) { c.LeasePeriod = time.Nanosecond },

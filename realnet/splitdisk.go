@@ -9,11 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// splitDisk is the Disk of a log whose compressed segments have their own directory, tlx_dir. A
-// segment that was compressed before the option was set is still found in the log's directory.
+// splitDisk is a disk.Disk that stores compressed log segments in a separate directory (the tlx_dir
+// option). Segments that were compressed before the option was set are still found in the log
+// directory.
 type splitDisk struct{ log, archive disk.Disk }
 
-// diskFor is the disk on which a new file is made.
+// diskFor returns the disk on which a new file with the given path is created.
 func (s *splitDisk) diskFor(path string) disk.Disk {
 	if tlog.Archived(path) {
 		return s.archive
@@ -21,7 +22,7 @@ func (s *splitDisk) diskFor(path string) disk.Disk {
 	return s.log
 }
 
-// Lock implements disk.Disk: both directories are this process's.
+// Lock implements disk.Disk. It locks both directories.
 func (s *splitDisk) Lock(dir string) (disk.Unlocker, error) {
 	a, err := s.log.Lock(dir)
 	if err != nil {
@@ -48,16 +49,17 @@ func (s *splitDisk) Open(path string) (disk.File, error) {
 	return f, err
 }
 
-// minArchiveSpace is what must be free on the disk of the compressed segments before another
-// one is made there, in bytes: the store may share it.
+// minArchiveSpace is the number of bytes that must be free on the archive disk before another
+// compressed segment is created there. The margin protects a store file on the same disk.
 const minArchiveSpace = 2 * replica.DefaultTLogMaxSize
 
-// Create implements disk.Disk. A segment that finds no space among the compressed ones
-// stays as it is; that is no disk.ErrFull, for the log itself has space.
+// Create implements disk.Disk. If the archive disk is too full for a compressed segment, Create
+// fails and the segment stays uncompressed. The error does not wrap disk.ErrFull, because the log
+// itself still has space.
 func (s *splitDisk) Create(path string) (disk.File, error) {
 	if tlog.Archived(path) {
 		if free, err := s.archive.Free(); err != nil || free < minArchiveSpace {
-			return nil, errors.Join(errors.New("the disk of the compressed segments has no room for another one"), err)
+			return nil, errors.Join(errors.New("not enough space on the archive disk (tlx_dir) for another compressed segment"), err)
 		}
 	}
 	return s.diskFor(path).Create(path)
@@ -66,7 +68,7 @@ func (s *splitDisk) Create(path string) (disk.File, error) {
 // Rename implements disk.Disk.
 func (s *splitDisk) Rename(oldPath, newPath string) error {
 	if tlog.Archived(oldPath) != tlog.Archived(newPath) {
-		return errors.New("realnet: a compressed segment gets its name within its directory")
+		return errors.New("realnet: cannot rename a file between the log directory and the directory for compressed segments")
 	}
 	return s.diskFor(oldPath).Rename(oldPath, newPath)
 }
@@ -91,7 +93,7 @@ func (s *splitDisk) List(dir string) ([]string, error) {
 		return nil, err
 	}
 	for _, name := range more {
-		if tlog.Archived(name) { // whatever else lies there isn't the log's
+		if tlog.Archived(name) { // ignore unrelated files in the archive directory
 			names = append(names, name)
 		}
 	}
@@ -109,5 +111,6 @@ func (s *splitDisk) SyncDir(dir string) error {
 	return errors.Join(s.archive.SyncDir(dir), s.log.SyncDir(dir))
 }
 
-// Free implements disk.Disk: what is left for the log, which goes on without the archive.
+// Free implements disk.Disk. It reports only the free space on the log disk, because the log can
+// continue when the archive disk is full.
 func (s *splitDisk) Free() (uint64, error) { return s.log.Free() }

@@ -77,7 +77,7 @@ func TestSplit_AFullArchiveStopsCompressionOnly(t *testing.T) {
 	require.Greater(t, free, uint64(1<<30))
 	_, err = s.Create("compress.tmp")
 	require.Error(t, err)
-	require.NotErrorIs(t, err, disk.ErrFull, "the log would wait for room of its own")
+	require.NotErrorIs(t, err, disk.ErrFull, "the log would wait for space of its own")
 	f, err := s.Create("001.tlog")
 	require.NoError(t, err)
 	require.NoError(t, f.Close())

@@ -25,7 +25,7 @@ import (
 )
 
 // foreignTLS trusts the cluster, and shows a certificate of another CA.
-func foreignTLS(t *testing.T, l *locked, name string) *tls.Config {
+func foreignTLS(t *testing.T, l *securedCluster, name string) *tls.Config {
 	other, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	require.NoError(t, other.Issue(authority.Subject{Name: name, Node: true}))
@@ -36,14 +36,14 @@ func foreignTLS(t *testing.T, l *locked, name string) *tls.Config {
 
 func mutual(c *Config) { c.TLS.ValidateService = true }
 
-func (l *locked) logged(text string) {
+func (l *securedCluster) logged(text string) {
 	l.t.Helper()
 	nettest.Eventually(l.t, text, func() bool { return strings.Contains(l.logs.String(), text) })
 }
 
 // The end-to-end suite "security" tests the whole matrix on real processes.
 func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
-	l := newLocked(t, 1, mutual)
+	l := newSecuredCluster(t, 1, mutual)
 	require.NoError(t, l.ca.IssueUntil(authority.Subject{Name: "late"}, time.Now().Add(-time.Hour)))
 	expired, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath("late"), l.ca.KeyPath("late"))
 	require.NoError(t, err)
@@ -51,9 +51,9 @@ func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
 	misled.ServerName = "n7"
 	for _, c := range []struct {
 		tls          *tls.Config
-		client, node certs.Mistake
+		client, node certs.Reason
 	}{
-		{nil, certs.SpeaksTLS, certs.SpeaksClearText},
+		{nil, certs.PeerUsesTLS, certs.PeerUsesPlaintext},
 		{l.tlsOf(""), certs.OwnMissing, certs.NoCertificate},
 		{expired, certs.OwnExpired, certs.Expired},
 		{foreignTLS(t, l, "alice"), certs.OwnUnknownCA, certs.UnknownCA},
@@ -68,7 +68,7 @@ func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
 }
 
 // hello speaks to n0's messaging port as n1, and returns the version that it is welcomed with.
-func (l *locked) hello(cfg *tls.Config) (version byte) {
+func (l *securedCluster) hello(cfg *tls.Config) (version byte) {
 	conn, err := certs.Dialer{TLS: cfg}.Dial(patient(l.t), "n0", l.servers[0].PeerAddrs()[0].String())
 	require.NoError(l.t, err)
 	defer func() { _ = conn.Close() }()
@@ -80,7 +80,7 @@ func (l *locked) hello(cfg *tls.Config) (version byte) {
 }
 
 func TestTLS_OnlyItsOwnCertificateSpeaksForANode(t *testing.T) {
-	l := newLocked(t, 3, nil)
+	l := newSecuredCluster(t, 3, nil)
 	require.NoError(t, l.as("alice").Set(patient(t), "k", nil))
 	node := func(name string) *tls.Config {
 		cfg, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath(name), l.ca.KeyPath(name))
@@ -91,13 +91,13 @@ func TestTLS_OnlyItsOwnCertificateSpeaksForANode(t *testing.T) {
 	require.Zero(t, l.hello(node("n2")), "another node")
 	require.Zero(t, l.hello(foreignTLS(t, l, "n1")), "another CA")
 	require.Zero(t, l.hello(l.tlsOf("")), "no certificate")
-	require.Zero(t, l.hello(nil), "clear text")
+	require.Zero(t, l.hello(nil), "plaintext")
 	require.Zero(t, l.hello(l.tlsOf("n1")), "a user of that name")
-	l.logged("the former ones stay in use") // that has replaced n1's files
+	l.logged("the previous ones stay in use") // that has replaced n1's files
 }
 
 func TestTLS_TheEndOfACertificateIsToldAndANewOneTaken(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	daysLeft := func() int { return l.servers[0].Protection().Certificate.DaysLeft }
 	require.Equal(t, 99, daysLeft())
 	require.Empty(t, l.servers[0].Protection().Warnings)
@@ -110,11 +110,11 @@ func TestTLS_TheEndOfACertificateIsToldAndANewOneTaken(t *testing.T) {
 	require.Contains(t, metrics, `arakoon_alarms{name="certificate"} 1`)
 }
 
-// request is one to the admin port; an order if its path is that of one.
+// request is one to the admin port; its path determines whether it is an admin request.
 type request struct{ path, token, host, origin string }
 
 // https asks n0's admin port, as curl with --cacert does: by its address.
-func (l *locked) https(t *testing.T, certificate *tls.Config, r request) (code int, body string) {
+func (l *securedCluster) https(t *testing.T, certificate *tls.Config, r request) (code int, body string) {
 	method := http.MethodGet
 	if strings.HasPrefix(r.path, "/handover") {
 		method = http.MethodPost
@@ -142,13 +142,13 @@ func (l *locked) https(t *testing.T, certificate *tls.Config, r request) (code i
 	return resp.StatusCode, string(text)
 }
 
-// anOrder passes all checks of the caller and is then refused as wrong, with 400.
-const anOrder = "/handover?to=n9"
+// adminRequestPath passes all checks of the caller and is then refused as wrong, with 400.
+const adminRequestPath = "/handover?to=n9"
 
 func TestAdminPort_WithoutUsers(t *testing.T) {
-	l := newLocked(t, 1, mutual)
+	l := newSecuredCluster(t, 1, mutual)
 	alice := l.tlsOf("alice")
-	for _, path := range []string{"/", "/keys", "/statusz", "/metrics", "/debug/pprof/heap", anOrder, "/readyz?verbose"} {
+	for _, path := range []string{"/", "/keys", "/statusz", "/metrics", "/debug/pprof/heap", adminRequestPath, "/readyz?verbose"} {
 		code, body := l.https(t, nil, request{path: path})
 		require.True(t, code == http.StatusUnauthorized || path == "/readyz?verbose", "%s: %d", path, code)
 		require.NotRegexp(t, `ricky|\[.\]`, body, path)
@@ -160,11 +160,11 @@ func TestAdminPort_WithoutUsers(t *testing.T) {
 
 	_, port, _ := net.SplitHostPort(l.servers[0].AdminAddr().String())
 	for r, want := range map[request]int{
-		{path: anOrder}: http.StatusBadRequest, {path: anOrder, host: "localhost:" + port}: http.StatusBadRequest,
-		{path: anOrder, origin: "https://127.0.0.1:" + port}:                                  http.StatusBadRequest,
-		{path: "/debug/pprof/heap", origin: "https://evil.example"}:                           http.StatusForbidden,
-		{path: anOrder, origin: "https://evil.example"}:                                       http.StatusForbidden,
-		{path: anOrder, host: "evil.example:" + port, origin: "https://evil.example:" + port}: http.StatusForbidden,
+		{path: adminRequestPath}: http.StatusBadRequest, {path: adminRequestPath, host: "localhost:" + port}: http.StatusBadRequest,
+		{path: adminRequestPath, origin: "https://127.0.0.1:" + port}:                                  http.StatusBadRequest,
+		{path: "/debug/pprof/heap", origin: "https://evil.example"}:                                    http.StatusForbidden,
+		{path: adminRequestPath, origin: "https://evil.example"}:                                       http.StatusForbidden,
+		{path: adminRequestPath, host: "evil.example:" + port, origin: "https://evil.example:" + port}: http.StatusForbidden,
 	} {
 		code, body := l.https(t, alice, r)
 		require.Equal(t, want, code, "%+v: %s", r, body)
@@ -172,9 +172,9 @@ func TestAdminPort_WithoutUsers(t *testing.T) {
 }
 
 func TestAdminPort_WithUsers(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	code, _ := l.https(t, nil, request{path: "/statusz"})
-	require.Equal(t, http.StatusOK, code, "the client port is open to strangers too")
+	require.Equal(t, http.StatusOK, code, "the client port is open to unauthenticated clients too")
 	root, ctx := l.withAdminUser(), patient(t)
 	require.NoError(t, root.AddUser(ctx, "monitor"))
 	old, err := root.NewToken(ctx, "monitor")
@@ -198,7 +198,7 @@ func TestAdminPort_WithUsers(t *testing.T) {
 	} {
 		code, _ := l.https(t, c.certificate, request{path: "/metrics", token: c.token})
 		require.Equal(t, c.page, code)
-		code, body := l.https(t, c.certificate, request{path: anOrder, token: c.token})
+		code, body := l.https(t, c.certificate, request{path: adminRequestPath, token: c.token})
 		require.Equal(t, c.order, code, body)
 		require.True(t, code != http.StatusForbidden || strings.Contains(body, "lacks the role admin on all keys"), body)
 	}

@@ -26,7 +26,7 @@ type follower struct {
 	stop func()
 }
 
-func follow(t *testing.T, c *client.Client, prefix string, from client.Place) *follower {
+func follow(t *testing.T, c *client.Client, prefix string, from client.ResumeToken) *follower {
 	f := &follower{t: t}
 	f.pull, f.stop = iter.Pull2(c.Watch(patient(t), prefix, from))
 	t.Cleanup(f.stop)
@@ -59,7 +59,7 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 	tr, ctx := newTrio(t, 1, nil), patient(t)
 	c := tr.client
 	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
-	f := follow(t, c, "p/", client.Place{})
+	f := follow(t, c, "p/", client.ResumeToken{})
 	require.Equal(t, "reset, set p/a 1", f.next())
 	start := f.Place
 
@@ -75,16 +75,16 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 	require.Empty(t, idle.Changes, "a place comes though nothing changes")
 
 	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", follow(t, c, "p/", start).next())
-	require.Equal(t, "reset, set p/b xxxxxxxx", follow(t, c, "p/", client.Place{Cluster: [16]byte{1}, Instance: 1 << 40}).next())
-	require.Contains(t, follow(t, c, "p/", client.Place{Cluster: start.Cluster, Instance: 1 << 40}).next(), "has never been at instance")
-	require.Contains(t, follow(t, c, strings.Repeat("p", 5000), client.Place{}).next(), "4096 bytes at most")
+	require.Equal(t, "reset, set p/b xxxxxxxx", follow(t, c, "p/", client.ResumeToken{Cluster: [16]byte{1}, Instance: 1 << 40}).next())
+	require.Contains(t, follow(t, c, "p/", client.ResumeToken{Cluster: start.Cluster, Instance: 1 << 40}).next(), "which the cluster has not reached")
+	require.Contains(t, follow(t, c, strings.Repeat("p", 5000), client.ResumeToken{}).next(), "must not exceed 4096 bytes")
 }
 
 func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
 	tr, ctx := newTrio(t, 3, nil), patient(t)
-	f := follow(t, tr.client, "key", client.Place{})
+	f := follow(t, tr.client, "key", client.ResumeToken{})
 	require.Equal(t, "reset", f.next())
-	watchers := func(i int) int { return tr.servers[i].service.WatchStats().Watchers }
+	watchers := func(i int) int { return tr.servers[i].native.WatchStats().Watchers }
 	serving := watchers(1) + 2*watchers(2)
 	tr.stop(serving)
 	nettest.Eventually(t, "an update", func() bool { return tr.client.Confirm(ctx, "key1", []byte("v")) == nil })
@@ -98,18 +98,18 @@ func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
 	nettest.Eventually(t, "the end of the watch", func() bool { return watchers(last) == 0 })
 	raw := nettest.Connect(t, tr.servers[last].ClientAddrs()[0])
 	raw.Send(wire.AppendWatch(nil, "", ""))
-	require.ErrorContains(t, raw.Receive(wire.OpWatch).Err, "hears no master")
+	require.ErrorContains(t, raw.Receive(wire.OpWatch).Err, "has lost contact with the master")
 }
 
 func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
-	l := newLocked(t, 1, nil)
+	l := newSecuredCluster(t, 1, nil)
 	root, alice, ctx := l.withAdminUser(), l.as("alice"), patient(t)
 	grant := client.Grant{Role: read, Prefix: "p/"}
 	require.NoError(t, root.AddUser(ctx, "alice"))
 	require.NoError(t, root.GrantRole(ctx, "alice", grant))
-	require.Contains(t, follow(t, alice, "p", client.Place{}).next(), "denied: alice lacks the role read")
+	require.Contains(t, follow(t, alice, "p", client.ResumeToken{}).next(), "denied: alice lacks the role read")
 
-	f := follow(t, alice, "p/", client.Place{})
+	f := follow(t, alice, "p/", client.ResumeToken{})
 	require.Equal(t, "reset", f.next())
 	require.NoError(t, root.RevokeRole(ctx, "alice", grant))
 	require.NoError(t, root.Set(ctx, "p/secret", nil))
@@ -120,8 +120,8 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
 	})
-	ctx, stats := patient(t), tr.servers[0].service.WatchStats
-	stuck, prompt := follow(t, tr.client, "", client.Place{}), follow(t, tr.client, "", client.Place{})
+	ctx, stats := patient(t), tr.servers[0].native.WatchStats
+	stuck, prompt := follow(t, tr.client, "", client.ResumeToken{}), follow(t, tr.client, "", client.ResumeToken{})
 	require.Equal(t, "reset", stuck.next())
 	require.Equal(t, "reset", prompt.next())
 	const keys = 6
@@ -137,7 +137,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 
 func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
 	tr, ctx := newTrio(t, 1, nil), patient(t)
-	require.Equal(t, "reset", follow(t, tr.client, "", client.Place{}).next())
+	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 	nettest.Eventually(t, "a watcher that is behind", func() bool {
 		require.NoError(t, tr.client.Set(ctx, "key", make([]byte, 256<<10)))
 		st := tr.servers[0].admin.BriefPage().Watch
@@ -147,7 +147,7 @@ func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
 
 func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.ReadOnly = true })
-	require.Equal(t, "reset", follow(t, tr.client, "", client.Place{}).next())
+	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 }
 
 // Limit: watchers
@@ -165,11 +165,11 @@ func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 	for range 3 {
 		require.Nil(t, ask())
 	}
-	require.ErrorContains(t, ask(), "has 3 watchers, and takes no more")
+	require.ErrorContains(t, ask(), "has reached its limit of 3 watchers")
 	writer := nettest.Connect(t, s.ClientAddrs()[0]) // a Client opens several connections, which would evict each other
 	writer.Send(wire.AppendUpdate(nil, command.Set{Key: "key"}))
 	require.Nil(t, writer.Receive(wire.OpSet).Err)
-	require.Equal(t, 3, s.service.WatchStats().Watchers)
+	require.Equal(t, 3, s.native.WatchStats().Watchers)
 }
 
 // Limit: watchers on the admin port
@@ -186,7 +186,7 @@ func TestWatch_AsJSONLinesOnTheAdminPort(t *testing.T) {
 		return resp
 	}
 	var line struct {
-		Place   client.Place
+		Place   client.ResumeToken
 		Changes []map[string]string
 	}
 	next := func(lines *json.Decoder) []map[string]string {

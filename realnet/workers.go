@@ -8,15 +8,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// workers run a Replica's jobs, each kind on its own goroutine and in order.
+// workers runs a Replica's jobs. Each job kind has one goroutine, which runs its jobs in order.
 type workers struct {
 	queues  [replica.JobKinds]*jobQueue
-	watches [replica.JobKinds]metrics.Stopwatch // how long they take
+	watches [replica.JobKinds]metrics.Stopwatch // job durations by kind
 	wg      sync.WaitGroup
-	ended   chan struct{} // closed when all of them have
+	ended   chan struct{} // closed when all workers have exited
 }
 
-// startWorkers starts them; done gets every job that has run.
+// startWorkers starts one worker per job kind. Each worker calls done after running a job.
 func startWorkers(done func(*replica.Job)) *workers {
 	w := &workers{ended: make(chan struct{})}
 	for k := range w.queues {
@@ -35,11 +35,11 @@ func startWorkers(done func(*replica.Job)) *workers {
 	return w
 }
 
-// run queues a job; it never blocks.
+// run queues a job without blocking.
 func (w *workers) run(j *replica.Job) { w.queues[j.Kind].put(j) }
 
-// stop ends the workers after the jobs that were queued: the Replica may be closed
-// only when it has all of them back.
+// stop waits for all queued jobs to finish and then stops the workers. No job is discarded, because
+// the Replica must not be closed until every job has been returned to it.
 func (w *workers) stop() {
 	for _, q := range w.queues {
 		q.close()
@@ -48,8 +48,8 @@ func (w *workers) stop() {
 	close(w.ended)
 }
 
-// jobQueue is the queue of one worker. The Replica bounds it: one job of a kind
-// at a time, and a few reads per peer.
+// jobQueue is the queue of one worker. It needs no limit of its own, because the Replica has at
+// most a few jobs of each kind outstanding.
 type jobQueue struct {
 	mu     sync.Mutex
 	cond   *sync.Cond
@@ -64,7 +64,8 @@ func (q *jobQueue) put(j *replica.Job) {
 	q.cond.Signal()
 }
 
-// next waits for a job; nil means that there will be none.
+// next blocks until a job is available and returns it. It returns nil once the queue is closed and
+// empty.
 func (q *jobQueue) next() *replica.Job {
 	q.mu.Lock()
 	defer q.mu.Unlock()

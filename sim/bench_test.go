@@ -14,7 +14,7 @@ import (
 //
 //	go test ./sim -run '^$' -bench FiveNodes -cpu 1
 func BenchmarkFiveNodes(b *testing.B) {
-	o := config.Calm()
+	o := config.FaultFree()
 	o.Nodes, o.Clients, o.Ops, o.Leases, o.Keys = 5, 50, 100_000, 60, 200
 	o.Ranges = false
 	o.FreezeEntries, o.Retain = 1000, 1000

@@ -11,11 +11,11 @@ import (
 
 // Cases of no-work-left: what a second look at the same instant brings.
 var dueCases = []oracle.Case{
-	{Flaw: "a turn leaves work undone", Play: secondLook(func(o *replica.Output) { o.Jobs = []*replica.Job{{Kind: replica.JobCheckpoint}} })},
-	{Flaw: "a turn keeps an answer back", Play: secondLook(func(o *replica.Output) { o.Responses = []replica.Response{{}} })},
-	{Flaw: "a turn keeps a message back", Play: secondLook(func(o *replica.Output) { o.Send = []core.Envelope{*oracle.From(0, &core.SnapshotChunk{Gone: true})} })},
-	{Flaw: "a process goes on that must end", Play: secondLook(func(o *replica.Output) { o.Fatal = errors.New("the log failed") })},
-	{Flaw: "a process would sleep through what is due", Play: secondLook(func(o *replica.Output) { o.Wake = 5 })},
+	{Flaw: "a turn leaves work undone", Run: secondLook(func(o *replica.Output) { o.Jobs = []*replica.Job{{Kind: replica.JobCheckpoint}} })},
+	{Flaw: "a turn keeps an answer back", Run: secondLook(func(o *replica.Output) { o.Responses = []replica.Response{{}} })},
+	{Flaw: "a turn keeps a message back", Run: secondLook(func(o *replica.Output) { o.Send = []core.Envelope{*oracle.From(0, &core.SnapshotChunk{Gone: true})} })},
+	{Flaw: "a process goes on that must end", Run: secondLook(func(o *replica.Output) { o.Fatal = errors.New("the log failed") })},
+	{Flaw: "a process would sleep through what is due", Run: secondLook(func(o *replica.Output) { o.Wake = 5 })},
 }
 
 // secondLook is a case in which there is news only if flawed.
@@ -25,14 +25,14 @@ func secondLook(news func(*replica.Output)) func(bool) *oracle.Violation {
 		if flawed {
 			news(again)
 		}
-		return rules.Undone(0, 1, 9, again)
+		return rules.CheckNoWorkLeft(0, 1, 9, again)
 	}
 }
 
 // Cases of bounded-backlog: what a turn sends after one input.
 var sameCases = []oracle.Case{
-	{Flaw: "a refusal goes out again and again", Play: said(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
-	{Flaw: "so does a question", Play: said(&core.PreVote{From: 7}, &core.PreVote{From: 8})},
+	{Flaw: "a refusal goes out again and again", Run: said(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
+	{Flaw: "so does a question", Run: said(&core.PreVote{From: 7}, &core.PreVote{From: 8})},
 }
 
 // said is a case in which six messages are alike if flawed, and else only five of them.
@@ -42,6 +42,6 @@ func said(m, other core.Message) func(bool) *oracle.Violation {
 		for range 5 {
 			all = append(all, core.Envelope{To: 1, Msg: m})
 		}
-		return oracle.Repeats(append(all, core.Envelope{To: 1, Msg: oracle.Pick(flawed, m, other)}), 1)
+		return oracle.CheckRepeats(append(all, core.Envelope{To: 1, Msg: oracle.Pick(flawed, m, other)}), 1)
 	}
 }

@@ -22,29 +22,29 @@ func applyAll(g *oracle.Ghost, instances []core.Instance, values ...core.Value) 
 }
 
 var stateCommitCases = []oracle.Case{
-	{Flaw: "a value is executed before it is chosen", Play: func(flawed bool) *oracle.Violation {
-		g := oracle.Pick(flawed, oracle.Three(), oracle.ChosenValues(oracle.Set("a")))
+	{Flaw: "a value is executed before it is chosen", Run: func(flawed bool) *oracle.Violation {
+		g := oracle.Pick(flawed, oracle.ThreeVoters(), oracle.ChosenValues(oracle.Set("a")))
 		_, chosen, _ := applyAll(g, []core.Instance{1}, oracle.Set("a"))
 		return chosen
 	}},
-	{Flaw: "another value is executed than the chosen one", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "another value is executed than the chosen one", Run: func(flawed bool) *oracle.Violation {
 		_, chosen, _ := applyAll(oracle.ChosenValues(oracle.Set("a")), []core.Instance{1}, oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))
 		return chosen
 	}},
 }
 
 var applyCases = []oracle.Case{
-	{Flaw: "an instance is left out", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "an instance is left out", Run: func(flawed bool) *oracle.Violation {
 		order, _, _ := applyAll(oracle.ChosenValues(oracle.Set("a"), oracle.Set("b"), oracle.Set("c")), []core.Instance{1, oracle.Pick(flawed, core.Instance(3), 2)},
 			oracle.Set("a"), oracle.Pick(flawed, oracle.Set("c"), oracle.Set("b")))
 		return order
 	}},
-	{Flaw: "an instance is executed twice", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "an instance is executed twice", Run: func(flawed bool) *oracle.Violation {
 		order, _, _ := applyAll(oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")), []core.Instance{1, oracle.Pick(flawed, core.Instance(1), 2)},
 			oracle.Set("a"), oracle.Pick(flawed, oracle.Set("a"), oracle.Set("b")))
 		return order
 	}},
-	{Flaw: "a restarted process goes on behind its state", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a restarted process goes on behind its state", Run: func(flawed bool) *oracle.Violation {
 		a := oracle.NewApplies(3, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")))
 		a.Recovered(0, oracle.Pick(flawed, core.Instance(0), 1))
 		order, _, _ := a.Applied(0, 2, oracle.Set("b"), [32]byte{2})
@@ -64,52 +64,52 @@ func stateOf(values ...core.Value) *kvstore.View {
 }
 
 var digestCases = []oracle.Case{
-	{Flaw: "two apply chains at one instance", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "two apply chains at one instance", Run: func(flawed bool) *oracle.Violation {
 		a := oracle.NewApplies(3, oracle.ChosenValues(oracle.Set("a")))
 		_, _, first := a.Applied(0, 1, oracle.Set("a"), [32]byte{1})
 		_, _, second := a.Applied(2, 1, oracle.Set("a"), [32]byte{oracle.Pick[byte](flawed, 2, 1)})
 		return oracle.FirstOf(first, second)
 	}},
-	{Flaw: "a recovered state is not what the chosen values make", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a recovered state is not what the chosen values make", Run: func(flawed bool) *oracle.Violation {
 		r := oracle.Reference{Ghost: oracle.ChosenValues(oracle.Set("a"), oracle.Set("b"), oracle.Set("c"))}
 		return oracle.FirstOf(r.Matches("n0", stateOf(oracle.Set("a"))), r.Matches("n0", stateOf(oracle.Set("a"), oracle.Pick(flawed, oracle.Set("x"), oracle.Set("b")))))
 	}},
-	{Flaw: "two content digests at one freeze point", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "two content digests at one freeze point", Run: func(flawed bool) *oracle.Violation {
 		d := oracle.Digests{}
 		mark := core.Digest{Instance: 7, Kind: core.DigestContent, Sum: [16]byte{1}}
 		other := mark
 		other.Sum[15] = oracle.Pick[byte](flawed, 1, 0)
-		return oracle.FirstOf(d.Mark(0, mark), d.Mark(1, other))
+		return oracle.FirstOf(d.Check(0, mark), d.Check(1, other))
 	}},
-	{Flaw: "a content digest is not what the chosen values make", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a content digest is not what the chosen values make", Run: func(flawed bool) *oracle.Violation {
 		g := oracle.ChosenValues(oracle.Set("a"))
 		d := oracle.Digests{Reference: &oracle.Reference{Ghost: g}}
 		v := stateOf(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))
 		chain := v.Chain()
 		content := (&oracle.Digests{Reference: &oracle.Reference{Ghost: oracle.ChosenValues(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))}}).Content(1)
-		return oracle.FirstOf(d.Mark(0, core.Digest{Instance: 1, Kind: core.DigestContent, Sum: content}),
-			d.Mark(0, core.Digest{Instance: 1, Kind: core.DigestChain, Sum: [16]byte(chain[:16])}))
+		return oracle.FirstOf(d.Check(0, core.Digest{Instance: 1, Kind: core.DigestContent, Sum: content}),
+			d.Check(0, core.Digest{Instance: 1, Kind: core.DigestChain, Sum: [16]byte(chain[:16])}))
 	}},
-	{Flaw: "two chains at one mark", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "two chains at one mark", Run: func(flawed bool) *oracle.Violation {
 		d := oracle.Digests{}
-		return oracle.FirstOf(d.Mark(0, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{1}}),
-			d.Mark(1, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{oracle.Pick[byte](flawed, 2, 1)}}))
+		return oracle.FirstOf(d.Check(0, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{1}}),
+			d.Check(1, core.Digest{Instance: 7, Kind: core.DigestChain, Sum: [16]byte{oracle.Pick[byte](flawed, 2, 1)}}))
 	}},
 }
 
 // coverCases play a cluster that collapses its log as far as it can, and take away
 // what a power loss may not take.
 var coverCases = []oracle.Case{
-	{Flaw: "the store is gone, and the log begins behind it", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "the store is gone, and the log begins behind it", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()
-		d := n.Durable()
+		d := n.DurableImage()
 		if flawed {
 			must(d.Remove(cluster.StorePath))
 		}
-		return judgeImage(n, d)
+		return checkImage(n, d)
 	}},
-	{Flaw: "a log goes on beside a snapshot as if there were none", Play: func(flawed bool) *oracle.Violation {
-		return oracle.BeginsAbove(0, []oracle.Batch{{Number: 7}, {Header: !flawed}})
+	{Flaw: "a log goes on beside a snapshot as if there were none", Run: func(flawed bool) *oracle.Violation {
+		return oracle.CheckSegmentAfterSnapshot(0, []oracle.Batch{{Number: 7}, {Header: !flawed}})
 	}},
 }
 
@@ -122,7 +122,7 @@ func collapsed() *cluster.Node {
 	s.Writer(1, 0)
 	s.Until("a collapsed log", 1000, func() bool { return s.Status(m).Log.Base > 20 })
 	if !s.OK() {
-		panic("sim: " + s.Trouble)
+		panic("sim: " + s.Problem)
 	}
 	return m
 }
@@ -133,7 +133,7 @@ func hoarder() (*Stage, *cluster.Node) {
 	o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 5, 1<<30, 1
 	s := NewStage(o)
 	m := s.Boot()
-	s.Busy(60)
+	s.WriteMany(60)
 	s.Wait(40)
 	return s, m
 }
@@ -144,27 +144,27 @@ func unfrozen() (*Stage, *cluster.Node) {
 	o.Period = 5
 	s := NewStage(o)
 	m := s.Boot()
-	s.Busy(3)
-	m.Changes()
+	s.WriteMany(3)
+	m.RecordDirty()
 	return s, m
 }
 
 // whatIfCases are starts that would make something else of damage.
 var whatIfCases = []oracle.Case{
-	{Flaw: "one copy of ID is damaged, and a start recovers another promise", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "one copy of ID is damaged, and a start recovers another promise", Run: func(flawed bool) *oracle.Violation {
 		_, m := hoarder()
 		m.Ledger.Hard.Promised.Round += oracle.Pick[uint64](flawed, 1, 0)
-		return startAfter(m, config.FaultFlip, &cluster.Wound{Path: cluster.IdPath, Size: 1}, func() byte { return 1 })
+		return checkStartAfterDamage(m, config.FaultFlip, &cluster.Corruption{Path: cluster.IdPath, Size: 1}, func() byte { return 1 })
 	}},
 }
 
 var localityCases = []oracle.Case{
-	{Flaw: "a success that a datacentre holds nothing of", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a success that a datacentre holds nothing of", Run: func(flawed bool) *oracle.Violation {
 		l, g := sites()
 		return oracle.FirstOf(g.Record(0, 1, oracle.Ballot(1, 1), 10), g.Record(2, 1, oracle.Ballot(1, 1), 10),
 			g.Record(oracle.Pick(flawed, core.Seat(2), 1), 1, oracle.Ballot(2, 1), 10), l.Acknowledged(0, 1))
 	}},
-	{Flaw: "an instance before it that a datacentre holds nothing of", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "an instance before it that a datacentre holds nothing of", Run: func(flawed bool) *oracle.Violation {
 		l, g := sites()
 		for i := core.Instance(1); i <= 2; i++ {
 			for seat := range core.Seat(3) {
@@ -178,7 +178,7 @@ var localityCases = []oracle.Case{
 		}
 		return l.Acknowledged(0, 2)
 	}},
-	{Flaw: "a waiver that no majority holds", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a waiver that no majority holds", Run: func(flawed bool) *oracle.Violation {
 		l, g := sites()
 		waive := core.WaiverValue(core.Waiver{Datacentre: "dc1", Waived: true})
 		g.Note(2, oracle.DigestOf(waive), waive)
@@ -199,12 +199,12 @@ func sites() (*oracle.Locality, *oracle.Ghost) {
 
 // keptCases take a store away whose log no longer begins at the first instance.
 var keptCases = []oracle.Case{
-	{Flaw: "the log was cut, and no checkpoint has what was there", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "the log was cut, and no checkpoint has what was there", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()
-		n.Disk = n.Durable()
+		n.Disk = n.DurableImage()
 		if flawed {
 			must(n.Disk.Lose(cluster.StorePath))
 		}
-		return keepsVotes(n)
+		return checkChosenKept(n)
 	}},
 }

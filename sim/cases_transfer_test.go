@@ -12,105 +12,105 @@ import (
 
 // Cases of liveness: what becomes of snapshots, and of masters that gave up.
 var transferCases = []oracle.Case{
-	{Flaw: "a follower that needs a snapshot leaves an offer", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a follower that needs a snapshot leaves an offer", Run: func(flawed bool) *oracle.Violation {
 		before := replica.Status{Role: core.RoleFollower, Applied: 3}
 		after := before
 		after.Install.Running = !flawed
-		return rules.TakesOffer(0, &core.SnapshotOffer{Instance: 9}, &before, &after)
+		return rules.CheckOfferAccepted(0, &core.SnapshotOffer{Instance: 9}, &before, &after)
 	}},
-	{Flaw: "a peer that has no snapshot it can read is asked again", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a peer that has no snapshot it can read is asked again", Run: func(flawed bool) *oracle.Violation {
 		var t rules.Transfer
-		first := t.Asks(0, 1, &core.SnapshotFetch{})
-		t.Broken = t.Newest
-		return oracle.FirstOf(first, t.Asks(0, oracle.Pick[core.Seat](flawed, 1, 2), &core.SnapshotFetch{}))
+		first := t.CheckRequest(0, 1, &core.SnapshotFetch{})
+		t.Unavailable = t.AskedNewest
+		return oracle.FirstOf(first, t.CheckRequest(0, oracle.Pick[core.Seat](flawed, 1, 2), &core.SnapshotFetch{}))
 	}},
-	{Flaw: "a source that has long been silent is asked again", Play: func(flawed bool) *oracle.Violation {
-		return rules.KeepsAsking(0, oracle.Pick(flawed, 3*time.Second, 1400*time.Millisecond), 3*time.Second, false)
+	{Flaw: "a source that has long been silent is asked again", Run: func(flawed bool) *oracle.Violation {
+		return rules.CheckSourceTimeout(0, oracle.Pick(flawed, 3*time.Second, 1400*time.Millisecond), 3*time.Second, false)
 	}},
-	{Flaw: "likewise, by a process that ran all the time", Play: func(flawed bool) *oracle.Violation {
-		return rules.KeepsAsking(0, 4*time.Second, 3*time.Second, !flawed)
+	{Flaw: "likewise, by a process that ran all the time", Run: func(flawed bool) *oracle.Violation {
+		return rules.CheckSourceTimeout(0, 4*time.Second, 3*time.Second, !flawed)
 	}},
-	{Flaw: "likewise, for what hasn't come in the same turn", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, for what hasn't come in the same turn", Run: func(flawed bool) *oracle.Violation {
 		return asksLongSilent(1, oracle.Pick(flawed, nil, []*replica.Job{{Kind: replica.JobImport}}))
 	}},
-	{Flaw: "likewise, where no other was asked before", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, where no other was asked before", Run: func(flawed bool) *oracle.Violation {
 		return asksLongSilent(oracle.Pick[core.Seat](flawed, 1, 2), nil)
 	}},
-	{Flaw: "a peer whose snapshot came to nothing is asked next", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a peer whose snapshot came to nothing is asked next", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
-		s.Ends(0, &replica.Status{})
-		return s.Asks(0, oracle.Pick[core.Seat](flawed, 1, 2), &replica.Status{}, 3)
+		s.TransferEnded(0, &replica.Status{})
+		return s.CheckFetch(0, oracle.Pick[core.Seat](flawed, 1, 2), &replica.Status{}, 3)
 	}},
-	{Flaw: "likewise, one that has given no entries since", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, one that has given no entries since", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
-		s.Ends(0, &replica.Status{Commit: 7})
-		return s.Asks(0, 1, &replica.Status{Commit: oracle.Pick[core.Instance](flawed, 7, 8)}, 3)
+		s.TransferEnded(0, &replica.Status{Commit: 7})
+		return s.CheckFetch(0, 1, &replica.Status{Commit: oracle.Pick[core.Instance](flawed, 7, 8)}, 3)
 	}},
-	{Flaw: "likewise, when the others have their turn", Play: func(flawed bool) *oracle.Violation {
-		return asksVainSource(oracle.Pick(flawed, 0, rules.NextAsked), oracle.Pick(flawed, 0, rules.NextAsked))
+	{Flaw: "likewise, when the others have their turn", Run: func(flawed bool) *oracle.Violation {
+		return asksFailedSource(oracle.Pick(flawed, 0, rules.NextPeerDelay), oracle.Pick(flawed, 0, rules.NextPeerDelay))
 	}},
-	{Flaw: "likewise, by a process that ran when it was their turn", Play: func(flawed bool) *oracle.Violation {
-		return asksVainSource(oracle.Pick(flawed, rules.NextAsked, 2*rules.NextAsked))
+	{Flaw: "likewise, by a process that ran when it was their turn", Run: func(flawed bool) *oracle.Violation {
+		return asksFailedSource(oracle.Pick(flawed, rules.NextPeerDelay, 2*rules.NextPeerDelay))
 	}},
-	{Flaw: "likewise, one whose snapshot was not installed", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, one whose snapshot was not installed", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
 		st := replica.Status{}
 		st.Install.Done = oracle.Pick[uint64](flawed, 0, 1)
-		s.Ends(0, &st)
-		return s.Asks(0, 1, &st, 3)
+		s.TransferEnded(0, &st)
+		return s.CheckFetch(0, 1, &st, 3)
 	}},
-	{Flaw: "likewise, after it gave one at once", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, after it gave one at once", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
-		s.Asked(1, 1)
+		s.Requested(1, 1)
 		st := replica.Status{}
 		st.Install.Done = oracle.Pick[uint64](flawed, 1, 2)
-		s.Ends(0, &st)
-		return s.Asks(0, 1, &st, 3)
+		s.TransferEnded(0, &st)
+		return s.CheckFetch(0, 1, &st, 3)
 	}},
-	{Flaw: "likewise, though no snapshot was asked for since", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, though no snapshot was asked for since", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
-		s.Ends(0, &replica.Status{})
+		s.TransferEnded(0, &replica.Status{})
 		if !flawed {
-			s.Asked(1, 0)
+			s.Requested(1, 0)
 		}
-		return s.Asks(0, 1, &replica.Status{}, 3)
+		return s.CheckFetch(0, 1, &replica.Status{}, 3)
 	}},
-	{Flaw: "likewise, one of several", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "likewise, one of several", Run: func(flawed bool) *oracle.Violation {
 		s := rules.Source{From: 1}
-		s.Ends(0, &replica.Status{})
-		return s.Asks(0, 1, &replica.Status{}, oracle.Pick(flawed, 3, 2))
+		s.TransferEnded(0, &replica.Status{})
+		return s.CheckFetch(0, 1, &replica.Status{}, oracle.Pick(flawed, 3, 2))
 	}},
-	{Flaw: "a peer that is gone is awaited", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a peer that is gone is awaited", Run: func(flawed bool) *oracle.Violation {
 		const period, fifth = 2 * time.Second, 400 * time.Millisecond
-		var a rules.Awaited
-		first, second := a.Most(7, core.Time(period), period, 0), a.Most(7, core.Time(period+fifth), period, 0)
-		return oracle.FirstOf(rules.AsksAgain(0, fifth, first), rules.AsksAgain(0, oracle.Pick(flawed, 3*fifth, 2*fifth), second))
+		var a rules.PendingChunk
+		first, second := a.NextTimeout(7, core.Time(period), period, 0), a.NextTimeout(7, core.Time(period+fifth), period, 0)
+		return oracle.FirstOf(rules.CheckRetryTimer(0, fifth, first), rules.CheckRetryTimer(0, oracle.Pick(flawed, 3*fifth, 2*fifth), second))
 	}},
-	{Flaw: "a node whose log has all it needs waits for a snapshot", Play: func(flawed bool) *oracle.Violation {
+	{Flaw: "a node whose log has all it needs waits for a snapshot", Run: func(flawed bool) *oracle.Violation {
 		s := replica.Status{Rebuilding: true, Applied: 9}
 		s.Log.Base = oracle.Pick[core.Instance](flawed, 10, 11)
-		return rules.Lacks(0, s)
+		return rules.CheckSnapshotNeeded(0, s)
 	}},
-	{Flaw: "a master ends with its store, and lets nobody lead first", Play: func(flawed bool) *oracle.Violation {
-		return cluster.LeavesFirst(0, flawed, 3)
+	{Flaw: "a master ends with its store, and lets nobody lead first", Run: func(flawed bool) *oracle.Violation {
+		return cluster.CheckStepsDownFirst(0, flawed, 3)
 	}},
-	{Flaw: "likewise, where others may lead", Play: func(flawed bool) *oracle.Violation {
-		return cluster.LeavesFirst(0, true, oracle.Pick(flawed, 3, 1))
+	{Flaw: "likewise, where others may lead", Run: func(flawed bool) *oracle.Violation {
+		return cluster.CheckStepsDownFirst(0, true, oracle.Pick(flawed, 3, 1))
 	}},
-	{Flaw: "a master that gave up stands at once", Play: func(flawed bool) *oracle.Violation {
-		a, period := new(oracle.Abstains), time.Second
+	{Flaw: "a master that gave up stands at once", Run: func(flawed bool) *oracle.Violation {
+		a, period := new(oracle.StepDownBackoff), time.Second
 		at := core.Time(oracle.Pick(flawed, time.Second, 2*time.Second))
 		return oracle.FirstOf(a.Traced(0, 1, 0, period, false, &core.Event{Action: core.ActDrop}), a.Traced(0, 1, at, period, false, &core.Event{Action: core.ActStart}))
 	}},
-	{Flaw: "a preferred node that gets nothing done wants to lead as soon as ever", Play: func(flawed bool) *oracle.Violation {
-		w := &oracle.Wishes{}
+	{Flaw: "a preferred node that gets nothing done wants to lead as soon as ever", Run: func(flawed bool) *oracle.Violation {
+		w := &oracle.PreferredBackoff{}
 		for at := range core.Time(2) {
 			w.Traced(0, 1, at, &core.Event{Action: core.ActStart})
 		}
 		if !flawed {
 			w.Traced(0, 1, 2, &core.Event{Action: core.ActCommit})
 		}
-		return w.Says(0, core.Time(3*time.Second), time.Second, &core.HeartbeatReply{WantsToLead: true})
+		return w.CheckReply(0, core.Time(3*time.Second), time.Second, &core.HeartbeatReply{WantsToLead: true})
 	}},
 }
 
@@ -119,26 +119,26 @@ func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()
 	now := m.Clk.At(s.Now)
-	m.Awaits, m.Source.From = rules.Awaited{First: now, Began: s.Now}, before
+	m.Chunk, m.Source.From = rules.PendingChunk{FirstRequest: now, FirstRequestTrue: s.Now}, before
 	out := &replica.Output{Jobs: jobs, Send: []core.Envelope{{To: 1, Msg: &core.SnapshotFetch{Instance: 7}}}}
-	return m.Asks(now.Add(10*m.Period()), out)
+	return m.CheckSnapshotRequests(now.Add(10*m.Period()), out)
 }
 
-// asksVainSource is a process of which a snapshot came to nothing. It has a turn so long
+// asksFailedSource is a process of which a snapshot came to nothing. It has a turn so long
 // after that, each time, and in the last of them asks the same peer for entries.
-func asksVainSource(turns ...time.Duration) (found *oracle.Violation) {
+func asksFailedSource(turns ...time.Duration) (found *oracle.Violation) {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()
 	now := m.Clk.At(s.Now)
 	st := m.Replica.Status(now)
 	m.Source.From = 1
-	m.Source.Ends(now, &st)
+	m.Source.TransferEnded(now, &st)
 	for k, after := range turns {
 		out := &replica.Output{}
 		if k == len(turns)-1 {
 			out.Send = []core.Envelope{{To: 1, Msg: &core.Fetch{}}}
 		}
-		found = oracle.Earlier(found, m.Fetches(now.Add(after), out))
+		found = oracle.Earlier(found, m.CheckFetchTarget(now.Add(after), out))
 	}
 	return found
 }

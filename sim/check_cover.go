@@ -13,25 +13,25 @@ import (
 // keeps of the pending operations only those on names, or on names and sizes; and another
 // one keeps nothing, as for exact-recovery. Both must open, and what they hold must leave no gap.
 
-// coverEvery is how many slices of checkpoints pass between two looks: a checkpoint
+// gapCheckEvery is how many slices of checkpoints pass between two looks: a checkpoint
 // removes nothing, so a slice can at most end what a removal relied on too early.
-const coverEvery = 8
+const gapCheckEvery = 8
 
-// changesCover says whether no-log-gap looks after this job, the n-th of its kind: if it
+// needsGapCheck says whether no-log-gap looks after this job, the n-th of its kind: if it
 // removed a file, if it may have put a snapshot in place, or by sample.
-func changesCover(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
-	seen, now := n.Covered, n.Disk.Counters()
+func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
+	seen, now := n.GapCheckCounters, n.Disk.Counters()
 	switch kind {
 	case replica.JobMaintenance:
-		n.Covered.Removed = now.Removed
-		return now.Removed != seen.Removed && coverDue(n)
+		n.GapCheckCounters.Removed = now.Removed
+		return now.Removed != seen.Removed && gapCheckDue(n)
 	case replica.JobImport:
-		n.Covered.Renamed = now.Renamed
+		n.GapCheckCounters.Renamed = now.Renamed
 		return now.Renamed != seen.Renamed
 	case replica.JobCheckpoint:
-		n.StoreCut = n.StoreCut && int64(nth)%max(1, n.Disk.Used()/cutPart) == 0 // asked right after the cut, or not at all
-		n.SizesToo = n.StoreCut || n.SizesToo
-		return n.StoreCut || nth%coverEvery == 0 && coverDue(n)
+		n.StoreTruncated = n.StoreTruncated && int64(nth)%max(1, n.Disk.Used()/truncateSampleBytes) == 0 // asked right after the cut, or not at all
+		n.KeepSizes = n.StoreTruncated || n.KeepSizes
+		return n.StoreTruncated || nth%gapCheckEvery == 0 && gapCheckDue(n)
 	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport:
 		return false
 	default:
@@ -39,72 +39,72 @@ func changesCover(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 	}
 }
 
-// coverPart is of how many bytes on a disk one in so many removals or checkpoints is
+// gapSampleBytes is of how many bytes on a disk one in so many removals or checkpoints is
 // looked at: a look costs what the disk holds.
-const coverPart = 64 << 10
+const gapSampleBytes = 64 << 10
 
-// cutPart is likewise for cuts of the store's file: each is looked at, except on disks so
+// truncateSampleBytes is likewise for cuts of the store's file: each is looked at, except on disks so
 // large that a run would never end.
-const cutPart = 1 << 20
+const truncateSampleBytes = 1 << 20
 
-// coverDue counts a reason to look, and says whether it is one in so many.
-func coverDue(n *cluster.Node) bool {
-	n.Uncovered++
-	if int64(n.Uncovered) < n.Disk.Used()/coverPart {
+// gapCheckDue counts a reason to look, and says whether it is one in so many.
+func gapCheckDue(n *cluster.Node) bool {
+	n.SkippedGapChecks++
+	if int64(n.SkippedGapChecks) < n.Disk.Used()/gapSampleBytes {
 		return false
 	}
-	n.Uncovered = 0
+	n.SkippedGapChecks = 0
 	return true
 }
 
 // covers judges what a power loss of the node would leave now if only names came
 // through.
-func covers(n *cluster.Node) *oracle.Violation {
-	if n.Late || n.Wire.Failed || n.Disk.Settled() {
+func checkNoGap(n *cluster.Node) *oracle.Violation {
+	if n.LateSyncError || n.Tap.Failed || n.Disk.Settled() {
 		return nil // not known what is durable; or nothing has changed that exact-recovery doesn't see
 	}
-	if n.StoreCut {
-		if v := olderHolds(n); v != nil {
+	if n.StoreTruncated {
+		if v := checkOlderCheckpoint(n); v != nil {
 			return v
 		}
 	}
 	d := n.Disk.Clone()
 	d.SetCapacity(0)
-	rule := namesOnly
-	if n.SizesToo {
-		rule = sizesToo
+	rule := keepNames
+	if n.KeepSizes {
+		rule = keepNamesAndSizes
 	}
-	n.SizesToo = !n.SizesToo
-	n.StoreCut = false
+	n.KeepSizes = !n.KeepSizes
+	n.StoreTruncated = false
 	d.PowerLoss(rule)
-	return judgeImage(n, d)
+	return checkImage(n, d)
 }
 
-// olderHolds judges what a start would find if the newest checkpoint were damaged: the
+// checkOlderCheckpoint judges what a start would find if the newest checkpoint were damaged: the
 // older one, whole, and the log from there on. Between two checkpoints it is kept for that,
 // so this is asked when one has just been made, and its file cut.
-func olderHolds(n *cluster.Node) *oracle.Violation {
-	if n.Hurt || n.Astray || !n.BothMetas() {
+func checkOlderCheckpoint(n *cluster.Node) *oracle.Violation {
+	if n.Damaged || n.Diverged || !n.BothMetas() {
 		return nil
 	}
-	d := n.Durable()
+	d := n.DurableImage()
 	metas, err := d.DurableBytes(cluster.StorePath, 0, 2*cluster.PageSize)
 	must(err)
 	must(d.Damage(cluster.StorePath, cluster.NewestMeta(metas), cluster.PageSize, func(b []byte) { clear(b) }))
-	return judgeImage(n, d)
+	return checkImage(n, d)
 }
 
-// sizesToo lets files be as long as they are, too: what was cut off is gone, and what
+// keepNamesAndSizes lets files be as long as they are, too: what was cut off is gone, and what
 // told that nobody needs it may be lost.
-func sizesToo(op simdisk.Op) simdisk.Fate {
+func keepNamesAndSizes(op simdisk.Op) simdisk.Fate {
 	if op.Kind == simdisk.OpSize {
 		return simdisk.Fate{Kind: simdisk.Kept}
 	}
-	return namesOnly(op)
+	return keepNames(op)
 }
 
-// namesOnly lets the names of files become what they are, and nothing else.
-func namesOnly(op simdisk.Op) simdisk.Fate {
+// keepNames lets the names of files become what they are, and nothing else.
+func keepNames(op simdisk.Op) simdisk.Fate {
 	switch op.Kind {
 	case simdisk.OpRemove, simdisk.OpRename:
 		return simdisk.Fate{Kind: simdisk.Kept}

@@ -7,7 +7,7 @@ import (
 
 // Repeats is check deterministic: two runs of one seed with the same options are the same,
 // event by event. It returns nil, or how they differ.
-func Repeats(a, b *cluster.Result) *cluster.Failure {
+func CheckDeterministic(a, b *cluster.Result) *cluster.Failure {
 	v := sameRun(a, b)
 	if v == nil {
 		return nil

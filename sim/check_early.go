@@ -7,15 +7,15 @@ import (
 )
 
 // early looks at what a running process reports (check chosen-before-applied).
-func early(n *cluster.Node) *oracle.Violation {
+func checkChosenBeforeApplied(n *cluster.Node) *oracle.Violation {
 	if !n.Up || n.Replica == nil {
 		return nil
 	}
 	s := n.Replica.Status(n.Clk.At(n.W.Now))
-	return ahead(n.Seat, s.Applied, s.Commit)
+	return checkAppliedIndex(n.Seat, s.Applied, s.Commit)
 }
 
-func ahead(seat core.Seat, applied, commit core.Instance) *oracle.Violation {
+func checkAppliedIndex(seat core.Seat, applied, commit core.Instance) *oracle.Violation {
 	if applied > commit {
 		return oracle.Violated("chosen-before-applied", "n%d has applied instance %d, and its commit index is %d", seat, applied, commit)
 	}

@@ -14,31 +14,31 @@ import (
 // have found bugs, and store and log are opened on it: they must, and nothing that was
 // durable may be missing. What was under way may be there or not.
 
-// insidePart is of how many bytes on a disk one in so many syncs of directories is
+// midJobSampleBytes is of how many bytes on a disk one in so many syncs of directories is
 // looked at: a look costs what the disk holds.
-const insidePart = 16 << 10
+const midJobSampleBytes = 16 << 10
 
 // InsideJob looks at a disk whose directory is about to be synced.
 func (c *checks) InsideJob(n *cluster.Node) {
-	if insideDue(n) {
-		c.w.Report(insideHolds(n))
+	if midJobCheckDue(n) {
+		c.w.Report(checkMidJob(n))
 	}
 }
 
-// insideDue counts syncs of directories, and says whether this is one to look at.
-func insideDue(n *cluster.Node) bool {
-	if n.Hurt || n.Astray || n.Late || n.Wire.Failed || n.W.Failure != nil || n.W.Nemesis.Away().Has(n.Seat) {
+// midJobCheckDue counts syncs of directories, and says whether this is one to look at.
+func midJobCheckDue(n *cluster.Node) bool {
+	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed || n.W.Failure != nil || n.W.Nemesis.Swapped().Has(n.Seat) {
 		return false // what is durable is not known, or nothing more is to be told, or the disk is another node's
 	}
 	if n.Disk.Settled() {
 		return false // a power loss would change nothing: exact-recovery looks at that between jobs
 	}
 	first := !n.Up && n.Disk.Used() <= smallDisk // a start on hardly anything: all that rests on it is to come
-	n.Unlooked++
-	if int64(n.Unlooked) <= n.Disk.Used()/insidePart && !first {
+	n.SkippedDirSyncs++
+	if int64(n.SkippedDirSyncs) <= n.Disk.Used()/midJobSampleBytes && !first {
 		return false
 	}
-	n.Unlooked = 0
+	n.SkippedDirSyncs = 0
 	return true
 }
 
@@ -46,53 +46,53 @@ func insideDue(n *cluster.Node) bool {
 // and their like cost little, and have more ways to go wrong.
 const smallDisk = 64 << 10
 
-// insideHolds judges what a power loss would leave at this very operation.
-func insideHolds(n *cluster.Node) *oracle.Violation {
-	n.Looks++
-	rules := insideRules
+// checkMidJob judges what a power loss would leave at this very operation.
+func checkMidJob(n *cluster.Node) *oracle.Violation {
+	n.DirSyncChecks++
+	rules := midJobRules
 	pending := n.Disk.Pending()
 	if n.Disk.Used() > smallDisk {
-		rules = rules[n.Looks%len(rules):][:1]
+		rules = rules[n.DirSyncChecks%len(rules):][:1]
 	}
-	var judged []string
+	var checked []string
 	for _, kept := range rules {
-		left := kept.of(pending)
-		if slices.Contains(judged, left) {
+		left := kept.fates(pending)
+		if slices.Contains(checked, left) {
 			continue
 		}
-		judged = append(judged, left)
-		if v := insideLeft(n, left); v != nil {
+		checked = append(checked, left)
+		if v := checkMidJobImage(n, left); v != nil {
 			return v
 		}
 	}
 	return nil
 }
 
-// insideLeft judges what a power loss leaves of the pending operations, one letter each.
-func insideLeft(n *cluster.Node, left string) *oracle.Violation {
+// checkMidJobImage judges what a power loss leaves of the pending operations, one letter each.
+func checkMidJobImage(n *cluster.Node, left string) *oracle.Violation {
 	d := n.Disk.Clone()
 	d.SetCapacity(0)
 	d.PowerLossAs(left, nil)
-	if v := judgeStore(n, d); v != nil {
+	if v := checkStore(n, d); v != nil {
 		return v
 	}
-	opened, err := openImage(n, d, n.Judged.Store)
+	opened, err := openImage(n, d, n.Verified.Store)
 	if err != nil {
 		return oracle.Violated("exact-recovery", "after a power loss in the midst of a job or a start n%d should open its log, and could not: %v", n.Seat, err)
 	}
-	if opened.Ahead || opened.Base > n.Judged.Checkpoint+1 && opened.Restored.Commit > n.Judged.Checkpoint {
-		return oracle.Violated("no-log-gap", "after a power loss in the midst of a job or a start n%d's log would hold instances %d to %d, which doesn't join its checkpoint at instance %d", n.Seat, opened.Base, opened.Last, n.Judged.Checkpoint)
+	if opened.CheckpointAhead || opened.Base > n.Verified.Checkpoint+1 && opened.Restored.Commit > n.Verified.Checkpoint {
+		return oracle.Violated("no-log-gap", "after a power loss in the midst of a job or a start n%d's log would hold instances %d to %d, which doesn't join its checkpoint at instance %d", n.Seat, opened.Base, opened.Last, n.Verified.Checkpoint)
 	}
-	return n.Ledger.Within(&opened.Restored)
+	return n.Ledger.CheckPowerLossRecovery(&opened.Restored)
 }
 
-// insideRule says whether a pending operation is kept: whether it changes a name, and how
+// keepRule says whether a pending operation is kept: whether it changes a name, and how
 // many have done so up to it.
-type insideRule func(names int, named bool) bool
+type keepRule func(names int, named bool) bool
 
 // of returns what a rule makes of the pending operations: k for each that is kept, l for
 // each that is lost.
-func (kept insideRule) of(pending []simdisk.Op) string {
+func (kept keepRule) fates(pending []simdisk.Op) string {
 	left := make([]byte, len(pending))
 	names := 0
 	for i, op := range pending {
@@ -109,7 +109,7 @@ func (kept insideRule) of(pending []simdisk.Op) string {
 }
 
 // All but the first name; names without what is in the files; the first name only.
-var insideRules = []insideRule{
+var midJobRules = []keepRule{
 	func(names int, named bool) bool { return !named || names > 1 },
 	func(_ int, named bool) bool { return named },
 	func(names int, named bool) bool { return !named || names == 1 },

@@ -19,56 +19,56 @@ import (
 // it gives and what it leaves are as without that; never is less there in silence.
 
 // whatIfMisread asks that of a damaged log, or of a whole one.
-func whatIfMisread(n *cluster.Node, id choice.Identity, class config.Fault, at *cluster.Wound, bit func() byte) *oracle.Violation {
+func whatIfMisread(n *cluster.Node, id choice.Identity, class config.Fault, at *cluster.Corruption, bit func() byte) *oracle.Violation {
 	w := n.W
 	id.M = 2
-	kind := w.Choose(id, choice.DecideRotIf, choice.Odds{PPM: 500_000, Ways: len(cluster.Misreadings) - 1})
-	if _, _, ofLog := cluster.SegmentOf(at.Path); kind == 0 || !ofLog || !n.Judged.Known {
+	kind := w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: 500_000, Outcomes: len(cluster.Misreadings) - 1})
+	if _, _, ofLog := cluster.SegmentOf(at.Path); kind == 0 || !ofLog || !n.Verified.Known {
 		return nil
 	}
-	d := n.Durable()
-	if n.Judge(at).Hidden || cluster.Rottings[class].Make(d, at, bit) != nil {
+	d := n.DurableImage()
+	if n.AssessImpact(at).Undetectable || cluster.Corruptors[class].Apply(d, at, bit) != nil {
 		return nil
 	}
-	want, reads, err := startAstray(n, d.Clone(), 0, 0)
+	want, reads, err := recoverWithMisread(n, d.Clone(), 0, 0)
 	if err != nil {
 		return nil // after has judged it
 	}
-	which := 1 + w.Choose(id, choice.DecideRotAt, choice.Always(cluster.RotSteps-1))*reads/cluster.RotSteps
-	got, _, err := startAstray(n, d, which, cluster.Misreadings[kind].Shift)
-	if err != nil || reflect.DeepEqual(nothingMore(n, got, want), want) {
+	which := 1 + w.Choose(id, choice.DecideCorruptOffset, choice.Always(cluster.OffsetSteps-1))*reads/cluster.OffsetSteps
+	got, _, err := recoverWithMisread(n, d, which, cluster.Misreadings[kind].Shift)
+	if err != nil || reflect.DeepEqual(trimExtraEntries(n, got, want), want) {
 		return nil
 	}
 	return oracle.Violated("exact-recovery", "after %v at offset %d of %s, a start of n%d recovers %s and the next one %s; if read %d gives %s, it is %s and %s",
-		class, at.Off, at.Path, n.Seat, inShort(&want[0]), inShort(&want[1]), which, cluster.Misreadings[kind].Word, inShort(&got[0]), inShort(&got[1]))
+		class, at.Off, at.Path, n.Seat, summarize(&want[0]), summarize(&want[1]), which, cluster.Misreadings[kind].Word, summarize(&got[0]), summarize(&got[1]))
 }
 
-// nothingMore leaves out what a start gives above the first damaged entry, if that is right:
+// trimExtraEntries leaves out what a start gives above the first damaged entry, if that is right:
 // the wrong read may have found the same value elsewhere.
-func nothingMore(n *cluster.Node, got, want [2]core.Restored) [2]core.Restored {
+func trimExtraEntries(n *cluster.Node, got, want [2]core.Restored) [2]core.Restored {
 	same := func(a, b core.Entry) bool { return a.Instance == b.Instance && a.Ballot == b.Ballot }
 	for k := range got {
 		g, w := &got[k], &want[k]
 		more := len(w.Unknown) > 0 && len(g.Entries) > len(w.Entries) && slices.EqualFunc(g.Entries[:len(w.Entries)], w.Entries, same)
-		if more && n.Ledger.Knows(g, n.W.Truth.Ghost) == nil {
+		if more && n.Ledger.CheckDamagedRecovery(g, n.W.Truth.Ghost) == nil {
 			g.Entries = w.Entries
 		}
 	}
 	return got
 }
 
-// inShort says in a few words what a log gave back.
-func inShort(r *core.Restored) string {
+// summarize says in a few words what a log gave back.
+func summarize(r *core.Restored) string {
 	return fmt.Sprintf("(promise %v, commit index %d, %d entries above, damage %v)", r.Promised, r.Commit, len(r.Entries), r.Unknown)
 }
 
-// startAstray returns what a start gives whose read-th read is wrong, and what the next
+// recoverWithMisread returns what a start gives whose read-th read is wrong, and what the next
 // one does; and how many reads the first one took.
-func startAstray(n *cluster.Node, d *simdisk.Mem, read int, shift int64) (given [2]core.Restored, reads int, err error) {
+func recoverWithMisread(n *cluster.Node, d *simdisk.Mem, read int, shift int64) (given [2]core.Restored, reads int, err error) {
 	before := d.Counters().Reads
 	d.Misread(read, shift)
 	for k := range given {
-		log, opened, err := tlog.Open(d, imageOptions(n, n.Judged.Store))
+		log, opened, err := tlog.Open(d, imageOptions(n, n.Verified.Store))
 		if err != nil {
 			return given, 0, err
 		}

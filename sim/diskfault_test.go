@@ -20,20 +20,20 @@ func TestDisksThatFailToSync(t *testing.T) {
 		require.Nil(t, r.Failure, "seed %d with %s", seed, o)
 		met.Add(r.Faults)
 	}
-	for _, f := range []config.Fault{config.FaultSyncFails, config.FaultSyncKeeps, config.FaultSyncReverts, config.FaultSyncLate, config.FaultSyncAlarm, config.FaultEaten, config.FaultEvict} {
+	for _, f := range []config.Fault{config.FaultSyncFails, config.FaultSyncKeeps, config.FaultSyncReverts, config.FaultSyncLate, config.FaultSyncFalseAlarm, config.FaultWritebackError, config.FaultEvict} {
 		require.NotZero(t, met[f], "%v", f)
 	}
 }
 
 func TestRolesPrintAndParse(t *testing.T) {
-	o, err := config.ParseOptions(config.Calm(), "nodes=5,witnesses=n1,learners=n4,preferred=n0+n2,masters=none,datacentres=2,rule=locality")
+	o, err := config.ParseOptions(config.FaultFree(), "nodes=5,witnesses=n1,learners=n4,preferred=n0+n2,masters=none,datacentres=2,rule=locality")
 	require.NoError(t, err)
 	require.EqualValues(t, 0b00101, o.Preferred)
 	again, err := config.ParseOptions(config.Options{}, o.String())
 	require.NoError(t, err)
 	require.Equal(t, o, again)
 	for _, bad := range []string{"witnesses=n7", "witnesses=", "witnesses=x", "rule=all", "datacentres=9"} {
-		_, err := config.ParseOptions(config.Calm(), bad)
+		_, err := config.ParseOptions(config.FaultFree(), bad)
 		require.Error(t, err, bad)
 	}
 }

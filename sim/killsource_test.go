@@ -19,26 +19,26 @@ func TestSourceOfASnapshotDiesWithMoreToCome(t *testing.T) {
 	n := w.Nodes[1]
 	more, last := &core.SnapshotChunk{Instance: 5}, &core.SnapshotChunk{Instance: 5, Done: true}
 
-	w.Nemesis.Sees(n, more)
+	w.Nemesis.ObserveSend(n, more)
 	w.RunUntil(w.Now + 1)
 	require.True(t, n.Up, "nothing was to die")
 
 	fault.KillSource(w, nil, 0)
-	w.Nemesis.Sees(n, last)
-	w.Nemesis.Sees(n, &core.Fetch{})
+	w.Nemesis.ObserveSend(n, last)
+	w.Nemesis.ObserveSend(n, &core.Fetch{})
 	w.RunUntil(w.Now + 1)
 	require.True(t, n.Up, "nothing more was to come")
 
-	w.Nemesis.Sees(n, more)
-	w.Nemesis.Sees(w.Nodes[2], more)
+	w.Nemesis.ObserveSend(n, more)
+	w.Nemesis.ObserveSend(w.Nodes[2], more)
 	w.RunUntil(w.Now + 1)
 	require.False(t, n.Up)
 	require.True(t, w.Nodes[2].Up, "one source dies")
 	require.EqualValues(t, 1, w.Counts[config.FaultKillSource])
 
 	fault.KillSource(w, nil, 2*int64(w.Opts.Lease))
-	w.Nemesis.Sees(w.Nodes[2], more)
-	w.Nemesis.Sees(w.Nodes[0], more)
+	w.Nemesis.ObserveSend(w.Nodes[2], more)
+	w.Nemesis.ObserveSend(w.Nodes[0], more)
 	w.RunUntil(w.Now + 1)
 	require.False(t, w.Nodes[0].Up || w.Nodes[2].Up, "so does the next")
 }

@@ -18,9 +18,9 @@ func leaving(who, way, member int) choice.Decider {
 		switch {
 		case id.Kind == choice.DecideLeaveOut && id.N == 1:
 			return who
-		case id.Kind == choice.DecideLeftHow && id.M == 0:
+		case id.Kind == choice.DecideLeftOutMode && id.M == 0:
 			return way
-		case id.Kind == choice.DecideLeftWho:
+		case id.Kind == choice.DecideLeftOutPeer:
 			return member
 		}
 		return 0
@@ -45,19 +45,19 @@ func TestWaysToStayBroken(t *testing.T) {
 		graphs = append(graphs, "0<1234 1<0234 2<0134 3<0124 4<0123") // sending none of a group
 	}
 	graphs = append(graphs, "0<1234 1<0234 2<0134 3<0124 4<0123") // sending only short frames
-	require.Len(t, cluster.LeftWays, len(graphs))
+	require.Len(t, cluster.PermanentFaults, len(graphs))
 	for way, want := range graphs {
 		w := newWires(leaving(4, way, 1), func(o *config.Options) { o.Nodes, o.LeaveOut = 5, true })
 		w.Truth.Ghost.Prefix = 1
 		w.Healed = true
-		w.LeaveOut()
-		require.Equal(t, want, w.graph(), cluster.LeftWays[way].Name)
-		require.True(t, w.Nodes[4].LeftOut)
+		w.ExcludeNodes()
+		require.Equal(t, want, w.graph(), cluster.PermanentFaults[way].Name)
+		require.True(t, w.Nodes[4].Excluded)
 		require.EqualValues(t, 1, w.Counts[config.FaultLeaveOut])
-		require.EqualValues(t, min(way, 1), w.Counts[config.FaultLeftPartly])
+		require.EqualValues(t, min(way, 1), w.Counts[config.FaultLeftOutPartly])
 		for from := range w.Nodes {
 			for to := range w.Nodes {
-				lossy := cluster.LeftWays[way].Name == "lossy" && (from == 4 || to == 4)
+				lossy := cluster.PermanentFaults[way].Name == "lossy" && (from == 4 || to == 4)
 				require.Equal(t, lossy, w.Net.Links[from][to].Broken)
 			}
 		}
@@ -66,12 +66,12 @@ func TestWaysToStayBroken(t *testing.T) {
 
 func TestWhoFlapsForGoodComesBackAgainAndAgain(t *testing.T) {
 	w := newWires(leaving(2, 8, 0), func(o *config.Options) { o.LeaveOut = true })
-	require.Equal(t, "flapping", cluster.LeftWays[8].Name)
+	require.Equal(t, "flapping", cluster.PermanentFaults[8].Name)
 	w.Truth.Ghost.Prefix = 1
 	w.Healed = true
-	w.LeaveOut()
+	w.ExcludeNodes()
 	tenth := int64(w.Opts.Lease) / 10
-	require.EqualValues(t, 1, cluster.LeftRhythms[0])
+	require.EqualValues(t, 1, cluster.FlapIntervals[0])
 	for k := range int64(100) {
 		w.until(k*tenth*3/2 + tenth/2)
 		require.Equal(t, 1, w.Net.Cuts[2][0])
@@ -94,7 +94,7 @@ func TestALinkMayStayLossyForGood(t *testing.T) {
 			late++
 		}
 	}
-	require.InDelta(t, simnet.BrokenLoss/1000, w.Counts[config.FaultLeftLose], 60)
+	require.InDelta(t, simnet.BrokenLoss/1000, w.Counts[config.FaultLeftOutLoss], 60)
 	require.NotZero(t, late)
 	w.Net.Send(&core.Envelope{From: 0, To: 2, Msg: &core.Probe{}})
 	e, _ := w.Pop()
@@ -103,14 +103,14 @@ func TestALinkMayStayLossyForGood(t *testing.T) {
 
 // Nobody who is left out, in whatever way, keeps the core from its progress.
 func TestTheCoreRecoversWhateverTheRestDoes(t *testing.T) {
-	for way := range cluster.LeftWays {
+	for way := range cluster.PermanentFaults {
 		left := uint64(0)
 		for seed := uint64(1); left < 3; seed++ {
 			o := config.Swarm(seed)
 			o.LeaveOut, o.Leases = true, 4
-			how := choice.Schedule{choice.Identity{Kind: choice.DecideLeftHow, N: 1}: uint32(way), choice.Identity{Kind: choice.DecideLeftHow, N: 2}: uint32(way)}
+			how := choice.Schedule{choice.Identity{Kind: choice.DecideLeftOutMode, N: 1}: uint32(way), choice.Identity{Kind: choice.DecideLeftOutMode, N: 2}: uint32(way)}
 			r := New(seed, o, choice.Override{Table: how, Next: choice.NewRandom(seed)}).Run()
-			require.Nil(t, r.Failure, "seed %d, %s", seed, cluster.LeftWays[way].Name)
+			require.Nil(t, r.Failure, "seed %d, %s", seed, cluster.PermanentFaults[way].Name)
 			left += r.Faults[config.FaultLeaveOut]
 		}
 	}

@@ -48,11 +48,11 @@ func TestSwarmedRolesAreValid(t *testing.T) {
 	}
 }
 
-func TestStandersAreVotersThatServeDataAndAreAllowedTo(t *testing.T) {
+func TestEligibleNodesAreVotersThatServeDataAndAreAllowedTo(t *testing.T) {
 	o := config.Options{Nodes: 5, Learners: 0b10000, Witnesses: 0b00010}
-	require.Equal(t, core.SeatSet(0b01101), o.Standers(o.Voters()))
+	require.Equal(t, core.SeatSet(0b01101), o.Eligible(o.Voters()))
 	o.Masters = 0b10110
-	require.Equal(t, core.SeatSet(0b00100), o.Standers(o.Voters()))
+	require.Equal(t, core.SeatSet(0b00100), o.Eligible(o.Voters()))
 	require.True(t, o.Viable(o.Voters(), 0b00001))
 	require.False(t, o.Viable(o.Voters(), 0b00100), "nobody may lead")
 	require.False(t, o.Viable(o.Voters(), 0b01011), "no majority")

@@ -15,16 +15,16 @@ func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
 	const runs = 30
 	overlaps, within := 0, 0
 	for seed := uint64(1); seed <= runs; seed++ {
-		o := config.Calm()
+		o := config.FaultFree()
 		o.Nodes, o.Lease, o.Leases, o.Clients = 3, 200*time.Millisecond, 30, 1
 		o.Fault, o.Faults = 600_000, config.FaultSet(0).With(config.FaultIsolateMaster).With(config.FaultMasterLink).With(config.FaultSuspend)
-		o.Rate, o.Adverse, o.Drift = 200_000, true, true
+		o.ClockError, o.AdverseClocks, o.Drift = 200_000, true, true
 		r := RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d: %s", seed, o)
 		if r.Stats.Overlaps > 0 {
 			overlaps++
 		}
-		o.Rate, o.Drift = 19_000, false
+		o.ClockError, o.Drift = 19_000, false
 		r = RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d: %s", seed, o)
 		within += int(r.Stats.Overlaps)
@@ -50,7 +50,7 @@ func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
 	require.Greater(t, n.Clk.At(s.Now), stopped)
 	require.EqualValues(t, 1000, n.Clk.Ppm)
 	s.Converge()
-	require.Empty(t, s.Trouble)
+	require.Empty(t, s.Problem)
 }
 
 // A node that restarts faster than it recovers, and one whose turns take long, come
@@ -67,5 +67,5 @@ func TestSlowAndRestartingNodesComeBack(t *testing.T) {
 	require.Greater(t, m.Life, life+20)
 	wr.Stopped = true
 	s.Converge()
-	require.Empty(t, s.Trouble)
+	require.Empty(t, s.Problem)
 }

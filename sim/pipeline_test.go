@@ -14,8 +14,8 @@ import (
 func TestPipelines_ComeTogetherAndAreRefusedTogether(t *testing.T) {
 	var marks cluster.MarkCounts
 	for seed := range uint64(8) {
-		o := config.Calm()
-		o.Clients, o.Ops, o.Pipeline, o.Room, o.Think, o.Delay = 4, 100, 16, 10, "busy", "lan"
+		o := config.FaultFree()
+		o.Clients, o.Ops, o.Pipeline, o.MaxPending, o.Think, o.Delay = 4, 100, 16, 10, "busy", "lan"
 		r := RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d", seed)
 		require.Greater(t, r.Stats.Updates, uint64(4*100/3))

@@ -20,16 +20,16 @@ type drawn struct {
 
 // Choose implements Decider.
 func (d drawn) Choose(id choice.Identity, odds choice.Odds) int {
-	if odds.PPM <= 0 || odds.Ways <= 0 {
+	if odds.PPM <= 0 || odds.Outcomes <= 0 {
 		return 0
 	}
 	if c, ok := d.made[id]; ok {
-		return min(c, odds.Ways)
+		return min(c, odds.Outcomes)
 	}
 	c := 0
 	const parts = 64
 	if happens := max(1, odds.PPM*parts/choice.Million); rapid.IntRange(0, parts-1).Draw(d.t, "happens") >= parts-happens {
-		c = rapid.IntRange(1, odds.Ways).Draw(d.t, id.String())
+		c = rapid.IntRange(1, odds.Outcomes).Draw(d.t, id.String())
 	}
 	d.made[id] = c
 	return c
@@ -37,12 +37,12 @@ func (d drawn) Choose(id choice.Identity, odds choice.Odds) int {
 
 // rapidOptions are small runs with everything in them.
 func rapidOptions() config.Options {
-	o := config.Calm()
+	o := config.FaultFree()
 	o.Lease, o.Leases, o.Ops = 200*time.Millisecond, 2, 6
 	o.Delay, o.Sync, o.FIFO = "lan", "disk", false
 	o.Lose, o.Duplicate, o.Fault = 50_000, 50_000, choice.Million
 	o.Faults = o.Faults.With(config.FaultCrash).With(config.FaultPower).With(config.FaultIsolateMaster).With(config.FaultPause).With(config.FaultRestart)
-	o.JobCrash, o.Torn, o.Rate = 50_000, 300_000, 10_000
+	o.JobCrash, o.Torn, o.ClockError = 50_000, 300_000, 10_000
 	return o
 }
 

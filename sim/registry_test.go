@@ -17,8 +17,8 @@ import (
 // cases has those of each check that needs a node or a cluster; package oracle has the others.
 var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"chosen-entry-kept": keptCases,
-	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Play: func(flawed bool) *oracle.Violation {
-		return ahead(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
+	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
+		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
 	}}},
 	"commit-is-chosen":  stateCommitCases,
 	"applied-in-order":  applyCases,
@@ -28,7 +28,7 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"one-lease-holder":  leaseCases,
 	"linearizable":      historyCases,
 	"connection-order":  orderCases,
-	"checkers-agree":    judgesCases,
+	"checkers-agree":    checkersAgreeCases,
 	"liveness":          slices.Concat(livenessCases, calmCases, transferCases),
 	"answer-in-time":    refusalCases,
 	"deterministic":     determinismCases,
@@ -44,7 +44,7 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 func TestCases(t *testing.T) {
 	for check, all := range cases {
 		for _, c := range all {
-			t.Run(check+"/"+c.Flaw, func(t *testing.T) { require.Empty(t, c.Trouble(check)) })
+			t.Run(check+"/"+c.Flaw, func(t *testing.T) { require.Empty(t, c.Verify(check)) })
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestChecks_HaveCases(t *testing.T) {
 		require.False(t, known[c.ID], c.ID)
 		known[c.ID] = true
 		require.FileExists(t, c.Source)
-		require.NotEmpty(t, c.Says)
+		require.NotEmpty(t, c.Summary)
 		require.True(t, len(cases[c.ID]) > 0 || strings.Contains(string(elsewhere), `"`+c.ID+`"`), "%s has no case that shows what it sees", c.ID)
 	}
 	for _, id := range reported(t) {

@@ -26,18 +26,18 @@ func TestAReaderStopsAloneWhileItsMasterHandsOver(t *testing.T) {
 		{Identity: choice.Identity{Kind: choice.DecideReadPause, A: m.Id(), N: m.Reads + 1}, Choice: half},
 		{Identity: choice.Identity{Kind: choice.DecideReadAlone, A: m.Id(), N: m.Reads + 1}, Choice: 1}})
 	var w *cluster.Request
-	s.Give(m, cluster.HandOver(""), func(*cluster.Request) {
+	s.SendAdmin(m, cluster.HandOver(""), func(*cluster.Request) {
 		s.Push(cluster.Event{At: s.Now + s.Lease(1)/2, Kind: cluster.EvScript, Run: func() { w = s.Write(s.Serving(), nil) }})
 	})
 	r := s.Read(m, "w000001", func(*cluster.Request) {
 		require.Equal(t, cluster.Success, w.Outcome, "the next master's update came first")
 	})
 	s.Wait(10)
-	require.Empty(t, s.Trouble)
+	require.Empty(t, s.Problem)
 	require.NotEqual(t, s.Nodes[m.Seat], s.Serving())
 	require.Equal(t, cluster.Success, w.Outcome)
 	require.Equal(t, cluster.Success, r.Outcome)
 	require.Less(t, r.Instance, w.Instance)
 	s.Converge()
-	require.Empty(t, s.Trouble)
+	require.Empty(t, s.Problem)
 }

@@ -37,8 +37,8 @@ func TestShapesOfPartitions(t *testing.T) {
 		want  string // n0 is struck
 	}{
 		{config.FaultIsolate, 3, "0< 1<2 2<1"},
-		{config.FaultDeaf, 3, "0< 1<02 2<01"},
-		{config.FaultMute, 3, "0<12 1<2 2<1"},
+		{config.FaultIsolateInbound, 3, "0< 1<02 2<01"},
+		{config.FaultIsolateOutbound, 3, "0<12 1<2 2<1"},
 		{config.FaultHalves, 5, "0<1 1<0 2<34 3<24 4<23"},
 		{config.FaultLink, 3, "0<12 1<2 2<01"},
 		{config.FaultMasterLink, 3, "0<2 1<2 2<01"},
@@ -144,9 +144,9 @@ func TestAGrayMasterGoesOnWithHeartbeats(t *testing.T) {
 }
 
 func TestOnlyShortFramesPass(t *testing.T) {
-	long := &core.Accept{Values: []core.Value{make(core.Value, simnet.ShortFrame)}}
+	long := &core.Accept{Values: []core.Value{make(core.Value, simnet.SmallMTU)}}
 	w := newWires(choice.Schedule(nil), nil)
-	w.Inject(config.FaultShort, w.Nodes[0], 10*hop)
+	w.Inject(config.FaultSmallMTU, w.Nodes[0], 10*hop)
 	w.sayMessage(long)
 	w.sayMessage(&core.Heartbeat{})
 	w.Net.Send(&core.Envelope{From: 2, To: 1, Msg: long})
@@ -164,9 +164,9 @@ func TestSlotFaultsStrikeEveryNode(t *testing.T) {
 	w := newWires(choice.NewRandom(1), nil)
 	struck := map[int]int{}
 	for n := range uint32(3000) {
-		w.Nemesis.Strike(config.FaultClog, n)
+		w.Nemesis.InjectSlotFault(config.FaultClog, n)
 		for k := range w.Nodes {
-			if l := &w.Net.Links[(k+1)%3][k]; l.Clogged != 0 {
+			if l := &w.Net.Links[(k+1)%3][k]; l.CloggedUntil != 0 {
 				struck[k]++
 				w.Connect()
 			}
@@ -181,16 +181,16 @@ func TestSlotFaultsStrikeEveryNode(t *testing.T) {
 // that is under way then gets lost.
 func TestClientsSeeOnlySomeNodes(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
-	fault.Unseen(w.World, w.Nodes[0], int64(w.Opts.Lease))
-	require.NotZero(t, w.Net.Unseen[0])
-	require.NotZero(t, w.Net.Unseen[1])
-	require.Zero(t, w.Net.Unseen[2])
+	fault.CutClients(w.World, w.Nodes[0], int64(w.Opts.Lease))
+	require.NotZero(t, w.Net.UnreachableUntil[0])
+	require.NotZero(t, w.Net.UnreachableUntil[1])
+	require.Zero(t, w.Net.UnreachableUntil[2])
 	c := w.AddClient()
 	r := &cluster.Request{Client: c}
 	c.Send(r)
 	require.Equal(t, cluster.NothingHappened, r.Outcome)
 	e, _ := w.Pop()
-	require.Equal(t, cluster.EvAnswer, e.Kind)
+	require.Equal(t, cluster.EvResponse, e.Kind)
 	w.Nodes[1].Reply(r, cluster.Success)
 	require.Empty(t, w.Heap, "the answer doesn't come through")
 	w.Nodes[2].Reply(r, cluster.Success)

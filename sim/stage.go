@@ -18,16 +18,16 @@ import (
 // decision takes its default.
 type Stage struct {
 	*cluster.World
-	Trouble string // what went otherwise than the scenario wants; "" so far
+	Problem string // what went otherwise than the scenario wants; "" so far
 	written int    // updates so far
 }
 
 // Played is the outcome of a scenario or of one run of a sweep.
-type Played struct {
+type ScenarioResult struct {
 	Name    string
 	Bug     string // planted bug that turns it red
-	Trouble string // "": as it should be
-	Figures string // "name=value …"
+	Problem string // "": as it should be
+	Metrics string // "name=value …"
 }
 
 // NewStage makes a cluster without clients, in which nothing has begun.
@@ -35,13 +35,13 @@ func NewStage(opts config.Options) *Stage { return StageOf(NewWorld(1, opts, cho
 
 // StageOf lets a scenario take over a world.
 func StageOf(w *cluster.World) *Stage {
-	w.Stays = true
+	w.KeepRunning = true
 	return &Stage{World: w}
 }
 
 // StageOptions are without faults and clients: scenarios bring their own requests.
 func StageOptions(nodes int) config.Options {
-	o := config.Calm()
+	o := config.FaultFree()
 	o.Nodes = nodes
 	o.Clients = 0
 	o.Leases = 1000
@@ -49,21 +49,21 @@ func StageOptions(nodes int) config.Options {
 }
 
 // Watchers returns the clients that follow a prefix; a stage has none at first.
-func (s *Stage) Watchers() *watchers.Crowd { return s.Checks.(*checks).watchers }
+func (s *Stage) Watchers() *watchers.Group { return s.Checks.(*checks).watchers }
 
 // Wrong notes the first trouble.
-func (s *Stage) Wrong(format string, args ...any) {
-	if s.Trouble == "" {
-		s.Trouble = fmt.Sprintf(format, args...)
+func (s *Stage) Failf(format string, args ...any) {
+	if s.Problem == "" {
+		s.Problem = fmt.Sprintf(format, args...)
 	}
 }
 
 // OK reports whether all went well so far; a failed check is trouble, too.
 func (s *Stage) OK() bool {
 	if s.Failure != nil {
-		s.Wrong("%s", s.Failure)
+		s.Failf("%s", s.Failure)
 	}
-	return s.Trouble == ""
+	return s.Problem == ""
 }
 
 // Lease returns n/tenths of a lease period, in ns.
@@ -83,7 +83,7 @@ func (s *Stage) Until(what string, tenths int64, cond func() bool) bool {
 	for s.OK() && !cond() {
 		at, any := s.Next()
 		if !any || at > deadline {
-			s.Wrong("%s: not within %d.%d lease periods", what, tenths/10, tenths%10)
+			s.Failf("%s: not within %d.%d lease periods", what, tenths/10, tenths%10)
 			return false
 		}
 		s.RunUntil(at)
@@ -137,28 +137,28 @@ func (s *Stage) CutOff(nodes ...*cluster.Node) *simnet.Cut {
 }
 
 // Write sends an update with a new key to a node.
-func (s *Stage) Write(n *cluster.Node, answered func(*cluster.Request)) *cluster.Request {
+func (s *Stage) Write(n *cluster.Node, onResponse func(*cluster.Request)) *cluster.Request {
 	s.written++
 	key := fmt.Sprintf("w%06d", s.written)
-	return s.Update(n, command.Set{Key: key, Value: []byte(key)}, answered)
+	return s.Update(n, command.Set{Key: key, Value: []byte(key)}, onResponse)
 }
 
 // Update sends an update to a node, as a client does; answered hears of its outcome.
-func (s *Stage) Update(n *cluster.Node, u command.Update, answered func(*cluster.Request)) *cluster.Request {
-	r := &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), OnAnswer: answered}
+func (s *Stage) Update(n *cluster.Node, u command.Update, onResponse func(*cluster.Request)) *cluster.Request {
+	r := &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), OnResponse: onResponse}
 	return s.request(n, r)
 }
 
 // Tell lets a message reach a node as if a peer had sent it, though no step of any did.
-func (s *Stage) Tell(from, to *cluster.Node, msg core.Message) {
-	s.Truth.Steps.Lost = true
+func (s *Stage) Forge(from, to *cluster.Node, msg core.Message) {
+	s.Truth.Steps.Failed = true
 	to.Enqueue(cluster.Input{Kind: cluster.InMessage, Env: core.Envelope{From: from.Seat, To: to.Seat, Cluster: to.Ledger.Genesis.Cluster,
 		FromInc: from.Ledger.Incarnation, ToInc: to.Ledger.Incarnation, Msg: msg}})
 }
 
 // Read sends a consistent read to a node.
-func (s *Stage) Read(n *cluster.Node, key string, answered func(*cluster.Request)) *cluster.Request {
-	return s.request(n, &cluster.Request{Op: workload.Operation{Query: command.Get{Key: key}}, OnAnswer: answered})
+func (s *Stage) Read(n *cluster.Node, key string, onResponse func(*cluster.Request)) *cluster.Request {
+	return s.request(n, &cluster.Request{Op: workload.Operation{Query: command.Get{Key: key}}, OnResponse: onResponse})
 }
 
 func (s *Stage) request(n *cluster.Node, r *cluster.Request) *cluster.Request {
@@ -170,22 +170,22 @@ func (s *Stage) request(n *cluster.Node, r *cluster.Request) *cluster.Request {
 
 // Writer keeps a number of updates under way at the master, and counts.
 type Writer struct {
-	s        *Stage
-	Acked    []string
-	Unknown  int
-	refused  int
-	Full     int // of these, because the disk was
-	underWay int
-	Stopped  bool
-	Limit    int   // stop after that many updates; 0: never
-	Looks    int64 // how often per lease period it fills up
-	last     int64 // when the newest acknowledgement came
-	Longest  int64 // time between two of them
+	s             *Stage
+	Acked         []string
+	Unknown       int
+	refused       int
+	Full          int // of these, because the disk was
+	inFlight      int
+	Stopped       bool
+	Limit         int   // stop after that many updates; 0: never
+	PollsPerLease int64 // how often per lease period it fills up
+	last          int64 // when the newest acknowledgement came
+	LongestGap    int64 // time between two of them
 }
 
 // Writer keeps so many updates under way at the master, up to a limit.
 func (s *Stage) Writer(width, limit int) *Writer {
-	wr := &Writer{s: s, Limit: limit, Looks: 100}
+	wr := &Writer{s: s, Limit: limit, PollsPerLease: 100}
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvScript, Run: func() { wr.tick(width) }})
 	return wr
 }
@@ -197,20 +197,20 @@ func (wr *Writer) tick(width int) {
 		return
 	}
 	n := s.Serving()
-	for n != nil && wr.underWay < width && (wr.Limit == 0 || s.written < wr.Limit) {
-		wr.underWay++
-		s.Write(n, wr.answered)
+	for n != nil && wr.inFlight < width && (wr.Limit == 0 || s.written < wr.Limit) {
+		wr.inFlight++
+		s.Write(n, wr.onResponse)
 	}
-	s.Push(cluster.Event{At: s.Now + int64(s.Opts.Lease)/wr.Looks, Kind: cluster.EvScript, Run: func() { wr.tick(width) }})
+	s.Push(cluster.Event{At: s.Now + int64(s.Opts.Lease)/wr.PollsPerLease, Kind: cluster.EvScript, Run: func() { wr.tick(width) }})
 }
 
-func (wr *Writer) answered(r *cluster.Request) {
-	wr.underWay--
+func (wr *Writer) onResponse(r *cluster.Request) {
+	wr.inFlight--
 	switch r.Outcome {
 	case cluster.Success:
 		wr.Acked = append(wr.Acked, r.Op.Update.(command.Set).Key)
 		if wr.last > 0 {
-			wr.Longest = max(wr.Longest, wr.s.Now-wr.last)
+			wr.LongestGap = max(wr.LongestGap, wr.s.Now-wr.last)
 		}
 		wr.last = wr.s.Now
 	case cluster.NothingHappened:
@@ -257,13 +257,13 @@ func (s *Stage) Boot() *cluster.Node {
 
 // Replaced hands an update to a master that can't get it chosen, and waits until
 // another node leads and commits. It returns how long that took.
-func (s *Stage) Replaced(m *cluster.Node) int64 {
+func (s *Stage) AwaitReplacement(m *cluster.Node) int64 {
 	r := s.Write(m, nil)
 	start := s.Now
 	s.Until("a healthy master", 50, func() bool { n := s.Serving(); return n != nil && n != m })
 	took := s.Now - start
 	if r.Outcome == cluster.Pending {
-		s.Wrong("the client of the old master still waits")
+		s.Failf("the client of the old master still waits")
 	}
 	if n := s.Serving(); n != nil {
 		w := s.Write(n, nil)
@@ -273,7 +273,7 @@ func (s *Stage) Replaced(m *cluster.Node) int64 {
 }
 
 // Busy writes that many updates, several keys over again, and waits for them.
-func (s *Stage) Busy(updates int) {
+func (s *Stage) WriteMany(updates int) {
 	wr := s.Writer(4, s.written+updates)
 	s.Until(fmt.Sprintf("%d updates", updates), int64(100+updates), func() bool { return len(wr.Acked) >= updates })
 	wr.Stopped = true
@@ -282,7 +282,7 @@ func (s *Stage) Busy(updates int) {
 // LeaveBehind crashes a node and goes on until the others' logs begin above its end.
 func (s *Stage) LeaveBehind(away *cluster.Node) {
 	s.Crash(away)
-	s.Busy(300)
+	s.WriteMany(300)
 	s.Until("the others' logs begin above its end", 5000, func() bool {
 		for _, n := range s.Others(away) {
 			if s.Status(n).Log.First <= s.Truth.Applies.Last[away.Seat]+1 {
@@ -293,7 +293,7 @@ func (s *Stage) LeaveBehind(away *cluster.Node) {
 	})
 }
 
-// Crash ends a process until ComeBack.
+// Crash ends a process until AllowsStaleMessages.
 func (s *Stage) Crash(n *cluster.Node) {
 	if n.Up {
 		n.Deaths++
@@ -301,8 +301,8 @@ func (s *Stage) Crash(n *cluster.Node) {
 	}
 }
 
-// ComeBack starts a node that is down.
-func (s *Stage) ComeBack(n *cluster.Node) {
+// AllowsStaleMessages starts a node that is down.
+func (s *Stage) StartNode(n *cluster.Node) {
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
 }
 
@@ -319,7 +319,7 @@ func (s *Stage) Leaders(tenths int64) (seats []core.Seat) {
 }
 
 // Lose takes a node's disk away, whether or not the cluster can stand it.
-func (s *Stage) Lose(n *cluster.Node) {
+func (s *Stage) WipeDisk(n *cluster.Node) {
 	if n.Up {
 		n.DieAs("to lose its disk", false)
 	}
@@ -327,16 +327,16 @@ func (s *Stage) Lose(n *cluster.Node) {
 }
 
 // Order gives an order to every node again and again until one obeys.
-func (s *Stage) Order(what string, o cluster.Order, tenths int64) bool {
+func (s *Stage) RetryAdmin(what string, o cluster.AdminOp, tenths int64) bool {
 	obeyed := false
 	for end := s.Now + s.Lease(tenths); s.OK() && !obeyed; {
 		if s.Now > end {
-			s.Wrong("%s: no node obeys within %d.%d lease periods", what, tenths/10, tenths%10)
+			s.Failf("%s: no node obeys within %d.%d lease periods", what, tenths/10, tenths%10)
 			return false
 		}
 		for _, n := range s.Nodes {
 			if n.Up {
-				s.Give(n, o, func(r *cluster.Request) { obeyed = obeyed || r.Outcome == cluster.Success })
+				s.SendAdmin(n, o, func(r *cluster.Request) { obeyed = obeyed || r.Outcome == cluster.Success })
 			}
 		}
 		s.Wait(2)

@@ -13,7 +13,7 @@ import (
 type ruled func(id choice.Identity, odds choice.Odds) int
 
 func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
-	return min(f(id, odds), max(odds.Ways, 0))
+	return min(f(id, odds), max(odds.Outcomes, 0))
 }
 
 // wires is a world in which nothing happens but what goes over its links: its nodes
@@ -21,14 +21,14 @@ func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
 type wires struct{ *cluster.World }
 
 func newWires(d choice.Decider, change func(*config.Options)) *wires {
-	o := config.Calm()
+	o := config.FaultFree()
 	o.Nodes, o.Delay = 3, "constant"
 	if change != nil {
 		change(&o)
 	}
 	w := &wires{NewWorld(1, o, d)}
 	for _, n := range w.Nodes {
-		n.Up, n.Turning, n.Life = true, true, 1
+		n.Up, n.IterationScheduled, n.Life = true, true, 1
 	}
 	return w
 }

@@ -57,8 +57,8 @@ func TestSeeds(t *testing.T) {
 }
 
 // Without faults every operation of every client succeeds, and nobody waits.
-func TestCalmRunServesEverybody(t *testing.T) {
-	o := config.Calm()
+func TestFaultFreeRunServesAllClients(t *testing.T) {
+	o := config.FaultFree()
 	o.Clients, o.Leases, o.Think = 3, 20, "busy"
 	w := New(1, o, choice.NewRandom(1))
 	r := w.Run()

@@ -1,5 +1,7 @@
-// Command arakoon is the node and every command that clients and operators use. All of it is in
-// package cli, so that a program with user functions of its own can be the same command.
+// Command arakoon runs an Arakoon node and provides the commands for clients and operators.
+//
+// The implementation is in package cli, so that programs with their own user functions can offer
+// the same command line.
 package main
 
 import "github.com/openvstorage/arakoon-go/cmd/arakoon/cli"

@@ -1,25 +1,27 @@
-// Package connorder orders the requests of one client connection, on which the client may
-// send further requests before the earlier ones are answered. The server and the simulator
-// both use it. The rules:
+// Package connorder orders the requests on a pipelined client connection, where the client may send
+// further requests before it has received the earlier responses. Both the server and the simulator
+// use it. It enforces these rules:
 //
-//   - Answers leave in the order of the requests.
-//   - Consecutive updates are in flight together. A read waits for the updates before it,
-//     and the requests behind a read wait for the read.
-//   - No request is executed behind an answer that ends the connection, so that the client
-//     can safely send those requests to another node. Hence requests also wait behind an
-//     update whose result may end the connection.
+//   - Responses are sent in request order.
+//   - Consecutive updates may be in flight at the same time. A read waits for all earlier updates,
+//     and later requests wait for the read.
+//   - No request is executed after a request whose response closes the connection, so the client
+//     can safely retry the remaining requests on another node. For this reason, requests also wait
+//     for an earlier update whose result might close the connection.
 //
-// The way of a request:
+// The life cycle of a request is:
 //
-//	MayBegin? -> Begin -> the host executes it, unless Void -> Settle -> Next -> its answer leaves
+//	MayBegin -> Begin -> execute (unless Void) -> Settle -> Next -> send the response
 package connorder
 
-// Pipeline tracks the requests of one connection. It only decides; the host executes and
-// answers. R is the host's handle of a request. The zero value is a new connection.
+// Pipeline tracks the requests on one connection. It only determines their order, and the caller
+// executes them and sends the responses. R is the caller's representation of a request.
+//
+// The zero value is ready to use. A Pipeline is not safe for concurrent use.
 type Pipeline[R any] struct {
-	pending  []entry[R] // requests that have begun and whose answers have not left, oldest first
-	answered uint64     // how many answers have left; also the number of pending[0]
-	limit    uint64     // how many answers will ever leave, once that is known; else 0
+	pending   []entry[R] // started requests whose responses are not yet sent, oldest first
+	responded uint64     // number of responses sent, which is also the number of pending[0]
+	limit     uint64     // total responses before the connection closes, or 0 if unlimited
 }
 
 type entry[R any] struct {
@@ -28,53 +30,56 @@ type entry[R any] struct {
 	settled  bool
 }
 
-// MayBegin reports whether a request may begin now. Consecutive reads may begin together,
-// so the answer for the first of them counts for all.
+// MayBegin reports whether the next request may start now. read specifies whether that request is a
+// read. Consecutive reads may start together, so the caller needs to check only the first of them.
 func (p *Pipeline[R]) MayBegin(read bool) bool {
 	n := len(p.pending)
 	return p.limit == 0 && (n == 0 || !read && !p.pending[n-1].blocking)
 }
 
-// Begin notes that a request begins, and returns its number. If it is blocking, later requests
-// wait for its answer: pass true for a read, and for an update that may end the connection.
+// Begin records the start of a request and returns its sequence number. If blocking is true, later
+// requests wait until its response has been sent. Pass true for a read, and for an update whose
+// result might close the connection.
 func (p *Pipeline[R]) Begin(r R, blocking bool) (number uint64) {
 	p.pending = append(p.pending, entry[R]{request: r, blocking: blocking})
-	return p.answered + uint64(len(p.pending)) - 1
+	return p.responded + uint64(len(p.pending)) - 1
 }
 
-// Settle notes that a request has its answer, and whether that ends the connection.
+// Settle records that the response to the given request is ready. ends specifies whether that
+// response closes the connection.
 func (p *Pipeline[R]) Settle(number uint64, ends bool) {
-	p.pending[number-p.answered].settled = true
+	p.pending[number-p.responded].settled = true
 	if ends && (p.limit == 0 || number < p.limit) {
 		p.limit = number + 1
 	}
 }
 
-// Void reports whether a request that has begun must not be executed any more: one before
-// it was refused. Ask it for each request that is handed on.
+// Void reports whether a started request must be discarded, because the response to an earlier
+// request closes the connection. The caller must check it before submitting each request for
+// execution.
 func (p *Pipeline[R]) Void(number uint64) bool { return p.limit != 0 && number >= p.limit }
 
-// Next removes the oldest request if its answer may leave. If last is true, the host closes
-// the connection after that answer.
+// Next removes and returns the oldest request if its response is ready to be sent. Otherwise ok is
+// false. If last is true, the caller must close the connection after sending the response.
 func (p *Pipeline[R]) Next() (r R, last, ok bool) {
 	r, last, ok = p.Peek()
 	if ok {
 		p.pending[0] = entry[R]{}
 		p.pending = p.pending[1:]
-		p.answered++
+		p.responded++
 	}
 	return r, last, ok
 }
 
-// Peek returns what Next would, and removes nothing.
+// Peek is like Next, but does not remove the request.
 func (p *Pipeline[R]) Peek() (r R, last, ok bool) {
-	if len(p.pending) == 0 || !p.pending[0].settled || p.limit != 0 && p.answered == p.limit {
+	if len(p.pending) == 0 || !p.pending[0].settled || p.limit != 0 && p.responded == p.limit {
 		return r, false, false
 	}
-	return p.pending[0].request, p.answered+1 == p.limit, true
+	return p.pending[0].request, p.responded+1 == p.limit, true
 }
 
-// InFlight yields the requests that have begun and whose answers have not left.
+// InFlight iterates over the started requests whose responses have not been sent, oldest first.
 func (p *Pipeline[R]) InFlight(yield func(R) bool) {
 	for i := range p.pending {
 		if !yield(p.pending[i].request) {

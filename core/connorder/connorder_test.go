@@ -19,7 +19,7 @@ func leaving(p *Pipeline[string]) (all []string, over bool) {
 	}
 }
 
-func TestPipeline_AnswersLeaveInOrder(t *testing.T) {
+func TestPipeline_ResponsesAreSentInOrder(t *testing.T) {
 	var p Pipeline[string]
 	a, b, c := p.Begin("a", false), p.Begin("b", false), p.Begin("c", false)
 	p.Settle(b, false)
@@ -51,7 +51,7 @@ func TestPipeline_ReadsAndUpdatesWaitForEachOther(t *testing.T) {
 }
 
 // What was handed on before the refused one goes on, whichever is refused first.
-func TestPipeline_BehindARefusalNothingIsExecuted(t *testing.T) {
+func TestPipeline_NothingIsExecutedAfterARefusal(t *testing.T) {
 	var p Pipeline[string]
 	a, b, c, d := p.Begin("a", false), p.Begin("b", false), p.Begin("c", false), p.Begin("d", false)
 	p.Settle(c, true)

@@ -6,76 +6,77 @@ import (
 	"io/fs"
 )
 
-// SectorSize is the unit in which writes reach the platter, in bytes.
+// SectorSize is the size in bytes of the units in which writes reach stable storage.
 const SectorSize = 512
 
-// Disk is one directory tree that belongs to one node. Paths are relative,
-// slash separated and clean; "." is the root. Nothing on it is durable until it
-// was synced: File.Sync for a file's bytes and size, SyncDir for the names in a
-// directory.
+// Disk is a directory tree that belongs to one node. Paths are relative, slash-separated and clean,
+// and "." is the root. Changes are not durable until they are synced, using File.Sync for a file's
+// contents and size and SyncDir for the names in a directory.
 //
-// A Disk is used by one process at a time (Lock); its files by one goroutine
-// each, except that ReadAt may run beside WriteAt and Sync of the same file.
+// A Disk is used by one process at a time (see Lock). Each File is used by one goroutine at a time,
+// except that ReadAt may run concurrently with WriteAt and Sync.
 type Disk interface {
-	// Lock takes an existing directory for this process until Unlock. ErrLocked
-	// if it is taken.
+	// Lock acquires an exclusive lock on an existing directory. It returns ErrLocked if the
+	// directory is already locked.
 	Lock(dir string) (Unlocker, error)
-	// Open opens an existing file for reading and writing. ErrNotExist if absent.
+	// Open opens a file for reading and writing. It returns ErrNotExist if the file does not exist.
 	Open(path string) (File, error)
-	// Create makes a new, empty file, or empties an existing one. ErrNotExist if
-	// the directory is absent.
+	// Create creates an empty file or truncates an existing one. It returns ErrNotExist if the
+	// directory does not exist.
 	Create(path string) (File, error)
-	// Rename replaces newPath with oldPath in one step, within one directory. Not
-	// durable before SyncDir.
+	// Rename atomically renames oldPath to newPath, replacing any existing file. Both paths must be
+	// in the same directory. The change is not guaranteed to be durable until SyncDir is called.
 	Rename(oldPath, newPath string) error
-	// Remove removes a file. Open handles keep working. Not durable before SyncDir.
+	// Remove removes a file. Open handles remain usable. The change is not guaranteed to be durable
+	// until SyncDir is called.
 	Remove(path string) error
-	// List returns the names of the files in a directory, ascending, without its
-	// subdirectories. ErrNotExist if the directory is absent.
+	// List returns the sorted names of the files in a directory, excluding subdirectories. It
+	// returns ErrNotExist if the directory does not exist.
 	List(dir string) ([]string, error)
-	// MkdirAll makes a directory and its parents, durably.
+	// MkdirAll durably creates a directory and any missing parents.
 	MkdirAll(dir string) error
-	// SyncDir makes the names in a directory durable.
+	// SyncDir makes all earlier file creations, renames and removals in a directory durable.
 	SyncDir(dir string) error
-	// Free returns how many bytes may still be written.
+	// Free returns the available space in bytes.
 	Free() (uint64, error)
 }
 
-// Unlocker gives up a lock.
+// Unlocker releases a lock acquired with Disk.Lock.
 type Unlocker interface{ Unlock() error }
 
-// File is an open file. Writes beyond the end extend it; the gap reads as zeros.
+// File is an open file. A write past the end extends the file, and any gap reads as zeros.
 type File interface {
-	// ReadAt fills p or gives io.EOF with the count, as io.ReaderAt.
+	// ReadAt implements io.ReaderAt. If the file ends before p is filled, it returns the number of
+	// bytes read and io.EOF.
 	ReadAt(p []byte, off int64) (int, error)
-	// WriteAt writes all of p or gives an error (a part may have been written).
+	// WriteAt writes all of p at offset off. If it returns an error, part of p may have been
+	// written.
 	WriteAt(p []byte, off int64) (int, error)
 	Truncate(size int64) error
 	Size() (int64, error)
-	// Sync makes all earlier writes and size changes of the file durable. After
-	// an error nobody knows what is durable: the caller stops.
+	// Sync makes all earlier writes and size changes to the file durable. If it fails, it is
+	// unknown which changes are durable, and the caller must stop.
 	Sync() error
 	Close() error
 }
 
-// What callers branch on; test with errors.Is.
+// Errors returned by Disk and File, to be tested with errors.Is.
 var (
 	ErrNotExist = errors.New("disk: file does not exist")
 	ErrLocked   = errors.New("disk: directory is in use by another process")
 	ErrFull     = errors.New("disk: no space left")
-	// ErrIO is given where the drive fails, such as for a read of a sector that it can't
-	// read any more.
+	// ErrIO indicates a device failure, such as an unreadable sector.
 	ErrIO = errors.New("disk: input/output error")
-	// ErrCrashed is given by a simulated disk once its node has crashed: the
-	// process no longer exists, so a caller that sees it just returns.
+	// ErrCrashed is returned by a simulated disk after its node has crashed. The simulated process
+	// no longer exists, so the caller should return immediately.
 	ErrCrashed = errors.New("disk: node has crashed")
-	// ErrPath refuses a path that isn't clean and relative, or that leaves the root.
-	ErrPath = errors.New("disk: path is not clean, or leaves the disk's root")
-	// ErrClosed is given by a file after Close.
+	// ErrPath indicates that a path is not clean and relative, or that it escapes the root.
+	ErrPath = errors.New("disk: path is not clean or escapes the root directory")
+	// ErrClosed is returned by the methods of a File after Close.
 	ErrClosed = errors.New("disk: file is closed")
 )
 
-// CheckPath returns ErrPath unless the path may be used on a Disk.
+// CheckPath returns an error that wraps ErrPath if path is not valid on a Disk.
 func CheckPath(path string) error {
 	if !fs.ValidPath(path) {
 		return fmt.Errorf("%w: %q", ErrPath, path)

@@ -1,28 +1,28 @@
-// Package disk is the border to storage. Everything durable below the hosts
-// goes through Disk and File, so that the simulator sees, delays, breaks and
-// crashes every operation that production makes.
+// Package disk defines the storage interface. All durable state is accessed through Disk and File,
+// so that the simulator can observe, delay, fail or crash every operation that a production node
+// performs.
 //
-// # What callers may rely on
+// # Guarantees
 //
-//   - A write is visible to later reads at once, and durable only once Sync of
-//     that file has returned nil. Before that it may reach the platter or not,
-//     in any order, so "not synced" never means "gone".
-//   - File.Sync makes a file's bytes and size durable, not its name. SyncDir
-//     makes the names in one directory durable, not the bytes of its files.
-//     Nothing else is a barrier. MkdirAll is durable when it returns.
-//   - Rename is atomic, but may become durable before the bytes of the renamed
-//     file: sync the file first. It doesn't move between directories.
-//   - After a Sync that failed nothing is known about what it covered. It is
-//     never retried: the caller stops, and a fresh open copies what it reads
-//     back into a new file before it trusts it.
+//   - A write is immediately visible to reads, but it is durable only after Sync on the same file
+//     has returned nil. Until then, writes may or may not reach stable storage, in any order.
+//     Callers must not assume that unsynced data is lost in a crash.
+//   - File.Sync makes a file's contents and size durable, but not its name. SyncDir makes the names
+//     in one directory durable, but not the contents of its files. No other operation is a write
+//     barrier. MkdirAll is durable when it returns.
+//   - Rename is atomic, but it may become durable before the contents of the renamed file, so sync
+//     the file first. Rename cannot move a file between directories.
+//   - After a failed Sync, it is unknown which writes are durable. The caller must stop instead of
+//     retrying. On restart, it must copy the data that it reads into a new file before relying on
+//     that data.
 //
-// # Where to read on
+// # Reading order
 //
-// disk.go has both interfaces and their errors.
+// disk.go defines both interfaces and their errors.
 //
-//	WriteAt ────────────────> page cache ──File.Sync──> durable bytes
+//	WriteAt ────────────────> page cache ──File.Sync──> durable contents
 //	Create, Rename, Remove ─> page cache ──SyncDir────> durable names
 //
-// Package simdisk is a Disk in memory that fails as real ones do; package disktest holds every
-// Disk to the same promises; realnet/osdisk is the Disk on real files.
+// Package simdisk provides an in-memory Disk with fault injection, and realnet/osdisk provides a
+// Disk backed by real files. Package disktest is the conformance suite for both.
 package disk

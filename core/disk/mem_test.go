@@ -236,7 +236,7 @@ func TestAWriteIsCutShortWhenItsProcessEnds(t *testing.T) {
 	require.Equal(t, "xy", content(t, m, "a"))
 }
 
-func TestAReadGoesAstrayOnce(t *testing.T) {
+func TestMisreadAffectsOneRead(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "abcdef")

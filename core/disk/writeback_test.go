@@ -89,15 +89,15 @@ func TestSyncRevertsBringsTheOldSizeBack(t *testing.T) {
 	require.Empty(t, m.Pending())
 }
 
-func TestOwing_UntilTheErrorIsTold(t *testing.T) {
+func TestSyncErrorPending_UntilTheErrorIsReported(t *testing.T) {
 	m, f := old(t)
-	require.False(t, m.Owing())
+	require.False(t, m.SyncErrorPending())
 	m.FailSyncAs(1, simdisk.SyncLate, func(simdisk.Op) bool { return false })
-	require.True(t, m.Owing(), "armed")
+	require.True(t, m.SyncErrorPending(), "armed")
 	require.NoError(t, f.Sync())
-	require.True(t, m.Owing(), "it only seemed to succeed")
+	require.True(t, m.SyncErrorPending(), "it only seemed to succeed")
 	require.ErrorIs(t, f.Sync(), simdisk.ErrSync)
-	require.False(t, m.Owing())
+	require.False(t, m.SyncErrorPending())
 }
 
 func TestEvictionShowsWhatIsDurable(t *testing.T) {

@@ -1,12 +1,13 @@
-// Package frame encodes and decodes the frames in which nodes send messages: length, checksum,
-// version, and any number of envelopes. It knows no socket. The server and the simulator both
-// send every message through it, so a damaged byte has the same result in both: an error with a
-// reason, never a message that no node sent.
+// Package frame encodes and decodes the frames in which nodes exchange messages. A frame consists
+// of a length, checksums, a protocol version and any number of envelopes. The package does not
+// depend on sockets. The server and the simulator both send every message through it, so corruption
+// has the same effect in both: it produces a descriptive error rather than a message that was never
+// sent.
 //
-// [Begin], [AppendMessage] or [AppendEnvelope], and [End] build a frame; a [Reader]
-// cuts frames out of a stream, and [Envelopes] takes one apart.
+// [Begin], [AppendMessage] or [AppendEnvelope], and [End] build a frame. A [Reader] splits a stream
+// into frames, and [Envelopes] decodes the messages in a frame.
 //
 //	Begin, AppendEnvelope…, End ──> connection ──> Reader.Next ──> Envelopes
 //
-// Read frame.go first, which has the format, then reader.go.
+// Read frame.go first, which defines the format, and then reader.go.
 package frame

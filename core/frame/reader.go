@@ -7,30 +7,31 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Reader cuts frames out of a stream: many per read when they are small.
+// Reader reads frames from a stream. It buffers its input, so a single read can yield many small
+// frames. A Reader is not safe for concurrent use.
 type Reader struct {
 	src   io.Reader
 	limit int
-	buf   []byte // buf[r:w] is read and not yet taken
+	buf   []byte // buf[r:w] holds the bytes that are buffered but not yet consumed
 	r, w  int
 }
 
-const readSize = 64 << 10 // bytes read at a time
+const readSize = 64 << 10 // size of the read buffer, in bytes
 
-// NewReader returns a reader of frames whose bodies have at most limit bytes.
+// NewReader returns a Reader that reads from src and rejects frames whose body exceeds limit bytes.
 func NewReader(src io.Reader, limit int) *Reader {
 	return &Reader{src: src, limit: limit, buf: make([]byte, readSize)}
 }
 
-// Reset switches to another stream and discards the buffered bytes.
+// Reset discards any buffered data and makes the Reader read from src.
 func (f *Reader) Reset(src io.Reader) {
 	f.src = src
 	f.r = 0
 	f.w = 0
 }
 
-// Buffered reports whether Next can return without reading: a whole frame, or an invalid header,
-// is buffered.
+// Buffered reports whether Next can return without reading from the stream, because the buffer
+// contains a complete frame or an invalid header.
 func (f *Reader) Buffered() bool {
 	if f.w-f.r < HeaderSize {
 		return false
@@ -39,8 +40,9 @@ func (f *Reader) Buffered() bool {
 	return err != nil || f.w-f.r >= HeaderSize+n
 }
 
-// Addressee waits for the beginning of the next frame, and returns how many bytes follow its
-// header and the incarnation to which its first message is addressed. The frame stays unread.
+// Addressee peeks at the next frame without consuming it. It returns the size of the frame's body
+// and the incarnation to which its first message is addressed. It blocks until the start of the
+// frame has arrived.
 func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	if err := f.await(HeaderSize); err != nil {
 		return 0, to, err
@@ -48,7 +50,9 @@ func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	if size, err = Size(f.buf[f.r:], f.limit); err != nil {
 		return 0, to, err
 	}
-	const before, envelope = 1 + 4, 52 // the frame's version and the message's size come first
+	// The envelope follows the frame's version byte and the 4-byte message size. Its first 52 bytes
+	// include the recipient's incarnation.
+	const before, envelope = 1 + 4, 52
 	front := HeaderSize + min(size, before+envelope)
 	if err := f.await(front); err != nil {
 		return 0, to, MidFrame(err)
@@ -59,8 +63,8 @@ func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	return size, to, nil
 }
 
-// Discard discards the next frame without allocating memory for it. After every interval bytes
-// it calls proceed, and fails if that returns false.
+// Discard skips the next frame without allocating memory for it. It calls proceed after
+// approximately every interval bytes, and returns io.ErrUnexpectedEOF if proceed returns false.
 func (f *Reader) Discard(interval int, proceed func() bool) error {
 	if err := f.await(HeaderSize); err != nil {
 		return err
@@ -90,7 +94,7 @@ func (f *Reader) Discard(interval int, proceed func() bool) error {
 	}
 }
 
-// await reads until n bytes are buffered.
+// await reads from the stream until at least n bytes are buffered.
 func (f *Reader) await(n int) error {
 	for f.w-f.r < n {
 		if err := f.fill(); err != nil {
@@ -100,9 +104,10 @@ func (f *Reader) await(n int) error {
 	return nil
 }
 
-// Next returns the messages of the next frame in memory of their own: what a
-// Replica was given is kept, and must never change. At the end of the stream it
-// returns io.EOF, inside a frame io.ErrUnexpectedEOF.
+// Next reads the next frame, which must have the given version, and returns its length-prefixed
+// messages. The result is newly allocated, because a Replica retains the decoded values. Next
+// returns io.EOF if the stream ends between frames, and io.ErrUnexpectedEOF if it ends within a
+// frame.
 func (f *Reader) Next(version byte) ([]byte, error) {
 	if err := f.await(HeaderSize); err != nil {
 		return nil, err
@@ -120,8 +125,8 @@ func (f *Reader) Next(version byte) ([]byte, error) {
 	return Open(header[:], body, version)
 }
 
-// body takes n bytes. Memory grows with what really arrives, not with what a
-// length promises.
+// body reads a frame body of n bytes into a new slice. The slice grows as data arrives, so that a
+// peer cannot force a large allocation merely by sending a large length.
 func (f *Reader) body(n int) ([]byte, error) {
 	const step = 1 << 20
 	body := make([]byte, min(n, max(step, f.w-f.r)))
@@ -141,7 +146,7 @@ func (f *Reader) body(n int) ([]byte, error) {
 	}
 }
 
-// fill reads more bytes behind the buffered ones.
+// fill moves the unconsumed bytes to the front of the buffer and reads more data after them.
 func (f *Reader) fill() error {
 	copy(f.buf, f.buf[f.r:f.w])
 	f.w -= f.r
@@ -157,7 +162,8 @@ func (f *Reader) fill() error {
 	return err
 }
 
-// MidFrame makes an end of stream inside a frame an error of its own.
+// MidFrame converts io.EOF to io.ErrUnexpectedEOF, for use when a stream ends within a frame. Other
+// errors are returned unchanged.
 func MidFrame(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -1,22 +1,24 @@
-// Package le reads little-endian fields from bytes that may be damaged or hostile. Messages,
-// log records and the explorer's states are all read by it.
+// Package le decodes little-endian fields from input that may be corrupt or malicious. It is used
+// for messages, log records and the states of the state-space explorer.
 //
-//	bytes ──> Reader.U32, Take, Text, … ──> fields, and one look at Failed at the end
+//	bytes ──> Reader.U32, Take, Text, … ──> fields (check Failed once at the end)
 package le
 
 import "encoding/binary"
 
-// Reader consumes Rest. The first field that is not there sets Failed, and every later read
-// gives zeros, so a caller checks once. It never panics.
+// Reader decodes fields from the front of Rest. If the input is too short for a field, Failed is
+// set, and that read and all later reads return zero values. The caller therefore needs to check
+// for failure only once, at the end. Reader never panics.
 type Reader struct {
-	Rest   []byte // not read yet
-	Failed bool   // a caller may set it too, for a field that makes no sense
+	Rest   []byte // unread input
+	Failed bool   // may also be set by the caller to reject an invalid field
 }
 
-// Done reports whether every field was there, and nothing is left.
+// Done reports whether all reads succeeded and the input has been fully consumed.
 func (r *Reader) Done() bool { return !r.Failed && len(r.Rest) == 0 }
 
-// Take returns the next n bytes without copying them; nil if there are fewer.
+// Take returns the next n bytes without copying them. If fewer than n bytes remain, it sets Failed
+// and returns nil.
 func (r *Reader) Take(n int) []byte {
 	if r.Failed || n < 0 || n > len(r.Rest) {
 		r.Failed = true
@@ -35,7 +37,7 @@ func (r *Reader) U8() byte {
 	return 0
 }
 
-// U16 reads two bytes.
+// U16 reads a little-endian uint16.
 func (r *Reader) U16() uint16 {
 	if p := r.Take(2); p != nil {
 		return binary.LittleEndian.Uint16(p)
@@ -43,7 +45,7 @@ func (r *Reader) U16() uint16 {
 	return 0
 }
 
-// U32 reads four bytes.
+// U32 reads a little-endian uint32.
 func (r *Reader) U32() uint32 {
 	if p := r.Take(4); p != nil {
 		return binary.LittleEndian.Uint32(p)
@@ -51,7 +53,7 @@ func (r *Reader) U32() uint32 {
 	return 0
 }
 
-// U64 reads eight bytes.
+// U64 reads a little-endian uint64.
 func (r *Reader) U64() uint64 {
 	if p := r.Take(8); p != nil {
 		return binary.LittleEndian.Uint64(p)
@@ -59,8 +61,8 @@ func (r *Reader) U64() uint64 {
 	return 0
 }
 
-// Bool reads one byte; any but 0 is true.
+// Bool reads one byte and reports whether it is nonzero.
 func (r *Reader) Bool() bool { return r.U8() != 0 }
 
-// Text reads a length of two bytes, and a string of as many.
+// Text reads a string that is prefixed with its length as a uint16.
 func (r *Reader) Text() string { return string(r.Take(int(r.U16()))) }

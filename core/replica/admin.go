@@ -7,84 +7,91 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// adminOrders holds the requests of operators that take a while.
-type adminOrders struct {
-	byID        map[core.RequestID]any // tags of the orders that await the node's Outcome; a *handOver for a hand-over
-	handOvers   []*handOver            // to be tried again
+// adminRequests tracks the admin requests that are in progress.
+type adminRequests struct {
+	// byID holds the tags of the requests that are waiting for a core.Outcome. The tag of a
+	// leadership transfer is its *handOver.
+	byID        map[core.RequestID]any
+	handOvers   []*handOver // leadership transfers waiting to be retried
 	checkpoints []checkpointWait
 	collapse    *collapse
 	drops       []drop
 	shrinks     []shrink
-	maintenance int // pieces of maintenance that have begun and not ended
+	maintenance int // number of operator maintenance operations in progress
 }
 
-// checkpointWait is a request for a checkpoint of what is applied now.
+// checkpointWait is a pending request for a checkpoint that includes a given instance.
 type checkpointWait struct {
 	tag      any
-	instance core.Instance // the newest checkpoint must reach this
-	both     bool          // the older checkpoint must reach it too, so that the log below can be removed
-	shrink   bool          // the store's file is to shrink afterwards
-	forSpace bool          // requested by checkpointForSpace, not by an operator
+	instance core.Instance // instance that the newest checkpoint must include
+	// both requires the older checkpoint to include instance as well, so that the log up to that
+	// instance can be removed.
+	both     bool
+	shrink   bool // shrink the store file after the checkpoint
+	forSpace bool // requested because of low disk space, not by an operator
 }
 
-// collapse is a running truncation of the log. All orders that arrive meanwhile share it.
+// collapse is a log truncation in progress. Collapse requests that arrive while it is running join
+// it.
 type collapse struct {
-	orders   []collapseOrder
-	leave    int  // how many files stay: the minimum over the orders
-	removing bool // both checkpoints are written, and files are being removed
+	requests []collapseRequest
+	leave    int  // number of log files to keep (minimum of all requests)
+	removing bool // true once the checkpoints are written and removal has begun
 }
 
-// collapseOrder is one operator's request, with the last step that was reported to it.
-type collapseOrder struct {
+// collapseRequest is a single collapse request and the progress last reported for it.
+type collapseRequest struct {
 	tag         any
 	step, steps int
 }
 
-// Waive takes a datacentre out of the locality rule, or back in.
+// Waive exempts a datacentre from the locality rule or, if waived is false, removes the exemption.
+// The result is delivered as a Response with the given tag.
 func (r *Replica) Waive(now core.Time, datacentre string, waived bool, tag any) {
-	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.registerOrder(tag)})
+	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.registerRequest(tag)})
 }
 
-// ChangeMembers takes the next step towards an order, and answers at once: without an error if it
-// is done, with a *Pending if it is to be repeated, else with why it is refused.
-func (r *Replica) ChangeMembers(now core.Time, order core.MemberRequest, tag any) {
-	r.step(now, core.ChangeMembers{Request: order, RequestID: r.registerOrder(tag)})
+// ChangeMembers performs the next step of a membership request and responds immediately. The error
+// in the Response is nil if the change is complete, a *Pending if the request must be repeated, and
+// a *Refused if it was rejected.
+func (r *Replica) ChangeMembers(now core.Time, req core.MemberRequest, tag any) {
+	r.step(now, core.ChangeMembers{Request: req, RequestID: r.registerRequest(tag)})
 }
 
-// Pending is the answer to an order that is under way.
+// Pending is the error returned for a membership request that is still in progress.
 type Pending struct{ WaitsFor string }
 
-// Error says what the order waits for.
+// Error describes the condition that the request is waiting for.
 func (p *Pending) Error() string { return p.WaitsFor }
 
-// Refused is the answer to an operator's request that the node doesn't carry out.
+// Refused is the error returned for an admin request that the node has rejected.
 type Refused struct {
 	Reason core.Reason
 	Text   string
 }
 
-// Error returns the text.
+// Error returns the explanation of the refusal.
 func (r *Refused) Error() string { return r.Text }
 
-// RefusedFor reports whether an error is a refusal for that reason.
+// RefusedFor reports whether err is or wraps a *Refused with the given reason.
 func RefusedFor(err error, reason core.Reason) bool {
 	var r *Refused
 	return errors.As(err, &r) && r.Reason == reason
 }
 
-// registerOrder gives an operator's order a request id, by which onOutcome finds its tag.
-func (r *Replica) registerOrder(tag any) core.RequestID {
+// registerRequest allocates an ID for an admin request and records its tag for onOutcome.
+func (r *Replica) registerRequest(tag any) core.RequestID {
 	r.proposals.lastID++
-	r.orders.byID[r.proposals.lastID] = tag
+	r.admin.byID[r.proposals.lastID] = tag
 	return r.proposals.lastID
 }
 
 func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
-	tag, ok := r.orders.byID[o.RequestID]
+	tag, ok := r.admin.byID[o.RequestID]
 	if !ok {
 		return
 	}
-	delete(r.orders.byID, o.RequestID)
+	delete(r.admin.byID, o.RequestID)
 	var err error
 	if o.Reason == core.ReasonPending {
 		err = &Pending{o.Text}
@@ -95,74 +102,77 @@ func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
 		r.onHandOverOutcome(now, h, err)
 		return
 	}
-	r.answer(Response{Tag: tag, Err: err})
+	r.respond(Response{Tag: tag, Err: err})
 }
 
-// Checkpoint writes what is applied to the tree now; its Answer comes when that
-// is durable.
+// Checkpoint requests a checkpoint of the currently applied state. The Response is delivered once
+// the checkpoint is durable.
 func (r *Replica) Checkpoint(tag any) {
-	r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied})
+	r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied})
 }
 
-// Maintenance tells the node that a piece of an operator's work on its files begins, or has ended.
-// A preferred node takes mastership back only when none is left.
+// Maintenance records the start or end of an operator's maintenance operation on this node's files.
+// A preferred node does not reclaim leadership while any such operation is running.
 func (r *Replica) Maintenance(now core.Time, begins bool) {
 	if begins {
-		r.orders.maintenance++
+		r.admin.maintenance++
 	} else {
-		r.orders.maintenance--
+		r.admin.maintenance--
 	}
-	r.step(now, core.Maintenance{Running: r.orders.maintenance > 0})
+	r.step(now, core.Maintenance{Running: r.admin.maintenance > 0})
 }
 
-// Collapse shortens the log to leave files, but keeps what is still needed. It writes two
-// checkpoints, then removes the files one by one, and reports each as a step of Progress. An
-// order that arrives during a collapse joins it.
+// Collapse truncates the log to leave files, but keeps any entries that are still needed. It writes
+// two checkpoints and then removes the files one at a time, reporting each of these steps in a
+// Response with Progress set. A request that arrives during a collapse joins that collapse.
 func (r *Replica) Collapse(leave int, tag any) {
 	if leave < 1 {
-		r.answer(Response{Tag: tag, Err: fmt.Errorf("a log of %d files can't be: at least 1 stays", leave)})
+		r.respond(Response{Tag: tag, Err: fmt.Errorf("cannot collapse the log to %d files: at least 1 file must be kept", leave)})
 		return
 	}
-	c := r.orders.collapse
+	c := r.admin.collapse
 	if c == nil {
 		c = &collapse{leave: leave}
-		r.orders.collapse = c
-		r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{instance: r.applier.applied, both: true})
+		r.admin.collapse = c
+		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: r.applier.applied, both: true})
 	}
 	c.leave = min(c.leave, leave)
-	o := collapseOrder{tag: tag, steps: 2 + max(0, r.log.Stats().Segments-leave)}
-	r.answer(Response{Tag: tag, Progress: &Progress{Steps: o.steps}})
-	c.orders = append(c.orders, o)
+	o := collapseRequest{tag: tag, steps: 2 + max(0, r.log.Stats().Segments-leave)}
+	r.respond(Response{Tag: tag, Progress: &Progress{Steps: o.steps}})
+	c.requests = append(c.requests, o)
 	if c.removing {
-		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
+		r.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
 	}
 }
 
-// tickAdmin drives the checkpoints that operators wait for.
+// tickAdmin triggers requested checkpoints and completes the requests whose checkpoints have been
+// written.
 func (r *Replica) tickAdmin(now core.Time) {
-	if r.rebuilding && r.stopping.begun { // a stopping node fetches no snapshot, so there is nothing to write
-		r.answerCheckpoints()
+	// A node that is shutting down does not fetch a snapshot, so it will never have a state to
+	// checkpoint.
+	if r.rebuilding && r.stopping.begun {
+		r.completeCheckpointWaits()
 	}
-	if len(r.orders.checkpoints) == 0 || r.applier.busy || r.quiescing() || r.rebuilding {
+	if len(r.admin.checkpoints) == 0 || r.applier.busy || r.quiescing() || r.rebuilding {
 		return
 	}
 	newest, older := r.sm.Checkpoints()
-	left := r.orders.checkpoints[:0]
-	for _, w := range r.orders.checkpoints {
+	left := r.admin.checkpoints[:0]
+	for _, w := range r.admin.checkpoints {
 		switch {
 		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
 			left = append(left, w)
-		case w.forSpace: // upkeep removes what may go now
+		case w.forSpace: // log maintenance will remove the obsolete segments
 		case w.shrink:
 			r.beginShrinking(now, w.tag)
 		case w.both:
 			r.beginRemoving(now)
 		default:
-			r.answer(Response{Tag: w.tag})
+			r.respond(Response{Tag: w.tag})
 		}
 	}
-	clear(r.orders.checkpoints[len(left):])
-	r.orders.checkpoints = left
+	clear(r.admin.checkpoints[len(left):])
+	r.admin.checkpoints = left
 	if len(left) == 0 || r.sm.Immutable() != 0 || r.checkpointer.busy {
 		return
 	}
@@ -171,63 +181,68 @@ func (r *Replica) tickAdmin(now core.Time) {
 		r.checkpointer.nextSliceAt = now
 		return
 	}
-	// There is nothing to freeze. Either both checkpoints have the present state but were written
-	// by an earlier process, in which case no log is removed. Or an older snapshot has replaced
-	// the state since the request, and is durable already.
-	r.answerCheckpoints()
+	// There is nothing to freeze, which happens in two cases. Both checkpoints may already contain
+	// the current state but have been written by an earlier process, in which case no log is
+	// removed. Alternatively, an older snapshot, which is already durable, has replaced the state
+	// since the request was made.
+	r.completeCheckpointWaits()
 	r.beginRemoving(now)
 }
 
-// answerCheckpoints ends all requests for checkpoints, when there is nothing more to write.
-func (r *Replica) answerCheckpoints() {
-	for _, w := range r.orders.checkpoints {
+// completeCheckpointWaits completes all pending checkpoint requests. It is called when there is
+// nothing more to write.
+func (r *Replica) completeCheckpointWaits() {
+	for _, w := range r.admin.checkpoints {
 		if !w.both {
-			r.answer(Response{Tag: w.tag})
+			r.respond(Response{Tag: w.tag})
 		}
 	}
-	clear(r.orders.checkpoints)
-	r.orders.checkpoints = r.orders.checkpoints[:0]
+	clear(r.admin.checkpoints)
+	r.admin.checkpoints = r.admin.checkpoints[:0]
 }
 
 func (r *Replica) beginRemoving(now core.Time) {
-	if c := r.orders.collapse; c != nil {
+	if c := r.admin.collapse; c != nil {
 		c.removing = true
-		r.reportCollapseSteps(c, func(*collapseOrder) int { return 2 })
-		r.upkeep.dueAt = now
+		r.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
+		r.maintenance.dueAt = now
 	}
 }
 
-// noteCollapseProgress counts a finished piece of upkeep as a step of the running collapse.
+// noteCollapseProgress reports the progress of a running collapse after a log maintenance job, and
+// completes the collapse if no removable segments remain.
 func (r *Replica) noteCollapseProgress(now core.Time) {
-	if c := r.orders.collapse; c != nil && c.removing {
+	if c := r.admin.collapse; c != nil && c.removing {
 		if left := r.log.Collapsible(r.logNeededFrom(now), c.leave); left == 0 {
 			r.finishCollapse()
 		} else {
-			r.reportCollapseSteps(c, func(o *collapseOrder) int { return o.steps - left })
+			r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps - left })
 		}
 	}
 }
 
-// reportCollapseSteps sends each order a Progress for every new step up to reached(order).
-func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseOrder) int) {
-	for i := range c.orders {
-		o := &c.orders[i]
+// reportCollapseSteps sends a progress response to each collapse request for every unreported step
+// up to the one returned by reached.
+func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseRequest) int) {
+	for i := range c.requests {
+		o := &c.requests[i]
 		for step := min(reached(o), o.steps); o.step < step; {
 			o.step++
-			r.answer(Response{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
+			r.respond(Response{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
 		}
 	}
 }
 
-// finishCollapse ends a collapse that is removing files, and answers its orders.
+// finishCollapse completes the current collapse and responds to its requests. It does nothing
+// unless the collapse has started removing files.
 func (r *Replica) finishCollapse() {
-	c := r.orders.collapse
+	c := r.admin.collapse
 	if c == nil || !c.removing {
 		return
 	}
-	r.reportCollapseSteps(c, func(o *collapseOrder) int { return o.steps })
-	r.orders.collapse = nil
-	for _, o := range c.orders {
-		r.answer(Response{Tag: o.tag})
+	r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps })
+	r.admin.collapse = nil
+	for _, o := range c.requests {
+		r.respond(Response{Tag: o.tag})
 	}
 }

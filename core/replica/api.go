@@ -7,101 +7,121 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Result is what the state machine made of one update. Only the state machine
-// and the host look inside.
+// Result is the state machine's result for one update. It is opaque to the Replica and is
+// interpreted only by the state machine and the host.
 type Result = any
 
-// View is an immutable state of the state machine, for many readers at once. It is reference
-// counted; see core.View.
+// View is an immutable, reference-counted snapshot of the state machine that supports concurrent
+// readers. See core.View.
 type View = core.View
 
-// StateMachine is what a Replica drives; the contract is in core.
+// StateMachine is the replicated state machine that a Replica drives. See core.StateMachine for the
+// contract.
 type StateMachine = core.StateMachine
 
-// Errors of answers; test with errors.Is. After a *core.CallRefusedError nothing has happened, either.
+// These errors are returned in Response.Err and should be tested with errors.Is. A response may
+// also contain a *core.CallRefusedError, which means that the update was not executed.
 var (
-	// ErrNotMaster: nothing happened, the update may be sent elsewhere.
+	// ErrNotMaster is returned if this node is not the master. The request was not executed and can
+	// be sent to another node.
 	ErrNotMaster = errors.New("not the master")
-	// ErrOutcomeUnknown: the update may be chosen yet, or never.
-	ErrOutcomeUnknown = errors.New("mastership was lost while the update was under way: its outcome is unknown")
-	// ErrBusy: the queue is full, nothing happened.
+	// ErrOutcomeUnknown is returned if an update was proposed but this node cannot report its
+	// result. The update may or may not take effect.
+	ErrOutcomeUnknown = errors.New("leadership was lost while the update was in flight: its outcome is unknown")
+	// ErrBusy is returned if a queue is full or a request has waited too long. The request was not
+	// executed and can be retried.
 	ErrBusy = errors.New("too many requests are waiting")
-	// ErrDiskFull: the node is short of disk space and takes only what needs none
-	// (deletes, administration); nothing happened.
+	// ErrDiskFull is returned if disk space is low and the update would grow the store. The update
+	// was not executed. Deletes and administrative updates are still accepted.
+	//
+	// The command-line client matches this text in server responses, so it must not change.
 	ErrDiskFull = errors.New("the disk of the master is nearly full: only deletes are accepted until there is room")
-	// ErrReadOnly: the configuration lets no client change anything; nothing happened.
+	// ErrReadOnly is returned if Config.ReadOnly is set. The request was not executed.
 	ErrReadOnly = errors.New("this node is read-only")
-	// ErrOldVersion: the cluster's version is below Request.NeedsVersion; nothing happened.
-	ErrOldVersion = fmt.Errorf("not all nodes speak version %d yet: start the new build on all nodes; arakoon status shows which lack it", core.Version)
-	// ErrNoView: this node has no state to read from: it is being rebuilt, or its
-	// state differs from the others'.
-	ErrNoView = errors.New("this node has no state that may be read")
+	// ErrOldVersion is returned if the cluster's protocol version is lower than
+	// Request.NeedsVersion. The update was not executed.
+	ErrOldVersion = fmt.Errorf("not all nodes support protocol version %d yet: upgrade all nodes (arakoon status shows which ones are outdated)", core.Version)
+	// ErrNoView is returned if this node cannot serve reads, for example because its state machine
+	// is being rebuilt or has diverged from those of its peers.
+	ErrNoView = errors.New("this node cannot serve reads because it has no valid state")
 )
 
-// Answer ends a request: of Submit and Consult (Result or Err), of Read and ReadLocal (View or
-// Err), or of administration (Err). The receiver releases the View.
+// Response reports the outcome of a request. Unless Err is set, responses to Submit and Consult
+// contain a Result, and responses to Read and ReadLocal contain a View, which the receiver must
+// release. Responses to admin requests report only Err and Progress.
 type Response struct {
-	Tag    any // as given with the request
+	Tag    any // the tag passed with the request
 	Result Result
 	View   View
-	// Progress is set in the interim answers of a long request. The final Answer has none.
+	// Progress is set in the intermediate responses to a long-running request. It is nil in the
+	// final response.
 	Progress *Progress
-	// Instance in which the update was applied, or up to which View has applied.
+	// Instance is the instance in which the update was applied or, for a read, the last instance
+	// included in View.
 	Instance core.Instance
 	Err      error
 }
 
-// Progress says that Step of Steps is done.
+// Progress reports that a long-running request has completed Step out of Steps steps.
 type Progress struct{ Step, Steps int }
 
-// Output is what the host does after it has drained its inputs, in this order.
+// Output lists the actions that the host must perform after a Flush. The host must handle the
+// fields in the order in which they are declared.
 type Output struct {
-	// Version is the cluster's protocol version, in force from instance Since on. The host
-	// exchanges no more messages with a peer that only speaks older versions.
-	Version   byte
-	Since     core.Instance
-	Peers     []core.Peer     // the table of seats, at first and whenever it has changed; else nil
-	Send      []core.Envelope // to the peers; consecutive ones to a seat share a frame
-	Jobs      []*Job          // to run, each on a goroutine of its kind, then Finish
+	// Version is the cluster's protocol version, which has been in effect since instance Since. The
+	// host must stop exchanging messages with peers that support only older versions.
+	Version byte
+	Since   core.Instance
+	// Peers is the peer table, indexed by core.Seat. It is set in the first Output and whenever the
+	// table changes, and is nil otherwise.
+	Peers []core.Peer
+	// Send holds the messages to send to peers. Consecutive messages to the same peer may share a
+	// frame.
+	Send []core.Envelope
+	// Jobs holds the jobs to start. The host runs each job on the worker for its kind and then
+	// passes it to Finish.
+	Jobs      []*Job
 	Responses []Response
-	Wake      core.Time // call Flush again at this time at the latest
-	// Fatal asks the host to send nothing more and exit: a sync failed, or the node's state is
-	// broken. The host must ignore the rest of this Output.
+	// Wake is the latest time at which the host must call Flush again.
+	Wake core.Time
+	// Fatal is set after an unrecoverable error, such as a failed fsync or corrupt state. The host
+	// must ignore the rest of this Output, stop sending messages and exit.
 	Fatal error
 }
 
-// JobKind says on which goroutine a Job runs. Jobs of a kind run in order. At most one of a
-// kind is outstanding, except for JobRead and for checks of the free space (JobMaintenance).
+// JobKind selects the worker goroutine on which a Job runs. Jobs of the same kind run in order. At
+// most one job of each kind is outstanding, except for JobRead and for free space checks, which use
+// JobMaintenance.
 type JobKind uint8
 
-// The kinds of jobs.
+// These are the kinds of jobs that a Replica can start.
 const (
-	JobSync        JobKind = iota // append and sync the log
-	JobApply                      // apply a run of instances
-	JobRead                       // read the log, for a peer or to apply it
-	JobCheckpoint                 // a slice of a checkpoint, or of upkeep of the store's file
-	JobMaintenance                // compress, remove or prepare a piece of the log
-	JobExport                     // read a chunk of a snapshot for a peer
-	JobImport                     // import a chunk of a snapshot, or put the snapshot in place
+	JobSync        JobKind = iota // writes and syncs the log
+	JobApply                      // applies consecutive chosen instances
+	JobRead                       // reads log entries to apply or to send to a peer
+	JobCheckpoint                 // writes a checkpoint slice or compacts the store file
+	JobMaintenance                // compresses, removes or preallocates log segments
+	JobExport                     // reads a snapshot chunk for a peer
+	JobImport                     // imports a snapshot chunk or installs the snapshot
 	jobKinds
 )
 
-// JobKinds is how many kinds there are.
+// JobKinds is the number of job kinds.
 const JobKinds = int(jobKinds)
 
 var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import"}
 
-// String returns the name of the kind.
+// String returns the name of the job kind as it appears in metrics and logs.
 func (k JobKind) String() string { return jobNames[k] }
 
-// Job is work that may take time. Run touches nothing that the Replica's owner
-// touches meanwhile; its result comes back through Finish.
+// Job is a unit of slow work, such as disk I/O. Run may be called concurrently with the methods of
+// the Replica. After Run returns, the host must pass the Job to Replica.Finish.
 type Job struct {
 	Kind JobKind
 	run  func()
-	// finish takes the result in, on the owner's side.
+	// finish processes the job's result on the goroutine that owns the Replica.
 	finish func(now core.Time)
 }
 
-// Run does the work. A crash of the node may end it after any disk operation.
+// Run executes the job. A crash may interrupt it after any disk operation.
 func (j *Job) Run() { j.run() }

@@ -8,22 +8,26 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// applyBytes bounds the values of one apply job, so that a view is published,
-// and answers leave, at short intervals also while a long log is replayed.
+// applyBytes limits the total size of the values in one apply job, so that views and responses are
+// produced at short intervals even while a long log is being replayed.
 const applyBytes = 4 << 20
 
-// applier executes what is chosen, in order, one job at a time.
+// applier applies chosen entries in order, one job at a time.
 type applier struct {
-	commit  core.Instance // apply through here
+	commit  core.Instance // last instance that may be applied
 	applied core.Instance
-	busy    bool // an apply job, or the read of its entries, is running
+	busy    bool // true while entries are being read or applied
 
-	view         View          // holds one reference on behalf of the published readState; nil: none
-	viewInstance core.Instance // the last instance that view includes
-	viewJobsLeft int           // how many more apply jobs make a view without a further read
+	// view is the published view, or nil if there is none. The applier holds one reference to it on
+	// behalf of the published readState.
+	view         View
+	viewInstance core.Instance // last instance included in view
+	// viewJobsLeft is the number of upcoming apply jobs that will create a view even if no further
+	// read arrives.
+	viewJobsLeft int
 }
 
-// currentView returns the view if it shows everything applied, else nil.
+// currentView returns the view if it includes every applied instance, and nil otherwise.
 func (a *applier) currentView() View {
 	if a.viewInstance != a.applied {
 		return nil
@@ -31,8 +35,8 @@ func (a *applier) currentView() View {
 	return a.view
 }
 
-// swapView replaces the view and returns the old one. The caller must publish before it
-// releases the old view, so that the published readState never keeps a dead one.
+// swapView replaces the view and returns the old one. The caller must call publish before releasing
+// the old view, so that the published readState never refers to a released view.
 func (a *applier) swapView(v View, at core.Instance) (old View) {
 	old = a.view
 	a.view = v
@@ -40,15 +44,15 @@ func (a *applier) swapView(v View, at core.Instance) (old View) {
 	return old
 }
 
-// appliedInstance is the outcome of applying one instance. It has results only if clients wait
-// for them.
+// appliedInstance is the outcome of applying one instance. It contains results only if clients are
+// waiting for them.
 type appliedInstance struct {
 	instance core.Instance
 	ballot   core.Ballot
 	results  []Result
 }
 
-// releaseResults releases results that no client will get.
+// releaseResults releases results that will not be delivered to any client.
 func (e *appliedInstance) releaseResults() {
 	for _, result := range e.results {
 		core.ReleaseResult(result)
@@ -59,15 +63,15 @@ func (e *appliedInstance) releaseResults() {
 type applyJob struct {
 	sm       StateMachine
 	entries  []core.Entry
-	wanted   []bool // per entry, whether clients wait for its results
-	view     View   // made after the last entry, if makeView is set
+	wanted   []bool // wanted[i] is true if clients await the results of entries[i]
+	view     View   // created after the last entry if makeView is set
 	makeView bool
 	done     []appliedInstance
 	err      error
 }
 
-// startApply starts to apply the next chosen instances. If they are no longer in the log's
-// cache, a read job fetches them first.
+// startApply starts a job that applies the next chosen instances. If they are no longer in the log
+// cache, it first starts a job that reads them from disk.
 func (r *Replica) startApply() {
 	a := &r.applier
 	if a.busy || a.applied >= a.commit || r.quiescing() || r.rebuilding || r.memoryFull {
@@ -88,11 +92,13 @@ func (r *Replica) finishApplyRead(now core.Time, read *tlog.ReadJob) {
 	if err != nil {
 		r.applier.busy = false
 		switch {
-		case errors.Is(err, tlog.ErrMoved): // a snapshot was installed meanwhile; the next read knows where it is
+		case errors.Is(err, tlog.ErrMoved):
+			// The entries were moved by a concurrent snapshot install. The next Flush retries the
+			// read.
 		case errors.Is(err, tlog.ErrCollapsed):
 			r.rebuild(now)
 		default:
-			r.stopWithError(now, fmt.Errorf("chosen instance %d can't be read from the log: %w", r.applier.applied+1, err))
+			r.stopWithError(now, fmt.Errorf("cannot read chosen instance %d from the log: %w", r.applier.applied+1, err))
 		}
 		return
 	}
@@ -121,7 +127,7 @@ func (j *applyJob) run() {
 		}
 		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results})
 		if j.sm.Full() {
-			break // the rest waits for the running checkpoint
+			break // the remaining entries must wait for a checkpoint to free memory
 		}
 	}
 	if j.makeView {
@@ -129,8 +135,8 @@ func (j *applyJob) run() {
 	}
 }
 
-// finishApply publishes the new state before it answers the clients, so that a read that
-// follows an answer sees the update.
+// finishApply publishes the new state before responding to clients, so that a read issued after a
+// response observes the update.
 func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	r.applier.busy = false
 	if j.err != nil {
@@ -142,35 +148,37 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 		return
 	}
 	r.applier.applied = j.done[len(j.done)-1].instance
-	if j.view != nil && !r.readable() { // a verdict came while the job ran
+	if j.view != nil && !r.readable() { // a digest mismatch was detected while the job ran
 		j.view.Release()
 		j.view = nil
 	}
-	// The old view goes even if the job made no new one: an unused stale view would pin every page
-	// that is freed meanwhile.
+	// Release the old view even if the job did not create a new one, because a stale view would
+	// prevent the reuse of every page freed after it was created.
 	if old := r.applier.swapView(j.view, r.applier.applied); old != nil {
 		defer old.Release()
 	}
 	r.step(now, core.Applied{Through: r.applier.applied})
 	r.noteApplied(now)
 	for k := range j.done {
-		r.answerProposal(&j.done[k])
+		r.respondToProposal(&j.done[k])
 	}
 }
 
-// applyFailure says why a node stops at an instance.
+// applyFailure returns the error with which the node stops after failing to apply instance i.
 func applyFailure(i core.Instance, err error) error {
 	if errors.As(err, new(*core.MissingFunctionError)) {
 		return err
 	}
-	return fmt.Errorf("the store can't be read while instance %d is applied, so this node stops: %w", i, err)
+	return fmt.Errorf("stopping because the store could not be read while applying instance %d: %w", i, err)
 }
 
-// answerProposal answers the clients whose updates were proposed at this instance. If the
-// chosen entry has another ballot, their outcome is unknown even if the bytes are equal: a
-// client of another master may have sent the same update, and only one of the two may be told
-// of success.
-func (r *Replica) answerProposal(e *appliedInstance) {
+// respondToProposal responds to the clients whose updates were proposed in the given instance.
+//
+// If the chosen entry has a different ballot than the proposal, the clients receive
+// ErrOutcomeUnknown even if the values are identical. A client of another master may have sent the
+// same update, and reporting success to both clients would acknowledge two updates when only one
+// was executed.
+func (r *Replica) respondToProposal(e *appliedInstance) {
 	prop := r.proposals.byInstance[e.instance]
 	if prop == nil {
 		e.releaseResults()
@@ -183,6 +191,6 @@ func (r *Replica) answerProposal(e *appliedInstance) {
 		return
 	}
 	for k, tag := range prop.tags {
-		r.answer(Response{Tag: tag, Result: e.results[k], Instance: e.instance})
+		r.respond(Response{Tag: tag, Result: e.results[k], Instance: e.instance})
 	}
 }

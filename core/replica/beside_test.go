@@ -29,7 +29,7 @@ func (b *bench) runBeside(k int) {
 	}
 }
 
-// Upkeep of the store's file asks for slices all the time, also when a job has just
+// Maintenance of the store's file asks for slices all the time, also when a job has just
 // frozen a state and is not back. Were it written before the log has it, a node that
 // crashes then would find a log that ends below its store, and never start again.
 func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) {
@@ -37,7 +37,7 @@ func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) 
 	m := b.elect()
 	f := (m + 1) % 3
 	b.hold[f], b.sms[f].chores = true, 1<<30
-	b.turnsWithout(jobKinds, f, int((maxRest+time.Second)/time.Millisecond))
+	b.turnsWithout(jobKinds, f, int((maxCooldown+time.Second)/time.Millisecond))
 	for k := range 11 { // the last one tells that the one before is chosen
 		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
 		for range 5 {

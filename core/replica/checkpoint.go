@@ -10,101 +10,116 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// diskFullRetry is how long work that found the disk full waits before it is tried
-// again.
+// diskFullRetry is the delay before retrying a write that failed because the disk was full.
 const diskFullRetry = 250 * time.Millisecond
 
-// maxPause bounds the pause between two slices of a checkpoint.
+// maxPause is the maximum pause between two slices of a checkpoint.
 const maxPause = 50 * time.Millisecond
 
-// After a checkpoint, upkeep of the store's file rests for restFactor times as long as the
-// checkpoint took, at most maxRest: under load the next checkpoint comes soon, and reuses the
-// free pages that upkeep would cut off. After a start it rests for maxRest, since the earlier
-// load may resume.
+// After a checkpoint, compaction of the store file is suspended for cooldownFactor times the
+// duration of the checkpoint, up to maxCooldown. Under load the next checkpoint follows soon and
+// reuses the free pages that compaction would have truncated. After startup, compaction is
+// suspended for maxCooldown because the previous load may resume.
 const (
-	restFactor = 4
-	maxRest    = time.Minute
+	cooldownFactor = 4
+	maxCooldown    = time.Minute
 )
 
-// checkpointer drives the state machine's checkpoints in slices, beside traffic.
+// checkpointer schedules the state machine's checkpoints. Each checkpoint is written in small jobs,
+// called slices, while the node continues to serve requests.
 type checkpointer struct {
-	immutable      core.Instance // instance of the immutable state that is to be written, or is being written; 0: none
-	position       core.Position // the log must be durable through here first, or a crash could leave the store ahead of the log
-	busy           bool          // a slice is running
-	sliceStartedAt core.Time     // when the latest slice started
-	nextSliceAt    core.Time     // no slice starts earlier; Never: it waits for a sync of the log
-	startedAt      core.Time     // when the running checkpoint's first slice started; Never: none runs
-	restUntil      core.Time     // no upkeep of the store's file before this
-	mayHaveWork    bool          // the state machine is worth asking for a slice
-	dirtySince     core.Time     // since when changes have waited for a freeze point; Never: none do
-	written        bool          // this process has finished a checkpoint
-	newest         core.Instance // instance of the newest checkpoint, as last seen
-	slices         uint64
+	// immutable is the instance of the frozen state that is being written or waiting to be written,
+	// or 0 if there is none.
+	immutable core.Instance
+	// position is the log position that must be durable before the frozen state is written.
+	// Otherwise a crash could leave the store file ahead of the log.
+	position       core.Position
+	busy           bool      // true while a slice job is running
+	sliceStartedAt core.Time // start time of the most recent slice
+	// nextSliceAt is the earliest start time of the next slice, or core.Never while the checkpoint
+	// is waiting for the log to be synced.
+	nextSliceAt core.Time
+	// startedAt is the start time of the current checkpoint, or core.Never if no checkpoint is
+	// being written.
+	startedAt     core.Time
+	cooldownUntil core.Time // store file compaction is suspended until this time
+	mayHaveWork   bool      // true if the state machine may have another slice to run
+	// dirtySince is the time since which changes have been waiting for a freeze point, or
+	// core.Never if there are no such changes.
+	dirtySince core.Time
+	written    bool          // true once this process has completed a checkpoint
+	newest     core.Instance // instance of the newest known checkpoint
+	slices     uint64
 }
 
 func (c *checkpointer) init(sm StateMachine, now core.Time) {
 	c.nextSliceAt = now
-	c.restUntil = now.Add(maxRest)
+	c.cooldownUntil = now.Add(maxCooldown)
 	c.dirtySince = core.Never
 	c.startedAt = core.Never
 	c.mayHaveWork = true
 	c.newest, _ = sm.Checkpoints()
 }
 
-// shrink is an order that waits for the store's file to shrink.
+// shrink is a pending request to shrink the store file.
 type shrink struct {
-	tag         any
-	checkpoints int // finished since; they use the free pages again
+	tag any
+	// checkpoints counts the checkpoints completed since shrinking began. Each of them reuses free
+	// pages.
+	checkpoints int
 }
 
-// maxShrinkCheckpoints ends a shrink under load, where there may always be more to move.
+// maxShrinkCheckpoints is the number of checkpoints after which a shrink request is considered
+// complete. Without this limit, shrinking might never finish under load.
 const maxShrinkCheckpoints = 3
 
-// Shrink writes a checkpoint, and then lets the store give its free pages back without a rest. Its
-// Answer comes when the store has no more to do.
+// Shrink writes a checkpoint and then immediately compacts the store file to return its free pages
+// to the file system. The Response is delivered when compaction has finished, or after
+// maxShrinkCheckpoints further checkpoints.
 func (r *Replica) Shrink(tag any) {
-	r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied, shrink: true})
+	r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied, shrink: true})
 }
 
 func (r *Replica) beginShrinking(now core.Time, tag any) {
-	r.orders.shrinks = append(r.orders.shrinks, shrink{tag: tag})
+	r.admin.shrinks = append(r.admin.shrinks, shrink{tag: tag})
 	r.sm.Shrink()
 	r.checkpointer.mayHaveWork = true
-	r.checkpointer.endRest(now)
+	r.checkpointer.endCooldown(now)
 }
 
-// endShrinks answers the orders that have seen at least so many checkpoints.
+// endShrinks completes the shrink requests that have been pending for at least the given number of
+// checkpoints.
 func (r *Replica) endShrinks(checkpoints int) {
-	r.orders.shrinks = slices.DeleteFunc(r.orders.shrinks, func(s shrink) bool {
+	r.admin.shrinks = slices.DeleteFunc(r.admin.shrinks, func(s shrink) bool {
 		if s.checkpoints >= checkpoints {
-			r.answer(Response{Tag: s.tag})
+			r.respond(Response{Tag: s.tag})
 		}
 		return s.checkpoints >= checkpoints
 	})
 }
 
-// endRest lets upkeep of the store's file begin at once, because the space that it frees is
-// needed.
-func (c *checkpointer) endRest(now core.Time) {
-	if c.nextSliceAt == c.restUntil {
+// endCooldown allows compaction of the store file to start immediately. It is called when the disk
+// space is needed.
+func (c *checkpointer) endCooldown(now core.Time) {
+	if c.nextSliceAt == c.cooldownUntil {
 		c.nextSliceAt = now
 	}
-	c.restUntil = min(c.restUntil, now)
+	c.cooldownUntil = min(c.cooldownUntil, now)
 }
 
-// noteApplied reads what has changed in the state machine: its memory, a new immutable state,
-// unfrozen changes, new digests. No apply job may be running.
+// noteApplied updates the Replica from the state machine's current memory usage, frozen state,
+// unfrozen changes and digests. It must not be called while an apply job is running.
 func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
-	r.duties.observeApplied(now)
+	r.leaderTasks.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {
 		c.immutable = f
 		c.position = r.appended
 		c.mayHaveWork = true
-		if c.nextSliceAt == c.restUntil {
-			c.nextSliceAt = now // the rest delays only upkeep, never a checkpoint
+		if c.nextSliceAt == c.cooldownUntil {
+			c.nextSliceAt = now // the cooldown delays compaction but never a checkpoint
 		}
 	}
 	switch dirty := r.sm.Dirty(); {
@@ -116,15 +131,16 @@ func (r *Replica) noteApplied(now core.Time) {
 	r.reportDigests(now)
 }
 
-// reportDigests gives new digests to the node, which compares them with its peers'.
+// reportDigests passes new state digests to the Node, which compares them with those of its peers.
 func (r *Replica) reportDigests(now core.Time) {
 	if marks := r.sm.Digests(); len(marks) > 0 {
 		r.step(now, core.Digests{Digests: marks})
 	}
 }
 
-// freezeDue is when proposeFreeze has something to do. A follower tracks dirtySince too, so
-// that it proposes an overdue freeze point as soon as it is master.
+// freezeDue returns the time at which the master should propose a freeze point, or core.Never.
+// Followers also track dirtySince, so that a newly elected master can propose an overdue freeze
+// point immediately.
 func (r *Replica) freezeDue() core.Time {
 	if r.checkpointer.dirtySince == core.Never || r.node.FreeSlots() == 0 {
 		return core.Never
@@ -132,7 +148,8 @@ func (r *Replica) freezeDue() core.Time {
 	return r.checkpointer.dirtySince.Add(r.cfg.CheckpointPeriod)
 }
 
-// proposeFreeze proposes a freeze point once changes have waited for a CheckpointPeriod.
+// proposeFreeze proposes a freeze point once the oldest unfrozen change is older than
+// CheckpointPeriod.
 func (r *Replica) proposeFreeze(now core.Time) {
 	c := &r.checkpointer
 	if now < r.freezeDue() {
@@ -141,10 +158,10 @@ func (r *Replica) proposeFreeze(now core.Time) {
 	if !r.applier.busy && r.sm.Immutable() == 0 {
 		r.step(now, core.Freeze{})
 	}
-	c.dirtySince = now // try again after a period if no freeze point results
+	c.dirtySince = now // retry after one period if no freeze point is applied
 }
 
-// sliceDue is when startSlice has something to do.
+// sliceDue returns the earliest time at which the next slice may start, or core.Never.
 func (r *Replica) sliceDue() core.Time {
 	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() {
 		return core.Never
@@ -152,22 +169,22 @@ func (r *Replica) sliceDue() core.Time {
 	return r.checkpointer.nextSliceAt
 }
 
-// startSlice starts the next slice of a checkpoint, or of upkeep of the store's file, if one
-// is due.
+// startSlice starts the next slice of a checkpoint or of store file compaction, if one is due.
 func (r *Replica) startSlice(now core.Time) {
 	c := &r.checkpointer
 	if now < r.sliceDue() {
 		return
 	}
-	if c.immutable == 0 && now < c.restUntil {
-		c.nextSliceAt = c.restUntil
+	if c.immutable == 0 && now < c.cooldownUntil {
+		c.nextSliceAt = c.cooldownUntil
 		return
 	}
-	// A running apply job may have frozen a state whose log position isn't known yet: it must wait.
+	// Allow a checkpoint only if the log is known to be durable through the frozen state. A running
+	// apply job may just have frozen a state whose log position has not been recorded yet.
 	s := r.sm.NextSlice(c.immutable != 0 && r.durable >= c.position)
 	if s == nil {
 		c.mayHaveWork = c.immutable != 0
-		if c.mayHaveWork { // the checkpoint waits for the log; finishSync reschedules it
+		if c.mayHaveWork { // finishSync reschedules the checkpoint once the log is durable
 			c.nextSliceAt = core.Never
 		} else {
 			r.endShrinks(0)
@@ -182,15 +199,15 @@ func (r *Replica) startSlice(now core.Time) {
 	r.startJob(JobCheckpoint, s.Run, func(now core.Time) { r.finishSlice(now, s) })
 }
 
-// finishSlice handles the result of a slice. A full disk is retried; any other error stops the
-// node.
+// finishSlice processes the result of a slice. If the disk was full, it schedules a retry. Any
+// other error stops the node.
 func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	c := &r.checkpointer
 	c.busy = false
 	c.slices++
 	err := r.sm.FinishSlice(s)
 	if err != nil && !errors.Is(err, disk.ErrFull) {
-		r.stopWithError(now, fmt.Errorf("the store can't be written, so this node stops: %w", err))
+		r.stopWithError(now, fmt.Errorf("stopping because the store could not be written: %w", err))
 		return
 	}
 	if err != nil {
@@ -201,36 +218,37 @@ func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	}
 	if !r.applier.busy {
 		r.renewView()
-		r.noteApplied(now) // even a slice that hit a full disk may have freed memory
+		r.noteApplied(now) // even a failed slice may have freed memory
 	}
 }
 
-// paceSlices schedules the next slice, and notes whether this one completed a checkpoint. The
-// pause is as long as the slice took, up to maxPause, to leave the disk to traffic. There is
-// no pause while a stop, an order or full memory waits for the checkpoint.
+// paceSlices schedules the next slice and records whether the last slice completed a checkpoint. To
+// leave disk bandwidth for client requests, it pauses for as long as the last slice took, up to
+// maxPause. It does not pause if a shutdown, a checkpoint request or a full memtable is waiting for
+// the checkpoint.
 func (r *Replica) paceSlices(now core.Time) {
 	c := &r.checkpointer
 	c.nextSliceAt = now.Add(min(now.Sub(c.sliceStartedAt), maxPause))
-	if r.stopping.begun || len(r.orders.checkpoints) > 0 || r.memoryFull {
+	if r.stopping.begun || len(r.admin.checkpoints) > 0 || r.memoryFull {
 		c.nextSliceAt = now
 	}
 	if newest, _ := r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && newest >= c.immutable {
 		c.newest = newest
 		c.written = true
 		c.immutable = 0
-		c.restUntil = now.Add(min(now.Sub(c.startedAt)*restFactor, maxRest))
+		c.cooldownUntil = now.Add(min(now.Sub(c.startedAt)*cooldownFactor, maxCooldown))
 		c.startedAt = core.Never
-		r.upkeep.scheduleSoon(now)
+		r.maintenance.scheduleSoon(now)
 		if r.space.short {
-			r.upkeep.dueAt = now
+			r.maintenance.dueAt = now
 		}
-		for k := range r.orders.shrinks {
-			r.orders.shrinks[k].checkpoints++
+		for k := range r.admin.shrinks {
+			r.admin.shrinks[k].checkpoints++
 		}
 		r.endShrinks(maxShrinkCheckpoints)
-		if r.space.low || len(r.orders.shrinks) > 0 {
-			c.restUntil = now
+		if r.space.low || len(r.admin.shrinks) > 0 {
+			c.cooldownUntil = now
 		}
-		r.space.checkAt = now // the checkpoint has changed both the needed and the free space
+		r.space.checkAt = now // a checkpoint changes both the required and the free space
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// checkVerdict acts on the node's comparison of digests. A node whose state differs from the
-// others' serves nothing from then on, keeps its state as evidence, and fetches a snapshot.
+// checkVerdict acts on the result of comparing state digests with peers. A node whose state has
+// diverged stops serving reads, keeps its store file for later analysis, and fetches a snapshot.
 func (r *Replica) checkVerdict() {
 	v := r.node.Verdict()
 	if v == r.verdict {
@@ -30,10 +30,10 @@ func (r *Replica) checkVerdict() {
 	}
 }
 
-// tickReset sets a diverged store aside once the running jobs have ended.
+// tickReset moves a diverged store file aside once all running jobs have finished.
 func (r *Replica) tickReset(now core.Time) {
 	if r.resetLabel != "" && r.installer.phase == installFetching && !r.installer.busy {
-		r.abandonInstall(now, "the state machine is about to be set aside")
+		r.abandonInstall(now, "the diverged store is about to be moved aside")
 	}
 	if r.resetLabel == "" || !r.idle() || r.installer.phase != installIdle || r.installer.logBase != 0 {
 		return
@@ -42,23 +42,25 @@ func (r *Replica) tickReset(now core.Time) {
 	r.closeExports()
 	r.abortImport()
 	if err := r.sm.Reset(label); errors.Is(err, disk.ErrFull) {
-		return // nothing has changed; every Flush tries again
+		return // the store is unchanged, and the next Flush retries
 	} else if err != nil {
-		r.output.Fatal = fmt.Errorf("the diverged store can't be set aside: %w", err)
+		r.output.Fatal = fmt.Errorf("cannot move the diverged store aside: %w", err)
 		return
 	}
 	r.resetLabel = ""
 	r.rebuild(now)
 }
 
-// rebuild makes the node wait for a snapshot, because replaying the log can't bring the state
-// machine up to date.
+// rebuild makes the node wait for a snapshot. It is called when replaying the log cannot bring the
+// state machine up to date.
 func (r *Replica) rebuild(now core.Time) {
 	if r.rebuilding {
 		return
 	}
 	r.rebuilding = true
-	r.readFloor = max(r.readFloor, r.applier.applied) // weak reads don't go back, though the snapshot may be older
+	// The snapshot may be older than the current state. Raise the floor so that dirty reads never
+	// go back in time.
+	r.readFloor = max(r.readFloor, r.applier.applied)
 	r.applier.applied = r.sm.Applied()
 	r.checkpointer = checkpointer{}
 	r.checkpointer.init(r.sm, now)

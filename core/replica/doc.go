@@ -1,25 +1,27 @@
-// Package replica is the one effect loop: a core.Node, its TLog and its state
-// machine. Both hosts drive it, so what the simulator breaks is what production
-// runs; a host adds sockets, clocks and goroutines, and no logic.
+// Package replica combines a core.Node, its TLog and its state machine, and executes the effects
+// that the Node produces. Both the simulator and the production server (the hosts) drive this
+// package, so the simulator tests the same code that runs in production. A host adds only sockets,
+// clocks and goroutines.
 //
-//	host:  Deliver, Submit, Read, Finish(job)  ->  Replica  ->  Flush: Send, Jobs, Answers, Wake
+//	host:  Deliver, Submit, Read, Finish(job)  ->  Replica  ->  Flush: Send, Jobs, Responses, Wake
 //
-// Nothing here blocks or starts anything. What may take time is a Job, which the
-// host runs where it likes and brings back through Finish:
+// A running Replica never blocks and starts no goroutines. It returns slow work as a Job, which the
+// host runs on any goroutine and then passes to Finish:
 //
-//	JobSync        append what waits as one batch, sync     then: Durable, deferred messages leave
-//	JobApply       execute chosen instances, make a view    then: publish, Applied, answers
-//	JobRead        read old entries for apply or a peer     then: apply them, or Entries leave
-//	JobCheckpoint  write a slice of the immutable state     then: the log may be cut sooner
-//	JobMaintenance      compress or remove a piece of the log    then: the next piece
-//	JobExport      read a chunk of a snapshot for a peer    then: SnapshotChunk leaves
-//	JobImport      import a chunk, or install the file      then: ask for the next, Installed
+//	Job             Work                                     On completion
+//	JobSync         write pending appends as a batch, fsync  Durable, send deferred messages
+//	JobApply        apply chosen instances, create a view    publish, Applied, responses
+//	JobRead         read old entries to apply or to send     apply them, or send Entries
+//	JobCheckpoint   write a slice of the immutable state     more log may become removable
+//	JobMaintenance  compress or remove part of the log       start the next maintenance job
+//	JobExport       read a snapshot chunk for a peer         send SnapshotChunk
+//	JobImport       import a chunk, or install the file      request the next chunk, or Installed
 //
-// Many Steps share one batch and one sync (group commit): appends gather while a sync runs,
-// and the next batch has all of them, up to its size limit. Such a batch of the log holds records;
-// the value in one record is itself a batch, of clients' updates.
+// Many Steps share one write and one fsync (group commit). Appends accumulate while an fsync is
+// running, and the next log batch contains all of them, up to a size limit. A log batch contains
+// records, and the value in each record is itself a batch of client updates.
 //
-// # The way of an update
+// # Write path
 //
 //	Submit -> queue -> propose -> Node.Step -> Send: Accept to the peers
 //	                                  |                      |
@@ -28,52 +30,58 @@
 //	                               Durable -> Node.Step <----+
 //	                                              | Commit
 //	                                              v
-//	                                          JobApply -> publish to readers -> Answer
+//	                                          JobApply -> publish to readers -> Response
 //
-// On a follower, Accepted waits in afterSync until its entries are durable.
+// A follower holds each Accepted message in afterSync until the acknowledged entries are durable.
 //
 // # Checkpoints and the log
 //
-// The state machine makes its state immutable at freeze points, which are the same on all
-// nodes: they follow from its counters, or from a control entry that the master proposes when
-// changes are older than CheckpointPeriod. Once the log is durable through a freeze point,
-// that state is written as a checkpoint, in slices with pauses between them. A restart may
-// find only the older of two checkpoints, so the log is kept from there on. It is also kept
-// for peers that are being fed (sent chosen entries to catch up), and for the configured
-// retention.
+// The state machine makes its state immutable at freeze points, which are the same on all nodes. A
+// freeze point is triggered by the state machine's counters, or by a control entry that the master
+// proposes when changes are older than CheckpointPeriod. Once the log is durable through a freeze
+// point, the immutable state is written as a checkpoint, in slices separated by pauses. A restart
+// may find only the older of the two most recent checkpoints, so the log is retained from that
+// checkpoint onward. The log is also retained for peers that are being fed (sent chosen entries so
+// that they can catch up), and for the configured retention.
 //
 // # Snapshots
 //
-// A node that is asked for entries that its log no longer has offers its newest checkpoint.
-// So it does, once, if the peer would take longer to replay them than to install that.
-// The lagging node pulls it chunk by chunk into a file beside its store, and can resume from
-// another source that has the same snapshot. Then the running jobs drain, and four steps
-// follow: the file is verified and durably put in place; the state machine adopts it; the node
-// gets Installed; the log begins a segment above it. After a crash between any two, a restart
-// finds either the old state, or the new one and a log that is told to begin there.
+// When a peer requests entries that are no longer in the log, the node offers its newest checkpoint
+// as a snapshot. It also makes this offer, once per catch-up, if replaying the entries would take
+// longer than installing the snapshot. The lagging node fetches the snapshot in chunks into a file
+// next to its store file, and can resume from another source that has the same snapshot. It then
+// waits for its running jobs to finish and performs four steps:
+//
+//   - The file is verified and durably renamed into place.
+//   - The state machine adopts the file.
+//   - The Node receives the Installed input.
+//   - The log starts a new segment after the snapshot.
+//
+// After a crash between any two steps, recovery finds either the old state or the new state. In the
+// second case it makes the log start after the snapshot.
 //
 // # Reading order
 //
-//	api.go         what a host sees: Output, Job, Answer
-//	replica.go     the loop: step, Flush, the next wake-up, the invariants
-//	propose.go     an update from Submit until it is proposed
-//	sync.go        syncs of the log, and the messages that wait for them
-//	apply.go       from chosen to answered
-//	readview.go    reads on other goroutines, under the lease
-//	read.go        reads that must wait, and the publishing of views
-//	freshness.go   whether the published state follows the cluster's, for watchers
-//	duties.go      what a master does for the state machine by its clock, such as ending leases
-//	open.go        Config, recovery and Close
-//	checkpoint.go  freeze points and checkpoints
-//	upkeep.go      compression and removal of old log
-//	space.go       disks that fill up
-//	feed.go        catch-up of a peer by log
-//	offer.go       whether a snapshot is faster
-//	export.go      catch-up by snapshot: the sender
-//	install.go     catch-up by snapshot: the receiver
-//	diverged.go    replacing a store whose digest differs
-//	handover.go    transfer of mastership
-//	stop.go        shutdown, clean or after an error
-//	admin.go       operators' orders: members, checkpoint, collapse
-//	status.go      what the node reports about itself
+//	api.go          types used by hosts: Output, Job, Response
+//	replica.go      the main loop: step, Flush, the next wake-up, invariants
+//	propose.go      queueing, batching and proposing updates
+//	sync.go         log syncs and the messages that wait for them
+//	apply.go        applying chosen entries and responding to clients
+//	readview.go     lease-based reads on other goroutines
+//	read.go         reads that must wait, and publishing views
+//	freshness.go    tracking whether the published state is current, for watchers
+//	leadertasks.go  timer-driven work of the master, such as expiring client leases
+//	open.go         Config, recovery and Close
+//	checkpoint.go   freeze points and checkpoints
+//	maintenance.go  compressing and removing old log segments
+//	space.go        handling low disk space
+//	feed.go         sending log entries to lagging peers
+//	offer.go        choosing between log replay and a snapshot
+//	export.go       sending snapshots
+//	install.go      receiving and installing snapshots
+//	diverged.go     replacing a state machine whose digest differs from its peers'
+//	handover.go     leadership transfer
+//	stop.go         shutdown, graceful or after an error
+//	admin.go        admin requests: membership, checkpoint, collapse
+//	status.go       status reporting
 package replica

@@ -27,7 +27,7 @@ func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	r := b.nodes[b.elect()]
 	r.stopping = stopping{begun: true, tag: "stop", successorDeadline: core.Never}
 	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Time, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
-	r.orders.handOvers = append(r.orders.handOvers, h)
+	r.admin.handOvers = append(r.admin.handOvers, h)
 	r.tick(b.now)
 	require.Equal(t, core.Never, r.stopping.successorDeadline)
 	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })

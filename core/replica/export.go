@@ -9,29 +9,29 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// chunkBytes is about the size of a snapshot's chunk; exportIdle how long a
-// snapshot that nobody reads stays open.
+// chunkBytes is the default approximate size of a snapshot chunk. exportIdle is how long an unused
+// snapshot stays open, and maxExports is the maximum number of open snapshots.
 const (
 	chunkBytes = 1 << 20
 	exportIdle = 60 * time.Second
 	maxExports = 4
 )
 
-// openExport is a checkpoint that is kept open for peers that fetch it as a snapshot.
+// openExport is a checkpoint that is held open while peers fetch it as a snapshot.
 type openExport struct {
 	snapshot   core.Export
 	lastUsedAt core.Time
 }
 
-// onSnapshotFetch queues a peer's request for a chunk.
+// onSnapshotFetch queues a peer's request for a snapshot chunk.
 func (r *Replica) onSnapshotFetch(env core.Envelope) {
-	if len(r.chunkRequests) < core.MaxSeats { // a peer repeats a dropped request
+	if len(r.chunkRequests) < core.MaxSeats { // the peer retries if its request is dropped
 		r.chunkRequests = append(r.chunkRequests, env)
 	}
 }
 
-// startExport serves the queued requests for chunks, one read at a time. Peers pull, so they
-// set the pace.
+// startExport serves queued chunk requests, one read at a time. No flow control is needed because
+// peers request each chunk individually.
 func (r *Replica) startExport(now core.Time) {
 	for !r.exporting && len(r.chunkRequests) > 0 && !r.quiescing() {
 		r.exportNext(now)
@@ -53,7 +53,7 @@ func (r *Replica) exportNext(now core.Time) {
 	run := func() { reply.Bytes, _, reply.Done, err = e.Read(m.After, m.Begin, r.cfg.ChunkBytes) }
 	r.startJob(JobExport, run, func(core.Time) {
 		r.exporting = false
-		if err != nil { // a damaged page: the peer asks somebody else
+		if err != nil { // the snapshot is unreadable, so the peer must try another source
 			reply = &core.SnapshotChunk{Instance: e.Instance(), Gone: true}
 		}
 		r.counts.chunks++
@@ -61,12 +61,13 @@ func (r *Replica) exportNext(now core.Time) {
 	})
 }
 
-// keySum is the checksum of the key behind which a chunk begins; it matches a chunk to its
-// request. If a stale chunk matches by chance, the import refuses it because its keys are out
-// of order.
+// keySum returns the checksum of the key after which a chunk starts. The receiver uses it to match
+// a chunk to its request. If a stale chunk has the same checksum by chance, the import rejects it
+// because its keys are out of order.
 func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 
-// exportAt finds or opens the snapshot of an instance; 0: the newest.
+// exportAt returns an open snapshot of instance i, or of the newest checkpoint if i is 0. It
+// returns nil if that snapshot is not available.
 func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
 	newest, _ := r.sm.Checkpoints()
 	if i == 0 {
@@ -89,8 +90,9 @@ func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
 	return e
 }
 
-// closeIdlest closes the least recently used export, so that a peer that returns for a newer
-// snapshot needn't wait until its abandoned ones expire. It returns false if all are in use.
+// closeIdlest closes the least recently used export, so that a peer requesting a newer snapshot
+// does not have to wait for abandoned exports to expire. It returns false if all exports are still
+// in use.
 func (r *Replica) closeIdlest(now core.Time) bool {
 	idlest := slices.MinFunc(r.exports, func(a, b *openExport) int { return cmp.Compare(a.lastUsedAt, b.lastUsedAt) })
 	if now < idlest.lastUsedAt.Add(chunkWait) {
@@ -101,7 +103,7 @@ func (r *Replica) closeIdlest(now core.Time) bool {
 	return true
 }
 
-// expireExports closes snapshots that nobody has read for a while.
+// expireExports closes the snapshots that have not been read for exportIdle.
 func (r *Replica) expireExports(now core.Time) {
 	if r.exporting {
 		return
@@ -125,15 +127,16 @@ func (r *Replica) closeExports() {
 	r.exports = nil
 }
 
-// reply answers the sender of an envelope.
+// reply sends msg to the sender of env.
 func (r *Replica) reply(env core.Envelope, msg core.Message) {
 	answer := r.node.Address(env.From, msg)
 	answer.ToInc = env.FromInc
 	r.output.Send = append(r.output.Send, answer)
 }
 
-// offerSnapshot offers the newest checkpoint to a peer whose entries the log can't supply, or only
-// slowly. The log is no longer kept for that peer, which needs none of it until it has the snapshot.
+// offerSnapshot offers the newest checkpoint to a peer whose missing entries are unavailable or too
+// slow to replay. It also stops retaining the log for that peer, which needs no entries until it
+// has installed the snapshot.
 func (r *Replica) offerSnapshot(feed core.Feed) {
 	newest, _ := r.sm.Checkpoints()
 	if newest < feed.From {
@@ -141,7 +144,7 @@ func (r *Replica) offerSnapshot(feed core.Feed) {
 	}
 	env := feed.Envelope
 	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit}
-	r.upkeep.fed[env.To] = feedProgress{}
+	r.maintenance.fed[env.To] = feedProgress{}
 	r.feeder.offers[env.To] = offer{to: env.ToInc, through: newest}
 	r.output.Send = append(r.output.Send, env)
 }

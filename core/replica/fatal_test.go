@@ -59,5 +59,5 @@ func TestReplica_AFailedApplyNamesItsInstance(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
 	r.finishApply(b.now, &applyJob{done: make([]appliedInstance, 2), err: errors.New("a damaged page")})
-	require.ErrorContains(t, r.Flush(b.now).Fatal, fmt.Sprintf("while instance %d is applied", r.applier.applied+3))
+	require.ErrorContains(t, r.Flush(b.now).Fatal, fmt.Sprintf("while applying instance %d", r.applier.applied+3))
 }

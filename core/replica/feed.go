@@ -8,23 +8,23 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// feedBytes is how much of the log goes to a peer in one message. maxFeedReads limits the
-// concurrent reads for peers, so that catch-up never crowds out other work.
+// feedBytes limits the size of the log entries sent to a peer in one message. maxFeedReads limits
+// the number of concurrent log reads for peers, so that catch-up cannot starve other work.
 const (
 	feedBytes      = 1 << 20
 	maxFeedReads   = 2
 	maxQueuedFeeds = 64
 )
 
-// feeder sends chosen entries to peers that lack them.
+// feeder sends chosen entries to peers that are catching up.
 type feeder struct {
 	queue        []core.Feed
 	runningReads int     // at most maxFeedReads
-	offers       []offer // by seat
+	offers       []offer // indexed by core.Seat
 }
 
-// push queues a peer's request for entries. A retransmission replaces the request that still
-// waits, or a slow read would be followed by a burst of duplicate answers.
+// push queues a peer's request for entries. A retransmitted request replaces the queued original,
+// because otherwise a slow read would be followed by a burst of duplicate responses.
 func (f *feeder) push(feed core.Feed) {
 	k := slices.IndexFunc(f.queue, func(q core.Feed) bool { return q.Envelope.To == feed.Envelope.To && q.From == feed.From })
 	if k < 0 {
@@ -36,7 +36,7 @@ func (f *feeder) push(feed core.Feed) {
 
 func (r *Replica) startFeeds(now core.Time) {
 	f := &r.feeder
-	if over := len(f.queue) - maxQueuedFeeds; over > 0 { // a peer repeats a dropped request
+	if over := len(f.queue) - maxQueuedFeeds; over > 0 { // peers retry dropped requests
 		f.queue = append(f.queue[:0], f.queue[over:]...)
 	}
 	k := 0
@@ -51,7 +51,7 @@ func (r *Replica) startFeed(now core.Time, feed core.Feed) {
 		r.offerSnapshot(feed)
 		return
 	}
-	r.upkeep.noteFeed(feed.Envelope.To, feed.From, now)
+	r.maintenance.noteFeed(feed.Envelope.To, feed.From, now)
 	maxBytes := r.log.StepBytes(feedBytes)
 	if entries := r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
 		r.sendFeed(feed, entries)
@@ -69,14 +69,15 @@ func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) 
 	case errors.Is(err, tlog.ErrMoved):
 		r.startFeed(now, feed)
 		return
-	case err != nil: // the entries are removed or damaged, but the checkpoint may cover them
+	case err != nil: // the checkpoint may cover the removed or corrupt entries
 		r.offerSnapshot(feed)
 		return
 	}
 	r.sendFeed(feed, entries)
 }
 
-// sendFeed answers a request with its first entries, unless they show that a snapshot is faster.
+// sendFeed sends entries in response to a peer's request, or offers a snapshot instead if the size
+// of the entries suggests that a snapshot would be faster.
 func (r *Replica) sendFeed(feed core.Feed, entries []core.Entry) {
 	if r.snapshotIsFaster(feed, entries) {
 		r.offerSnapshot(feed)

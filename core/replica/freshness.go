@@ -6,21 +6,29 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Freshness says whether a node's published state follows the cluster's, for watchers. Each Flush may
-// replace it; it never changes.
+// Freshness describes how current a node's published state is. Watchers use it to detect a node
+// that has fallen behind the cluster. A Freshness is immutable, and each Flush may publish a new
+// one.
 type Freshness struct {
 	Cluster core.Incarnation
-	Applied core.Instance // published
-	Commit  core.Instance // chosen; while this node holds the lease, no node has applied more
-	Last    core.Instance // accepted; on a master, no higher instance is chosen
-	// Until is when the node no longer counts as following the cluster, unless it hears a master meanwhile
-	// and applies what that has got chosen. It is 0 while the state may not be read.
-	Until       core.Time
-	Doubts      uint64 // how often digests have put the state in doubt: what was read before may be wrong
+	Applied core.Instance // last applied and published instance
+	// Commit is the commit index. While this node holds the lease, no node has applied a higher
+	// instance.
+	Commit core.Instance
+	// Last is the last accepted instance. If this node is the master, no higher instance has been
+	// chosen.
+	Last core.Instance
+	// Until is the time at which the published state becomes stale. It advances when the node
+	// receives a message from a master and applies the entries chosen up to that point. It is 0
+	// while the state is not readable.
+	Until core.Time
+	// Doubts counts the digest mismatches that have made the state suspect. If it increases, data
+	// read earlier may have been wrong.
+	Doubts      uint64
 	LeasePeriod time.Duration
 }
 
-// Freshness returns that of the last Flush.
+// Freshness returns the Freshness published by the most recent Flush. It never returns nil.
 func (r *ReadView) Freshness() *Freshness {
 	if f := r.freshness.Load(); f != nil {
 		return f
@@ -28,29 +36,32 @@ func (r *ReadView) Freshness() *Freshness {
 	return &Freshness{}
 }
 
-// freshness tracks until when a node follows the cluster.
+// freshness tracks the time until which the node's state is considered current.
 type freshness struct {
-	until     core.Time
-	goal      core.Instance // what was known to be chosen at some moment
-	goalUntil core.Time     // until when the master of that moment counted
+	until       core.Time
+	target      core.Instance // commit index that must be applied before until advances
+	targetUntil core.Time     // value that until takes once target is applied
 }
 
-// observe lets the newest master that was heard count, once all that was chosen by then is applied. So a
-// node that is cut off and one that can't keep up are treated alike.
+// observe extends the freshness deadline based on a contact with the master, but only once every
+// entry that was chosen at the time of that contact has been applied. As a result, a node that
+// applies too slowly becomes stale in the same way as a partitioned node.
 func (f *freshness) observe(n *core.Node, applied core.Instance) {
-	heard := n.HeardCommit()
-	if applied < min(f.goal, heard) {
+	heard := n.HighestKnownCommit()
+	if applied < min(f.target, heard) {
 		return
 	}
-	f.until = max(f.until, f.goalUntil)
-	f.goal, f.goalUntil = heard, n.MasterUntil()
+	f.until = max(f.until, f.targetUntil)
+	f.target = heard
+	f.targetUntil = n.MasterUntil()
 	if applied >= heard {
-		f.until = max(f.until, f.goalUntil)
+		f.until = max(f.until, f.targetUntil)
 	}
 }
 
-// publishFreshness adds half a lease period to the time, in which an election ends as a rule: the
-// watchers of the other nodes need not move because the master has died.
+// publishFreshness publishes the current Freshness. It extends the deadline by half a lease period,
+// which is usually enough for an election, so that a master failure does not force the watchers on
+// other nodes to reconnect.
 func (r *Replica) publishFreshness() {
 	r.freshness.observe(r.node, r.applier.applied)
 	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Doubts: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}

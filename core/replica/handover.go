@@ -8,80 +8,83 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// handOver is an order to transfer mastership. It is retried while no successor is ready:
-// after an election, followers become ready within a few heartbeats.
+// handOver is a pending leadership transfer. It is retried while no successor is ready, because
+// followers need a few heartbeats to become ready after an election.
 type handOver struct {
-	to        core.Seat // core.NoSeat: the node that fits best
-	deadline  core.Time // no retry from this time on; 0: a single attempt
+	to        core.Seat // target node, or core.NoSeat for the most suitable one
+	deadline  core.Time // time at which retries stop, or 0 for a single attempt
 	retryAt   core.Time // time of the next attempt
 	temporary bool      // see core.HandOver
 	onDone    func(now core.Time, err error)
 }
 
-// Leads reports whether this node is the master, whether it serves yet or not.
+// Leads reports whether this node is the master, even if it is not serving requests yet.
 func (r *Replica) Leads() bool { return r.node.Role() == core.RoleMaster }
 
-// HandOver makes a master let another node lead, the named one or the one that
-// fits best; its Answer says whether it does.
+// HandOver transfers leadership to the named node, or to the most suitable node if to is empty. The
+// Response reports whether the transfer succeeded.
 func (r *Replica) HandOver(now core.Time, to string, tag any) {
 	seat := core.NoSeat
 	if to != "" {
 		seat = r.node.SeatOf(to)
 		if seat == core.NoSeat {
-			r.answer(Response{Tag: tag, Err: fmt.Errorf("no node is called %q", to)})
+			r.respond(Response{Tag: tag, Err: fmt.Errorf("unknown node %q", to)})
 			return
 		}
 	}
 	r.tryHandOver(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
-		onDone: func(_ core.Time, err error) { r.answer(Response{Tag: tag, Err: err}) }})
+		onDone: func(_ core.Time, err error) { r.respond(Response{Tag: tag, Err: err}) }})
 }
 
-// Master returns the seat of the master as far as this node knows, or core.NoSeat.
+// Master returns the peer index of the current master, or core.NoSeat if no master is known.
 func (r *Replica) Master() core.Seat { return r.node.Master() }
 
-// drop is an order to drop mastership that has been carried out, and awaits the next master.
+// drop is a DropMaster request that is waiting for the next master to start serving.
 type drop struct {
 	tag      any
-	commit   core.Instance // when this node left its ballot
+	commit   core.Instance // commit index when this node stepped down
 	deadline core.Time
 }
 
-// DropMaster makes a master hand over. If no node takes over, it steps down anyway and doesn't
-// campaign for two lease periods, since the operator wants it out of the way. The Answer comes when
-// the next master serves, so that a script's next call finds it, or a lease period after this one
-// left. On any other node it does nothing.
+// DropMaster makes this node give up leadership. It first attempts a leadership transfer. If no
+// node takes over, it steps down anyway and does not campaign for two lease periods. On a node that
+// is not the master, DropMaster succeeds without doing anything.
+//
+// The Response is delivered when the next master is serving, so that the caller's next request
+// finds a master, or at the latest one lease period after this node stepped down.
 func (r *Replica) DropMaster(now core.Time, tag any) {
 	if r.node.Role() != core.RoleMaster {
-		r.answer(Response{Tag: tag})
+		r.respond(Response{Tag: tag})
 		return
 	}
 	r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, err error) {
 		if err != nil {
 			r.step(now, core.DropMaster{})
 		}
-		r.orders.drops = append(r.orders.drops, drop{tag, r.node.Commit(), now.Add(r.cfg.Core.LeasePeriod)})
+		r.admin.drops = append(r.admin.drops, drop{tag, r.node.Commit(), now.Add(r.cfg.Core.LeasePeriod)})
 	}})
 }
 
-// answerDrops answers the drops after which a master has its grant and has got its barrier chosen.
-func (r *Replica) answerDrops(now core.Time) {
-	r.orders.drops = slices.DeleteFunc(r.orders.drops, func(d drop) bool {
+// completeDrops responds to DropMaster requests once a new master is known and has advanced the
+// commit index, or once their deadline has passed.
+func (r *Replica) completeDrops(now core.Time) {
+	r.admin.drops = slices.DeleteFunc(r.admin.drops, func(d drop) bool {
 		over := now >= d.deadline || r.node.Master() != core.NoSeat && r.node.Commit() > d.commit
 		if over {
-			r.answer(Response{Tag: d.tag})
+			r.respond(Response{Tag: d.tag})
 		}
 		return over
 	})
 }
 
-// handOverTimeout is for how long a hand-over is tried.
+// handOverTimeout returns how long a leadership transfer is retried.
 func (r *Replica) handOverTimeout() time.Duration { return r.cfg.Core.LeasePeriod / 2 }
 
 func (r *Replica) tryHandOver(now core.Time, h *handOver) {
-	r.step(now, core.HandOver{To: h.to, RequestID: r.registerOrder(h), Temporary: h.temporary})
+	r.step(now, core.HandOver{To: h.to, RequestID: r.registerRequest(h), Temporary: h.temporary})
 }
 
-// onHandOverOutcome ends the hand-over, or schedules another attempt.
+// onHandOverOutcome completes a leadership transfer or schedules another attempt.
 func (r *Replica) onHandOverOutcome(now core.Time, h *handOver, err error) {
 	again := now.Add(r.handOverTimeout() / 25)
 	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || r.node.Role() != core.RoleMaster {
@@ -89,11 +92,11 @@ func (r *Replica) onHandOverOutcome(now core.Time, h *handOver, err error) {
 		return
 	}
 	h.retryAt = again
-	r.orders.handOvers = append(r.orders.handOvers, h)
+	r.admin.handOvers = append(r.admin.handOvers, h)
 }
 
-// handOverIfCongested hands mastership over once the node has been congested for a lease
-// period: another node's disk may be faster.
+// handOverIfCongested attempts a leadership transfer once the master's log writes have been
+// backlogged for a full lease period, because another node may have a faster disk.
 func (r *Replica) handOverIfCongested(now core.Time) {
 	switch {
 	case !r.congested() || r.node.Role() != core.RoleMaster:
@@ -106,7 +109,8 @@ func (r *Replica) handOverIfCongested(now core.Time) {
 	}
 }
 
-// congestionDue is when handOverIfCongested has something to do.
+// congestionDue returns the time at which a congested master should transfer leadership, or
+// core.Never.
 func (r *Replica) congestionDue() core.Time {
 	if r.congestedSince == core.Never {
 		return core.Never
@@ -114,26 +118,27 @@ func (r *Replica) congestionDue() core.Time {
 	return r.congestedSince.Add(r.cfg.Core.LeasePeriod)
 }
 
-// tickHandOvers starts the attempts that are due.
+// tickHandOvers starts the leadership transfer attempts that are due and completes DropMaster
+// requests.
 func (r *Replica) tickHandOvers(now core.Time) {
 	r.handOverIfCongested(now)
-	due := slices.Clone(r.orders.handOvers)
-	r.orders.handOvers = slices.DeleteFunc(r.orders.handOvers, func(h *handOver) bool { return now >= h.retryAt })
+	due := slices.Clone(r.admin.handOvers)
+	r.admin.handOvers = slices.DeleteFunc(r.admin.handOvers, func(h *handOver) bool { return now >= h.retryAt })
 	for _, h := range due {
 		if now >= h.retryAt {
 			r.tryHandOver(now, h)
 		}
 	}
-	r.answerDrops(now)
+	r.completeDrops(now)
 }
 
-// handOversDue is when tickHandOvers has something to do.
+// handOversDue returns the time at which tickHandOvers must run next, or core.Never.
 func (r *Replica) handOversDue() core.Time {
 	wake := r.congestionDue()
-	for _, h := range r.orders.handOvers {
+	for _, h := range r.admin.handOvers {
 		wake = min(wake, h.retryAt)
 	}
-	for _, d := range r.orders.drops {
+	for _, d := range r.admin.drops {
 		wake = min(wake, d.deadline)
 	}
 	return wake

@@ -10,46 +10,56 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// chunkWait is the first timeout for a chunk (a fifth of a lease period, if that is shorter),
-// and minChunkTries the number of requests before another peer is tried. The timeout doubles
-// with each request: the chunk may be one large value on a slow link, where every needless
-// request queues another copy. Once all peers have timed out, each gets one more request, and
-// so twice the time.
+// chunkWait is the initial timeout of a chunk request, unless a fifth of the lease period is
+// shorter. minChunkTries is the number of attempts before another peer is tried.
+//
+// The timeout doubles with each attempt, because the chunk may be a single large value on a slow
+// link, where each unnecessary retry queues another copy. Once all peers have timed out, each peer
+// gets one additional attempt, which doubles its total time.
 const (
 	chunkWait     = time.Second
 	minChunkTries = 4
 )
 
-// installer fetches a snapshot chunk by chunk while the state machine keeps running. After the
-// last chunk it lets the running jobs drain and switches over. The order on disk is: temporary
-// file, verify, sync, rename, directory sync, a new segment of the log; only then may old
-// segments be removed.
+// installer fetches a snapshot in chunks while the state machine keeps running. After the last
+// chunk, it waits for running jobs to finish and switches to the snapshot:
 //
 //	idle -> fetching -> (last chunk) -> quiescing -> finishing -> idle
 //
-// Imported chunks stay when a source is lost. The next source continues behind them if it has
-// a snapshot of the same instance.
+// On disk, it writes a temporary file, verifies, syncs and renames the file, syncs the directory,
+// and starts a new log segment. Old segments may be removed only after all of these steps.
+//
+// Imported chunks are kept when a source fails. The transfer resumes from the next source if that
+// source has a snapshot of the same instance.
 type installer struct {
-	phase          installPhase
-	source         core.Seat     // the peer that is asked for chunks
-	instance       core.Instance // of the snapshot; 0: the source's newest
-	askedForNewest bool          // if the source answers Gone now, it has no other snapshot
-	incoming       core.Import   // the chunks imported so far; never nil from installQuiescing on
-	busy           bool          // an import job is running
-	awaitingChunk  bool          // a request is unanswered; only in installFetching, and never while busy
-	retryAt        core.Time     // when that request times out; Never unless awaitingChunk
-	tries          int           // how many requests for the next chunk have timed out
-	silentSources  int           // how many sources timed out since the last snapshot was installed
-	sourceSince    core.Time     // when the present source was first asked
-	wastedWait     time.Duration // time since sourceSince spent on requests that timed out
-	firstRequestAt core.Time     // when the next chunk was first requested
-	lastRequestAt  core.Time     // when it was last requested
-	expectedWait   time.Duration // twice the time that the previous chunk took; 0: none came yet
+	phase    installPhase
+	source   core.Seat     // peer from which chunks are requested
+	instance core.Instance // snapshot instance to request, or 0 for the newest
+	// askedForNewest is true if the source was asked for its newest snapshot. A Gone response then
+	// means that the source has no usable snapshot.
+	askedForNewest bool
+	// incoming holds the chunks imported so far. It is never nil in the quiescing and finishing
+	// phases.
+	incoming core.Import
+	busy     bool // true while an import job is running
+	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
+	// fetching phase and never while an import job is running.
+	awaitingChunk  bool
+	retryAt        core.Time     // timeout of the outstanding request, or core.Never
+	tries          int           // number of timed-out requests for the next chunk
+	silentSources  int           // number of sources that timed out since the last install
+	sourceSince    core.Time     // time of the first request to the current source
+	wastedWait     time.Duration // time lost to timeouts with the current source
+	firstRequestAt core.Time     // time of the first request for the next chunk
+	lastRequestAt  core.Time     // time of the most recent chunk request
+	expectedWait   time.Duration // twice the latency of the previous chunk, or 0 if none
 	chunks         uint64
-	completed      uint64        // snapshots installed
-	logBase        core.Instance // the log has yet to begin a segment above this instance; 0: nothing to do
-	setting        []byte        // the cluster's encoded setting as of logBase
-	lastError      string        // why the last attempt was abandoned
+	completed      uint64 // number of snapshots installed
+	// logBase is the instance of an installed snapshot after which the log still has to start a new
+	// segment, or 0 if no such work is pending.
+	logBase   core.Instance
+	setting   []byte // encoded cluster setting as of logBase
+	lastError string // reason why the last attempt was abandoned
 }
 
 type installPhase uint8
@@ -57,20 +67,20 @@ type installPhase uint8
 const (
 	installIdle installPhase = iota
 	installFetching
-	installQuiescing // all chunks are imported; the running jobs drain
-	installFinishing // the file is put in place
+	installQuiescing // all chunks are imported, waiting for running jobs
+	installFinishing // verifying the file and renaming it into place
 )
 
 func (in *installer) check() {
 	if in.awaitingChunk && (in.phase != installFetching || in.busy) {
-		assertf("a chunk is awaited in phase %d, import job running: %t", in.phase, in.busy)
+		assertf("unexpected outstanding chunk request in install phase %d (import job running: %t)", in.phase, in.busy)
 	}
 	if in.phase >= installQuiescing && in.incoming == nil {
-		assertf("install phase %d without a snapshot", in.phase)
+		assertf("no snapshot is being imported in install phase %d", in.phase)
 	}
 }
 
-// onInstall begins to fetch a snapshot from the source that the node has picked.
+// onInstall starts fetching a snapshot from the source selected by the Node.
 func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
 	if in.phase != installIdle || in.busy || r.stopping.begun {
@@ -90,7 +100,7 @@ func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	r.requestChunk(now)
 }
 
-// requestChunk asks the source for the chunk that follows those imported so far.
+// requestChunk requests the next chunk from the source and sets its timeout.
 func (r *Replica) requestChunk(now core.Time) {
 	in := &r.installer
 	m := &core.SnapshotFetch{Instance: in.instance, Begin: true}
@@ -104,22 +114,23 @@ func (r *Replica) requestChunk(now core.Time) {
 	}
 	first := r.firstChunkWait()
 	wait := max(first<<in.tries, min(in.expectedWait, first<<(r.chunkTries()-1)))
-	in.awaitingChunk, in.retryAt = true, min(now.Add(wait), r.sourceDeadline())
+	in.awaitingChunk = true
+	in.retryAt = min(now.Add(wait), r.sourceDeadline())
 	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
 }
 
 func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.cfg.Core.LeasePeriod/5) }
 
-// chunkTries is the maximum number of requests to one source for one chunk.
+// chunkTries returns the maximum number of times that a chunk is requested from one source.
 func (r *Replica) chunkTries() int {
 	return minChunkTries + min(r.silentRounds(), 1)
 }
 
-// silentRounds is how often all possible sources have timed out since the last snapshot was
-// installed. Timeouts grow only after a whole round: until then dead peers explain the silence
-// as well as slow links do.
+// silentRounds returns how many times all possible sources have timed out since the last snapshot
+// was installed. Timeouts are extended only after a full round, because until then the cause is as
+// likely to be a dead peer as a slow link.
 func (r *Replica) silentRounds() int {
-	peers := 0 // learners are asked for nothing
+	peers := 0 // learners are never used as sources
 	for _, seat := range r.node.Voters() {
 		if seat != r.cfg.Core.Self {
 			peers++
@@ -128,7 +139,7 @@ func (r *Replica) silentRounds() int {
 	return r.installer.silentSources / max(peers, 1)
 }
 
-// chunkTimeoutDue is when the unanswered request for a chunk times out.
+// chunkTimeoutDue returns the time at which the outstanding chunk request times out, or core.Never.
 func (r *Replica) chunkTimeoutDue() core.Time {
 	if !r.installer.awaitingChunk {
 		return core.Never
@@ -136,14 +147,16 @@ func (r *Replica) chunkTimeoutDue() core.Time {
 	return r.installer.retryAt
 }
 
-// sourceDeadline is when the source is abandoned if the awaited chunk has not arrived.
+// sourceDeadline returns the time at which the current source is abandoned if the requested chunk
+// has not arrived.
 func (r *Replica) sourceDeadline() core.Time {
 	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
 }
 
-// leaderlessDue is when a silent source is abandoned because the cluster has no master. A node
-// doesn't campaign while it installs a snapshot. Without this limit, all electable nodes could
-// wait for a source whose small messages arrive and whose chunks don't.
+// leaderlessDue returns the time at which an unresponsive source is abandoned because the cluster
+// has no master. A node does not campaign while it is installing a snapshot. Without this deadline,
+// every electable node could be stuck waiting for a source whose small messages arrive but whose
+// chunks are lost.
 func (r *Replica) leaderlessDue() core.Time {
 	in := &r.installer
 	if in.phase != installFetching || !in.awaitingChunk {
@@ -152,16 +165,17 @@ func (r *Replica) leaderlessDue() core.Time {
 	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
 }
 
-// sourceTooLossy reports whether at least half of the time with this source went into
-// timeouts. Such a link delivers every chunk in the end, but another peer's may be sound. The
-// tolerated time doubles with each round, since all links may be that bad.
+// sourceTooLossy reports whether at least half of the time spent on the current source was lost to
+// timeouts. Such a link eventually delivers every chunk, but another peer may have a better link.
+// The tolerated delay doubles with each round of sources, because all links may be equally bad.
 func (r *Replica) sourceTooLossy(now core.Time) bool {
 	in := &r.installer
 	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
 	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
 }
 
-// onSnapshotChunk starts to import the awaited chunk, and ignores any other.
+// onSnapshotChunk starts importing a chunk if it matches the outstanding request. Other chunks are
+// ignored.
 func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	in := &r.installer
 	m := env.Msg.(*core.SnapshotChunk)
@@ -170,8 +184,8 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	}
 	if m.Gone {
 		r.abortImport()
-		if in.askedForNewest { // its snapshot may have a damaged page: try another peer
-			r.abandonInstall(now, "the peer has no snapshot that it can read")
+		if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
+			r.abandonInstall(now, "the peer has no readable snapshot")
 			return
 		}
 		in.instance = 0
@@ -184,7 +198,7 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	}
 	after, begin := in.incoming.After()
 	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
-		return // an answer to an earlier request
+		return // stale response to an earlier request
 	}
 	in.awaitingChunk = false
 	in.busy = true
@@ -195,16 +209,17 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
 }
 
-// beginImport opens an import for the first chunk of a snapshot. If the snapshot is of no use,
-// it abandons the attempt and returns false.
+// beginImport starts an import when the first chunk of a snapshot arrives. If the snapshot cannot
+// be used, it abandons the attempt and returns false.
 func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	in := &r.installer
 	if m.Instance <= r.applier.applied && !r.rebuilding || !m.Begin {
-		r.abandonInstall(now, "the peer's snapshot is not newer")
+		r.abandonInstall(now, "the peer's snapshot is not newer than the local state")
 		return false
 	}
-	if m.Instance+1 < r.log.Stats().Base { // the store that was set aside had a newer checkpoint than the peer has
-		r.abandonInstall(now, "the peer's snapshot ends before the log begins")
+	// This can happen if the discarded local store had a newer checkpoint than the peer has.
+	if m.Instance+1 < r.log.Stats().Base {
+		r.abandonInstall(now, "the peer's snapshot ends before the start of the local log")
 		return false
 	}
 	imp, err := r.sm.Import(m.Manifest)
@@ -233,8 +248,8 @@ func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 	}
 }
 
-// abandonInstall ends the attempt with the present source. Imported chunks stay for the next
-// attempt.
+// abandonInstall stops fetching from the current source. Chunks that were already imported are kept
+// for the next attempt.
 func (r *Replica) abandonInstall(now core.Time, why string) {
 	in := &r.installer
 	in.phase = installIdle
@@ -252,15 +267,15 @@ func (r *Replica) abortImport() {
 	}
 }
 
-// tickInstall discards an obsolete import, handles timeouts, and installs a complete snapshot
-// once the running jobs have ended.
+// tickInstall discards an obsolete import, handles timeouts, and installs a complete snapshot once
+// all running jobs have finished.
 func (r *Replica) tickInstall(now core.Time) {
 	in := &r.installer
 	switch {
 	case in.phase == installIdle && in.incoming != nil && in.incoming.Instance() <= r.applier.applied && !r.rebuilding:
-		r.abortImport() // catch-up by log has overtaken the snapshot
+		r.abortImport() // the node has already caught up past the snapshot
 	case now >= r.leaderlessDue():
-		r.abandonInstall(now, "nobody leads, and the peer is silent")
+		r.abandonInstall(now, "the cluster has no master and the peer is not responding")
 	case now >= r.chunkTimeoutDue():
 		r.onChunkTimeout(now)
 	case in.phase == installQuiescing && r.idle():
@@ -268,26 +283,26 @@ func (r *Replica) tickInstall(now core.Time) {
 	}
 }
 
-// onChunkTimeout requests the chunk again, or abandons its source.
+// onChunkTimeout retries the chunk request or abandons the source.
 func (r *Replica) onChunkTimeout(now core.Time) {
 	in := &r.installer
 	in.tries++
 	in.wastedWait += now.Sub(in.lastRequestAt)
 	if now >= r.sourceDeadline() || r.sourceTooLossy(now) {
 		in.silentSources++
-		r.abandonInstall(now, fmt.Sprintf("no answer from %s", r.node.NameOf(in.source)))
+		r.abandonInstall(now, fmt.Sprintf("no response from %s", r.node.NameOf(in.source)))
 		return
 	}
 	r.requestChunk(now)
 }
 
-// startInstall starts the job that puts the complete snapshot in place, where a restart finds
-// it.
+// startInstall starts the job that verifies the complete snapshot and durably replaces the store
+// file with it.
 func (r *Replica) startInstall(now core.Time) {
 	in := &r.installer
 	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {
 		r.abortImport()
-		r.abandonInstall(now, "the log was faster")
+		r.abandonInstall(now, "the node caught up from the log before the snapshot was complete")
 		return
 	}
 	in.phase = installFinishing
@@ -296,8 +311,8 @@ func (r *Replica) startInstall(now core.Time) {
 	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
 }
 
-// finishInstall switches to the snapshot: first the state machine, then the node. The log
-// follows in startLogInstall.
+// finishInstall switches the state machine and then the Node to the installed snapshot. The log is
+// updated later by startLogInstall.
 func (r *Replica) finishInstall(now core.Time, err error) {
 	in := &r.installer
 	in.busy = false
@@ -307,13 +322,14 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 		r.abandonInstall(now, err.Error())
 		return
 	case err != nil:
-		// The rename may have happened, and then the open store is an unlinked file.
-		r.output.Fatal = fmt.Errorf("the snapshot could not be put in place, so this node stops: %w", err)
+		// The node cannot continue, because the rename may have succeeded, in which case the open
+		// store file has been unlinked.
+		r.output.Fatal = fmt.Errorf("stopping because the snapshot could not be installed: %w", err)
 		return
 	}
-	r.publishView(nil, 0) // a view on the old state would keep its file
+	r.publishView(nil, 0) // an open view would keep the old store file alive
 	if err := r.sm.Adopt(in.incoming); err != nil {
-		r.output.Fatal = fmt.Errorf("the installed snapshot can't be opened: %w", err)
+		r.output.Fatal = fmt.Errorf("cannot open the installed snapshot: %w", err)
 		return
 	}
 	through := in.incoming.Instance()
@@ -323,10 +339,10 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	in.lastError = ""
 	in.completed++
 	in.silentSources = 0
-	// the snapshot has replaced any diverged store
+	// The snapshot has replaced any diverged state.
 	r.rebuilding = false
 	r.resetLabel = ""
-	clear(r.upkeep.fed) // earlier feeds no longer pin the log
+	clear(r.maintenance.fed) // stop retaining the log for lagging peers
 	r.applier.applied = through
 	r.failCovered(through)
 	r.checkpointer.immutable = 0
@@ -334,12 +350,13 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.checkpointer.mayHaveWork = true
 	r.checkpointer.newest, _ = r.sm.Checkpoints()
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
-	in.logBase, in.setting = through, r.sm.Setting()
-	r.noteApplied(now) // the old state may have been full, or dirty
+	in.logBase = through
+	in.setting = r.sm.Setting()
+	r.noteApplied(now) // refresh the flags derived from the old state
 }
 
-// startLogInstall begins the segment above the snapshot. Nothing else syncs the
-// log meanwhile.
+// startLogInstall starts the job that creates the first log segment after an installed snapshot. No
+// other log sync runs until the job finishes.
 func (r *Replica) startLogInstall() {
 	r.syncing = true
 	j := r.log.NextInstall(r.installer.logBase, r.installer.setting)
@@ -354,11 +371,11 @@ func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
 		return
 	}
 	if err != nil {
-		r.output.Fatal = fmt.Errorf("the log could not begin above the snapshot, so this node stops: %w", err)
+		r.output.Fatal = fmt.Errorf("stopping because a new log segment could not be started after the snapshot: %w", err)
 		return
 	}
 	r.space.full = false
 	r.installer.logBase = 0
-	r.upkeep.scheduleSoon(now)
+	r.maintenance.scheduleSoon(now)
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
 }

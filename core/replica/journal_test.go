@@ -15,7 +15,7 @@ import (
 // two files that take turns.
 type journal struct {
 	chores int // slices that change nothing
-	parts  int // slices of the next checkpoint before the one that writes; each makes room
+	parts  int // slices of the next checkpoint before the one that writes; each frees memory
 	d      disk.Disk
 	freeze int // updates between freeze points; 0: none
 	needs  int64
@@ -341,12 +341,12 @@ func (j *journal) Reset(label string) error {
 
 func (j *journal) Close() error { return nil }
 
-func (*journal) LeaderTasks() core.LeaderTasks { return noDuties{} }
+func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 
-type noDuties struct{}
+type noLeaderTasks struct{}
 
-func (noDuties) Observe(core.Time)                 {}
-func (noDuties) Lead(core.Time, core.Ballot)       {}
-func (noDuties) Due() core.Time                    { return core.Never }
-func (noDuties) Updates(core.Time) [][]byte        { return nil }
-func (noDuties) Answer(core.Time, any) (any, bool) { return nil, true }
+func (noLeaderTasks) Observe(core.Time)                 {}
+func (noLeaderTasks) Lead(core.Time, core.Ballot)       {}
+func (noLeaderTasks) Due() core.Time                    { return core.Never }
+func (noLeaderTasks) Updates(core.Time) [][]byte        { return nil }
+func (noLeaderTasks) Answer(core.Time, any) (any, bool) { return nil, true }

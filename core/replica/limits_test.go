@@ -77,7 +77,7 @@ func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
 	require.Len(t, r.queue.requests, 1)
 }
 
-// There may be no room since the memory is full, the disk behind, or the lines are slow.
+// There may be no capacity because the memory is full, the disk behind, or the lines are slow.
 func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -134,9 +134,9 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	require.Empty(t, r.localReads)
 	require.Contains(t, r.waitingFor(), "no majority agrees")
 	r.verdict = core.VerdictDiverged
-	require.Contains(t, r.waitingFor(), "set aside")
+	require.Contains(t, r.waitingFor(), "moved aside")
 	r.verdict, r.rebuilding = core.VerdictNone, true
-	require.Contains(t, r.waitingFor(), "a snapshot must come")
+	require.Contains(t, r.waitingFor(), "waiting for a snapshot")
 }
 
 // A stop is answered once, and a second request needn't wait for it.
@@ -176,7 +176,7 @@ func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
 	require.Equal(t, b.nodes[m].applier.applied, r.Applied())
 }
 
-// Room for a new snapshot is made of the one that was left alone the longest, unless
+// The least recently used export is closed to open a new snapshot, unless
 // all are being read.
 func TestExports_TheLeastRecentlyUsedIsClosedForANewOne(t *testing.T) {
 	now := core.Time(100 * chunkWait)
@@ -247,7 +247,7 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	for _, round := range []uint64{4, 5} {
 		r.proposals.byID[1] = &proposal{tags: []any{"a"}}
 		r.proposals.assignInstance(proposed)
-		r.answerProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
+		r.respondToProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
 		got := r.output.Responses[len(r.output.Responses)-1]
 		require.Equal(t, round == 4, got.Err == nil, "%v", got)
 		require.Empty(t, r.proposals.byInstance)
@@ -269,7 +269,7 @@ func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	require.Equal(t, installIdle, r.installer.phase)
 }
 
-// Nobody else may have the rest of it: the next source begins anew.
+// Nobody else may have the rest of it: the next source starts from the beginning.
 func TestReplica_APartialImportIsDiscardedWhenItsSnapshotIsGone(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()

@@ -2,34 +2,40 @@ package replica
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// What catching up costs, in bytes of log to replay.
+// These constants estimate the cost of catching up, measured in bytes of log replay.
 const (
-	// minSkippedBytes is about a second of replay. For less a peer had better keep its log, and
-	// the history of its watchers.
+	// minSkippedBytes is the default for Config.MinSkippedBytes and corresponds to about one second
+	// of replay. A smaller saving does not justify a snapshot, which discards the peer's log and
+	// the change history that its watchers use.
 	minSkippedBytes = 32 << 20
-	// entryCost is what an entry costs beside its value.
+	// entryCost is the fixed cost of replaying an entry, in addition to the size of its value.
 	entryCost = 256
-	// snapshotSpeedup is how many bytes of a store are installed in the time of one byte of log: they
-	// come in order, and are written once. Measured is about 3; where the network is the limit it is 1.
+	// snapshotSpeedup is how much faster, per byte, installing a snapshot is than replaying the
+	// log. Snapshot data arrives sorted and is written only once. The measured ratio is about 3,
+	// and it drops to 1 when the network is the bottleneck.
 	snapshotSpeedup = 2
 )
 
-// offer is the snapshot that a peer was offered in its present catch-up; zero: none. It gets only one
-// that it doesn't need. Otherwise a peer that can't take it (its disk is too small for two stores, a page of
-// the snapshot is damaged) would never get the log, and one behind a slow link might take one snapshot
-// after the other.
+// offer records the snapshot offered to a peer during its current catch-up. The zero value means
+// that none was offered.
+//
+// A peer that could catch up from the log is offered a snapshot only once. Otherwise a peer that
+// cannot install the snapshot (for example, because its disk is too small for two store files or
+// the snapshot is corrupt) would never receive the log, and a peer on a slow link might fetch one
+// snapshot after another.
 type offer struct {
 	to      core.Incarnation
-	through core.Instance // the end of that snapshot, or of the entries that were sent since
+	through core.Instance // last instance of the snapshot or of the entries sent since
 }
 
-// continuedBy reports whether a request belongs to the same catch-up.
+// continuedBy reports whether a request for entries belongs to the catch-up in which this offer was
+// made.
 func (o *offer) continuedBy(feed core.Feed) bool {
 	return o.through != 0 && o.to == feed.Envelope.ToInc && feed.From <= o.through+1
 }
 
-// snapshotIsFaster reports whether a peer should be offered the newest checkpoint in place of next, the
-// first of the entries that it has asked for.
+// snapshotIsFaster reports whether a peer would catch up faster by installing the newest checkpoint
+// than by replaying the log. next holds the first of the entries that the peer requested.
 func (r *Replica) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := r.sm.Checkpoints()
 	if len(next) == 0 || feed.From > newest || feed.Through < newest || r.feeder.offers[feed.Envelope.To].continuedBy(feed) {
@@ -39,8 +45,9 @@ func (r *Replica) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	return skipped >= r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > r.sm.CheckpointBytes()
 }
 
-// replayCost estimates what the entries from the first of a sample through last cost. The sample may be
-// of unusually large entries, and the segments are mostly padding if entries are small: the lower figure counts.
+// replayCost estimates the cost of replaying the log from the first entry of sample through last.
+// It uses the lower of two size estimates, because each can be too high: the sample may contain
+// unusually large entries, and the segments on disk are mostly padding when entries are small.
 func (r *Replica) replayCost(sample []core.Entry, last core.Instance) int64 {
 	var bytes int64
 	for k := range sample {
@@ -51,7 +58,8 @@ func (r *Replica) replayCost(sample []core.Entry, last core.Instance) int64 {
 	return count*entryCost + min(count*(bytes/int64(len(sample))), r.log.BytesOf(first, last))
 }
 
-// noteSent follows a peer that catches up by log after an offer, until no checkpoint is ahead of it.
+// noteSent tracks a peer that is catching up from the log after being offered a snapshot. It clears
+// the offer once the peer has reached the newest checkpoint.
 func (r *Replica) noteSent(feed core.Feed, entries []core.Entry) {
 	o := &r.feeder.offers[feed.Envelope.To]
 	if len(entries) == 0 || !o.continuedBy(feed) {

@@ -12,62 +12,65 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Config is what Open needs. Core.Incarnation, NewCluster, ProcessID and Functions are filled in
-// by Open, from the directory, from Rand and from the state machine.
+// Config holds the settings of a Replica. Open fills in Core.Incarnation from the log directory,
+// Core.NewCluster and Core.ProcessID from Rand if they are zero, and Core.Functions from the state
+// machine.
 type Config struct {
 	Core           core.Config
-	Dir            string // of the TLog, on the Disk
-	TLogMaxSize    int64  // a segment is rolled at this size; 0: 64 MiB
-	TLogMaxEntries int    // or at this many entries; 0: no such rule
-	Preallocate    int64  // zero-fill segments ahead in steps of this size; 0: off
-	LogCacheBytes  int64  // newest log entries kept in memory; 0: 64 MiB
-	BatchBytes     int    // approximate limit of one write to the log; 0: 8 MiB
-	Compress       bool   // compress older segments
-	Reserve        int64  // bytes of the log's reserve for a full disk; 0: none
-	// ReadOnly refuses every update of a client.
+	Dir            string // TLog directory, relative to the root of the Disk
+	TLogMaxSize    int64  // maximum segment size in bytes (default 64 MiB)
+	TLogMaxEntries int    // maximum entries per segment, or 0 for no limit
+	Preallocate    int64  // segment preallocation step in bytes, or 0 to disable
+	LogCacheBytes  int64  // size of the cache of recent entries (default 64 MiB)
+	BatchBytes     int    // approximate size limit of one log write (default 8 MiB)
+	Compress       bool   // whether to compress older segments
+	Reserve        int64  // bytes reserved for the log in case the disk fills up
+	// ReadOnly makes the Replica reject all client updates with ErrReadOnly.
 	ReadOnly bool
-	// Retention is how much of the log stays below what a restart needs, so that an
-	// absent peer catches up by log.
+	// Retention specifies how much log to keep in addition to the entries needed for a restart, so
+	// that a peer that was offline can catch up without a snapshot.
 	Retention tlog.Retention
-	// FeedHold is how long the log is kept for a peer after it was last sent entries, up to
-	// feedHoldBytes; 0: one minute.
+	// FeedHold is how long log entries are retained for a lagging peer after it was last sent
+	// entries. At most feedHoldBytes beyond Retention are kept for this purpose. The default is one
+	// minute.
 	FeedHold time.Duration
-	// ChunkBytes is about the size of a chunk of a snapshot; 0: 1 MiB.
+	// ChunkBytes is the approximate size of a snapshot chunk. The default is 1 MiB.
 	ChunkBytes int
-	// MinSkippedBytes is how much replay of the log a snapshot must spare a peer that could do
-	// without it; 0: 32 MiB.
+	// MinSkippedBytes is the minimum amount of log replay that a snapshot must save before it is
+	// offered to a peer that could also catch up from the log. The default is 32 MiB.
 	MinSkippedBytes int64
-	// CheckpointPeriod is the longest time that a change waits for a freeze point; 0:
-	// DefaultCheckpointPeriod.
+	// CheckpointPeriod is the maximum time that a change waits before the master triggers a
+	// checkpoint. The default is DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
 	Limits           Limits
 	Rand             func([]byte)
-	// Trace receives the spec actions of every Step. It may be nil.
+	// Trace, if not nil, is called for each action of the TLA+ specification that the Node
+	// performs.
 	Trace func(now core.Time, e core.Event)
 }
 
-// Defaults of Config.
+// These are the default values of the Config fields.
 const (
 	DefaultTLogMaxSize      = tlog.DefaultTLogMaxSize
 	DefaultCheckpointPeriod = 30 * time.Second
 	DefaultRetentionBytes   = 1 << 30
 )
 
-// Limits bound what waits in a Replica; beyond them a client hears ErrBusy.
+// Limits bounds the queues of a Replica. Requests that exceed a limit fail with ErrBusy.
 type Limits struct {
-	Updates int // queued updates; 0: MaxQueuedUpdates
-	Bytes   int // total size of the queued updates; 0: MaxQueuedBytes
-	Reads   int // waiting reads, linearizable and local each; 0: MaxWaitingReads
-	Log     int // bytes of memory that wait for the log's disk; 0: MaxUnwrittenBytes
+	Updates int // number of queued updates (default MaxQueuedUpdates)
+	Bytes   int // total size of queued updates (default MaxQueuedBytes)
+	Reads   int // number of waiting reads of each kind (default MaxWaitingReads)
+	Log     int // bytes waiting to be written to the log (default MaxUnwrittenBytes)
 }
 
-// The defaults of Limits.
+// These are the default values of the Limits fields.
 const (
 	MaxQueuedUpdates = 64 << 10
 	MaxQueuedBytes   = 256 << 20
 	MaxWaitingReads  = 64 << 10
-	// MaxUnwrittenBytes is far above the limit of undecided values. It is the only bound on
-	// entries that the other nodes choose while this node's disk lags.
+	// MaxUnwrittenBytes is much higher than the limit on undecided values. It is the only bound on
+	// the memory used by entries that the other nodes choose while this node's disk is lagging.
 	MaxUnwrittenBytes = 256 << 20
 )
 
@@ -78,7 +81,6 @@ func (l *Limits) setDefaults() {
 	l.Log = cmp.Or(l.Log, MaxUnwrittenBytes)
 }
 
-// setDefaults fills in defaults.
 func (c *Config) setDefaults() {
 	c.TLogMaxSize = cmp.Or(c.TLogMaxSize, DefaultTLogMaxSize)
 	c.FeedHold = cmp.Or(c.FeedHold, feedHold)
@@ -95,8 +97,8 @@ func (c *Config) nodeName() string {
 	return ""
 }
 
-// Open recovers the log in cfg.Dir, restores the node and starts nothing: the
-// first Flush says what to do. It reads and writes d before it returns.
+// Open recovers the log in cfg.Dir and returns a Replica. It performs blocking I/O on d but starts
+// no background work. The first Flush returns the initial jobs and messages.
 func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, error) {
 	cfg.setDefaults()
 	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
@@ -117,34 +119,34 @@ func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, er
 	return r, nil
 }
 
-// keepStore decides whether a store that belongs to another log directory may be used with a
-// log of this cluster (zero: a new log). A node without peers would wait for ever to be
-// readmitted, so it fails at once and says why.
+// keepStore returns an error if a store file that belongs to another log directory cannot be used
+// with a log of the given cluster. The cluster is zero for a new log. A single-node cluster with a
+// new log is rejected immediately, because the node would wait forever for a peer to readmit it.
 func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 	if err := sm.Keep(cluster); err != nil {
 		return err
 	}
-	setting, _ := core.DecodeSetting(sm.Setting()) // one that can't be read names no voters
+	setting, _ := core.DecodeSetting(sm.Setting()) // an undecodable setting has no voters
 	if !cluster.IsZero() || len(c.Core.Seats) > 1 || len(setting.Members.Voters) > 1 {
 		return nil
 	}
-	return fmt.Errorf("%w (T101): the store belongs to another log directory, %v, and a cluster of one has no other copy of that log; "+
-		"mount its disk, or point tlog_dir at it, or, if it is lost, move the store away, start the node, and load the store's entries (arakoon load FILE)",
+	return fmt.Errorf("%w (T101): the store belongs to another log directory (%v), and a single-node cluster has no other copy of that log. "+
+		"Mount the log's disk or point tlog_dir at it. If the log is lost, move the store file away, start the node, and load the store's entries (arakoon load FILE)",
 		tlog.ErrForeign, sm.Owner())
 }
 
-// ErrConfiguration means that the configuration is invalid, or does not fit this log.
-var ErrConfiguration = errors.New("the log does not fit the configuration")
+// ErrConfiguration is returned by Open if the configuration is invalid or does not match the log.
+var ErrConfiguration = errors.New("the log does not match the configuration")
 
 // restore builds the Replica and its node from the recovered log and the state machine.
 func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tlog.Opened, now core.Time) (*Replica, error) {
 	if err := sm.Bind(opened.Incarnation); err != nil {
 		return nil, err
 	}
-	if opened.Ahead {
+	if opened.CheckpointAhead {
 		newest, _ := sm.Checkpoints()
-		return nil, fmt.Errorf("%w: the store has instance %d and the log ends at %d, so it was lost or replaced and this node must not vote; "+
-			"move the node's whole directory away and start it as a new one", tlog.ErrMissing, newest, opened.Last)
+		return nil, fmt.Errorf("%w: the store is at instance %d but the log ends at %d, so the log was lost or replaced and this node must not vote. "+
+			"Move the node's entire directory away and start it as a new node", tlog.ErrMissing, newest, opened.Last)
 	}
 	cfg.Core.Incarnation = opened.Incarnation
 	if cfg.Core.ProcessID == 0 {
@@ -157,7 +159,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
-	opened.Restored.Joins = opened.Kept
+	opened.Restored.Joins = opened.StoreKept
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
@@ -165,39 +167,40 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
 		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
 	r.proposals.init()
-	r.duties.LeaderTasks = sm.LeaderTasks()
-	r.duties.observeApplied(now)
+	r.leaderTasks.LeaderTasks = sm.LeaderTasks()
+	r.leaderTasks.observeApplied(now)
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied()}
 	r.checkpointer.init(sm, now)
 	r.updatePeers()
-	r.upkeep.dueAt = now
+	r.maintenance.dueAt = now
 	r.space.checkAt = now
 	r.installer.retryAt = core.Never
 	r.congestedSince = core.Never
 	r.leaseReadsSince = core.Never
-	r.orders.byID = map[core.RequestID]any{}
+	r.admin.byID = map[core.RequestID]any{}
 	r.replay = replay{from: sm.Applied(), through: node.Commit()}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {
-		r.recovery = append(r.recovery, fmt.Sprintf("the store has instance %d and the log begins at %d: a snapshot must come", sm.Applied(), opened.Base))
+		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
 		r.rebuild(now)
 	}
 	r.publish()
 	return r, nil
 }
 
-// replay is the range of instances that this start has to apply again: above from, up to
-// through.
+// replay is the range (from, through] of instances that must be reapplied after startup.
 type replay struct{ from, through core.Instance }
 
-// Recovery tells what opening the log found and did, for the node's own log.
+// Recovery returns human-readable notes on the findings and repairs made while opening the log. The
+// host should log them.
 func (r *Replica) Recovery() []string { return r.recovery }
 
-// Restarted returns trace events for the state that the node found in its log. Call it right
-// after Open.
+// Restarted returns trace events that describe the state recovered from the log. It must be called
+// immediately after Open.
 func (r *Replica) Restarted() []core.Event { return r.node.Restarted() }
 
-// Close closes the log and the store. No job may be running. It syncs nothing, since all that
-// was promised is durable already. Calling Stop first shortens the replay of the next start.
+// Close closes the log and the state machine. It must not be called while a job is running. Close
+// does not sync, because all acknowledged state is already durable. Calling Stop first reduces the
+// amount of log to replay at the next startup.
 func (r *Replica) Close() error {
 	r.publishView(nil, 0)
 	r.closeExports()

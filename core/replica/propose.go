@@ -7,33 +7,34 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Request is one client's update. Update is encoded once and never changed.
+// Request is a client update passed to Submit. Update holds the encoded update and must not be
+// modified afterwards.
 type Request struct {
 	Update []byte
-	Err    error // the result of Admit for Update
+	Err    error // result of calling Admit on Update
 	Tag    any
-	// NeedsVersion is the lowest version of the cluster in which every node can execute Update.
+	// NeedsVersion is the minimum cluster protocol version required to execute Update.
 	NeedsVersion byte
-	Functions    []string // the user functions that Update calls
+	Functions    []string // names of the user functions that Update calls
 
-	queuedAt core.Time // time of the first Flush that left it in the queue; 0 before
+	queuedAt core.Time // time of the first Flush after arrival, or 0 until then
 }
 
-// Admit validates an update. It may be called on any goroutine, and should be: it reads the
-// whole update, and a large one would keep the owner of the Replica from renewing the lease.
+// Admit validates an update. It is safe for concurrent use and should not be called on the
+// goroutine that owns the Replica, because validating a large update could delay lease renewal.
 func (r *Replica) Admit(update []byte) error { return r.sm.Admit(update) }
 
-// queue holds the updates that wait for a free slot in the master's pipeline, oldest first.
+// queue holds the updates that are waiting for a free slot in the master's pipeline, oldest first.
 type queue struct {
 	requests []Request
-	bytes    int // total size of their updates
-	// refusing is set once an update was refused since the last Flush. Later updates are then
-	// refused too, even smaller ones that would fit: hosts promise that no request is executed
-	// behind a refusal on the same connection.
+	bytes    int // total size of the queued updates
+	// refusing is true if an update has been refused since the last Flush. All later updates are
+	// then refused too, even if they would fit, because hosts guarantee that a request is never
+	// executed after an earlier request on the same connection was refused.
 	refusing bool
 }
 
-// push appends a request, or returns false if the queue refuses it.
+// push appends a request to the queue. It returns false if the request is refused.
 func (q *queue) push(req Request, l *Limits) bool {
 	q.refusing = q.refusing || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes
 	if q.refusing {
@@ -44,24 +45,24 @@ func (q *queue) push(req Request, l *Limits) bool {
 	return true
 }
 
-// stamp sets queuedAt of the requests that arrived since the last Flush.
+// stamp sets queuedAt for the requests that arrived since the last Flush.
 func (q *queue) stamp(now core.Time) {
 	for k := len(q.requests) - 1; k >= 0 && q.requests[k].queuedAt == 0; k-- {
 		q.requests[k].queuedAt = now
 	}
 }
 
-// proposal is a proposed value: a batch of updates whose clients wait for answers.
+// proposal is a proposed batch of updates whose clients are waiting for responses.
 type proposal struct {
 	core.Proposed
-	tags       []any     // of the requests, in the order of the batch
-	proposedAt core.Time // when it was proposed first
+	tags       []any     // request tags, in batch order
+	proposedAt core.Time // time at which the batch was first proposed
 }
 
-// proposals indexes the unanswered proposals by request id and by instance.
+// proposals indexes the pending proposals by request ID and by instance.
 type proposals struct {
-	lastID     core.RequestID // the newest id given out, to a proposal or to an operator's order
-	firstID    core.RequestID // no proposal has a lower id
+	lastID     core.RequestID // last ID assigned to a proposal or an admin request
+	firstID    core.RequestID // lower bound on the IDs of pending proposals
 	byID       map[core.RequestID]*proposal
 	byInstance map[core.Instance]*proposal
 }
@@ -71,7 +72,7 @@ func (ps *proposals) init() {
 	ps.byInstance = map[core.Instance]*proposal{}
 }
 
-// assignInstance records in which instance and ballot the node has proposed a value.
+// assignInstance records the instance and ballot in which the Node proposed a value.
 func (ps *proposals) assignInstance(p core.Proposed) {
 	if prop := ps.byID[p.RequestID]; prop != nil {
 		prop.Proposed = p
@@ -79,7 +80,8 @@ func (ps *proposals) assignInstance(p core.Proposed) {
 	}
 }
 
-// remove removes and returns a proposal; nil if it is answered already.
+// remove removes and returns the proposal with the given ID. It returns nil if the proposal has
+// already been completed.
 func (ps *proposals) remove(id core.RequestID) *proposal {
 	prop := ps.byID[id]
 	if prop != nil {
@@ -89,7 +91,7 @@ func (ps *proposals) remove(id core.RequestID) *proposal {
 	return prop
 }
 
-// oldest returns the proposal that has waited longest, nil if there is none.
+// oldest returns the oldest pending proposal, or nil if there is none.
 func (ps *proposals) oldest() *proposal {
 	for ; ps.firstID <= ps.lastID; ps.firstID++ {
 		if prop := ps.byID[ps.firstID]; prop != nil {
@@ -99,39 +101,40 @@ func (ps *proposals) oldest() *proposal {
 	return nil
 }
 
-// Submit takes in a client's update; its Answer comes out of a Flush.
+// Submit queues a client update for replication. A later Flush returns its Response.
 func (r *Replica) Submit(req Request) {
 	if r.cfg.ReadOnly {
-		r.answer(Response{Tag: req.Tag, Err: ErrReadOnly})
+		r.respond(Response{Tag: req.Tag, Err: ErrReadOnly})
 		return
 	}
 	if !r.node.AcceptsRequests() {
-		r.answer(Response{Tag: req.Tag, Err: ErrNotMaster})
+		r.respond(Response{Tag: req.Tag, Err: ErrNotMaster})
 		return
 	}
 	if req.Err != nil {
-		r.answer(Response{Tag: req.Tag, Err: req.Err})
+		r.respond(Response{Tag: req.Tag, Err: req.Err})
 		return
 	}
 	if version, _ := r.node.Version(); version < req.NeedsVersion {
-		r.answer(Response{Tag: req.Tag, Err: ErrOldVersion})
+		r.respond(Response{Tag: req.Tag, Err: ErrOldVersion})
 		return
 	}
 	if err := r.checkCalls(req.Functions); err != nil {
-		r.answer(Response{Tag: req.Tag, Err: err})
+		r.respond(Response{Tag: req.Tag, Err: err})
 		return
 	}
 	if r.space.low && r.sm.Grows(req.Update) {
-		r.answer(Response{Tag: req.Tag, Err: ErrDiskFull})
+		r.respond(Response{Tag: req.Tag, Err: ErrDiskFull})
 		return
 	}
 	if !r.queue.push(req, &r.cfg.Limits) {
-		r.answer(Response{Tag: req.Tag, Err: ErrBusy})
+		r.respond(Response{Tag: req.Tag, Err: ErrBusy})
 	}
 }
 
-// checkCalls says why an update that calls these functions must not enter the log now. A new master
-// that can't tell yet is busy, so that clients try again by themselves.
+// checkCalls returns an error if an update that calls the given user functions must not be proposed
+// now. If a new master has not yet learned which functions its peers support, the error wraps
+// ErrBusy so that clients retry automatically.
 func (r *Replica) checkCalls(functions []string) error {
 	for _, name := range functions {
 		switch err := r.node.CheckCall(name); {
@@ -144,8 +147,8 @@ func (r *Replica) checkCalls(functions []string) error {
 	return nil
 }
 
-// propose batches the queued updates into values and proposes them while the master's pipeline
-// has free slots. It never waits for a batch to fill.
+// propose batches the queued updates into values and proposes them as long as the master's pipeline
+// has free slots. It never waits for a batch to fill up.
 func (r *Replica) propose(now core.Time) {
 	for len(r.queue.requests) > 0 && r.mayPropose() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
@@ -161,11 +164,13 @@ func (r *Replica) propose(now core.Time) {
 	}
 }
 
-// mayPropose reports whether pipeline, memory and log can take another batch.
+// mayPropose reports whether the pipeline, the state machine and the log have capacity for another
+// batch.
 func (r *Replica) mayPropose() bool { return r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() }
 
-// failLateQueue refuses all queued updates once the oldest has waited for a lease period, so
-// that their clients can retry. The younger ones are refused too, since none may overtake it.
+// failLateQueue fails all queued updates with ErrBusy once the oldest has waited for a lease
+// period, so that their clients can retry. Newer updates fail too, because they must not overtake
+// the oldest one.
 func (r *Replica) failLateQueue(now core.Time) {
 	r.queue.stamp(now)
 	if now >= r.queueDue() {
@@ -173,7 +178,8 @@ func (r *Replica) failLateQueue(now core.Time) {
 	}
 }
 
-// queueDue is when failLateQueue has something to answer.
+// queueDue returns the time at which the queued updates time out, or core.Never if the queue is
+// empty.
 func (r *Replica) queueDue() core.Time {
 	if len(r.queue.requests) == 0 {
 		return core.Never
@@ -181,16 +187,17 @@ func (r *Replica) queueDue() core.Time {
 	return r.queue.requests[0].queuedAt.Add(r.cfg.Core.LeasePeriod)
 }
 
-// failLateProposals gives ErrOutcomeUnknown to updates proposed one and a half lease periods ago.
-// They are chosen, or the master would have stepped down. But a new master whose memory is
-// full executes a backlog slowly, and without this bound their clients would wait for all of it.
+// failLateProposals fails proposals that are older than one and a half lease periods with
+// ErrOutcomeUnknown. Such proposals have been chosen, because the master would otherwise have
+// stepped down. However, a new master whose memory is full applies its backlog slowly, and without
+// this timeout clients would have to wait for the entire backlog.
 func (r *Replica) failLateProposals(now core.Time) {
 	for now >= r.proposalsDue() {
 		r.failProposal(r.proposals.remove(r.proposals.oldest().RequestID), ErrOutcomeUnknown)
 	}
 }
 
-// failCovered fails the proposals whose instances an installed snapshot covers: this node
+// failCovered fails the proposals whose instances are covered by an installed snapshot. This node
 // never applies those instances, so it has no results for them.
 func (r *Replica) failCovered(through core.Instance) {
 	for t := r.proposals.firstID; t <= r.proposals.lastID; t++ {
@@ -200,7 +207,8 @@ func (r *Replica) failCovered(through core.Instance) {
 	}
 }
 
-// proposalsDue is when failLateProposals has something to answer.
+// proposalsDue returns the time at which the oldest proposal times out, or core.Never if there is
+// none.
 func (r *Replica) proposalsDue() core.Time {
 	prop := r.proposals.oldest()
 	if prop == nil {
@@ -209,18 +217,18 @@ func (r *Replica) proposalsDue() core.Time {
 	return prop.proposedAt.Add(r.cfg.Core.LeasePeriod * 3 / 2)
 }
 
-// failQueue answers every update that was not proposed.
+// failQueue fails all queued updates with err. None of them has been proposed.
 func (r *Replica) failQueue(err error) {
 	for _, req := range r.queue.requests {
-		r.answer(Response{Tag: req.Tag, Err: err})
+		r.respond(Response{Tag: req.Tag, Err: err})
 	}
 	clear(r.queue.requests)
 	r.queue.requests = r.queue.requests[:0]
 	r.queue.bytes = 0
 }
 
-// batch returns how many updates at the head of the queue form the next value, and their size.
-// The first update is included even if it exceeds maxBytes.
+// batch returns the number and total size of the updates at the head of the queue that form the
+// next value. The first update is always included, even if it exceeds maxBytes.
 func (q *queue) batch(maxBytes int) (k, bytes int) {
 	for ; k < min(len(q.requests), core.MaxBatchUpdates); k++ {
 		n := len(q.requests[k].Update)
@@ -237,7 +245,8 @@ func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
 	updates := make([][]byte, k)
 	tags := make([]any, k)
 	for j, req := range r.queue.requests[:k] {
-		updates[j], tags[j] = req.Update, req.Tag
+		updates[j] = req.Update
+		tags[j] = req.Tag
 	}
 	r.queue.bytes -= bytes
 	left := copy(r.queue.requests, r.queue.requests[k:])
@@ -247,8 +256,9 @@ func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
 	return &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
 }
 
-// failUnlessAccepting refuses the queued updates and linearizable reads once the node accepts no
-// more requests. None of them was proposed, so clients can safely send them elsewhere.
+// failUnlessAccepting fails all queued updates and linearizable reads with ErrNotMaster if the node
+// no longer accepts requests. None of them has been proposed, so clients can safely retry on
+// another node.
 func (r *Replica) failUnlessAccepting() {
 	if r.node.AcceptsRequests() {
 		return
@@ -257,13 +267,13 @@ func (r *Replica) failUnlessAccepting() {
 	r.failLeaseReads(ErrNotMaster)
 }
 
-// failProposal answers every request of a proposal with an error. The proposal may be nil.
+// failProposal fails every request in a proposal with err. It does nothing if prop is nil.
 func (r *Replica) failProposal(prop *proposal, err error) {
 	if prop == nil {
 		return
 	}
 	for _, tag := range prop.tags {
-		r.answer(Response{Tag: tag, Err: err})
+		r.respond(Response{Tag: tag, Err: err})
 	}
 }
 

@@ -2,70 +2,70 @@ package replica
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// Read takes in a linearizable read for which Reads().Serve had no lease; it is
-// answered with a view when there is one, or with ErrNotMaster.
+// Read queues a linearizable read that ReadView.Serve could not serve. The Response contains a view
+// once the node holds the lease, or else ErrNotMaster, ErrNoView or ErrBusy.
 func (r *Replica) Read(tag any) {
 	switch {
 	case !r.node.AcceptsRequests():
-		r.answer(Response{Tag: tag, Err: ErrNotMaster})
+		r.respond(Response{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
-		r.answer(Response{Tag: tag, Err: ErrNoView})
+		r.respond(Response{Tag: tag, Err: ErrNoView})
 	case len(r.leaseReads) >= r.cfg.Limits.Reads:
-		r.answer(Response{Tag: tag, Err: ErrBusy})
+		r.respond(Response{Tag: tag, Err: ErrBusy})
 	default:
 		r.leaseReads = append(r.leaseReads, tag)
 	}
 }
 
-// ReadLocal takes in a dirty read for which Reads().Local had no view; it is
-// answered with this node's newest view, master or not.
+// ReadLocal queues a dirty read that ReadView.Local could not serve. The Response contains this
+// node's newest view, whether or not it is the master, or else ErrNoView or ErrBusy.
 func (r *Replica) ReadLocal(tag any) {
 	if !r.readable() {
-		r.answer(Response{Tag: tag, Err: ErrNoView})
+		r.respond(Response{Tag: tag, Err: ErrNoView})
 		return
 	}
 	if len(r.localReads) >= r.cfg.Limits.Reads {
-		r.answer(Response{Tag: tag, Err: ErrBusy})
+		r.respond(Response{Tag: tag, Err: ErrBusy})
 		return
 	}
 	r.localReads = append(r.localReads, tag)
 }
 
-// answerReads answers the waiting reads from the published view. The lease may be checked
-// against now, because now was sampled after the reads arrived and no newer view exists.
-func (r *Replica) answerReads(now core.Time) {
+// serveReads responds to the waiting reads with the published view. It is safe to check the lease
+// against now, because the clock was read after the reads arrived and no newer view exists.
+func (r *Replica) serveReads(now core.Time) {
 	if !r.readable() {
 		r.failReads()
 		return
 	}
 	view := r.applier.currentView()
 	if view == nil {
-		return // an apply job is running; a view is made when it ends
+		return // a view will be created when the running apply job finishes
 	}
-	r.localReads = r.answerView(r.localReads, view)
+	r.localReads = r.respondWithView(r.localReads, view)
 	if r.reads.Leased(func() core.Time { return now }) {
-		r.leaseReads = r.answerView(r.leaseReads, view)
+		r.leaseReads = r.respondWithView(r.leaseReads, view)
 	}
 }
 
-func (r *Replica) answerView(tags []any, view View) []any {
+func (r *Replica) respondWithView(tags []any, view View) []any {
 	for _, tag := range tags {
-		view.Retain() // can't fail: the applier holds a reference
-		r.answer(Response{Tag: tag, View: view, Instance: r.applier.applied})
+		view.Retain() // cannot fail because the applier holds a reference
+		r.respond(Response{Tag: tag, View: view, Instance: r.applier.applied})
 	}
 	clear(tags)
 	return tags[:0]
 }
 
-// readable reports whether this node's state may be shown to readers at all. A witness applies
-// its log like any node, but serves no reads. A state machine that failed may have stopped in
-// the middle of an instance.
+// readable reports whether this node's state may be exposed to readers. A witness applies its log
+// like any other node but serves no reads. A state machine that has failed is not readable because
+// it may have applied only part of an instance.
 func (r *Replica) readable() bool {
 	trusted := r.verdict == core.VerdictNone && !r.rebuilding && r.stopping.failure == nil
 	return trusted && r.applier.applied >= r.readFloor && !r.node.Witness(r.cfg.Core.Self)
 }
 
-// publish replaces the readState that readers see, if it has changed.
+// publish updates the readState that is visible to readers, if it has changed.
 func (r *Replica) publish() {
 	end := r.node.LeaseEnd()
 	p := r.reads.state.Load()
@@ -75,7 +75,7 @@ func (r *Replica) publish() {
 	}
 }
 
-// publishView replaces the published view.
+// publishView publishes v, which may be nil, and releases the previous view.
 func (r *Replica) publishView(v View, at core.Instance) {
 	old := r.applier.swapView(v, at)
 	r.publish()
@@ -84,11 +84,11 @@ func (r *Replica) publishView(v View, at core.Instance) {
 	}
 }
 
-// viewJobsPerRead is how many apply jobs make a view after a read, in expectation of more
-// reads.
+// viewJobsPerRead is the number of apply jobs that create a view after a read, in anticipation of
+// further reads.
 const viewJobsPerRead = 256
 
-// ensureView makes a view if readers want one and the last apply job made none.
+// ensureView creates a view if readers need one and the last apply job did not create one.
 func (r *Replica) ensureView() {
 	a := &r.applier
 	if r.reads.wanted.Load() {
@@ -101,20 +101,21 @@ func (r *Replica) ensureView() {
 	}
 }
 
-// renewView replaces the view by one of the same instance. On an idle node the old view would
-// pin the pages of an older checkpoint for ever. No apply job may be running.
+// renewView replaces the current view with a new view of the same instance. On an idle node, the
+// old view would otherwise pin the pages of an older checkpoint forever. It must not be called
+// while an apply job is running.
 func (r *Replica) renewView() {
 	if a := &r.applier; a.currentView() != nil && r.readable() {
 		r.publishView(r.sm.View(), a.applied)
 	}
 }
 
-// readTimeoutLeases is how long a linearizable read waits, in lease periods. An election takes
-// less; a new master that has a backlog to apply, with its memory full, may take longer.
+// readTimeoutLeases is the timeout of a linearizable read, in lease periods. It is long enough for
+// an election, but a new master may need longer to apply a backlog when its memory is full.
 const readTimeoutLeases = 2
 
-// failLateReads refuses all linearizable reads once the oldest has waited too long. One view
-// would answer all of them, so they share one deadline.
+// failLateReads fails all waiting linearizable reads with ErrBusy once the oldest has timed out.
+// The reads share one deadline because a single view would serve all of them.
 func (r *Replica) failLateReads(now core.Time) {
 	switch {
 	case len(r.leaseReads) == 0:
@@ -127,7 +128,7 @@ func (r *Replica) failLateReads(now core.Time) {
 	}
 }
 
-// readsDue is when failLateReads has something to answer.
+// readsDue returns the time at which the waiting linearizable reads time out, or core.Never.
 func (r *Replica) readsDue() core.Time {
 	if r.leaseReadsSince == core.Never {
 		return core.Never
@@ -135,19 +136,19 @@ func (r *Replica) readsDue() core.Time {
 	return r.leaseReadsSince.Add(readTimeoutLeases * r.cfg.Core.LeasePeriod)
 }
 
-// failLeaseReads answers every linearizable read that waits for a lease.
+// failLeaseReads fails all waiting linearizable reads with err.
 func (r *Replica) failLeaseReads(err error) {
 	for _, tag := range r.leaseReads {
-		r.answer(Response{Tag: tag, Err: err})
+		r.respond(Response{Tag: tag, Err: err})
 	}
 	clear(r.leaseReads)
 	r.leaseReads = r.leaseReads[:0]
 }
 
-// failReads refuses all waiting reads, because the state is not readable.
+// failReads fails all waiting reads with ErrNoView.
 func (r *Replica) failReads() {
 	for _, tag := range r.localReads {
-		r.answer(Response{Tag: tag, Err: ErrNoView})
+		r.respond(Response{Tag: tag, Err: ErrNoView})
 	}
 	clear(r.localReads)
 	r.localReads = r.localReads[:0]

@@ -6,34 +6,35 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// ReadView is where a Replica publishes what readers may see. Readers on any
-// goroutine use it without asking the Replica's owner.
+// ReadView gives readers access to the state published by a Replica. It is safe for concurrent use
+// and does not involve the goroutine that owns the Replica.
 //
-// While a view exists, updates must copy what they change, so no view is made while there are
-// no readers. The first reader then finds none and falls back to Replica.Read or ReadLocal;
-// its attempt tells the Replica to make views again.
+// An open view forces updates to copy the data that they modify, so the Replica creates no views
+// while there are no readers. The first reader after such a period finds no view and must fall back
+// to Replica.Read or Replica.ReadLocal. Its attempt makes the Replica resume creating views.
 type ReadView struct {
 	state  atomic.Pointer[readState]
-	wanted atomic.Bool // a reader came since the owner last checked
+	wanted atomic.Bool // set by readers to request views, cleared by the Replica
 
 	freshness atomic.Pointer[Freshness]
 }
 
-// readState is a view with the lease that covers it. It is immutable and replaced as a whole,
-// also when the lease is revoked. The view lives while it is published or retained by a
-// reader.
+// readState pairs a view with the lease that covers it. It is immutable, so any change, including
+// revocation of the lease, publishes a new readState. The view remains valid while it is published
+// or retained by a reader.
 type readState struct {
-	view     View // the state after applied; nil: no view was made
+	view     View // state as of applied, or nil if no view was created
 	applied  core.Instance
-	leaseEnd core.Time // reads from view are linearizable before this time
+	leaseEnd core.Time // reads from view are linearizable until this time
 }
 
 func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Time) {
 	r.state.Store(&readState{view: view, applied: applied, leaseEnd: leaseEnd})
 }
 
-// load returns the readState with its view retained, or nil if it has no view, and notes that
-// a view is wanted. If Retain fails, a newer readState has been published, so it tries again.
+// load returns the current readState with its view retained, or nil if there is no view. It also
+// records that readers need views. Retain fails only if a newer readState has been published, in
+// which case load retries.
 func (r *ReadView) load() *readState {
 	if !r.wanted.Load() {
 		r.wanted.Store(true)
@@ -49,11 +50,14 @@ func (r *ReadView) load() *readState {
 	}
 }
 
-// Serve returns a view from which a linearizable read may be answered, however
-// late the answer leaves; the caller releases it. False if this node holds no
-// lease, or no view yet: ask Replica.Read. It loads the state first and reads the
-// clock second: the other way round, a node stopped in between would
-// serve a stale view. clock must be read inside the call: no earlier sample will do.
+// Serve returns a view for a linearizable read and the last instance that the view includes. The
+// read remains linearizable even if the response is sent after the lease has expired. The caller
+// must release the view. If the node holds no lease or has no view, Serve returns false and the
+// caller should use Replica.Read.
+//
+// Serve loads the state before it reads the clock. In the opposite order, a process that was paused
+// between the two steps could serve a stale view. For the same reason, clock must return the
+// current time and not a cached value.
 func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	p := r.load()
 	if p == nil {
@@ -66,14 +70,15 @@ func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	return p.view, p.applied, true
 }
 
-// Leased reports whether this node holds a lease under which it serves reads.
+// Leased reports whether this node currently holds the lease required for linearizable reads.
 func (r *ReadView) Leased(clock func() core.Time) bool {
 	p := r.state.Load()
 	return p != nil && clock() < p.leaseEnd
 }
 
-// Local returns the newest view of this node for a dirty read: it may lag behind the cluster.
-// The caller releases it. False if there is none yet: ask Replica.ReadLocal.
+// Local returns this node's newest view for a dirty read. The view may lag behind the cluster, and
+// the caller must release it. If there is no view, Local returns false and the caller should use
+// Replica.ReadLocal.
 func (r *ReadView) Local() (View, core.Instance, bool) {
 	p := r.load()
 	if p == nil {
@@ -90,10 +95,12 @@ func (r *ReadView) Applied() core.Instance {
 	return 0
 }
 
-// ReadIndex returns an instance from which on the view of any node is linearizable for a read that arrived
-// before the call; false if this node holds no lease. It is the commit index: while the lease is held no node
-// has applied more, so the read sees all that any client has been told. The applied instance wouldn't do, since
-// a follower may apply an instance before the master does.
+// ReadIndex returns an instance that any node must have applied in order to serve a linearizable
+// read that arrived before the call. It returns false if this node does not hold the lease.
+//
+// The result is the commit index. While the lease is held, no node has applied a higher instance,
+// so the read observes every update that any client has seen. The master's applied instance would
+// not be sufficient, because a follower may apply an instance before the master does.
 func (r *ReadView) ReadIndex(clock func() core.Time) (core.Instance, bool) {
 	if !r.Leased(clock) {
 		return 0, false

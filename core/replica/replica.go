@@ -9,15 +9,15 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Replica is a Node with its TLog and its state machine: the one effect loop,
-// shared by both hosts. It has one owning goroutine; others may only use Reads and Admit.
+// Replica combines a core.Node with its TLog and state machine. It is owned by a single goroutine.
+// Only Reads and Admit may be called from other goroutines.
 //
-// The host's loop, the same in production and in the simulator:
+// Both the production server and the simulator drive a Replica with this loop:
 //
-//	for each input taken: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.Consult | r.Finish | r.HandOver …
-//	then                  out := r.Flush(now); carry out in order
+//	for each pending input: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.Consult | r.Finish | r.HandOver …
+//	then:                   out := r.Flush(now), and handle the fields of out in order
 //
-// Each now is a clock sample that was taken after the inputs that it serves.
+// The host must read the clock for each now argument after the corresponding inputs have arrived.
 type Replica struct {
 	cfg   Config
 	node  *core.Node
@@ -26,46 +26,63 @@ type Replica struct {
 	sm    StateMachine
 	reads ReadView
 
-	queue      queue     // updates that wait for a free slot in the master's pipeline
-	proposals  proposals // updates that were proposed and are not answered yet
-	leaseReads []any     // tags of linearizable reads that wait for a lease and a view
-	localReads []any     // tags of dirty reads that wait for a view
+	queue      queue     // updates waiting for a free slot in the pipeline
+	proposals  proposals // proposed updates awaiting a response
+	leaseReads []any     // tags of linearizable reads waiting for a lease and a view
+	localReads []any     // tags of dirty reads waiting for a view
 
-	leaseReadsSince core.Time // when the oldest of leaseReads arrived; Never: there is none
+	// leaseReadsSince is the arrival time of the oldest waiting linearizable read, or core.Never if
+	// no such read is waiting.
+	leaseReadsSince core.Time
 
 	applier      applier
 	freshness    freshness
 	feeder       feeder
 	checkpointer checkpointer
-	upkeep       upkeep
+	maintenance  logMaintenance
 	space        spaceMonitor
 	installer    installer
-	orders       adminOrders
-	duties       duties
+	admin        adminRequests
+	leaderTasks  leaderTasks
 
-	chunkRequests []core.Envelope // peers' requests for chunks of snapshots
+	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
 	exports       []*openExport
-	exporting     bool // an export job is running
+	exporting     bool // true while an export job is running
 
-	stopping   stopping
-	verdict    core.Verdict  // the node's verdict on the digests, as last acted on
-	resetLabel string        // if not empty, the diverged store is about to be set aside under this label
-	rebuilding bool          // a snapshot must come before anything can be applied
-	readFloor  core.Instance // readers may have seen this instance before a rebuild, so no older state is readable
-	memoryFull bool          // the state machine can apply nothing until its checkpoint frees memory
+	stopping stopping
+	// verdict is the most recent result of comparing state digests with peers that the Replica has
+	// acted on.
+	verdict core.Verdict
+	// resetLabel is non-empty while a diverged store file is waiting to be moved aside. The label
+	// becomes part of the file's new name.
+	resetLabel string
+	// rebuilding is true if no entries can be applied until a snapshot has been installed.
+	rebuilding bool
+	// readFloor is the highest instance that readers may have seen before a rebuild. Reads are
+	// refused until it has been applied again, so that they never go back in time.
+	readFloor core.Instance
+	// memoryFull is true if the state machine cannot apply more entries until a checkpoint frees
+	// memory.
+	memoryFull bool
 
-	afterSync    []deferredSend // ordered by position, all above durable
-	durable      core.Position  // the log is synced through this position; at most appended
-	appended     core.Position  // position of the newest append
-	syncing      bool           // a JobSync is running
-	syncMarkerAt core.Time      // when the idle log gets a sync marker; Never: none is planned
+	// afterSync holds the messages that are waiting for an fsync, ordered by log position. All of
+	// their positions are greater than durable.
+	afterSync []deferredSend
+	durable   core.Position // last synced log position, never greater than appended
+	appended  core.Position // log position of the most recent append
+	syncing   bool          // true while a JobSync is running
+	// syncMarkerAt is the time at which to write a sync marker to the idle log, or core.Never if
+	// none is scheduled.
+	syncMarkerAt core.Time
 
-	congestedSince core.Time // since when this master has been congested; Never: it isn't
+	// congestedSince is the time at which this master's backlog of unwritten log data exceeded its
+	// limit, or core.Never if the backlog is within the limit.
+	congestedSince core.Time
 
-	// output gathers what the next Flush returns. spareOutput is what the last Flush returned; the
-	// two swap, so that their memory is reused.
+	// output accumulates the result of the next Flush, and spareOutput is the result of the
+	// previous one. Flush swaps them to reuse their memory.
 	output, spareOutput *Output
-	nodeWake            core.Time // when the node wants its next Tick
+	nodeWake            core.Time // time at which the Node needs its next Tick
 	recovery            []string
 	replay              replay
 	counts              counters
@@ -73,56 +90,58 @@ type Replica struct {
 
 type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts uint64 }
 
-// Reads returns the ReadView, which readers on any goroutine may use.
+// Reads returns the ReadView, which is safe for concurrent use.
 func (r *Replica) Reads() *ReadView { return &r.reads }
 
-// Deliver takes in a message that arrived from a peer.
+// Deliver processes a message received from a peer. Messages that carry log entries are dropped
+// while too much data is waiting to be written to disk.
 func (r *Replica) Deliver(now core.Time, env core.Envelope) {
-	if r.congested() && bringsEntries(env.Msg) {
-		return // the entries are sent or fetched again later
+	if r.congested() && carriesEntries(env.Msg) {
+		return // the entries will be resent or fetched later
 	}
 	r.step(now, core.Deliver{Envelope: env})
 }
 
-// congested reports whether too many appended bytes wait for the disk. The other nodes can
-// choose values without this one, so it must refuse further entries or run out of memory.
+// congested reports whether the amount of log data waiting to be written exceeds its limit. The
+// other nodes can keep choosing values without this node, so a congested node must drop further
+// entries to avoid running out of memory.
 func (r *Replica) congested() bool { return r.log.Unwritten() > r.cfg.Limits.Log }
 
-func bringsEntries(m core.Message) bool {
+func carriesEntries(m core.Message) bool {
 	a, ok := m.(*core.Accept)
 	return ok && len(a.Values) > 0 || m != nil && m.Kind() == core.KindEntries
 }
 
-// BootstrapWithout lets first boot go on without the named voters.
+// BootstrapWithout allows the cluster to bootstrap without waiting for the named voters.
 func (r *Replica) BootstrapWithout(now core.Time, names []string) {
 	r.step(now, core.BootstrapWithout{Names: names})
 }
 
-// Finish takes in the result of a job that has run.
+// Finish processes the result of a job whose Run method has returned.
 func (r *Replica) Finish(now core.Time, j *Job) { j.finish(now) }
 
-// Flush acts on the inputs since the last Flush and on the timers that are due, and returns
-// what the host must do. The Output is valid until the next Flush.
+// Flush processes expired timers and the inputs received since the last Flush, and returns the
+// actions that the host must perform. The Output is valid until the next call to Flush.
 func (r *Replica) Flush(now core.Time) *Output {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
-	r.proposeInTurn(now)
+	r.proposeAlternately(now)
 	r.failLateQueue(now)
 	r.failLateProposals(now)
 	r.proposeFreeze(now)
 	r.tick(now)
-	r.tickDuties(now)
-	r.failUnlessAccepting() // after all steps that may end mastership
+	r.tickLeaderTasks(now)
+	r.failUnlessAccepting() // must follow every step that can end leadership
 	r.ensureView()
 	r.publishFreshness()
-	r.answerReads(now)
+	r.serveReads(now)
 	r.failLateReads(now)
 	r.startJobs(now)
 	r.check()
 	r.output.Wake = r.nextWake()
 	r.output.Version, r.output.Since = r.node.Version()
-	r.queue.refusing = false // refused requests are answered now
+	r.queue.refusing = false // this Output delivers the refusals to the clients
 	out := r.output
 	r.output = r.spareOutput
 	r.spareOutput = out
@@ -130,35 +149,38 @@ func (r *Replica) Flush(now core.Time) *Output {
 	return out
 }
 
-// tick advances the procedures that wait for a time, or for running jobs to end. One may
-// unblock the next, so the order matters: no wake-up is scheduled for work that a Flush leaves
-// undone.
+// tick advances the operations that are waiting for a deadline or for running jobs to finish. The
+// order of the calls matters because one operation may unblock the next, and no wake-up is
+// scheduled for work that a Flush leaves unfinished.
 func (r *Replica) tick(now core.Time) {
 	r.tickHandOvers(now)
-	r.tickStop(now) // after tickHandOvers: a stop waits for its hand-over to end
+	r.tickStop(now) // after tickHandOvers: shutdown waits for the leadership transfer
 	r.tickInstall(now)
-	r.tickReset(now) // after tickInstall: a reset waits for an install to end
-	r.tickAdmin(now) // after tickReset: a node that waits for a new state writes no checkpoint
+	r.tickReset(now) // after tickInstall: a reset waits for a running snapshot install
+	r.tickAdmin(now) // after tickReset: no checkpoint is written during a rebuild
 	r.tickSpace(now)
 	r.expireExports(now)
 }
 
-// nextWake is when Flush must run again if no input arrives. Each timed action has one
-// function, named ...Due, that returns core.Never while the action is not possible. The action
-// and nextWake both use it: with separate conditions the loop could spin or oversleep.
+// nextWake returns the time at which Flush must run again if no input arrives. Each timed action
+// has a function whose name ends in Due and which returns core.Never while the action is not
+// possible. The action and nextWake must both use that function, because separate conditions could
+// make the loop spin or miss a deadline.
 func (r *Replica) nextWake() core.Time {
 	wake := min(r.nodeWake, r.queueDue(), r.proposalsDue(), r.readsDue(), r.handOversDue(),
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	wake = min(wake, r.dutiesDue(), r.questionsDue())
+	wake = min(wake, r.leaderTasksDue(), r.queriesDue())
 	switch {
-	case r.quiescing(), failed && blocked: // a running job, or the successor's heartbeat, wakes the loop
+	case r.quiescing(), failed && blocked:
+		// No further timer is needed, because a finished job or a heartbeat from the new master
+		// will wake the loop.
 		return wake
-	case failed: // startJobs leaves the store alone
+	case failed: // no store jobs are started after a failure
 		return min(wake, syncAt)
 	default:
-		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.upkeepDue())
+		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.maintenanceDue())
 	}
 }
 
@@ -172,8 +194,8 @@ func (o *Output) reset() {
 	o.Responses = o.Responses[:0]
 }
 
-// step is the effect loop: one input into the node, its effects into the log,
-// the outgoing messages and the queues.
+// step passes one input to the Node and distributes the resulting effects to the log, the outgoing
+// messages and the queues.
 func (r *Replica) step(now core.Time, in core.Input) {
 	eff := r.node.Step(now, in)
 	if len(eff.Append) > 0 || eff.Save {
@@ -209,8 +231,8 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	}
 }
 
-// handleRareEffects handles the effects that may call step again. It gets copies, because the
-// next Step reuses the memory of the effects.
+// handleRareEffects handles the effects that may call step recursively. The caller must pass copies
+// of the slices, because the next Step reuses their memory.
 func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
 	for _, o := range outcomes {
 		r.onOutcome(now, o)
@@ -238,83 +260,83 @@ func (r *Replica) noteTrace(now core.Time, events []core.Event) {
 	}
 }
 
-// startJobs starts the jobs that are due. After a fatal error it starts none: the log may have
-// failed.
+// startJobs starts the jobs that are due. It starts none after a fatal error, because the log may
+// be unusable.
 func (r *Replica) startJobs(now core.Time) {
 	if r.output.Fatal != nil {
 		return
 	}
 	r.startSync(now)
-	if r.stopping.failure != nil { // a successor may still need entries from this node
+	if r.stopping.failure != nil { // the next master may still need entries from this node
 		r.startFeeds(now)
 		return
 	}
 	r.startApply()
 	r.startFeeds(now)
 	r.startSlice(now)
-	r.startUpkeep(now)
+	r.startMaintenance(now)
 	r.startExport(now)
 }
 
-// startJob hands a job to the host with the next Output.
+// startJob adds a job to the next Output.
 func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
 }
 
-func (r *Replica) answer(a Response) { r.output.Responses = append(r.output.Responses, a) }
+func (r *Replica) respond(a Response) { r.output.Responses = append(r.output.Responses, a) }
 
-// quiescing reports whether the running jobs must drain, because the store is about to be
-// replaced by a snapshot or set aside.
+// quiescing reports whether the Replica is waiting for running jobs to finish so that the store
+// file can be replaced by a snapshot or moved aside.
 func (r *Replica) quiescing() bool {
 	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing || r.resetLabel != ""
 }
 
-// idle reports whether no running job uses the state machine or changes the log's files.
+// idle reports whether no running job is using the state machine or modifying the log files.
 func (r *Replica) idle() bool {
-	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.upkeep.busy && !r.installer.busy
+	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.maintenance.busy && !r.installer.busy
 }
 
-// AwaitsJob reports whether the Replica waits for the end of a job. If the host then has none
-// outstanding, the Replica is stuck.
+// AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
+// the host has no outstanding job, the Replica is stuck.
 func (r *Replica) AwaitsJob() bool { return !r.idle() || r.feeder.runningReads > 0 || r.space.busy }
 
-// Meet returns the seat of a node that has connected. A name that neither the configuration
-// nor the log knows gets a new seat; an invalid name gets core.NoSeat.
+// Meet returns the peer index of a node that has connected. It allocates a new index if the name
+// appears in neither the configuration nor the log, and returns core.NoSeat if the name is invalid.
 func (r *Replica) Meet(now core.Time, name string) core.Seat {
-	r.step(now, core.Meet{Name: name})
+	r.step(now, core.AddPeer{Name: name})
 	return r.node.SeatOf(name)
 }
 
-// Peers returns the table of seats.
+// Peers returns the peer table, indexed by core.Seat.
 func (r *Replica) Peers() []core.Peer { return r.node.Peers() }
 
-// updatePeers passes a changed table of seats on to the host.
+// updatePeers adds the changed peer table to the next Output and grows the per-peer state to match.
 func (r *Replica) updatePeers() {
 	r.output.Peers = r.node.Peers()
-	r.upkeep.fed = append(r.upkeep.fed, make([]feedProgress, len(r.output.Peers)-len(r.upkeep.fed))...)
+	r.maintenance.fed = append(r.maintenance.fed, make([]feedProgress, len(r.output.Peers)-len(r.maintenance.fed))...)
 	r.feeder.offers = append(r.feeder.offers, make([]offer, len(r.output.Peers)-len(r.feeder.offers))...)
 }
 
-// check asserts the invariants that hold at the end of every Flush, in constant time.
+// check asserts the invariants that must hold at the end of every Flush. It runs in constant time.
 func (r *Replica) check() {
 	if r.durable > r.appended {
-		assertf("durable through position %d, appended through %d", r.durable, r.appended)
+		assertf("durable position %d is beyond appended position %d", r.durable, r.appended)
 	}
 	if len(r.afterSync) > 0 && r.afterSync[0].position <= r.durable {
-		assertf("a message waits for position %d, which is durable", r.afterSync[0].position)
+		assertf("a message is still deferred although its log position %d is durable", r.afterSync[0].position)
 	}
 	if published := r.reads.Applied(); published != r.applier.applied {
-		assertf("instance %d is published, %d is applied", published, r.applier.applied)
+		assertf("published instance %d differs from applied instance %d", published, r.applier.applied)
 	}
 	if q := &r.queue; q.bytes < 0 || len(q.requests) == 0 && q.bytes != 0 {
-		assertf("%d queued updates have %d bytes", len(q.requests), q.bytes)
+		assertf("inconsistent queue size: %d updates, %d bytes", len(q.requests), q.bytes)
 	}
 	if n := r.feeder.runningReads; n < 0 || n > maxFeedReads {
-		assertf("%d reads for peers are running", n)
+		assertf("number of running log reads for peers is out of range: %d", n)
 	}
 	r.installer.check()
 }
 
 func assertf(format string, args ...any) {
-	panic("replica: own state is broken: " + fmt.Sprintf(format, args...))
+	panic("replica: invariant violated: " + fmt.Sprintf(format, args...))
 }

@@ -153,7 +153,7 @@ func (b *bench) holds(kind JobKind, k int) bool {
 	return slices.ContainsFunc(b.jobs[k], func(j *Job) bool { return j.Kind == kind })
 }
 
-func (b *bench) until(what string, done func() bool) {
+func (b *bench) until(query string, done func() bool) {
 	b.t.Helper()
 	for range 120_000 {
 		if done() {
@@ -166,7 +166,7 @@ func (b *bench) until(what string, done func() bool) {
 			b.t.Logf("%+v", r.Status(b.now))
 		}
 	}
-	b.t.Fatalf("%s did not happen in two minutes", what)
+	b.t.Fatalf("%s did not happen in two minutes", query)
 }
 
 func (b *bench) master() int {

@@ -87,15 +87,15 @@ func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
 	most := r.firstChunkWait() * (1<<minChunkTries - 1)
-	for _, patience := range []time.Duration{0, 5 * r.firstChunkWait(), time.Hour} {
+	for _, expectedWait := range []time.Duration{0, 5 * r.firstChunkWait(), time.Hour} {
 		now := b.now
-		r.installer = installer{phase: installFetching, source: 0, expectedWait: patience}
+		r.installer = installer{phase: installFetching, source: 0, expectedWait: expectedWait}
 		r.requestChunk(now)
 		for r.installer.phase == installFetching {
 			now = r.installer.retryAt
 			r.tickInstall(now)
 		}
-		require.Equal(t, most, now.Sub(b.now), "patience %v", patience)
+		require.Equal(t, most, now.Sub(b.now), "expected wait %v", expectedWait)
 		require.Equal(t, most, r.sourceDeadline().Sub(b.now), "the next one may be alive")
 		r.installer.silentSources++
 		require.Greater(t, r.sourceDeadline().Sub(b.now), 2*most, "all are slow, or none can be heard")

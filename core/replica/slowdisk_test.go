@@ -27,7 +27,7 @@ func TestReplica_WhatWaitsForASlowDiskIsBounded(t *testing.T) {
 			b.nodes[m].Submit(Request{Update: update, Tag: k})
 			b.turnsWithout(JobSync, slow, 5)
 		}
-		waiting := b.nodes[slow].log.Stats().Waiting
+		waiting := b.nodes[slow].log.Stats().Queued
 		t.Logf("slow master %v: %d updates of 10 kB wait for the disk, %d answered", master, waiting, len(b.answers))
 		require.Less(t, waiting, 20)
 
@@ -57,7 +57,7 @@ func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 		b.nodes[m].Submit(Request{Update: []byte("v"), Tag: k})
 		b.turnsWithout(JobSync, slow, 1)
 	}
-	require.Less(t, b.nodes[slow].log.Stats().Waiting, 50)
+	require.Less(t, b.nodes[slow].log.Stats().Queued, 50)
 }
 
 // The votes for them wait as well, and leave a few at a time.

@@ -6,37 +6,39 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// spaceEvery is the longest interval between two checks of the free space. It is also checked
-// whenever half a segment has been written.
-const spaceEvery = time.Second
+// spaceCheckInterval is the maximum interval between checks of free disk space. A check also runs
+// whenever half a log segment has been written.
+const spaceCheckInterval = time.Second
 
-// Space is short when less than about this much is free beyond what checkpoints may write. The
-// margin is needed because that amount grows as soon as a checkpoint begins.
+// Disk space is considered short when the free space exceeds the needs of checkpoints by less than
+// roughly the larger of these two amounts. The margin is required because those needs grow as soon
+// as a checkpoint starts.
 const (
 	shortSegments = 4
 	shortBytes    = 8 << 20
 )
 
-// spaceMonitor watches the free space of the log's disk and the store's, which may be the
-// same. When space gets short, the node checkpoints early and removes log regardless of
-// retention. If it gets low all the same, the node refuses updates that grow the store, early
-// enough that a checkpoint can still finish and free the log.
+// spaceMonitor tracks the free space on the log disk and the store disk, which may be the same.
+// When space becomes short, the node writes checkpoints early and removes log segments regardless
+// of the retention settings. If space nevertheless becomes low, the node rejects updates that grow
+// the store. It does so early enough that a checkpoint can still complete and allow the log to be
+// truncated.
 type spaceMonitor struct {
 	checkAt        core.Time
 	busy           bool
-	writtenAtCheck int64     // bytes that the log had written when its growth last caused a check
+	writtenAtCheck int64     // total log bytes written at the last write-triggered check
 	logFree        uint64    // free bytes on the log's disk at the last check
-	storeFree      uint64    // likewise on the store's disk
-	known          bool      // a check has succeeded
-	unevaluated    bool      // evaluateSpace has not seen the last check yet
-	short          bool      // checkpoints are written early
-	dropRetention  bool      // the log's retention doesn't count
-	low            bool      // updates that grow the store are refused
-	full           bool      // a write failed for lack of space
-	retryAt        core.Time // while full, the log is not written before this time
+	storeFree      uint64    // free bytes on the store's disk at the last check
+	known          bool      // true once a check has succeeded
+	unevaluated    bool      // true until evaluateSpace has processed the last check
+	short          bool      // true if space is short enough to force early checkpoints
+	dropRetention  bool      // true if log retention is ignored to free space
+	low            bool      // true if updates that grow the store are rejected
+	full           bool      // true if a write failed because the disk was full
+	retryAt        core.Time // time at which to retry log writes while the disk is full
 }
 
-// noteDiskFull records that a write failed for lack of space, and schedules the retry.
+// noteDiskFull records that a write failed because the disk was full, and schedules a retry.
 func (r *Replica) noteDiskFull(now core.Time) {
 	r.handOverForSpace(now)
 	r.space.full = true
@@ -45,8 +47,8 @@ func (r *Replica) noteDiskFull(now core.Time) {
 	r.space.checkAt = now
 }
 
-// noteWritten schedules a check after each half segment. bytes is the total that the log has
-// written since the start.
+// noteWritten schedules a free space check each time half a segment has been written. bytes is the
+// total amount written to the log since startup.
 func (s *spaceMonitor) noteWritten(now core.Time, bytes, segment int64) {
 	if bytes-s.writtenAtCheck >= segment/2 {
 		s.writtenAtCheck = bytes
@@ -54,7 +56,7 @@ func (s *spaceMonitor) noteWritten(now core.Time, bytes, segment int64) {
 	}
 }
 
-// spaceCheckDue is when tickSpace has something to do.
+// spaceCheckDue returns the time of the next free space check, or core.Never while one is running.
 func (r *Replica) spaceCheckDue() core.Time {
 	if r.space.busy {
 		return core.Never
@@ -62,14 +64,15 @@ func (r *Replica) spaceCheckDue() core.Time {
 	return r.space.checkAt
 }
 
-// tickSpace checks the free space. That is a system call, so it runs as a job.
+// tickSpace starts a free space check if one is due. The check runs as a job because it makes
+// system calls that may block.
 func (r *Replica) tickSpace(now core.Time) {
 	s := &r.space
 	if now < r.spaceCheckDue() {
 		return
 	}
 	s.busy = true
-	s.checkAt = now.Add(spaceEvery)
+	s.checkAt = now.Add(spaceCheckInterval)
 	var log, store uint64
 	var err, err2 error
 	run := func() {
@@ -88,18 +91,20 @@ func (r *Replica) tickSpace(now core.Time) {
 	})
 }
 
-// handOverForSpace makes one attempt to hand over when a master's space becomes low: another
-// node may have more. Call it before setting space.low.
+// handOverForSpace makes a single leadership transfer attempt when the master's disk space becomes
+// low, because another node may have more space. It must be called before space.low is set.
 func (r *Replica) handOverForSpace(now core.Time) {
 	if !r.space.low && r.node.Role() == core.RoleMaster {
 		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
 	}
 }
 
-// evaluateSpace decides whether space is short or low. It is low if the log has less than a
-// segment free, or the store less than the running and the next checkpoint may write plus a
-// segment, since the log may share its disk. The state machine can't be asked during an apply
-// job, so noteApplied calls this again afterwards.
+// evaluateSpace determines whether disk space is short or low. Space is low if the log disk has
+// less than one segment free, or if the store disk cannot hold the current and the next checkpoint
+// plus one segment. The extra segment allows for a log on the same disk.
+//
+// The state machine cannot be queried during an apply job. In that case evaluateSpace does nothing,
+// and noteApplied calls it again afterwards.
 func (r *Replica) evaluateSpace(now core.Time) {
 	s := &r.space
 	if !s.known || r.applier.busy {
@@ -110,31 +115,31 @@ func (r *Replica) evaluateSpace(now core.Time) {
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
 	s.short = min(s.logFree, s.storeFree) < wanted
 	s.dropRetention = s.logFree < wanted
-	if s.low { // hysteresis
+	if s.low { // raise the thresholds to avoid flapping
 		segment += segment / 4
 		need += need / 4
 	}
 	if low := s.full || s.logFree < segment || s.storeFree < need; low != s.low {
 		r.handOverForSpace(now)
 		s.low = low
-		r.checkpointer.endRest(now)
+		r.checkpointer.endCooldown(now)
 	}
-	if s.unevaluated { // not after every apply
+	if s.unevaluated { // once per space check, not after every apply job
 		s.unevaluated = false
 		r.checkpointForSpace()
 	}
 }
 
-// checkpointForSpace requests early checkpoints while space is short, if they free a segment
-// of the log, or if the next checkpoint may already need more than a segment. No apply job may
-// be running.
+// checkpointForSpace requests early checkpoints while disk space is short, provided that they would
+// free a log segment or that the next checkpoint may already need more than a segment. It must not
+// be called while an apply job is running.
 func (r *Replica) checkpointForSpace() {
-	if !r.space.short || len(r.orders.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
+	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
 		return
 	}
 	applied := r.applier.applied
 	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.restartNeedsFrom(), 1)
 	if gains || r.sm.Need() > r.cfg.TLogMaxSize {
-		r.orders.checkpoints = append(r.orders.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
+		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
 	}
 }

@@ -52,11 +52,11 @@ func TestReplica_ADiskFullOfLogIsFreedAfterARestart(t *testing.T) {
 	b.disks[m].SetCapacity(b.disks[m].Used() + 1<<19) // less than a segment
 	b.open(m)
 	b.elect()
-	b.until("there is room", func() bool { return b.status(m).DiskFree > 10<<20 && !b.status(m).DiskLow })
+	b.until("there is free space", func() bool { return b.status(m).DiskFree > 10<<20 && !b.status(m).DiskLow })
 	require.NoError(t, b.fillLog(m, 5))
 }
 
-// Room for the log is no reason to keep an operator's stop waiting for checkpoints.
+// Freeing space for the log is no reason to keep an operator's stop waiting for checkpoints.
 func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()
@@ -67,7 +67,7 @@ func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 		b.turn()
 		b.runHeld(m, JobMaintenance)
 	}
-	require.NotEmpty(t, b.nodes[m].orders.checkpoints, "room is looked for")
+	require.NotEmpty(t, b.nodes[m].admin.checkpoints, "checkpoints are requested to free space")
 	b.nodes[m].Stop(b.now, "stop")
-	require.Empty(t, b.nodes[m].orders.checkpoints)
+	require.Empty(t, b.nodes[m].admin.checkpoints)
 }

@@ -9,88 +9,104 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Status describes a Replica at one moment, for people and tools.
+// Status is a point-in-time description of a Replica for operators and monitoring tools.
 type Status struct {
-	Name            string
-	Role            core.Role
-	Serving         bool   // master, past its barrier, lease held
-	AcceptsRequests bool   // updates are queued, not refused: the node is master, or about to be again
-	Master          string // as far as known; "" if none
+	Name string
+	Role core.Role
+	// Serving is true if this node is the master, has applied its barrier and holds the lease.
+	Serving bool
+	// AcceptsRequests is true if updates are queued instead of rejected, because this node is the
+	// master or expects to be re-elected shortly.
+	AcceptsRequests bool
+	Master          string // name of the master, or empty if unknown
 	Ballot          core.Ballot
 	Promised        core.Ballot
 	Commit          core.Instance
 	Applied         core.Instance
-	Last            core.Instance // last accepted
+	Last            core.Instance // last accepted instance
 	InFlight        int
 	Queued          int
 	LeaseLeft       time.Duration
-	StallTimeout    time.Duration // how long it waits, as a master, for an update to be chosen
-	LagBackoff      time.Duration // how long it stays master, though the others learn nothing from it
-	Waiting         string        // why this node doesn't vote, lead or get updates chosen, and which nodes are missing
-	Incarnation     core.Incarnation
-	Cluster         core.Incarnation
-	Voter           bool
-	HeardCommit     core.Instance     // highest instance that any node has reported as chosen
-	Vote            core.Vote         // of this node
-	Votes           []VoterStatus     // what it knows of all voters, itself included; empty until the cluster is founded
-	Members         core.Membership   // as far as this node knows what is chosen
-	Joining         map[string]string // on a master: what each node that is to get a vote waits for
+	StallTimeout    time.Duration // how long the master waits for an update to be chosen
+	// LagBackoff is how long this node remains master even though its followers are unable to catch
+	// up from it.
+	LagBackoff time.Duration
+	// Waiting explains why this node cannot vote, lead or get updates chosen, and names any missing
+	// nodes. It is empty if there is no such problem.
+	Waiting     string
+	Incarnation core.Incarnation
+	Cluster     core.Incarnation
+	Voter       bool
+	HeardCommit core.Instance // highest instance that any node has reported as chosen
+	Vote        core.Vote     // this node's voting state
+	// Votes holds the last known voting state of each voter, including this node. It is empty until
+	// the cluster has been bootstrapped.
+	Votes   []VoterStatus
+	Members core.Membership // latest membership known to be chosen
+	// Joining maps each node that is about to become a voter to the condition that it is waiting
+	// for. It is set only on the master.
+	Joining map[string]string
 
 	Counters
-	// ReplayFrom and ReplayThrough are what this start had to execute again.
+	// ReplayFrom and ReplayThrough delimit the instances that had to be reapplied at startup.
 	ReplayFrom, ReplayThrough   core.Instance
-	Checkpoint, OlderCheckpoint core.Instance // of the two checkpoints on disk
-	Immutable                   core.Instance // instance of the immutable state that is being written; 0: none
-	Slices                      uint64        // slices of checkpoints and of the store's upkeep since the start
-	Full                        bool          // apply waits for the running checkpoint
+	Checkpoint, OlderCheckpoint core.Instance // instances of the two checkpoints on disk
+	Immutable                   core.Instance // instance being checkpointed, or 0 if none
+	Slices                      uint64        // checkpoint and compaction slices run since startup
+	Full                        bool          // true if applying is blocked until a checkpoint frees memory
 	Log                         tlog.Stats
-	LogNeededFrom               core.Instance // the log is needed from here on
+	LogNeededFrom               core.Instance // first log instance that is still needed
 	UpkeepError                 string
-	DiskFree                    uint64 // bytes, for the log or the store, whichever has less; 0: not known
-	DiskLow, DiskFull           bool   // growth is refused; a write failed for lack of space
-	Verdict                     core.Verdict
-	Diverged                    uint64 // how often this node was found to differ
-	Rebuilding                  bool
-	Install                     InstallStatus
-	Exports                     int    // snapshots that peers are reading
-	ChunksSent                  uint64 // of snapshots
-	Collapsing                  bool
-	Protocol                    ProtocolStatus
-	// Refused counts refused messages and identities by reason.
+	// DiskFree is the number of free bytes on the log disk or the store disk, whichever has fewer,
+	// or 0 if unknown.
+	DiskFree uint64
+	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true if a
+	// write has failed because the disk was full.
+	DiskLow, DiskFull bool
+	Verdict           core.Verdict
+	Diverged          uint64 // number of times this node's state has diverged
+	Rebuilding        bool
+	Install           InstallStatus
+	Exports           int    // number of snapshots open for peers
+	ChunksSent        uint64 // number of snapshot chunks sent
+	Collapsing        bool
+	Protocol          ProtocolStatus
+	// Refused counts rejected messages and peer identities by reason.
 	Refused map[string]uint64
 }
 
-// Counters count since the start: elections won, batches and updates proposed, syncs of the log.
+// Counters holds the number of elections won, batches proposed, log syncs and updates proposed
+// since startup.
 type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
 
-// NodeInstance is the last instance that a node was heard to hold.
+// NodeInstance is the last instance that a node is known to have in its log.
 type NodeInstance struct {
 	Name     string
 	Instance core.Instance
 }
 
-// VoterStatus is what a node knows of the vote of one of the voters.
+// VoterStatus is the last known voting state of one voter.
 type VoterStatus struct {
 	Name string
 	Vote core.Vote
 }
 
-// InstallStatus is the progress of installing a snapshot.
+// InstallStatus describes the progress of snapshot installation.
 type InstallStatus struct {
 	Running  bool
 	From     string
 	Instance core.Instance
-	Chunks   uint64 // taken in since the start
-	Done     uint64 // snapshots installed since the start
-	Error    string // why the last try ended
+	Chunks   uint64 // chunks imported since startup
+	Done     uint64 // snapshots installed since startup
+	Error    string // reason why the last attempt was abandoned
 }
 
-// Status describes the replica at now.
+// Status returns the current status of the Replica.
 func (r *Replica) Status(now core.Time) Status {
 	n := r.node
 	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HeardCommit: n.HeardCommit(), Vote: n.Vote(),
+		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HeardCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	r.stateStatus(now, &s)
@@ -104,24 +120,24 @@ func (r *Replica) Status(now core.Time) Status {
 	for _, seat := range n.Voters() {
 		s.Votes = append(s.Votes, VoterStatus{r.node.NameOf(seat), n.VoteOf(seat)})
 	}
-	for reason, count := range n.Refused() { // a copy; order doesn't matter
+	for reason, count := range n.Refused() { // map order does not affect the copy
 		s.Refused[reason] = count
 	}
 	return s
 }
 
-// lastHeard lists how far the nodes are. A member that a master hasn't heard of is listed with 0,
-// so that its lag shows.
+// lastHeard returns the last known log position of each node. On the master, a member that has not
+// reported a position is listed with instance 0 so that its lag is visible.
 func (r *Replica) lastHeard() (all []NodeInstance) {
 	for seat, p := range r.node.Peers() {
-		if i := r.node.LastHeard(core.Seat(seat)); i > 0 || p.Member && r.Leads() || core.Seat(seat) == r.cfg.Core.Self {
+		if i := r.node.LastKnown(core.Seat(seat)); i > 0 || p.Member && r.Leads() || core.Seat(seat) == r.cfg.Core.Self {
 			all = append(all, NodeInstance{p.Name, i})
 		}
 	}
 	return all
 }
 
-// stateStatus fills in the fields about store, log and disk.
+// stateStatus fills in the fields of s that describe the state machine, the log and the disks.
 func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.ReplayFrom = r.replay.from
 	s.ReplayThrough = r.replay.through
@@ -129,7 +145,9 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Immutable = r.checkpointer.immutable
 	s.Slices = r.checkpointer.slices
 	s.Full = r.memoryFull
-	s.Log, s.LogNeededFrom, s.UpkeepError = r.log.Stats(), r.logNeededFrom(now), r.upkeep.lastError
+	s.Log = r.log.Stats()
+	s.LogNeededFrom = r.logNeededFrom(now)
+	s.UpkeepError = r.maintenance.lastError
 	s.DiskFree = min(r.space.logFree, r.space.storeFree)
 	s.DiskLow = r.space.low
 	s.DiskFull = r.space.full
@@ -144,75 +162,84 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Protocol = r.protocolStatus()
 	s.Exports = len(r.exports)
 	s.ChunksSent = r.counts.chunks
-	s.Collapsing = r.orders.collapse != nil
+	s.Collapsing = r.admin.collapse != nil
 }
 
-// waitingFor says in a sentence why this node can't take part fully.
+// waitingFor returns a message that explains why this node cannot fully participate in the cluster,
+// or "" if it can.
 func (r *Replica) waitingFor() string {
 	missing := strings.Join(r.node.Missing(), ", ")
 	awaited := strings.Join(r.node.Awaited(), ", ")
 	switch {
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
-		return "its state differs from the others': it is set aside, and a snapshot will replace it"
+		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:
-		return "the nodes' states differ and no majority agrees: nobody serves"
+		return "the nodes' states differ and no majority agrees: no node is serving requests"
 	case r.rebuilding:
-		return "the store is behind the log's beginning: a snapshot must come"
+		return "the store is older than the start of the log: waiting for a snapshot"
 	case r.node.Forked():
-		return "this disk is a copy from when the node was the only voter, and the cluster has gone on without it: what it acknowledged since it was put back is not in the cluster. Start it with empty directories and the cluster's present file"
+		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. Start the node with empty directories and the cluster's current configuration file"
 	case r.node.Vote() == core.VoteForgotten:
-		return "this disk is an older copy of itself and has forgotten what it promised: the node learns, and then votes again by itself if a majority of the voters is left"
+		return "this disk was restored from an older copy and has lost its promises: the node will catch up and then regain its vote automatically if a majority of the voters is available"
 	case r.node.Vote() == core.VoteRetired:
-		return "another disk has taken this one's vote: the node only learns. If the other is gone: arakoon member promote " + r.cfg.nodeName()
+		return "another disk has replaced this one as a voter, so the node is only a learner. If the other disk is gone, run: arakoon member promote " + r.cfg.nodeName()
 	case r.node.Vote() == core.VoteDamaged:
-		return "the log is damaged: the node votes again when it has learned from the others what is gone"
+		return "the log is damaged: the node will vote again after it has recovered the lost entries from the other nodes"
 	case r.node.Exhausted():
-		return "no ballot is left in which this node could be elected: move the data to a new cluster"
+		return "this node cannot be elected because the ballot numbers are exhausted: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
-		return "this node's log directory is empty, though cluster_incarnation says that the cluster exists: look whether its disk is mounted. It joins as soon as a member that its file lists is up (arakoon member ls -o ini prints the present file); a new member after arakoon member add"
+		return "this node's log directory is empty although cluster_incarnation refers to an existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must first be added with arakoon member add"
 	case r.node.LacksLog():
-		return "this node has a store and an empty log directory: look whether that disk is mounted. It joins as soon as a node of the store's cluster is up; to found a new one, move the store away, and head.db if there is one"
+		return "this node has a store and an empty log directory: check that the log's disk is mounted. The node joins as soon as a node of the store's cluster is up. To bootstrap a new cluster instead, move away the store file and head.db, if there is one"
 	case r.node.Role() == core.RoleBlank && missing != "":
-		return "first boot: waiting to hear from " + missing + ". To begin without, start the other nodes with --bootstrap-without " +
-			strings.Join(r.node.Missing(), ",") + ", if they are a majority; a voter that comes later gets its vote by itself"
+		return "first boot: waiting for " + missing + ". To bootstrap without waiting, start the other nodes with --bootstrap-without " +
+			strings.Join(r.node.Missing(), ",") + ", provided that they form a majority. A voter that starts later gets its vote automatically"
 	case r.node.Role() == core.RoleBlank:
-		return "first boot: waiting for the first voter to found the cluster"
+		return "first boot: waiting for the first voter to bootstrap the cluster"
 	case r.node.Vote() == core.VoteNewDisk:
-		return "this directory is not the voter's (a wiped or new disk): the node learns, and then votes again by itself if a majority of the voters is left"
+		return "this is not the directory with which the node voted (the disk was wiped or replaced): the node will catch up and then regain its vote automatically if a majority of the voters is available"
 	case missing != "":
-		return "first boot: waiting for the word of " + missing + ". If that is lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
+		return "first boot: waiting for confirmation from " + missing + ". If a node is permanently lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
 	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:
-		return "some node has the directories of another history of this cluster, such as one before it was made anew: these don't work together"
+		return "a node has data from a different history of this cluster, for example from before the cluster was recreated: nodes with different histories cannot work together"
 	case awaited != "":
-		return "updates wait for datacentre " + awaited + ": bring a voter of it back, or waive it"
+		return "updates are waiting for datacentre " + awaited + ": restore one of its voters, or waive the datacentre"
 	case r.node.Lags():
-		return "more is chosen than this node has, and nobody gives it: look at its links, and at the other nodes' stores and disks"
+		return "this node is missing chosen entries and no peer is sending them: check its network connections and the other nodes' stores and disks"
 	default:
 		return ""
 	}
 }
 
-// ProtocolStatus is what the node knows of the cluster's rules and of the others'
-// progress and digests.
+// ProtocolStatus describes the cluster's replication settings and the progress and digests of the
+// other nodes, as known to this node.
 type ProtocolStatus struct {
 	Rule        core.Rule
-	Datacentres []string // of the voters
+	Datacentres []string // datacentres that contain voters
 	Setting     core.Setting
-	// Version is the cluster's protocol version, and Since the instance that introduced it (0: the
-	// cluster was founded with it). Speaks is the newest version that this node supports.
+	// Version is the cluster's protocol version, and Since is the instance that introduced it, or 0
+	// if the cluster was bootstrapped with that version. Speaks is the newest version that this
+	// node supports.
 	Version, Speaks byte
 	Since           core.Instance
-	Functions       []string       // this node's user functions
-	Awaited         []string       // datacentres whose votes are missing for a value that a majority has accepted
-	ProgressUntil   core.Time      // before this time an update can be expected to be chosen
-	LastHeard       []NodeInstance // how far the nodes are: all members on a master, else those heard of
-	// Differences lists where the configuration file disagrees with the cluster, one sentence
-	// each.
+	Functions       []string // names of the user functions registered on this node
+	// Awaited lists the datacentres whose votes are still required for a value that a majority has
+	// already accepted.
+	Awaited []string
+	// ProgressUntil is the time until which the cluster can be assumed to be able to commit
+	// updates, based on recent heartbeats.
+	ProgressUntil core.Time
+	// LastHeard holds the last known log position of each node. The master lists all members, and
+	// other nodes list only the nodes whose position they have received.
+	LastHeard []NodeInstance
+	// Differences contains one sentence for each setting in which the configuration file differs
+	// from the cluster.
 	Differences []string
-	// ChainsCompared and DigestsCompared count the comparisons of peers' digests with this node's.
-	// Divergence describes a mismatch.
+	// ChainsCompared and DigestsCompared count how often digests from peers have been compared with
+	// this node's digests. Divergence describes a mismatch, if one was found.
 	ChainsCompared, DigestsCompared uint64
-	// TooFar names the last node that used an implausibly high ballot; "" if none did.
+	// TooFar describes the last message that was rejected for having an implausibly high ballot. It
+	// is empty if there was none.
 	TooFar     string
 	Divergence string
 }
@@ -220,13 +247,15 @@ type ProtocolStatus struct {
 func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
-	s.Speaks, s.Functions = n.Speaks(), r.sm.Functions()
-	s.ProgressUntil, s.LastHeard = n.ProgressUntil(), r.lastHeard()
+	s.Speaks = n.MaxVersion()
+	s.Functions = r.sm.Functions()
+	s.ProgressUntil = n.ProgressUntil()
+	s.LastHeard = r.lastHeard()
 	s.Version, s.Since = n.Version()
 	s.Datacentres = n.Membership().Datacentres()
 	s.ChainsCompared, s.DigestsCompared = n.Compared()
-	if from, b := n.TooFar(); !b.IsZero() {
-		s.TooFar = fmt.Sprintf("ballot %v, in which %s or somebody in its name spoke, is too far above this node's own: refused", b, r.node.NameOf(from))
+	if from, b := n.RejectedBallot(); !b.IsZero() {
+		s.TooFar = fmt.Sprintf("refused ballot %v from %s (or a process using that name) because it is too far above this node's ballot", b, r.node.NameOf(from))
 	}
 	return s
 }

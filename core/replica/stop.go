@@ -6,28 +6,30 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// stopping is the state of a shutdown. A master hands over first.
+// stopping holds the state of a shutdown. A master transfers leadership before it shuts down.
 type stopping struct {
-	begun   bool
-	tag     any
-	failure error // the error that forces the stop, after which the store is left alone; nil: an operator's stop
-	// successorDeadline is until when a master that has handed over waits for its successor's
-	// heartbeat. Exiting earlier closes connections and may lose the release of the lease: a peer
-	// that misses it keeps its grant, and the new master is one vote short for a lease period.
-	// Never: the node isn't waiting.
+	begun bool
+	tag   any
+	// failure is the error that forced the shutdown, or nil for a graceful shutdown. Once it is
+	// set, no more jobs run on the state machine.
+	failure error
+	// successorDeadline is the time until which a former master waits for its successor's first
+	// heartbeat, or core.Never if it is not waiting. Exiting earlier would close the connections
+	// and could lose the message that releases the lease. A peer that missed the message would keep
+	// honouring the old lease and withhold its vote from the new master for a lease period.
 	successorDeadline core.Time
 }
 
-// Stop prepares a clean stop: a master hands over, then what is applied is
-// written to the tree, so that the next start has little to replay. The Answer
-// says that the host may close; it needn't wait for it.
+// Stop prepares for a graceful shutdown. A master first transfers leadership. The applied state is
+// then checkpointed, so that the next startup has little to replay. The Response signals that these
+// steps are complete, but it is also safe to call Close without waiting for it.
 func (r *Replica) Stop(now core.Time, tag any) {
 	if r.stopping.begun {
-		r.answer(Response{Tag: tag})
+		r.respond(Response{Tag: tag})
 		return
 	}
 	r.stopping = stopping{begun: true, tag: tag, successorDeadline: core.Never}
-	r.orders.checkpoints = slices.DeleteFunc(r.orders.checkpoints, func(w checkpointWait) bool { return w.forSpace })
+	r.admin.checkpoints = slices.DeleteFunc(r.admin.checkpoints, func(w checkpointWait) bool { return w.forSpace })
 	if r.node.Role() == core.RoleMaster {
 		r.handOverForStop(now)
 		return
@@ -35,33 +37,34 @@ func (r *Replica) Stop(now core.Time, tag any) {
 	r.finishStop()
 }
 
-// stopWithError ends the process because it can no longer apply chosen entries. A master hands
-// over first. Otherwise, after a restart, it would be the only node that needn't wait for its
-// old lease, so it would be elected and fail again, for ever.
+// stopWithError shuts the node down because it can no longer apply chosen entries. A master
+// transfers leadership first. Otherwise it would be the only node that does not have to wait for
+// its old lease to expire after a restart, so it would be re-elected and fail again indefinitely.
 func (r *Replica) stopWithError(now core.Time, why error) {
 	switch {
-	case r.stopping.failure != nil: // already stopping for an earlier error
+	case r.stopping.failure != nil: // already stopping because of an earlier error
 	case r.node.Role() != core.RoleMaster:
-		// no reader may see a half-applied instance meanwhile
+		// Setting failure also prevents readers from seeing a partially applied instance.
 		r.output.Fatal = why
 		r.stopping.failure = why
 	default:
 		r.stopping.begun = true
 		r.stopping.failure = why
 		r.stopping.successorDeadline = core.Never
-		r.memoryFull = false // nothing will be applied any more
+		r.memoryFull = false // no more entries will be applied
 		r.handOverForStop(now)
 	}
 }
 
-// handOverForStop hands over, and then starts the wait for the successor's heartbeat.
+// handOverForStop attempts a leadership transfer and then starts waiting for the successor's
+// heartbeat.
 func (r *Replica) handOverForStop(now core.Time) {
 	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, _ error) {
 		r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod / 2)
 	}})
 }
 
-// stopDue is when a stop gives up waiting for the successor.
+// stopDue returns the time at which a shutdown stops waiting for the new master, or core.Never.
 func (r *Replica) stopDue() core.Time {
 	if !r.stopping.begun {
 		return core.Never
@@ -69,7 +72,7 @@ func (r *Replica) stopDue() core.Time {
 	return r.stopping.successorDeadline
 }
 
-// tickStop continues a stop once a master is known, or the wait for one has timed out.
+// tickStop continues a shutdown once a master is known or the wait for one has timed out.
 func (r *Replica) tickStop(now core.Time) {
 	if due := r.stopDue(); due != core.Never && (now >= due || r.node.Master() != core.NoSeat) {
 		r.stopping.successorDeadline = core.Never
@@ -77,19 +80,19 @@ func (r *Replica) tickStop(now core.Time) {
 	}
 }
 
-// stopped reports whether a stop has no checkpoint left to write. The host closes as soon as
-// no job runs, so upkeep is left to the next process.
-func (r *Replica) stopped() bool { return r.stopping.begun && len(r.orders.checkpoints) == 0 }
+// stopped reports whether a shutdown has begun and no checkpoint request is pending. The host
+// closes the Replica as soon as no job is running, so no further log maintenance should be started.
+func (r *Replica) stopped() bool { return r.stopping.begun && len(r.admin.checkpoints) == 0 }
 
-// finishStop follows the hand-over, successful or not: it reports the failure, or requests the
-// final checkpoint.
+// finishStop runs after the leadership transfer, whether or not it succeeded. It reports the fatal
+// error if there is one, and otherwise requests the final checkpoint.
 func (r *Replica) finishStop() {
 	if r.stopping.failure != nil {
 		r.output.Fatal = r.stopping.failure
 		return
 	}
 	if r.rebuilding {
-		r.answer(Response{Tag: r.stopping.tag})
+		r.respond(Response{Tag: r.stopping.tag})
 		return
 	}
 	r.Checkpoint(r.stopping.tag)

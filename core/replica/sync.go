@@ -10,12 +10,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// syncMarkerAfter is how long the log must be idle before it gets a sync marker: an empty
-// batch that proves to recovery that the batch before it was synced.
+// syncMarkerAfter is how long the log must be idle before a sync marker is written. A sync marker
+// is an empty batch that proves to recovery that the preceding batch was synced.
 const syncMarkerAfter = time.Second
 
-// syncDue is when startSync has something to do without a new append. If blocked is true,
-// new appends must wait for that time as well.
+// syncDue returns the time at which startSync must run even if nothing is appended. If blocked is
+// true, new appends cannot be written before that time either.
 func (r *Replica) syncDue() (due core.Time, blocked bool) {
 	switch {
 	case r.syncing:
@@ -27,8 +27,8 @@ func (r *Replica) syncDue() (due core.Time, blocked bool) {
 	}
 }
 
-// startSync starts the next write to the log: the new segment above an installed snapshot,
-// else the pending appends as one batch, else a sync marker.
+// startSync starts the next log write. In order of priority, this is the first segment after an
+// installed snapshot, a batch of all pending appends, or a sync marker.
 func (r *Replica) startSync(now core.Time) {
 	if due, blocked := r.syncDue(); blocked && now < due {
 		return
@@ -46,17 +46,19 @@ func (r *Replica) startSync(now core.Time) {
 		j = r.log.NextSyncMarker()
 	}
 	if j == nil {
-		r.space.full = false // no write waits for space; the next write finds out again
+		r.space.full = false // no write is pending, and the next one will detect a full disk
 		return
 	}
 	r.syncing = true
-	r.syncMarkerAt = core.Never // set again when this sync is done: a slow one must not be waited for by spinning
+	// Clear the timer until finishSync sets it again, so that the loop does not spin during a slow
+	// fsync.
+	r.syncMarkerAt = core.Never
 	r.startJob(JobSync, j.Run, func(now core.Time) { r.finishSync(now, j) })
 }
 
-// finishSync sends the messages that waited for this sync and tells the node what is durable.
-// A full disk is not fatal: the batch is written again later, and its messages wait until
-// then.
+// finishSync sends the messages that were waiting for this fsync and reports the new durable
+// position to the Node. A full disk is not fatal. In that case the batch is rewritten later, and
+// its messages remain deferred until then.
 func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.syncing = false
 	r.counts.syncs++
@@ -66,7 +68,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 		return
 	}
 	if err != nil {
-		r.output.Fatal = fmt.Errorf("the log could not be made durable, so this node stops: %w", err)
+		r.output.Fatal = fmt.Errorf("stopping because the log could not be made durable: %w", err)
 		return
 	}
 	r.space.full = false
@@ -82,7 +84,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	}
 }
 
-// deferredSend is a message that may leave once the log is durable up to position.
+// deferredSend is a message that must not be sent until the log is durable up to position.
 type deferredSend struct {
 	position core.Position
 	env      core.Envelope
@@ -99,9 +101,9 @@ func (r *Replica) sendAfterSync(position core.Position, env core.Envelope) {
 	}
 }
 
-// alreadyDeferred reports whether an equal message to the same node already waits for a sync.
-// Requests are retransmitted while the disk is slow; without this check the duplicates would
-// pile up and all leave at once when it recovers.
+// alreadyDeferred reports whether an identical message to the same node is already waiting for an
+// fsync. Peers retransmit requests while the disk is slow. Without this check, duplicate messages
+// would accumulate and be sent in a burst when the disk recovers.
 func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 	var same func(core.Message) bool
 	switch m := env.Msg.(type) {
@@ -115,12 +117,13 @@ func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 		same = equalTo(m)
 	case *core.Identity:
 		same = equalTo(m)
-	case *core.Promise: // its entries are left out: after this promise they can't change
+	case *core.Promise:
+		// The entries need not be compared, because they cannot change after the promise.
 		same = func(o core.Message) bool {
 			e, ok := o.(*core.Promise)
 			return ok && e.B == m.B && e.From == m.From && e.Commit == m.Commit
 		}
-	default: // votes are many, and each says something new
+	default: // not worth checking: Accepted messages are frequent and distinct
 		return false
 	}
 	return slices.ContainsFunc(r.afterSync, func(h deferredSend) bool {
@@ -136,7 +139,7 @@ func equalTo[M comparable](m *M) func(core.Message) bool {
 	}
 }
 
-// sendSynced sends the deferred messages whose position is durable now.
+// sendSynced sends the deferred messages whose log positions have become durable.
 func (r *Replica) sendSynced() {
 	k := 0
 	start := len(r.output.Send)
@@ -150,15 +153,15 @@ func (r *Replica) sendSynced() {
 	}
 	clear(r.afterSync[:k])
 	if k == len(r.afterSync) {
-		// its memory is used again
+		// Reuse the backing array now that the list is empty.
 		k = 0
 		r.afterSync = r.afterSync[:0]
 	}
-	r.afterSync = r.afterSync[k:] // resliced, not copied: the list may be very long
+	r.afterSync = r.afterSync[k:] // reslice instead of copying, because the list may be long
 }
 
-// supersedes reports whether later makes earlier redundant: Accepted is cumulative within a
-// ballot.
+// supersedes reports whether the later message makes the earlier one redundant. This is the case
+// for Accepted messages in the same ballot, because they are cumulative.
 func supersedes(later, earlier *core.Envelope) bool {
 	a, ok := later.Msg.(*core.Accepted)
 	if !ok || later.To != earlier.To {

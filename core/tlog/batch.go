@@ -8,51 +8,52 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A batch is what one sync covers. It begins at a multiple of 4096:
+// A batch is the unit of data written by one sync. It starts at a multiple of 4096 bytes and has
+// this layout:
 //
 //	offset  size  field
 //	     0     4  magic "BTCH"
-//	     4     4  CRC32C of bytes 8..H-1, begun with the segment's salt
+//	     4     4  CRC32C of bytes 8..H-1, seeded with the segment's salt
 //	     8     4  H, the length of this header: 78 + 29·(n+m)
-//	    12     8  number of the segment
+//	    12     8  segment number
 //	    20     8  offset of this batch in the segment
-//	    28     8  number of this batch; consecutive, across segments
-//	    36     4  chain: the CRC of the header of the batch before
+//	    28     8  batch number, consecutive across segments
+//	    36     4  CRC of the previous batch's header
 //	    40    12  promised ballot: round u64, member u32
-//	    52     8  commit index, resting on entries in this batch or earlier ones
-//	    60     8  longest lease ever granted, nanoseconds
-//	    68     8  length of all bodies
-//	    76     1  n, number of records, at most 128
-//	    77     1  m, number of records of the batch before
+//	    52     8  commit index, covering only entries in this or earlier batches
+//	    60     8  longest lease ever granted, in nanoseconds
+//	    68     8  total length of the record bodies
+//	    76     1  n, the number of records, at most 128
+//	    77     1  m, the number of records in the previous batch
 //	    78  29·n  record table
-//	     …  29·m  record table of the batch before: it names what was in a batch
-//	              that can't be read any more
-//	     H     …  the n bodies, one after the other
-//	     …     …  zeros up to a multiple of 4096
+//	     …  29·m  copy of the previous batch's record table, which identifies
+//	              its records if that batch becomes unreadable
+//	     H     …  the n record bodies, concatenated
+//	     …     …  zero padding to a multiple of 4096
 //
-// and an entry of a record table is
+// Each entry of a record table has this layout:
 //
 //	 0     1  kind: 1 accepted, 2 genesis, 3 adopted, 4 setting, 128 unknown,
-//	          129 notice, whose ballot has the member n: kind 129+n
+//	          129 other notice (the actual kind is 129 + the ballot's member)
 //	 1     8  instance
 //	 9    12  ballot: round u64, member u32
 //	21     4  length of the body
-//	25     4  CRC32C of the body, begun with the segment's salt
+//	25     4  CRC32C of the body, seeded with the segment's salt
 //
-// Kinds from 128 on have no body. They are notices of what can't be read any more, and
-// an open takes them over from the segment that it replaces:
+// Records of kind 128 and above are notices, which have no body and describe data loss. Open copies
+// them from the segment that it replaces. The kinds are:
 //
-//	128  an entry (instance, ballot) was here
-//	129  anything above instance was, and promises may be forgotten; written by older
-//	     builds only, which read what follows as this
-//	130  promises are forgotten (core.RecordForgotten); the round of its ballot is the
-//	     highest member id that is void
-//	131  everything above instance is held again (core.RecordHealed); the round of its
-//	     ballot is the sum of the damage that was known then (see addDamage)
-//	132  a batch was here, which may have held anything above instance
+//	128  The entry with this instance and ballot is unreadable.
+//	129  Any entry above the instance may be lost, and promises may be forgotten.
+//	     Only older versions write this kind. They read kinds 130 to 132 as 129.
+//	130  Promises were forgotten (core.RecordForgotten). The ballot's round is the
+//	     highest member ID that the node may no longer use.
+//	131  All entries above the instance were restored (core.RecordHealed). The
+//	     ballot's round is the hash of the damage known at the time (see addDamage).
+//	132  A batch was lost, and it may have contained any entry above the instance.
 //
-// A batch without records that changes nothing is a sync marker: it proves that the batch before
-// it was synced.
+// A batch that has no records and does not change the hard state is a sync marker. It proves that
+// the previous batch was synced.
 const (
 	batchMagic     = "BTCH"
 	batchFixed     = 78
@@ -61,25 +62,25 @@ const (
 	maxBatchHeader = batchFixed + 2*maxRecords*tableEntryLen
 )
 
-// The kinds of records beside core's.
+// Record kinds that the log uses in addition to those defined in package core.
 const (
 	recordUnknown    core.RecordKind = 128
 	recordLegacyLost core.RecordKind = 129
 	recordLostBatch  core.RecordKind = 132
 )
 
-// isNotice reports whether a record of this kind tells of damage, or of its end.
+// isNotice reports whether records of this kind describe data loss or its repair.
 func isNotice(kind core.RecordKind) bool { return kind >= recordUnknown }
 
-// hasDamageNotice reports whether a notice of damage is among the records.
+// hasDamageNotice reports whether table contains a notice of an unreadable entry or a lost batch.
 func hasDamageNotice(table []tableEntry) bool {
 	return slices.ContainsFunc(table, func(e tableEntry) bool {
 		return e.kind == recordUnknown || e.kind == recordLegacyLost || e.kind == recordLostBatch
 	})
 }
 
-// storedForm returns the kind and the ballot as the file has them: all kinds from 129 on are
-// stored as 129, which older builds can read.
+// storedForm returns the on-disk encoding of the record's kind and ballot. All kinds from 129 up
+// are stored as 129, so that older versions can read them.
 func (e *tableEntry) storedForm() (core.RecordKind, core.Ballot) {
 	if e.kind <= recordLegacyLost {
 		return e.kind, e.ballot
@@ -102,10 +103,11 @@ func (e *tableEntry) fromStoredForm() {
 	}
 }
 
-// maxInstance is far above what any cluster reaches, and far from overflow.
+// maxInstance is the highest valid instance. It is unreachable in practice and low enough to rule
+// out overflow.
 const maxInstance = core.Instance(1) << 62
 
-// tableEntry describes one record.
+// tableEntry describes one record in a batch header.
 type tableEntry struct {
 	kind     core.RecordKind
 	instance core.Instance
@@ -114,7 +116,7 @@ type tableEntry struct {
 	crc      uint32
 }
 
-// batchHeader is the header of one batch. crc and size are known once it was
+// batchHeader is the header of one batch. The crc and length fields are set when the header is
 // encoded or decoded.
 type batchHeader struct {
 	segment   uint64
@@ -127,21 +129,22 @@ type batchHeader struct {
 	prevTable []tableEntry
 
 	crc    uint32
-	length int64 // of the header
+	length int64 // encoded length of the header, in bytes
 }
 
-// size returns the bytes that the batch takes in the file.
+// size returns the size of the batch on disk, including padding.
 func (h *batchHeader) size() int64 { return padded(h.length + h.bodyBytes) }
 
-// maxSize returns how many bytes the batch takes at most, before the header is encoded.
+// maxSize returns an upper bound on the size of the batch on disk. Unlike size, it may be called
+// before the header is encoded.
 func (h *batchHeader) maxSize() int64 {
 	return padded(batchFixed + int64(len(h.table)+len(h.prevTable))*tableEntryLen + h.bodyBytes)
 }
 
-// encode appends the header; the caller appends bodies and padding.
+// encode appends the encoded header to dst. The caller appends the record bodies and the padding.
 func (h *batchHeader) encode(dst []byte, salt uint64) []byte {
 	if len(h.table) > maxRecords || len(h.prevTable) > maxRecords {
-		assertf("a batch of %d records behind one of %d", len(h.table), len(h.prevTable))
+		assertf("too many records: %d in this batch, %d in the previous batch", len(h.table), len(h.prevTable))
 	}
 	start := len(dst)
 	h.length = int64(batchFixed + (len(h.table)+len(h.prevTable))*tableEntryLen)
@@ -157,7 +160,7 @@ func (h *batchHeader) encode(dst []byte, salt uint64) []byte {
 	dst = append(dst, byte(len(h.table)), byte(len(h.prevTable)))
 	dst = appendTable(dst, h.table)
 	dst = appendTable(dst, h.prevTable)
-	h.crc = crcOf(salted(salt), dst[start+8:])
+	h.crc = crcOf(saltCRC(salt), dst[start+8:])
 	endian.PutUint32(dst[start+4:], h.crc)
 	return dst
 }
@@ -175,10 +178,10 @@ func appendTable(dst []byte, table []tableEntry) []byte {
 	return dst
 }
 
-var errBatch = errors.New("no batch header")
+var errBatch = errors.New("invalid batch header")
 
-// decodeBatchHeader reads the header at the beginning of b, which stands at
-// offset of the segment. Whatever is wrong with it gives an error.
+// decodeBatchHeader decodes and validates the batch header at the start of b, which was read from
+// the given segment and offset.
 func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHeader, error) {
 	f := newDecoder(b)
 	magic := f.Take(4)
@@ -187,24 +190,25 @@ func decodeBatchHeader(b []byte, salt, segment uint64, offset int64) (*batchHead
 	if string(magic) != batchMagic || length < batchFixed || length > maxBatchHeader || length > int64(len(b)) {
 		return nil, errBatch
 	}
-	if crcOf(salted(salt), b[8:length]) != crc {
-		return nil, fmt.Errorf("%w: checksum", errBatch)
+	if crcOf(saltCRC(salt), b[8:length]) != crc {
+		return nil, fmt.Errorf("%w: checksum mismatch", errBatch)
 	}
 	f.Rest = b[12:length]
 	h := &batchHeader{segment: f.U64(), offset: int64(f.U64()), number: f.U64(), prevCRC: f.U32(),
 		state: f.hardState(), bodyBytes: int64(f.U64()), crc: crc, length: length}
 	n, m := int(f.U8()), int(f.U8())
 	if n > maxRecords || m > maxRecords || length != int64(batchFixed+(n+m)*tableEntryLen) {
-		return nil, fmt.Errorf("%w: %d and %d records in %d bytes", errBatch, n, m, length)
+		return nil, fmt.Errorf("%w: record counts %d and %d are invalid for a header of %d bytes", errBatch, n, m, length)
 	}
 	if h.segment != segment || h.offset != offset {
-		return nil, fmt.Errorf("%w: it belongs at offset %d of segment %d", errBatch, h.offset, h.segment)
+		return nil, fmt.Errorf("%w: the batch was written for offset %d of segment %d", errBatch, h.offset, h.segment)
 	}
-	h.table, h.prevTable = f.table(n), f.table(m)
+	h.table = f.table(n)
+	h.prevTable = f.table(m)
 	return h, h.check()
 }
 
-// table reads n entries of a record table.
+// table decodes n entries of a record table.
 func (f *decoder) table(n int) []tableEntry {
 	if n == 0 || n*tableEntryLen > len(f.Rest) {
 		f.Failed = f.Failed || n != 0
@@ -219,17 +223,17 @@ func (f *decoder) table(n int) []tableEntry {
 	return t
 }
 
-// check refuses a header that this software could not have written.
+// check returns an error if the header contains values that the writer never produces.
 func (h *batchHeader) check() error {
-	if !saneState(h.state) || h.number == 0 || h.number > maxNumber {
-		return fmt.Errorf("%w: number %d, commit index %d, longest lease %d", errBatch, h.number, h.state.Commit, h.state.LongestLease)
+	if !validState(h.state) || h.number == 0 || h.number > maxNumber {
+		return fmt.Errorf("%w: field out of range: batch number %d, commit index %d, longest lease %d", errBatch, h.number, h.state.Commit, h.state.LongestLease)
 	}
 	sum := int64(0)
 	for _, e := range h.table {
 		sum += int64(e.length)
 	}
 	if sum != h.bodyBytes {
-		return fmt.Errorf("%w: bodies of %d bytes, their lengths say %d", errBatch, h.bodyBytes, sum)
+		return fmt.Errorf("%w: the total body length is %d, but the record lengths add up to %d", errBatch, h.bodyBytes, sum)
 	}
 	if err := checkTable(h.table); err != nil {
 		return err
@@ -265,7 +269,7 @@ func (e *tableEntry) check() error {
 		ok = false
 	}
 	if !ok {
-		return fmt.Errorf("%w: record of kind %d, instance %d, %d bytes", errBatch, e.kind, e.instance, e.length)
+		return fmt.Errorf("%w: invalid record (kind %d, instance %d, %d bytes)", errBatch, e.kind, e.instance, e.length)
 	}
 	return nil
 }

@@ -2,37 +2,38 @@ package tlog
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// cache keeps the newest entries in memory, per instance the one of the highest
-// ballot: instance base+k is slots[head+k].
+// cache keeps the most recent entries in memory, storing only the highest ballot for each instance.
+// Instance base+k is stored in slots[head+k].
 type cache struct {
 	base  core.Instance
 	slots []slot
 	head  int
 	bytes int64
-	// evictedBallot is the highest ballot ever evicted, and all evicted instances are lower than
-	// evictedBelow. If a lower ballot arrives for such an instance, the disk may have a higher one.
+	// evictedBallot is the highest ballot ever evicted, and evictedBelow is greater than every
+	// evicted instance. An entry below both bounds is not cached, because the disk may hold a
+	// higher ballot for its instance.
 	evictedBallot core.Ballot
 	evictedBelow  core.Instance
 }
 
-// slot holds one entry; a slot without an entry (Instance 0) is a gap.
+// slot holds one cached entry. It is empty if Instance is 0.
 type slot struct {
 	core.Entry
-	pos core.Position // until this append is durable the entry stays
+	pos core.Position // the entry is not trimmed until this append is durable
 }
 
-// slotBytes is what an entry costs beside its value, about.
+// slotBytes is the approximate memory cost of a cached entry in bytes, excluding its value.
 const slotBytes = 64
 
-// maxGap bounds how many empty slots one entry may cause.
+// maxGap is the maximum number of empty slots that adding one entry may create.
 const maxGap = 1 << 16
 
 func (c *cache) len() int { return len(c.slots) - c.head }
 
-// add puts an entry in, unless a higher ballot is there.
+// add inserts e, unless the cache or the disk may hold a higher ballot for the same instance.
 func (c *cache) add(e core.Entry, pos core.Position) {
 	if c.rejects(e) {
-		return // NextRead finds it among what waits, and then on disk
+		return // the entry remains readable through NextRead
 	}
 	switch {
 	case c.len() == 0:
@@ -56,8 +57,8 @@ func (c *cache) add(e core.Entry, pos core.Position) {
 	*s = slot{e, pos}
 }
 
-// rejects reports whether e must stay out of the cache: it is too far below base, or an evicted
-// entry of its instance may have a higher ballot.
+// rejects reports whether e must not be cached, either because it is too far below c.base or
+// because an evicted entry for the same instance may have a higher ballot.
 func (c *cache) rejects(e core.Entry) bool {
 	if _, ok := c.get(e.Instance); ok {
 		return false
@@ -65,7 +66,7 @@ func (c *cache) rejects(e core.Entry) bool {
 	return e.Instance < c.base && c.base-e.Instance > maxGap || e.Instance < c.evictedBelow && e.Ballot.Less(c.evictedBallot)
 }
 
-// get returns the entry of an instance, if it is in the cache.
+// get returns the cached entry for instance i and whether it was found.
 func (c *cache) get(i core.Instance) (core.Entry, bool) {
 	if i < c.base || i >= c.base+core.Instance(c.len()) {
 		return core.Entry{}, false
@@ -74,7 +75,7 @@ func (c *cache) get(i core.Instance) (core.Entry, bool) {
 	return e, e.Instance != 0
 }
 
-// cost is what the cache counts for a slot.
+// cost returns the number of bytes that the slot counts against the cache limit.
 func (s slot) cost() int64 {
 	if s.Instance == 0 {
 		return 0
@@ -101,7 +102,8 @@ func (c *cache) evict(s slot) {
 	c.bytes -= s.cost()
 }
 
-// push appends a slot; space at the front is used again once it is half of all.
+// push appends a slot. If the slice is full and more than half of it is evicted slots, push
+// compacts it instead of growing it.
 func (c *cache) push(s slot) {
 	if len(c.slots) == cap(c.slots) && c.head > len(c.slots)/2 {
 		n := copy(c.slots, c.slots[c.head:])
@@ -112,7 +114,8 @@ func (c *cache) push(s slot) {
 	c.slots = append(c.slots, s)
 }
 
-// trim drops the oldest entries beyond limit, but none that isn't durable yet.
+// trim evicts the oldest entries until the cache fits in limit bytes. It never evicts the last
+// entry or an entry that is not yet durable.
 func (c *cache) trim(limit int64, durable core.Position) {
 	for c.len() > 1 && (c.bytes > limit || c.slots[c.head].Instance == 0) && c.slots[c.head].pos <= durable {
 		c.evict(c.slots[c.head])
@@ -122,7 +125,7 @@ func (c *cache) trim(limit int64, durable core.Position) {
 	}
 }
 
-// entries returns consecutive entries; see Log.Cached.
+// entries returns consecutive cached entries, as described for Log.Cached.
 func (c *cache) entries(from, through core.Instance, maxBytes int) []core.Entry {
 	if from < c.base || from >= c.base+core.Instance(c.len()) {
 		return nil
@@ -141,7 +144,7 @@ func (c *cache) entries(from, through core.Instance, maxBytes int) []core.Entry 
 	return run
 }
 
-// dropBelow evicts the entries that became void.
+// dropBelow evicts all entries with an instance below base.
 func (c *cache) dropBelow(base core.Instance) {
 	for c.len() > 0 && c.base < base {
 		c.evict(c.slots[c.head])

@@ -2,25 +2,27 @@ package tlog
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// carryBytes is about how many bytes of bodies go into one batch that an open writes
-// anew, at most.
+// carryBytes is the approximate maximum size of the record bodies in a batch that is copied into a
+// new segment.
 const carryBytes = 1 << 20
 
-// carrier is a visitor that copies ("carries") the records of the newest segment into the
-// segment that replaces it, after recovery has visited all segments. It merges small batches, so
-// an idle node's log shrinks with a restart. A notice takes the place of each damaged record.
+// carrier is a visitor that copies ("carries") the records of the newest segment into its
+// replacement after recovery has read all segments. It merges small batches, so a restart shrinks
+// the log of an idle node. Damaged entries are replaced by notice records.
 type carrier struct {
 	w      *writer
 	index  *index
 	damage *damage
-	state  core.HardState // of the whole log: what each batch promises
+	// state is the hard state recovered from the whole log. Every new batch stores its promise and
+	// lease.
+	state core.HardState
 
 	recs         []core.Record
 	bytes        int
-	commit       core.Instance // of the last source batch in recs
-	trustedFrom  address       // behind the last notice of a lost batch
-	oldDamageSum uint64        // of the log as it is read; see addDamage
-	newDamageSum uint64        // of the log as it is written, whose batches have other numbers
+	commit       core.Instance // commit index of the last undamaged source batch
+	trustedFrom  address       // position just after the last notice of a lost batch
+	oldDamageSum uint64        // damage hash using the source batch numbers (see addDamage)
+	newDamageSum uint64        // damage hash using the new batch numbers
 }
 
 // onBatch implements visitor.
@@ -42,7 +44,7 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 		if isBad || isNotice(e.kind) {
 			if e.kind == core.RecordHealed {
 				if e.ballot.Round != c.oldDamageSum {
-					continue // there is newer damage
+					continue // drop the record, because more damage occurred after it was written
 				}
 				c.damage.relocateHoles(s.segment, c.trustedFrom)
 			}
@@ -52,7 +54,7 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 			continue
 		}
 		if e.kind != core.RecordAccepted || e.instance < c.w.base {
-			continue // the header repeats it, or it is void
+			continue // already stored in the segment header, or obsolete
 		}
 		b, err := s.body(f, i)
 		if err != nil {
@@ -67,8 +69,8 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 	return nil
 }
 
-// writeNotice repeats a notice, or writes one for a damaged record unless a later entry has
-// replaced that record.
+// writeNotice copies the notice e or, if e is a damaged entry, writes a notice that the entry is
+// unreadable. It writes nothing for an entry that is obsolete or has since been replaced.
 func (c *carrier) writeNotice(e tableEntry) error {
 	r := core.Record{Kind: e.kind, Instance: e.instance}
 	switch e.kind {
@@ -105,7 +107,7 @@ func (c *carrier) writeNotice(e tableEntry) error {
 		c.damage.trustedFrom = addr
 	case core.RecordForgotten:
 		c.damage.forgottenAt = addr
-	default: // its address is not needed
+	default: // the position of other notices is not tracked
 	}
 	return nil
 }
@@ -116,7 +118,7 @@ func (c *carrier) batchState() core.HardState {
 	return s
 }
 
-// flush writes what has been gathered as one batch.
+// flush writes the buffered records as one batch.
 func (c *carrier) flush() error {
 	if len(c.recs) == 0 {
 		return nil
@@ -145,5 +147,5 @@ func (c *carrier) onLost(number uint64) error {
 	return c.writeNotice(tableEntry{kind: recordLostBatch, instance: c.commit})
 }
 
-// onTorn implements visitor: what was never acknowledged isn't carried.
+// onTorn implements visitor. A torn batch was never acknowledged, so it is not copied.
 func (c *carrier) onTorn(uint64, int64) error { return nil }

@@ -9,28 +9,31 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// segmentChain holds the segments that make up a log, oldest first. ID names the newest, and
-// each header names its predecessor.
+// segmentChain holds the live segments of a log, oldest first. The ID file refers to the newest
+// segment, and each segment header refers to its predecessor.
 type segmentChain struct {
 	d        disk.Disk
 	dir      string
 	id       *idFile
-	manifest *manifest // nil: BASE is absent or has no intact slot
+	manifest *manifest // nil if the BASE file is missing or has no intact slot
 	segments []*chainSegment
-	// successor is the header of a segment that follows the newest but that ID doesn't name: a crash
-	// interrupted the roll. It proves that the newest segment was synced.
-	successor   *segmentHeader
-	headerBuf   []byte // shared by all segments
-	window      window
-	readOnly    bool   // nothing will replace the newest segment, so it is indexed too
-	fingerprint uint64 // of the damage that the walk over the newest segment found
+	// successor is the header of a segment that follows the newest one but is not recorded in the
+	// ID file, because a crash interrupted the roll. Its existence proves that the newest segment
+	// was synced. It is nil if there is no such segment.
+	successor *segmentHeader
+	headerBuf []byte // header read buffer shared by all segments
+	window    window
+	// If readOnly is true, the newest segment will not be replaced, so it is indexed like the
+	// others.
+	readOnly    bool
+	fingerprint uint64 // hash of the damage found in the newest segment
 }
 
-// chainSegment is one segment that is being read.
+// chainSegment is a segment that is open for recovery.
 type chainSegment struct {
 	*pager
 	head *parsedHeader
-	src  *segmentFile // what the pager reads
+	src  *segmentFile // the file underlying the pager
 }
 
 func (c *segmentChain) close() {
@@ -39,7 +42,7 @@ func (c *segmentChain) close() {
 	}
 }
 
-// newest returns the newest segment; nil: there is none yet.
+// newest returns the newest segment, or nil if the log has no segments yet.
 func (c *segmentChain) newest() *chainSegment {
 	if len(c.segments) == 0 {
 		return nil
@@ -47,8 +50,8 @@ func (c *segmentChain) newest() *chainSegment {
 	return c.segments[len(c.segments)-1]
 }
 
-// oldest returns the number of the segment at which the chain ends, as far as
-// what has been read says so. Older ones were removed, or are about to be.
+// oldest returns the number of the oldest live segment according to the manifest and the headers
+// read so far. Older segments have been removed or are about to be.
 func (c *segmentChain) oldest() (number uint64) {
 	if c.manifest != nil {
 		number = c.manifest.oldest
@@ -59,25 +62,25 @@ func (c *segmentChain) oldest() (number uint64) {
 	return number
 }
 
-// base returns the lowest instance that isn't void.
+// base returns the lowest instance that has not been removed or replaced by a snapshot.
 func (c *segmentChain) base() core.Instance {
 	base := core.Instance(1)
 	if c.manifest != nil {
 		base = max(base, c.manifest.base)
 	}
-	for _, s := range c.segments { // the newest says the highest
+	for _, s := range c.segments {
 		base = max(base, s.head.base)
 	}
 	return base
 }
 
-// openAll opens the segments. One that is missing, unreadable or not ours is
-// refused.
+// openAll opens all live segments. It returns an error if a segment is missing, has an unreadable
+// header or belongs to another log.
 func (c *segmentChain) openAll(names []string) error {
 	for number := c.id.newest; number != 0 && number >= c.oldest(); {
 		s, err := c.open(number)
 		if errors.Is(err, disk.ErrNotExist) {
-			return missingf("%s is missing; restore the file itself, never an older copy, or "+joinAnew,
+			return missingf("%s is missing. Next: restore the original file (never an older copy), or "+rejoinAdvice,
 				join(c.dir, segmentName(number)))
 		}
 		if err != nil {
@@ -116,7 +119,7 @@ func (c *segmentChain) open(number uint64) (*chainSegment, error) {
 	case errors.Is(err, errNewerSegment):
 		err = newerFile(path, err)
 	case errors.Is(err, errSegment):
-		err = damagedf("%s: %v, in both copies; "+joinAnew, path, err)
+		err = damagedf("%s: both copies of the header are corrupt (%v). Next: "+rejoinAdvice, path, err)
 	}
 	if err != nil {
 		closeQuietly(f)
@@ -126,17 +129,19 @@ func (c *segmentChain) open(number uint64) (*chainSegment, error) {
 	return &chainSegment{pg, head, f}, nil
 }
 
-// checkIdentity refuses a segment that is not where it was written.
+// checkIdentity returns ErrForeign unless the header matches this log and the expected segment
+// number.
 func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64) error {
 	if h.incarnation == c.id.incarnation && h.number == number && h.cluster == c.id.cluster && h.node == c.id.node {
 		return nil
 	}
-	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v; here belongs segment %d of node %q of cluster %q, incarnation %v; restore the right file",
+	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of node %q of cluster %q, incarnation %v was expected. Next: restore the correct file",
 		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
 }
 
-// visit walks over the segments for a recovery, and indexes all but the newest. It skips a
-// segment whose summary shows no notice and no entry above the checkpoint.
+// visit passes each segment to r and adds it to the index x. The newest segment is indexed only if
+// the chain is read-only. A segment's batches are skipped if its summary shows no notices and no
+// entries above the checkpoint.
 func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) error {
 	r.index = x
 	for i, s := range c.segments {
@@ -164,10 +169,10 @@ func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) er
 	return nil
 }
 
-// removeStrays removes the segments that don't count: replaced by newest, or
-// left by an open or a roll that didn't end. It is called when newest counts,
-// so that whatever an older ID names is still there until then. A file that
-// can't be removed is only reported: the next open tries again.
+// removeStrays removes temporary files and segments that are not live, because they were replaced
+// or left behind by an interrupted Open or roll. It must be called only after the ID file durably
+// refers to newest, so that no segment required by an older ID file is removed. A failure to remove
+// a file is only added to the report, because the next Open tries again.
 func (c *segmentChain) removeStrays(names []string, newest uint64) (report []string, err error) {
 	for _, name := range names {
 		number, tlx, ok := segmentNumber(name)
@@ -184,7 +189,7 @@ func (c *segmentChain) removeStrays(names []string, newest uint64) (report []str
 		}
 		switch {
 		case err == nil && !ours:
-			report = append(report, fmt.Sprintf("left %s alone: it is not of this software", path))
+			report = append(report, fmt.Sprintf("left %s in place because its format is not recognized", path))
 			continue
 		case err == nil:
 			err = c.d.Remove(path)
@@ -199,14 +204,14 @@ func (c *segmentChain) removeStrays(names []string, newest uint64) (report []str
 	return report, nil
 }
 
-// removedOnlyByManifest reports whether only BASE says that a segment was removed. BASE may have
-// been read from page cache that no sync will ever reach, so the segment must stay until a
-// header says the same.
+// removedOnlyByManifest reports whether the removal of the named segment is recorded in the
+// manifest but not in the newest segment header. The manifest may have been read from page cache
+// that will never be synced, so the file must be kept until a header also records the removal.
 func (c *segmentChain) removedOnlyByManifest(name string) bool {
 	number, _, ok := segmentNumber(name)
 	newest := c.newest()
 	return ok && newest != nil && number >= newest.head.oldest && number < c.oldest()
 }
 
-// kept returns the segments that stay: all but the replaced one.
+// kept returns all segments except the newest, which Open replaces.
 func (c *segmentChain) kept() []*chainSegment { return c.segments[:max(len(c.segments)-1, 0)] }

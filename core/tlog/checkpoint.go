@@ -7,20 +7,24 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A state machine holds only chosen values, and no promise. So its checkpoint can serve as a
-// snapshot for any log of the same cluster: for a new log if the old one was lost, and for the
-// old one if it turns up again. The store is not changed for that, so there is no order of
-// writes on two disks that a crash could break.
+// A state machine contains only chosen values and no promises. Its checkpoint can therefore serve
+// as a snapshot for any log of the same cluster, whether that is a new log that replaces a lost one
+// or the old log after it reappears. Reusing the checkpoint does not modify the store file, so
+// there is no write ordering across two disks that a crash could violate.
 
-// SetStateMachine fills in the options that describe the state machine. The state machine must have
-// applied nothing since it was opened.
+// SetStateMachine sets the options that describe the checkpoint of sm. It must be called before sm
+// applies any entries.
 func (o *Options) SetStateMachine(sm core.StateMachine) {
 	o.Checkpoint, _ = sm.Checkpoints()
-	o.Installed, o.Setting, o.Owner, o.Keep = sm.Installed(), sm.Setting(), sm.Owner(), sm.Keep
+	o.Installed = sm.Installed()
+	o.Setting = sm.Setting()
+	o.Owner = sm.Owner()
+	o.Keep = sm.Keep
 }
 
-// keepsForeignStore reports whether the checkpoint was written beside another log and counts as
-// a snapshot. It runs before reconcile, so that a store that is refused makes no entry void.
+// keepsForeignStore reports whether the checkpoint was made from a different log and may be treated
+// as a snapshot. It must run before reconcile, so that a rejected checkpoint does not cause any
+// entries to be discarded.
 func (l *Log) keepsForeignStore(id *idFile, r *recovery) (bool, error) {
 	o := &l.opts
 	if o.Keep == nil || o.Owner == id.incarnation || o.Owner.IsZero() && o.Checkpoint == 0 {
@@ -33,49 +37,52 @@ func (l *Log) keepsForeignStore(id *idFile, r *recovery) (bool, error) {
 	if err := o.Keep(cluster); err != nil {
 		return false, err
 	}
-	r.reportf("kept the store of log directory %v, at instance %d", o.Owner, o.Checkpoint)
+	r.reportf("kept the store file that was written with log incarnation %v, at instance %d", o.Owner, o.Checkpoint)
 	return true, nil
 }
 
-// whyObsolete says why a new log, of a new incarnation, must replace this one; "" if none must.
+// obsoleteReason returns the reason why this log must be replaced by a new log with a new
+// incarnation, or "" if the log can be used.
 //
-// A log that is an older copy holds nothing that its store lacks, and has forgotten promises.
-// Neither it nor the store can tell under which member id: the lost part may have assigned one.
-// A log that was begun above a kept store and never joined a cluster is useless without that
-// store.
-func (l *Log) whyObsolete(r *recovery, ahead bool) string {
+// There are two cases. A log that was rolled back to an older copy contains nothing that the state
+// machine lacks, and it has forgotten promises. The member ID under which those promises were made
+// is unknown, because the lost part of the log may have assigned one. A log that was created on top
+// of an existing store file and never joined a cluster is useless without that store file.
+func (l *Log) obsoleteReason(r *recovery, ahead bool) string {
 	o := &l.opts
 	unused := len(r.genesis) == 0 && !r.genesisLost && r.damage.none() && r.last == 0 && r.voidThrough > 0
 	switch {
 	case o.Keep == nil:
 		return ""
 	case ahead && o.Keep(core.Incarnation{}) == nil:
-		return "the log is an older copy, and has forgotten promises"
+		return "the log is an older copy and has lost promises"
 	case unused && (r.voidThrough != o.Checkpoint || !bytes.Equal(r.setting, o.Setting)):
-		return "the log is empty, and was begun for another store"
+		return "the log is empty and was created for a different store file"
 	}
 	return ""
 }
 
-// renew resets the chain and the recovery to those of a new log. The old segments count until ID
-// is written.
-func (l *Log) renew(chain *segmentChain, r *recovery, why string) {
+// resetToNewLog resets chain and r to the state of a new, empty log. The old segments remain live
+// on disk until the new ID file is written.
+func (l *Log) resetToNewLog(chain *segmentChain, r *recovery, why string) {
 	chain.close()
 	*chain = segmentChain{d: l.d, dir: l.opts.Dir, id: l.newID(), headerBuf: l.headerBuf, readOnly: chain.readOnly}
 	*r = recovery{damage: newDamage(), name: l.opts.Dir, report: r.report}
 	l.index = index{extentBytes: l.index.extentBytes}
-	r.reportf("%s: made a new log, incarnation %v", why, chain.id.incarnation)
+	r.reportf("%s: created a new log, incarnation %v", why, chain.id.incarnation)
 }
 
-// The setting that Open returns reflects every entry through the commit index. A node that
-// missed a change of members would count the votes of the old members for ever. So the setting
-// is written before a commit index that covers it, or with it. That holds for a batch
-// (queue.peek), and for the header of a segment that continues from a checkpoint or a snapshot,
-// since the store may be lost later. A damaged record of the setting is recomputed from the
-// entries.
+// The setting (members, waivers and version) that Open returns must reflect every entry up to the
+// commit index. Otherwise a node could miss a membership change and count the votes of the old
+// members forever.
+//
+// The setting is therefore written no later than any commit index that covers it. This applies to
+// batches (see queue.peek) and to the header of a segment that continues from a checkpoint or
+// snapshot, because the store file may be lost later. If a setting record is corrupt, the setting
+// is recomputed from the entries.
 
 // repairSetting recomputes a lost setting from the chosen entries. It must run before the newest
-// segment is replaced, which leaves no trace of the damaged record.
+// segment is replaced, because the replacement contains no trace of the corrupt record.
 func (l *Log) repairSetting(chain *segmentChain, r *recovery, checkpoint core.Instance) error {
 	next := max(r.settingThrough, checkpoint) + 1
 	if !r.settingLost || next > r.state.Commit {
@@ -90,10 +97,10 @@ func (l *Log) repairSetting(chain *segmentChain, r *recovery, checkpoint core.In
 		j.Run()
 		entries, err := reader.FinishRead(j)
 		if err != nil {
-			return fmt.Errorf("%w (T104): %s: the record of the cluster's members and waivers is gone, and so are the entries that led to it (%w); "+joinAnew, ErrDamaged, r.name, err)
+			return fmt.Errorf("%w (T104): %s: the record of the cluster's members and waivers is lost, and the entries needed to rebuild it cannot be read (%w). Next: "+rejoinAdvice, ErrDamaged, r.name, err)
 		}
 		for _, e := range entries {
-			if e.Value.Sets() {
+			if e.Value.ChangesSetting() {
 				r.setting = core.SettingAfter(r.setting, e.Instance, e.Value)
 			}
 		}
@@ -102,7 +109,8 @@ func (l *Log) repairSetting(chain *segmentChain, r *recovery, checkpoint core.In
 	return nil
 }
 
-// readOnlyLog returns a log that only reads, also from the newest segment as it was found.
+// readOnlyLog returns a Log that supports only reads. Its index includes the newest segment as it
+// was found on disk.
 func (l *Log) readOnlyLog(chain segmentChain) (*Log, error) {
 	reader := &Log{d: l.d, opts: l.opts, base: l.base, index: index{extentBytes: l.index.extentBytes}}
 	r := &recovery{damage: newDamage(), base: l.base}
@@ -113,8 +121,9 @@ func (l *Log) readOnlyLog(chain segmentChain) (*Log, error) {
 	return reader, err
 }
 
-// laterSetting returns next, unless current is of a later instance. That happens when a queued
-// record is written behind a header with the setting of a snapshot.
+// laterSetting returns next, unless next is empty or current belongs to a later instance. The
+// latter happens when a queued setting record is written after a segment header that already
+// contains the setting of a snapshot.
 func laterSetting(current, next []byte) []byte {
 	c, errC := core.DecodeSetting(current)
 	n, errN := core.DecodeSetting(next)

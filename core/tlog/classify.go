@@ -1,28 +1,30 @@
 package tlog
 
-// Recovery classifies every batch that was written, or should have been, by four questions. A
-// batch is known to be synced if something intact was written after it: a later batch, the next
-// segment, or the header of its own segment if an open carried the batch there. Any bytes other
-// than zeros behind it prove the same, because the next batch is begun only after the sync.
+// batchClass is the result of classifying a batch during recovery. Every batch that was written, or
+// should have been, is classified using four facts:
 //
-//	head    its header is intact
-//	bodies  all bodies and the padding are intact (asked only if head)
-//	synced  a sync is known to have covered it
-//	named   the next header, which has a copy of its record table, is intact
+//	head    The batch header is intact.
+//	bodies  All record bodies and the padding are intact (checked only if head is true).
+//	synced  The batch is known to have been synced.
+//	named   The next header, which contains a copy of the record table, is intact.
+//
+// A batch is known to have been synced if intact data was written after it: a later batch, the next
+// segment, or the header of its own segment if Open copied the batch there. Any non-zero bytes
+// after the batch prove the same, because the next batch is written only after the sync.
 //
 //	head bodies synced named | class
 //	-----------------------------------------------------------------------
 //	yes  yes    any    any   | intact
-//	yes  no     no     no    | torn     never acknowledged: the one in doubt
-//	yes  no     yes    any   | damaged  its own record table says what is gone
-//	no   -      no     no    | torn     nothing of it arrived, or too little
-//	no   -      yes    yes   | damaged  the copy says what is gone
-//	no   -      yes    no    | lost     nobody knows what is gone
-//	any  any    no     yes   | impossible: what names it shows that it was synced
+//	yes  no     no     no    | torn     incomplete and never acknowledged
+//	yes  no     yes    any   | damaged  its own record table identifies the loss
+//	no   -      no     no    | torn     little or none of it reached the disk
+//	no   -      yes    yes   | damaged  the copied record table identifies the loss
+//	no   -      yes    no    | lost     its contents are unknown
+//	any  any    no     yes   | impossible, because an intact next header implies a sync
 //
-// A torn batch is cut off. Of a damaged batch with an intact header the intact records are used.
-// A lost batch may have replaced any entry above the commit index before it, so of those entries
-// only the ones in later batches are trusted.
+// A torn batch is discarded. If a damaged batch has an intact header, its intact records are used.
+// A lost batch may have replaced any entry above the preceding commit index, so such entries are
+// trusted only if they appear in a later batch.
 type batchClass uint8
 
 const (
@@ -37,12 +39,13 @@ var batchClassNames = [...]string{"impossible", "keep", "cut", "damaged", "lost"
 
 func (c batchClass) String() string { return batchClassNames[c] }
 
-// evidence answers the four questions about a batch.
+// evidence holds the four facts used to classify a batch. See batchClass for their meaning.
 type evidence struct {
 	head, bodies, synced, named bool
 }
 
-// batchClasses is the table above; what isn't in it is impossible.
+// batchClasses implements the table in the documentation of batchClass. Missing keys map to
+// batchImpossible.
 var batchClasses = map[evidence]batchClass{
 	{head: true, bodies: true}:                            batchIntact,
 	{head: true, bodies: true, synced: true}:              batchIntact,
@@ -59,27 +62,28 @@ var batchClasses = map[evidence]batchClass{
 
 func classify(e evidence) batchClass { return batchClasses[e] }
 
-// visitor is called for the batches of a segment, in order, as they are classified.
+// A visitor receives the batches of a segment in order as they are classified.
 type visitor interface {
-	// onBatch gets a batch whose header is intact. bad lists the indexes of its damaged records, and
-	// padding says that the zeros behind them have changed.
+	// onBatch is called for a batch with an intact header. bad lists the indexes of its corrupt
+	// records, and padding is true if the zero padding after the records is corrupt.
 	onBatch(s *scanner, f region, bad []int, padding bool) error
-	// onUnreadable gets an unreadable batch, with its record table as the next header repeats it.
+	// onUnreadable is called for a batch with a corrupt header. table is the copy of its record
+	// table from the next header.
 	onUnreadable(number uint64, table []tableEntry) error
-	// onLost gets an unreadable batch whose records are unknown.
+	// onLost is called for an unreadable batch whose records are unknown.
 	onLost(number uint64) error
-	// onTorn gets an incomplete last batch, which was never acknowledged.
+	// onTorn is called for an incomplete last batch, which was never acknowledged.
 	onTorn(number uint64, off int64) error
 }
 
-// walk classifies the batches of one segment. next is the header of the segment that
-// follows, nil for the newest.
+// walk classifies the batches of one segment and passes them to v. next is the header of the
+// following segment, or nil if there is none.
 func walk(pg *pager, head *parsedHeader, next *segmentHeader, v visitor) error {
 	return walkSegment(pg, head, next, v, true)
 }
 
-// walkSegment is walk; without bodies it reads only the headers of batches, and takes
-// the rest for intact.
+// walkSegment is like walk, but if bodies is false it reads only the batch headers and assumes that
+// the record bodies are intact.
 func walkSegment(pg *pager, head *parsedHeader, next *segmentHeader, v visitor, bodies bool) error {
 	w := walker{v: v, checkBodies: bodies, nextNumber: head.firstBatch, scan: scanner{pg: pg, segment: head.number, salt: head.salt,
 		off: head.batchesOffset, end: pg.size}, prevCRC: head.prevCRC}
@@ -90,7 +94,8 @@ func walkSegment(pg *pager, head *parsedHeader, next *segmentHeader, v visitor, 
 	return w.walk(lastSynced, next)
 }
 
-// walk visits all batches. Those numbered up to lastSynced are known to have been synced.
+// walk visits all batches in the scanner's range. Batches with numbers up to lastSynced are known
+// to have been synced.
 func (w *walker) walk(lastSynced uint64, next *segmentHeader) error {
 	for {
 		f, ok, err := w.scan.next()
@@ -106,16 +111,16 @@ func (w *walker) walk(lastSynced uint64, next *segmentHeader) error {
 	}
 }
 
-// walker holds back the newest batch with an intact header until it is known
-// what stands behind it.
+// walker classifies batches in order. It defers the classification of each batch until it has seen
+// the data that follows, which shows whether the batch was synced.
 type walker struct {
 	v             visitor
-	checkBodies   bool // false: only headers are read
+	checkBodies   bool // if false, only batch headers are read
 	scan          scanner
-	nextNumber    uint64 // number of the next batch
-	prevCRC       uint32 // CRC of the header before
-	pending       region // not classified yet; head nil: none
-	garbageOffset int64  // of bytes behind pending that are neither a batch nor zeros; 0: none
+	nextNumber    uint64 // expected number of the next batch
+	prevCRC       uint32 // CRC of the previous batch header
+	pending       region // batch awaiting classification, if pending.head is not nil
+	garbageOffset int64  // offset of invalid non-zero data after the pending batch, or 0
 }
 
 func (w *walker) advance(f region) error {
@@ -126,7 +131,8 @@ func (w *walker) advance(f region) error {
 		}
 		return nil
 	case f.head.number < w.nextNumber:
-		w.garbageOffset = f.off // can't be: numbers never go back within a segment
+		// Batch numbers always increase within a segment, so treat this batch as garbage.
+		w.garbageOffset = f.off
 		return nil
 	}
 	if err := w.classifyBefore(f.head); err != nil {
@@ -139,12 +145,13 @@ func (w *walker) advance(f region) error {
 	return nil
 }
 
-// classifyBefore classifies the pending batch and the batches missing between it and next. The
-// header next proves that all of them were synced.
+// classifyBefore classifies the pending batch and any batches missing between it and next. The
+// intact header next proves that all of them were synced.
 func (w *walker) classifyBefore(next *batchHeader) error {
 	missing := next.number - w.nextNumber
 	if missing == 0 && next.prevCRC != w.prevCRC && w.pending.head != nil {
-		// A well-formed batch that isn't the one the next was written behind.
+		// The pending batch is well-formed, but its CRC differs from the one recorded in the next
+		// header. It is not the batch that was synced, so treat it as unreadable.
 		w.pending.head = nil
 		return w.classifyUnreadable(next.number-1, true, next.prevTable)
 	}
@@ -154,9 +161,9 @@ func (w *walker) classifyBefore(next *batchHeader) error {
 	return w.classifyGap(next.number-1, next.prevTable, true)
 }
 
-// classifyGap classifies the batches nextNumber..last, whose headers are unreadable. If named is
-// set, table is the record table of the last one. All others are reported as a single lost
-// batch.
+// classifyGap classifies the batches from w.nextNumber to last, whose headers are unreadable. If
+// named is true, table is the record table of the last of them. The others are reported as a single
+// lost batch.
 func (w *walker) classifyGap(last uint64, table []tableEntry, named bool) error {
 	if w.nextNumber < last || w.nextNumber == last && !named {
 		if err := w.classifyUnreadable(w.nextNumber, false, nil); err != nil {
@@ -176,12 +183,13 @@ func (w *walker) classifyUnreadable(n uint64, named bool, table []tableEntry) er
 	case batchLost:
 		return w.v.onLost(n)
 	default:
-		assertf("batch %d: %v", n, class)
+		assertf("batch %d has unexpected class %v", n, class)
 		return nil
 	}
 }
 
-// classifyPending classifies the pending batch, if there is one.
+// classifyPending classifies the most recently scanned batch, if it has not been classified yet,
+// and passes it to the visitor.
 func (w *walker) classifyPending(synced, named bool) error {
 	if w.pending.head == nil {
 		return nil
@@ -202,13 +210,13 @@ func (w *walker) classifyPending(synced, named bool) error {
 	case batchTorn:
 		return w.v.onTorn(f.head.number, f.off)
 	default:
-		assertf("batch %d: %v", f.head.number, class)
+		assertf("batch %d has unexpected class %v", f.head.number, class)
 		return nil
 	}
 }
 
-// finish classifies what is left at the end of the segment. The header of the next segment, if
-// there is one, repeats the record table of the last batch.
+// finish classifies the remaining batches at the end of the segment. If next is not nil, it is the
+// header of the following segment and contains a copy of the last batch's record table.
 func (w *walker) finish(lastSynced uint64, next *segmentHeader) error {
 	last := w.nextNumber - 1
 	if err := w.classifyPending(lastSynced >= last || w.garbageOffset != 0, next != nil && lastSynced == last); err != nil {

@@ -10,19 +10,22 @@ import (
 	"github.com/openvstorage/arakoon-go/core/le"
 )
 
-// pageBytes is the unit of the files, in bytes: batches and headers begin at its
-// multiples, so no sector ever holds parts of two of them.
+// pageBytes is the alignment of batches and headers in a file. It ensures that no two of them share
+// a disk sector.
 const pageBytes = 4096
 
-// Everything in the files is little endian. Strings are a u16 length and bytes.
+// All integers on disk are little-endian. Strings are stored as a u16 length followed by the bytes.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// salted returns the CRC32C to begin with: that of the salt's eight bytes. So
-// stale bytes of another segment, whatever its number, don't pass.
-func salted(salt uint64) uint32 {
+// saltCRC returns the CRC32C of the salt's eight bytes, which seeds the checksums in a segment.
+// Stale data from another segment therefore fails verification, even if that segment had the same
+// number.
+func saltCRC(salt uint64) uint32 {
 	crc := ^uint32(0)
-	for range 8 { // byte by byte: so few are not worth a slice, and it is asked for at every page
+	// Process the salt byte by byte to avoid allocating a slice, because scans call this function
+	// for every page.
+	for range 8 {
 		crc = castagnoli[byte(crc)^byte(salt)] ^ crc>>8
 		salt >>= 8
 	}
@@ -31,10 +34,10 @@ func salted(salt uint64) uint32 {
 
 func crcOf(begin uint32, b []byte) uint32 { return crc32.Update(begin, castagnoli, b) }
 
-// padded returns n rounded up to whole pages.
+// padded returns n rounded up to a multiple of the page size.
 func padded(n int64) int64 { return (n + pageBytes - 1) / pageBytes * pageBytes }
 
-// pad appends zeros up to a whole page.
+// pad appends zeros to b up to the next page boundary.
 func pad(b []byte) []byte {
 	n := int(padded(int64(len(b)))) - len(b)
 	return append(b, zeros[:n]...)
@@ -53,7 +56,7 @@ func allZero(b []byte) bool {
 	return true
 }
 
-// decoder adds the types of the log's formats to a byte reader.
+// decoder extends le.Reader with methods for the types used in the log's file formats.
 type decoder struct{ le.Reader }
 
 func newDecoder(b []byte) decoder { return decoder{le.Reader{Rest: b}} }
@@ -88,7 +91,7 @@ func appendHardState(dst []byte, s core.HardState) []byte {
 	return endian.AppendUint64(dst, uint64(s.LongestLease))
 }
 
-// saneState reports whether a decoded state is one that we could have written.
-func saneState(s core.HardState) bool {
+// validState reports whether the fields of a decoded hard state are within range.
+func validState(s core.HardState) bool {
 	return s.Commit <= maxInstance && s.LongestLease >= 0
 }

@@ -15,7 +15,7 @@ import (
 func TestEveryHeaderRepeatsWhatWasRemoved(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
-	require.Equal(t, []string{"remove 1", "remove 2"}, lookAfter(t, l, 7, Retention{}))
+	require.Equal(t, []string{"remove 1", "remove 2"}, runMaintenance(t, l, 7, Retention{}))
 	require.NoError(t, l.Close())
 	gone := d.Clone()
 	require.NoError(t, gone.Remove("log/BASE"))
@@ -28,17 +28,17 @@ func TestEveryHeaderRepeatsWhatWasRemoved(t *testing.T) {
 	l, opened := mustOpen(t, d, plain())
 	require.Equal(t, core.Instance(7), opened.Base)
 	require.Equal(t, core.Instance(7), opened.First)
-	require.Equal(t, []string{"remove 3"}, lookAfter(t, l, 10, Retention{}))
+	require.Equal(t, []string{"remove 3"}, runMaintenance(t, l, 10, Retention{}))
 	require.NoError(t, l.Close())
 	_, opened = mustOpen(t, d, plain())
 	require.Equal(t, core.Instance(10), opened.First)
 }
 
-// TestRotInBaseCostsNothing, one page at a time, after two removals.
-func TestRotInBaseCostsNothing(t *testing.T) {
+// TestCorruptManifestLosesNothing, one page at a time, after two removals.
+func TestCorruptManifestLosesNothing(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
-	require.Equal(t, []string{"remove 1", "remove 2"}, lookAfter(t, l, 7, Retention{}))
+	require.Equal(t, []string{"remove 1", "remove 2"}, runMaintenance(t, l, 7, Retention{}))
 	require.NoError(t, l.Close())
 	for off := int64(0); off < baseFileBytes; off += 13 {
 		c := d.Clone()
@@ -54,7 +54,7 @@ func TestRemovedSegmentsThatComeBackDontCount(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
 	first := bytesOf(t, d, "log/001.tlog")
-	require.Equal(t, []string{"remove 1", "remove 2"}, lookAfter(t, l, 7, Retention{}))
+	require.Equal(t, []string{"remove 1", "remove 2"}, runMaintenance(t, l, 7, Retention{}))
 	require.NoError(t, l.Close())
 	write(t, d, "log/001.tlog", first)
 	_, opened := mustOpen(t, d, plain())
@@ -125,12 +125,12 @@ func TestALostBatchKeepsItsSegment(t *testing.T) {
 	}
 	l, opened := mustOpen(t, d, plain())
 	require.NotEmpty(t, opened.Restored.Unknown)
-	require.Empty(t, lookAfter(t, l, 99, Retention{}))
+	require.Empty(t, runMaintenance(t, l, 99, Retention{}))
 	require.Zero(t, l.Collapsible(99, 1))
 }
 
-// TestUpkeepEndsWithAFailedSync: upkeep ends with a failed sync.
-func TestUpkeepEndsWithAFailedSync(t *testing.T) {
+// TestMaintenanceStopsAfterAFailedSync: maintenance ends with a failed sync.
+func TestMaintenanceStopsAfterAFailedSync(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 9)
 	j := l.NextMaintenance(4, Retention{})

@@ -10,24 +10,26 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// compressedTemp is the compressed segment that is being written.
+// compressedTemp is the name of the temporary file that a segment is compressed into.
 const compressedTemp = "compress.tmp"
 
-// How much one job of upkeep reads or writes, about: it syncs what it wrote, so that
-// the log's own sync never waits behind more.
+// These constants limit the approximate amount of data that one maintenance job reads or writes.
+// Each job syncs its output, so a log sync never has to wait for more than this amount to be
+// flushed.
 const (
 	sliceBytes  = 2 << 20
 	sliceBlocks = sliceBytes / blockBytes
 )
 
-// compression is a segment that is being compressed, a slice at a time.
+// compression tracks the incremental compression of one segment.
 type compression struct {
 	compressedHead
-	batchesOffset int64 // of the segment's first batch
-	writeOffset   int64 // of the next block, in the new file
+	batchesOffset int64 // offset of the first batch in the uncompressed segment
+	writeOffset   int64 // offset of the next block in the compressed file
 }
 
-// run compresses a slice; done when the compressed segment is in place.
+// run compresses the next chunk of the segment. After the last chunk, it replaces the segment with
+// the compressed file and returns true.
 func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	src, err := d.Open(join(dir, segmentName(c.number)))
 	if err != nil {
@@ -58,8 +60,8 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	return true, c.publish(d, dir)
 }
 
-// verify reads the compressed file back before it replaces the only copy. Otherwise one wrong
-// read during the compression would become permanent damage.
+// verify reads and checks the compressed file before it replaces the original. Otherwise a
+// transient bad read during compression would permanently corrupt the only copy.
 func (c *compression) verify(d disk.Disk, dir string) error {
 	f, err := openReopening(d, join(dir, compressedTemp))
 	if err != nil {
@@ -73,12 +75,13 @@ func (c *compression) verify(d disk.Disk, dir string) error {
 	s := &SegmentInfo{}
 	err = s.describe(&segmentFile{made, f, compressedTemp, true, made.bytes}, successorOf(d, dir, c.number), true)
 	if err == nil && len(s.Damage) > 0 {
-		err = fmt.Errorf("%w: %s is not in order, and stays uncompressed until the next start: %s", ErrDamaged, segmentName(c.number), s.Damage[0])
+		err = fmt.Errorf("%w: the compressed copy of %s failed verification, so the segment stays uncompressed until the next restart: %s", ErrDamaged, segmentName(c.number), s.Damage[0])
 	}
 	return err
 }
 
-// openTarget opens the file that is written; the first slice makes it.
+// openTarget opens the temporary output file. On the first call, it reads the segment header from
+// src and creates the file.
 func (c *compression) openTarget(d disk.Disk, dir string, src disk.File) (disk.File, error) {
 	if c.rawHeader != nil {
 		return d.Open(join(dir, compressedTemp))
@@ -88,15 +91,19 @@ func (c *compression) openTarget(d disk.Disk, dir string, src disk.File) (disk.F
 		return nil, err
 	}
 	c.rawHeader = header
-	c.blocks = make([]block, c.blockCount(c.batchesOffset)) // their number sets the length of the header
+	// Encode a header with placeholder blocks to determine its size, which is the offset of the
+	// first block.
+	c.blocks = make([]block, c.blockCount(c.batchesOffset))
 	c.writeOffset = int64(len(c.encode()))
 	c.blocks = c.blocks[:0]
 	return d.Create(join(dir, compressedTemp))
 }
 
-// compressSlice compresses the next blocks.
+// compressSlice compresses up to sliceBlocks further blocks from src and writes them to f.
 func (c *compression) compressSlice(src, f disk.File) error {
-	longest := max(c.blockLen(len(c.blocks)), 0) // of those that are left: only the last may be shorter
+	// Size the buffers for the next block. No later block is larger, because only the last block
+	// may be short.
+	longest := max(c.blockLen(len(c.blocks)), 0)
 	raw := make([]byte, longest)
 	packed := make([]byte, s2.MaxEncodedLen(longest))
 	for k := 0; k < sliceBlocks && int64(len(c.blocks)) < c.blockCount(c.batchesOffset); k++ {
@@ -111,14 +118,14 @@ func (c *compression) compressSlice(src, f disk.File) error {
 		if _, err := f.WriteAt(b, c.writeOffset); err != nil {
 			return err
 		}
-		c.blocks = append(c.blocks, block{c.writeOffset, uint32(len(b)), crcOf(salted(c.number), b)})
+		c.blocks = append(c.blocks, block{c.writeOffset, uint32(len(b)), crcOf(saltCRC(c.number), b)})
 		c.writeOffset += int64(len(b))
 	}
 	return nil
 }
 
-// publish puts the compressed segment, which is synced, in the place of the other.
-// A reader finds one of the two at any time.
+// publish renames the synced temporary file to its final name and then removes the uncompressed
+// segment. Concurrent readers always find at least one of the two files.
 func (c *compression) publish(d disk.Disk, dir string) error {
 	if err := d.Rename(join(dir, compressedTemp), join(dir, compressedName(c.number))); err != nil {
 		return err

@@ -10,44 +10,46 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// damage records which entries the log once held and can no longer read.
+// damage tracks the entries that were written to the log but can no longer be read.
 type damage struct {
-	// unknown holds the unreadable entries whose instance and ballot are known. A later intact entry
-	// of the same or a higher ballot removes its instance from the map.
+	// unknown holds the unreadable entries whose instance and ballot are known. An instance is
+	// removed from the map when a later intact entry has the same or a higher ballot.
 	unknown map[core.Instance]unknownEntry
-	// batchLost says that a batch is unreadable and its records are unknown. It may have replaced
-	// any entry above the instance lostAbove, so such an entry counts only if it was written at
-	// trustedFrom or later.
+	// batchLost is true if a batch is unreadable and its records are unknown. The batch may have
+	// replaced any entry above the instance lostAbove, so such an entry is trusted only if it was
+	// written at or after the position trustedFrom.
 	batchLost   bool
 	lostAbove   core.Instance
 	trustedFrom address
-	// firstMissing is the lowest instance above lostAbove without a trusted entry. trusted holds the
-	// higher instances that have one.
+	// firstMissing is the lowest instance above lostAbove that has no trusted entry. trusted is the
+	// set of higher instances that do have one.
 	firstMissing core.Instance
 	trusted      map[core.Instance]bool
-	// holes are lost batches that restrict reads but not the node's vote: a read found them after
-	// the start, or the node has healed above them.
+	// holes lists lost batches that restrict reads but do not prevent the node from voting. Either
+	// a read found them after Open, or the node has since restored the entries above them.
 	holes []hole
-	// forgotten says whether promises were lost. The segment with the newest such notice, at
-	// forgottenAt, must stay until a segment header repeats the notice.
+	// forgotten records whether promises were lost, and forgottenAt is the position of the newest
+	// notice of that loss. The segment that contains the notice must be kept until a segment header
+	// stores a copy.
 	forgotten   forgotten
 	forgottenAt address
 }
 
-// hole is a lost batch whose range is bounded: an entry of the instances lostAbove+1 to through
-// counts only if it was written at trustedFrom or later.
+// hole describes a lost batch that affects a bounded range of instances. An entry in the range
+// (lostAbove, through] is trusted only if it was written at or after the position trustedFrom.
 type hole struct {
 	lostAbove, through core.Instance
 	trustedFrom        address
 }
 
-// unknownEntry is an entry that can't be read any more.
+// unknownEntry describes an unreadable entry whose instance and ballot are known.
 type unknownEntry struct {
 	ballot core.Ballot
-	commit core.Instance // commit index of the last intact batch before
+	commit core.Instance // commit index of the last intact batch before the entry
 }
 
-// address is a byte offset in a segment. Addresses are ordered as the log was written.
+// address is a position in the log, given as a segment number and a byte offset. Addresses increase
+// in the order of writing.
 type address struct {
 	segment uint64
 	off     int64
@@ -63,7 +65,8 @@ func newDamage() *damage {
 
 func (d *damage) none() bool { return len(d.unknown) == 0 && !d.batchLost }
 
-// addUnknown records that an entry is unreadable; commit is the commit index before it.
+// addUnknown records that the entry for instance i in ballot b is unreadable. commit is the commit
+// index of the last intact batch before the entry.
 func (d *damage) addUnknown(i core.Instance, b core.Ballot, commit core.Instance) {
 	if u, ok := d.unknown[i]; ok {
 		commit = min(commit, u.commit)
@@ -74,8 +77,8 @@ func (d *damage) addUnknown(i core.Instance, b core.Ballot, commit core.Instance
 	d.unknown[i] = unknownEntry{b, commit}
 }
 
-// addLostBatch records that any entry above commit that was written before trustedFrom may have
-// been replaced.
+// addLostBatch records a batch with unknown contents, which may have replaced any entry above
+// commit that was written before trustedFrom.
 func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
 	if d.batchLost {
 		commit = min(commit, d.lostAbove)
@@ -87,24 +90,27 @@ func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
 	clear(d.trusted)
 }
 
-// addForgotten records a notice of forgotten promises, and its address.
+// addForgotten records a core.RecordForgotten and its position in the log.
 func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr address) {
 	d.forgotten.merge(forgotten{true, id, above})
 	d.forgottenAt = addr
 }
 
-// addDamage adds a batch that is damaged, or has a notice of damage, to a damage sum. A
-// RecordHealed carries the sum that was known when it was written. If a later start computes
-// another sum at that record, an earlier batch has been damaged since. The start then ignores
-// the record, and the node learns all entries again.
+// addDamage adds the number of a batch that is damaged or contains a damage notice to sum, an
+// order-independent hash of such batches.
+//
+// Each RecordHealed stores the hash as of the time it was written. If recovery computes a different
+// hash on reaching that record, an earlier batch has been damaged since. Recovery then ignores the
+// record, and the node learns all the entries again.
 func addDamage(sum, batch uint64) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(endian.AppendUint64(nil, batch))
 	return sum + h.Sum64()
 }
 
-// heal records that the log again holds everything above an instance, as chosen. Damage at or
-// below that instance remains: the state machine has those entries, and reads don't serve them.
+// heal clears the damage above the given instance after the node has stored the chosen values
+// again. Damage at or below that instance remains, so reads still fail there, but the state machine
+// has already applied those entries.
 func (d *damage) heal(above core.Instance) {
 	maps.DeleteFunc(d.unknown, func(i core.Instance, _ unknownEntry) bool { return i > above })
 	if !d.batchLost {
@@ -117,8 +123,8 @@ func (d *damage) heal(above core.Instance) {
 	clear(d.trusted)
 }
 
-// relocateHoles updates the holes of a segment that is being carried: entries are now trusted
-// from an address in the new segment.
+// relocateHoles updates the holes in segment from while that segment is being copied. It sets their
+// trustedFrom position to the address to in the new segment.
 func (d *damage) relocateHoles(from uint64, to address) {
 	for k := range d.holes {
 		if s := d.holes[k].trustedFrom.segment; s == from || s == to.segment {
@@ -127,17 +133,18 @@ func (d *damage) relocateHoles(from uint64, to address) {
 	}
 }
 
-// pins reports whether a segment must stay, because it or a later one has a notice that must not
-// be lost. repeated says that the newest header repeats the forgotten promises.
+// pins reports whether a segment must be kept because it or a later segment contains a notice of a
+// lost batch or of forgotten promises. If repeated is true, the newest segment header already
+// records the forgotten promises, so that notice is no longer needed.
 func (d *damage) pins(segment uint64, repeated bool) bool {
 	return d.batchLost && segment <= d.trustedFrom.segment || d.forgotten.present && !repeated && segment <= d.forgottenAt.segment
 }
 
-// maxTrusted bounds the size of damage.trusted. Beyond it firstMissing stays lower than it could
-// be.
+// maxTrusted limits the size of the damage.trusted set. Reaching the limit is safe, because it only
+// leaves firstMissing lower than necessary.
 const maxTrusted = 1 << 16
 
-// addIntact records an intact entry, which may make up for an unreadable one.
+// addIntact records an intact entry, which may supersede an unreadable entry for the same instance.
 func (d *damage) addIntact(i core.Instance, b core.Ballot) {
 	if u, ok := d.unknown[i]; ok && !b.Less(u.ballot) {
 		delete(d.unknown, i)
@@ -154,10 +161,10 @@ func (d *damage) addIntact(i core.Instance, b core.Ballot) {
 	}
 }
 
-// safeCommit returns the commit index to restart with: that of the last intact batch
-// before the first damage, and nothing that damage may have taken.
+// safeCommit returns the commit index to use after a restart. It lowers last to the commit index of
+// the last intact batch before any damage, and to below every unreadable entry.
 func (d *damage) safeCommit(last core.Instance) core.Instance {
-	for i, u := range d.unknown { // a minimum: the order can't matter
+	for i, u := range d.unknown { // map order does not affect the minimum
 		last = min(last, u.commit, i-1)
 	}
 	if d.batchLost {
@@ -166,11 +173,13 @@ func (d *damage) safeCommit(last core.Instance) core.Instance {
 	return last
 }
 
-// maxBallot stands for "any ballot".
+// maxBallot is the highest possible ballot. It is reported for lost entries whose ballot is
+// unknown.
 var maxBallot = core.Ballot{Round: 1<<64 - 1, Member: 1<<32 - 1}
 
-// unknownAbove returns the damage above floor as core wants it, ascending. A lost batch appears
-// as the lowest missing instance above floor, with maxBallot.
+// unknownAbove returns the unreadable entries above floor in ascending order, for use in
+// core.Restored. A lost batch is reported as the lowest missing instance above floor, with
+// maxBallot.
 func (d *damage) unknownAbove(floor core.Instance) []core.Unknown {
 	list := slices.DeleteFunc(d.sortedUnknown(), func(u core.Unknown) bool { return u.Instance <= floor })
 	if !d.batchLost {
@@ -186,7 +195,7 @@ func (d *damage) unknownAbove(floor core.Instance) []core.Unknown {
 	return list
 }
 
-// sortedUnknown returns the unreadable entries, ascending.
+// sortedUnknown returns the unreadable entries in ascending order of instance.
 func (d *damage) sortedUnknown() (list []core.Unknown) {
 	for _, i := range slices.Sorted(maps.Keys(d.unknown)) {
 		list = append(list, core.Unknown{Instance: i, Ballot: d.unknown[i].ballot})
@@ -194,43 +203,47 @@ func (d *damage) sortedUnknown() (list []core.Unknown) {
 	return list
 }
 
-// describe says for people what is gone above floor; nothing if the node can vote.
+// describe returns human-readable descriptions of any lost batch and of the unreadable entries
+// above floor. The result is empty if no damage prevents the node from voting.
 func (d *damage) describe(floor core.Instance) (what []string) {
 	all := slices.DeleteFunc(d.sortedUnknown(), func(u core.Unknown) bool { return u.Instance <= floor })
 	if k := len(all); k == 1 {
-		what = append(what, fmt.Sprintf("the entry of instance %d is gone", all[0].Instance))
+		what = append(what, fmt.Sprintf("the entry for instance %d is lost", all[0].Instance))
 	} else if k > 1 {
-		what = append(what, fmt.Sprintf("%d entries of the instances %d to %d are gone", k, all[0].Instance, all[k-1].Instance))
+		what = append(what, fmt.Sprintf("%d entries between instances %d and %d are lost", k, all[0].Instance, all[k-1].Instance))
 	}
 	if d.batchLost {
-		what = append(what, fmt.Sprintf("a batch is gone that may have held anything above instance %d", d.lostAbove))
+		what = append(what, fmt.Sprintf("a lost batch may have contained any entry above instance %d", d.lostAbove))
 	}
 	return what
 }
 
-// clone returns a copy that may be changed while jobs read the original.
+// clone returns a deep copy that may be modified while jobs read the original.
 func (d *damage) clone() *damage {
 	c := *d
-	c.unknown, c.trusted, c.holes = maps.Clone(d.unknown), maps.Clone(d.trusted), slices.Clone(d.holes)
+	c.unknown = maps.Clone(d.unknown)
+	c.trusted = maps.Clone(d.trusted)
+	c.holes = slices.Clone(d.holes)
 	return &c
 }
 
-// checkServable returns an error unless the entry found for instance i may be served: it exists,
-// and no unreadable entry may have replaced it.
+// checkServable returns nil if a read may return the entry at loc for instance i. It returns
+// ErrDamaged if the entry is unreadable or may have been replaced by a lost entry, and ErrNotHeld
+// if there is no entry.
 func (d *damage) checkServable(i core.Instance, loc location) error {
 	u, unknown := d.unknown[i]
 	held := loc.entry.kind != 0
 	switch {
 	case loc.unreadable:
-		return fmt.Errorf("%w: instance %d in ballot %v was in a batch of %s that can't be read", ErrDamaged, i, loc.entry.ballot, segmentName(loc.segment))
+		return fmt.Errorf("%w: instance %d in ballot %v is in an unreadable batch of %s", ErrDamaged, i, loc.entry.ballot, segmentName(loc.segment))
 	case unknown && (!held || loc.entry.ballot.Less(u.ballot)):
-		return fmt.Errorf("%w: instance %d in ballot %v is gone", ErrDamaged, i, u.ballot)
+		return fmt.Errorf("%w: instance %d in ballot %v is lost", ErrDamaged, i, u.ballot)
 	case d.batchLost && i > d.lostAbove && (!held || address{loc.segment, loc.off}.before(d.trustedFrom)):
-		return fmt.Errorf("%w: instance %d may have been in a batch that is gone", ErrDamaged, i)
+		return fmt.Errorf("%w: instance %d may have been in a lost batch", ErrDamaged, i)
 	}
 	for _, h := range d.holes {
 		if i > h.lostAbove && i <= h.through && (!held || address{loc.segment, loc.off}.before(h.trustedFrom)) {
-			return fmt.Errorf("%w: instance %d may have been in a batch that is gone", ErrDamaged, i)
+			return fmt.Errorf("%w: instance %d may have been in a lost batch", ErrDamaged, i)
 		}
 	}
 	if !held {

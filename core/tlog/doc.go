@@ -1,7 +1,7 @@
-// Package tlog is a node's write-ahead log on a Disk: the entries that the node accepted, and
-// its hard state (promise, commit index, longest lease).
+// Package tlog implements a node's write-ahead log on a disk.Disk. The log stores the entries that
+// the node accepted and its hard state (promised ballot, commit index and longest lease).
 //
-// # Picture
+// # Overview
 //
 //	Append ──> queue ──NextSync──> SyncJob.Run ──FinishSync──> durable through P
 //	   │        (one batch = one sync)   │
@@ -9,50 +9,53 @@
 //	                 NextRead/ReadJob <────────┤
 //	                                     001.tlx 002.tlog <── NextMaintenance/MaintenanceJob
 //
-// The owner appends in memory and asks for jobs; a job does the I/O on any goroutine. At most
-// one sync is in flight, so a crash can tear only the last batch. At most one upkeep job runs
-// beside it: it compresses and removes old segments, and preallocates files. NextInstall
-// continues the log above a snapshot.
+// The goroutine that owns a Log appends records in memory and requests jobs, which perform the I/O
+// on any goroutine. At most one sync is in flight, so a crash can tear only the last batch. At most
+// one maintenance job runs concurrently with the sync. Maintenance compresses and removes old
+// segments and preallocates files. NextInstall restarts the log after a snapshot.
 //
-// Unlike Raft's log, this one is never truncated at its end. Per instance (log index) the entry
-// of the highest ballot counts, whatever the order in the files: a higher ballot replaces one
-// instance and leaves later ones alone. Entries below the base instance are void: they were
-// removed (collapsed), or a snapshot replaced them.
+// Unlike a Raft log, this log is never truncated at its end. For each instance (log index), the
+// entry with the highest ballot is the valid one, regardless of the order in the files. A higher
+// ballot replaces a single instance and does not affect later instances. Entries below the base
+// instance are obsolete, because they were removed (collapsed) or replaced by a snapshot.
 //
 // # Files
 //
-// A log directory holds ID (the node's identity, and the number of the newest segment) and
-// segments NNN.tlog, each a header and batches. A roll begins a segment that *follows* the
-// newest. An open begins one that *replaces* the newest, and *carries* (copies) the valid
-// records into it. Either counts, as a part of the log, once ID names it. Older segments are
-// compressed to NNN.tlx and removed from the oldest on; the manifest BASE says how far. Two
-// files hold zeros: ahead becomes the next segment, and reserve is removed when the disk is
-// full.
+// A log directory contains the ID file, which stores the node's identity and the number of the
+// newest segment, and the segments NNN.tlog, each consisting of a header and batches. A roll starts
+// a segment that follows the newest one. Open starts a segment that replaces the newest one, and
+// copies ("carries") the valid records into the new segment. In both cases the new segment becomes
+// live (part of the log) once the ID file refers to it.
+//
+// Older segments are compressed to NNN.tlx and removed, oldest first. The manifest file BASE
+// records the oldest live segment. Two files contain only zeros: "ahead" is the preallocated next
+// segment, and "reserve" is deleted to free space when the disk is full.
 //
 // # Recovery
 //
-// A bad batch at the very end is *torn*: it was never acknowledged, and is cut off. A bad batch
-// with something behind it was synced, so it is *damaged*, or *lost* if not even its record
-// table is known. An idle log ends with an empty batch, the *sync marker*, so that its last
-// records have something behind them. Damage is never dropped: Open reports the affected
-// instances as unknown, reads don't serve them, and a *notice* stays in the log until newer
-// entries replace them.
+// An invalid batch at the very end of the log is torn. It was never acknowledged and is discarded.
+// An invalid batch that is followed by other data must have been synced, so it is damaged, or lost
+// if even its record table is unknown. An idle log ends with an empty batch, the sync marker, so
+// that corruption of the last records is not mistaken for a torn write.
 //
-// A start skips the segments that hold nothing above the state machine's checkpoint. The first
-// read that needs one scans it.
+// Damage is never silently dropped. Open reports the affected instances as unknown, reads do not
+// return them, and a notice record stays in the log until newer entries replace them.
 //
-// # Where to read on
+// Open skips segments that contain nothing above the state machine's checkpoint. A skipped segment
+// is scanned by the first read that needs it.
 //
-//   - The interface: log.go, errors.go, stats.go.
+// # Reading order
+//
+//   - API: log.go, errors.go, stats.go.
 //   - Writing: queue.go, sync.go, writer.go, segmentlist.go.
-//   - The formats, each drawn above its codec: batch.go, segment.go, idfile.go, manifest.go,
+//   - File formats, each documented above its codec: batch.go, segment.go, idfile.go, manifest.go,
 //     tlx.go. They share codec.go and header.go.
 //   - Reading: cache.go, index.go, read.go, lookup.go.
-//   - A start: open.go, chain.go (finds the segments), scan.go (finds the batches), classify.go
-//     (torn or damaged), recover.go, damage.go, checkpoint.go (log and store together),
-//     carry.go, fingerprint.go.
-//   - Keeping the log small: upkeep.go, compress.go, space.go, install.go.
+//   - Startup: open.go, chain.go (finds the segments), scan.go (finds the batches), classify.go
+//     (torn or damaged), recover.go, damage.go, checkpoint.go (reconciles the log with the state
+//     machine), carry.go, fingerprint.go.
+//   - Reclaiming space: maintenance.go, compress.go, space.go, install.go.
 //   - Offline tools: inspect.go, dump.go, ls.go, verify.go.
 //
-// DESIGN.md has the decisions, and what was rejected.
+// DESIGN.md explains the design decisions and the rejected alternatives.
 package tlog

@@ -9,12 +9,13 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Dump prints the log in dir for people, one line per batch and per record. It
-// classifies damage as an open would, works on damaged logs, takes no lock and
-// changes nothing. On a log in use it shows what has been written so far.
+// Dump writes a human-readable listing of the log in dir to w, with one line per batch and per
+// record. It works on damaged logs and classifies damage in the same way as Open. It does not lock
+// or modify the log. If the log is in use, Dump shows the data written so far.
 func Dump(w io.Writer, d disk.Disk, dir string) error { return DumpWithUpdates(w, d, dir, nil) }
 
-// DumpWithUpdates is Dump with one more line for each update for which describe gives a text.
+// DumpWithUpdates is like Dump but also calls describe for each update and prints any non-empty
+// result on its own line.
 func DumpWithUpdates(w io.Writer, d disk.Disk, dir string, describe func(update []byte) string) error {
 	p := &printer{w: w, describe: describe}
 	newest := uint64(0)
@@ -46,7 +47,8 @@ func DumpWithUpdates(w io.Writer, d disk.Disk, dir string, describe func(update 
 	return p.err
 }
 
-// printer writes lines until the first error.
+// printer is a visitor that formats the output of Dump. It stops writing after the first write
+// error.
 type printer struct {
 	w        io.Writer
 	describe func(update []byte) string // may be nil
@@ -69,7 +71,7 @@ func (p *printer) segment(d disk.Disk, dir string, number, newest uint64) error 
 	f, err := openSegmentFile(d, dir, number)
 	switch {
 	case errors.Is(err, disk.ErrNotExist):
-		return nil // a running log removed it
+		return nil // a running node removed the segment after it was listed
 	case errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer):
 		p.line("%s DAMAGED %v", compressedName(number), err)
 		return nil
@@ -99,8 +101,8 @@ func (p *printer) segment(d disk.Disk, dir string, number, newest uint64) error 
 	return err
 }
 
-// successorOf returns the header of the segment that follows one, if it can be
-// found right behind it; nil otherwise.
+// successorOf searches dir for the segment that follows the given one and returns its header, or
+// nil if no such header is readable.
 func successorOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 	names, err := d.List(dir)
 	if err != nil {
@@ -144,10 +146,10 @@ func (p *printer) header(f *segmentFile, h *parsedHeader, size int64, uncounted 
 		p.line("        base=%d oldest=%s setting=%dB", h.base, segmentName(h.oldest), len(h.setting))
 	}
 	if h.forgotten.present {
-		p.line("        promises were lost, member ids through %d void", h.forgotten.maxVoidID)
+		p.line("        promises were lost, member IDs up to %d may not be used", h.forgotten.maxVoidID)
 	}
 	if uncounted {
-		p.line("        ID does not name it yet: an open ignores it")
+		p.line("        not yet recorded in the ID file, so recovery ignores this segment")
 	}
 	for _, d := range h.damage {
 		p.damage(d)
@@ -167,7 +169,7 @@ func (p *printer) onBatch(s *scanner, f region, bad []int, padding bool) error {
 	}
 	p.line("  %s %d at %d: records=%d bytes=%d %s", word, h.number, f.off, len(h.table), h.bodyBytes, stateString(h.state))
 	if padding {
-		p.damage("the padding has changed")
+		p.damage("the padding is corrupt")
 	}
 	for i := range h.table {
 		state := ""
@@ -192,7 +194,7 @@ func (p *printer) updates(v core.Value) {
 	if p.describe == nil || !v.IsBatch() {
 		return
 	}
-	updates, _ := v.Updates() // a malformed batch has none
+	updates, _ := v.Updates() // a malformed value yields no updates to print
 	for _, update := range updates {
 		if text := p.describe(update); text != "" {
 			p.line("      %s", text)
@@ -200,7 +202,7 @@ func (p *printer) updates(v core.Value) {
 	}
 }
 
-// describeValue names the values that a change of members leaves in the log; "" for all others.
+// describeValue returns a description of a membership change or no-op, and "" for any other value.
 func describeValue(v core.Value) string {
 	if _, m, err := v.Members(); err == nil {
 		return fmt.Sprintf(" members: %v", m)
@@ -211,7 +213,7 @@ func describeValue(v core.Value) string {
 	return ""
 }
 
-// String prints an entry of a record table for people.
+// String formats the record table entry for Dump and for damage reports.
 func (e *tableEntry) String() string {
 	switch e.kind {
 	case core.RecordAccepted:
@@ -223,15 +225,15 @@ func (e *tableEntry) String() string {
 	case core.RecordSetting:
 		return fmt.Sprintf("setting bytes=%d crc=%08x", e.length, e.crc)
 	case recordUnknown:
-		return fmt.Sprintf("unknown i=%d ballot=%v: damage took it", e.instance, e.ballot)
+		return fmt.Sprintf("unknown i=%d ballot=%v: the entry is unreadable", e.instance, e.ballot)
 	case recordLostBatch:
-		return fmt.Sprintf("lost: damage may have taken anything above i=%d", e.instance)
+		return fmt.Sprintf("lost: any entry above i=%d may be missing", e.instance)
 	case recordLegacyLost:
-		return fmt.Sprintf("lost: damage may have taken anything above i=%d, and promises", e.instance)
+		return fmt.Sprintf("lost: promises and any entry above i=%d may be missing", e.instance)
 	case core.RecordForgotten:
-		return fmt.Sprintf("forgotten: this is an older copy of the disk, from i=%d; promises are lost, member ids through %d void", e.instance, e.ballot.Member)
+		return fmt.Sprintf("forgotten: the disk was rolled back to i=%d and lost promises, member IDs up to %d may not be used", e.instance, e.ballot.Member)
 	case core.RecordHealed:
-		return fmt.Sprintf("healed: everything above i=%d is held again", e.instance)
+		return fmt.Sprintf("healed: all entries above i=%d were restored", e.instance)
 	default:
 		return fmt.Sprintf("kind=%d", e.kind)
 	}
@@ -239,7 +241,7 @@ func (e *tableEntry) String() string {
 
 // onUnreadable implements visitor.
 func (p *printer) onUnreadable(number uint64, table []tableEntry) error {
-	p.line("  batch %d DAMAGED, its records as the next header names them:", number)
+	p.line("  batch %d DAMAGED, records according to the next header:", number)
 	for i := range table {
 		p.line("    %v DAMAGED", &table[i])
 	}
@@ -248,12 +250,12 @@ func (p *printer) onUnreadable(number uint64, table []tableEntry) error {
 
 // onLost implements visitor.
 func (p *printer) onLost(number uint64) error {
-	p.line("  batch %d DAMAGED, nothing is known of its records", number)
+	p.line("  batch %d DAMAGED, its records are unknown", number)
 	return p.err
 }
 
 // onTorn implements visitor.
 func (p *printer) onTorn(number uint64, off int64) error {
-	p.line("  batch %d at %d torn: never acknowledged, an open cuts it", number, off)
+	p.line("  batch %d at %d torn: never acknowledged, recovery will discard it", number, off)
 	return p.err
 }

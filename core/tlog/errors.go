@@ -7,46 +7,48 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Why a log is refused; test with errors.Is. Each comes wrapped in a sentence
-// that has a number (docs/operations/recovery.md lists them), says what was found and what to do next.
+// Errors returned by this package, to be tested with errors.Is. An error that makes the log
+// unusable is wrapped in a message with an error code, the cause and the next step for the
+// operator. The codes are listed in docs/operations/recovery.md.
 var (
-	// ErrForeign: the directory belongs to another node or cluster, or to the
-	// OCaml Arakoon.
-	ErrForeign = errors.New("tlog: not this node's log")
-	// ErrNewer: written by a newer version of this software.
-	ErrNewer = errors.New("tlog: format is newer than this software")
-	// ErrMissing: a file that the log needs is not there.
-	ErrMissing = errors.New("tlog: a file of the log is missing")
-	// ErrDamaged: bytes that were durable have changed, and what they said is
-	// needed and known nowhere else.
+	// ErrForeign indicates that the directory belongs to another node, another cluster or the OCaml
+	// Arakoon.
+	ErrForeign = errors.New("tlog: the log does not belong to this node")
+	// ErrNewer indicates that the log was written by a newer version of Arakoon.
+	ErrNewer = errors.New("tlog: the log format is newer than this binary supports")
+	// ErrMissing indicates that a required log file does not exist.
+	ErrMissing = errors.New("tlog: a log file is missing")
+	// ErrDamaged indicates that required data was corrupted after it was synced and that the log
+	// has no other copy.
 	ErrDamaged = errors.New("tlog: the log is damaged")
-	// ErrNotHeld: the log holds no entry for the instance.
-	ErrNotHeld = errors.New("tlog: no entry held for the instance")
-	// ErrCollapsed: the log begins above the instance. What was there was removed,
-	// or a snapshot took its place.
-	ErrCollapsed = errors.New("tlog: the log begins above the instance")
-	// ErrMoved: the entry was carried to another segment while the read was in flight. A new read
-	// finds it.
+	// ErrNotHeld indicates that the log has no entry for the requested instance.
+	ErrNotHeld = errors.New("tlog: no entry for the instance")
+	// ErrCollapsed indicates that the requested instance precedes the start of the log, because it
+	// was removed or replaced by a snapshot.
+	ErrCollapsed = errors.New("tlog: the instance precedes the start of the log")
+	// ErrMoved indicates that the entry was copied to another segment while the read was in flight.
+	// The caller should retry the read.
 	ErrMoved = errors.New("tlog: the entry was moved")
-	// ErrNoSpace: the disk is full. Nothing is lost and nothing is decided: what
-	// waited still waits, in order, and may be tried again.
+	// ErrNoSpace indicates that the disk is full. No data is lost. Queued records remain queued in
+	// order, and the operation may be retried.
 	ErrNoSpace = errors.New("tlog: no space for the log")
 )
 
-// joinAnew is the next step where a log can't be used. Nothing is deleted: in a cluster
-// of one there is no other copy of what stands beside it.
-const joinAnew = "move the node's files aside and let it join again as a new one; a cluster of one has no others: take its entries with --dump-store"
+// rejoinAdvice is the next step for an operator whose log is unusable. It recommends moving the
+// files rather than deleting them, because a single-node cluster has no other copy of its data.
+const rejoinAdvice = "move the node's files aside and let it rejoin as a new node (in a single-node cluster, export the data with --dump-store instead)"
 
 func foreignf(format string, args ...any) error { return wrap(ErrForeign, "T101", format, args) }
 func missingf(format string, args ...any) error { return wrap(ErrMissing, "T103", format, args) }
 func damagedf(format string, args ...any) error { return wrap(ErrDamaged, "T104", format, args) }
 
-// explainIOError says what to do about a drive that can't read what is needed.
+// explainIOError wraps a disk.ErrIO in ErrDamaged and adds advice for the operator. Other errors
+// are returned unchanged.
 func explainIOError(err error) error {
 	if !errors.Is(err, disk.ErrIO) || errors.Is(err, ErrDamaged) {
 		return err
 	}
-	return fmt.Errorf("%w (T104): the drive can't read it (%w); replace the drive, or "+joinAnew,
+	return fmt.Errorf("%w (T104): read failed (%w). Next: replace the drive, or "+rejoinAdvice,
 		ErrDamaged, err)
 }
 
@@ -54,8 +56,8 @@ func wrap(sentinel error, number, format string, args []any) error {
 	return fmt.Errorf("%w (%s): %s", sentinel, number, fmt.Sprintf(format, args...))
 }
 
-// syncError is what a failed sync gave. Nothing is known about what it covered, so
-// it is final, whatever the reason was.
+// syncError wraps the error of a failed sync. Such an error is permanent whatever its cause,
+// because it is unknown which of the preceding writes are durable.
 type syncError struct{ error }
 
 func (e syncError) Unwrap() error { return e.error }
@@ -67,18 +69,19 @@ func failedSync(err error) error {
 	return syncError{err}
 }
 
-// isNoSpace reports whether an operation failed on a full disk and may be retried. A failed sync
-// never may.
+// isNoSpace reports whether an operation failed because the disk is full and may be retried. A
+// failed sync is never retryable.
 func isNoSpace(err error) bool {
 	return errors.Is(err, disk.ErrFull) && !errors.As(err, new(syncError))
 }
 
-// assertf stops on broken state of our own.
+// assertf panics to report a violated internal invariant.
 func assertf(format string, args ...any) {
 	panic("tlog: " + fmt.Sprintf(format, args...))
 }
 
-// newerFile says what to do about a file of a newer format. Damage may look like one.
+// newerFile returns the error for a file with a newer format version. The advice also covers
+// corruption, which can look like a newer version.
 func newerFile(path string, err error) error {
-	return wrap(ErrNewer, "T102", "%s: %v; use the newer software, or, if none ever ran here, "+joinAnew, []any{path, err})
+	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, "+rejoinAdvice, []any{path, err})
 }

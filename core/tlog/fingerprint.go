@@ -1,18 +1,18 @@
 package tlog
 
-// An open walks over the newest segment twice: first to recover, then to carry it. A record that
-// only the second walk can't read would be dropped without a notice, and with it a vote that
-// other nodes rely on. So both walks must find the same damage, or the open fails.
+// Open reads the newest segment twice, first to recover its state and then to copy it. Both passes
+// must find the same damage, or Open fails. Otherwise a record that is unreadable only in the
+// second pass could be dropped without a notice, losing a vote that other nodes rely on.
 
-// fingerprinter is a visitor that hashes the damage which a walk finds, and passes each call on.
+// fingerprinter wraps a visitor and computes a hash of the damage that is reported to it.
 type fingerprinter struct {
 	visitor
 	sum uint64
 }
 
-// fold hashes the class of a batch and the indexes of its damaged records.
+// fold adds the class and number of a batch and the indexes of its corrupt records to the hash.
 func (s *fingerprinter) fold(v batchClass, number uint64, bad []int) {
-	const prime = 1099511628211 // of FNV-1a
+	const prime = 1099511628211 // the 64-bit FNV prime
 	s.sum = ((s.sum^uint64(v))*prime ^ number) * prime
 	for _, i := range bad {
 		s.sum = (s.sum ^ uint64(i+1)) * prime
@@ -45,7 +45,7 @@ func (s *fingerprinter) onTorn(number uint64, off int64) error {
 	return s.visitor.onTorn(number, off)
 }
 
-// unstableReadError is the error for two walks that found different damage.
+// unstableReadError returns the error for a segment in which two passes found different damage.
 func unstableReadError(segment uint64) error {
-	return damagedf("%s gives other bytes from one read to the next; start the node again, and replace the drive if that goes on", segmentName(segment))
+	return damagedf("two reads of %s returned different data. Next: restart the node, and replace the drive if the error persists", segmentName(segment))
 }

@@ -72,19 +72,19 @@ func (f narrowFile) WriteAt(p []byte, off int64) (int, error) {
 
 // TestDiskFullAtEveryWrite: a disk that is full from any write on takes nothing
 // away. What was acknowledged is read, also after a crash on the full disk, what
-// waits is written when there is room, and the log goes on.
+// waits is written when there is free space, and the log goes on.
 func TestDiskFullAtEveryWrite(t *testing.T) {
 	count := &narrow{Mem: simdisk.NewMem(0)}
-	w := newWorld(count.Mem, upkeepOptions())
-	require.NoError(t, w.fullLife(count, func() {}))
+	w := newWorld(count.Mem, maintenanceOptions())
+	require.NoError(t, w.fullDiskWorkload(count, func() {}))
 	total := count.ops
 	refused, crashes, reserves := 0, 0, 0
 	for n := 1; n <= total; n++ {
 		for _, slack := range []int{0, 700, 3 * pageBytes} {
 			where := fmt.Sprintf("write %d, %d bytes left", n, slack)
 			d := &narrow{Mem: simdisk.NewMem(0), n: n, slack: slack}
-			w := newWorld(d.Mem, upkeepOptions())
-			require.NoError(t, w.fullLife(d, func() {
+			w := newWorld(d.Mem, maintenanceOptions())
+			require.NoError(t, w.fullDiskWorkload(d, func() {
 				refused++
 				if _, reserve, full := w.l.Space(); w.l != nil && !reserve && full {
 					reserves++
@@ -110,9 +110,9 @@ func TestDiskFullAtEveryWrite(t *testing.T) {
 	require.NotZero(t, reserves)
 }
 
-// fullLife plays a life on a disk that may be full at times. Whenever something is
-// refused it calls atFull, makes room, and goes on.
-func (w *world) fullLife(d *narrow, atFull func()) error {
+// fullDiskWorkload runs a workload on a disk that may be full at times. Whenever something is
+// refused it calls atFull, frees space, and goes on.
+func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
 	life := func() error {
 		l, opened, err := Open(d, w.options())
 		if err == nil {
@@ -125,7 +125,7 @@ func (w *world) fullLife(d *narrow, atFull func()) error {
 	}
 	for i := 1; i <= 20; i += 2 {
 		w.add(promised(1, i-1), accepted(i, 1, fmt.Sprint(i)), accepted(i+1, 1, string(make([]byte, 3000))))
-		steps := []func() error{w.sync, func() error { return w.upkeep(9, Retention{Segments: 4}) }}
+		steps := []func() error{w.sync, func() error { return w.maintenance(9, Retention{Segments: 4}) }}
 		switch i {
 		case 9:
 			w.checkpoint = 7
@@ -149,7 +149,7 @@ func (w *world) fullLife(d *narrow, atFull func()) error {
 		}
 	}
 	d.relieve()
-	if err := w.upkeep(99, Retention{}); err != nil {
+	if err := w.maintenance(99, Retention{}); err != nil {
 		return err
 	}
 	if _, reserve, full := w.l.Space(); !reserve || full {
@@ -158,7 +158,7 @@ func (w *world) fullLife(d *narrow, atFull func()) error {
 	return w.reads(w.l, len(w.appends))
 }
 
-// again runs a step until there is room for it.
+// again runs a step until there is free space for it.
 func again(d *narrow, step func() error, atFull func()) error {
 	err := step()
 	if !errors.Is(err, disk.ErrFull) {
@@ -173,19 +173,19 @@ func again(d *narrow, step func() error, atFull func()) error {
 }
 
 // TestReserveIsForPromises: on a disk that is full to the last byte a promise still
-// becomes durable, a start works, and the reserve comes back with the room.
+// becomes durable, a start works, and the reserve comes back with the free space.
 func TestReserveIsForPromises(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
-	o := upkeepOptions()
+	o := maintenanceOptions()
 	o.Preallocate, o.Reserve = 0, 16*pageBytes
 	l := filled(t, d, o, 9)
-	require.Equal(t, []string{"reserve 0"}, lookAfter(t, l, 1, DefaultRetention))
+	require.Equal(t, []string{"reserve 0"}, runMaintenance(t, l, 1, DefaultRetention))
 	d.SetCapacity(d.used())
 	appendSync(t, l, 10, promised(2, 9))
 	_, reserve, full := l.Space()
 	require.False(t, reserve)
 	require.True(t, full)
-	require.Empty(t, lookAfter(t, l, 1, DefaultRetention), "there is no room for the reserve")
+	require.Empty(t, runMaintenance(t, l, 1, DefaultRetention), "there is no space for the reserve")
 	require.NoError(t, l.Close())
 
 	l, opened := mustOpen(t, d, o)
@@ -201,7 +201,7 @@ func TestReserveIsForPromises(t *testing.T) {
 	}
 	d.SetCapacity(0)
 	syncAll(t, l)
-	require.Equal(t, []string{"reserve 0"}, lookAfter(t, l, 1, DefaultRetention))
+	require.Equal(t, []string{"reserve 0"}, runMaintenance(t, l, 1, DefaultRetention))
 	_, reserve, full = l.Space()
 	require.True(t, reserve)
 	require.False(t, full)
@@ -211,14 +211,14 @@ func TestReserveIsForPromises(t *testing.T) {
 // TestAStartOnAFullDiskGivesUpTheReserve, and says so.
 func TestAStartOnAFullDiskGivesUpTheReserve(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
-	o := upkeepOptions()
+	o := maintenanceOptions()
 	o.Preallocate, o.Reserve = 0, 16*pageBytes
 	l := filled(t, d, o, 9)
-	lookAfter(t, l, 1, DefaultRetention)
+	runMaintenance(t, l, 1, DefaultRetention)
 	require.NoError(t, l.Close())
 	d.SetCapacity(d.used())
 	l, opened := mustOpen(t, d, o)
-	require.Contains(t, fmt.Sprint(opened.Report), "gave up the reserve")
+	require.Contains(t, fmt.Sprint(opened.Report), "released the reserve file")
 	_, reserve, full := l.Space()
 	require.False(t, reserve)
 	require.True(t, full)
@@ -231,14 +231,14 @@ func TestAStartOnAFullDiskGivesUpTheReserve(t *testing.T) {
 }
 
 // TestAStartOnAFullDiskTrustsNoPageCache: BASE says in memory only that the oldest
-// segment doesn't count. A start that needs its room must not take it before a header
+// segment doesn't count. A start that needs its space must not take it before a header
 // says so too, or a power loss inside it leaves a log that lacks a file.
 func TestAStartOnAFullDiskTrustsNoPageCache(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
-	o := upkeepOptions()
+	o := maintenanceOptions()
 	o.Preallocate, o.Compress, o.Reserve = 0, false, 16*pageBytes
 	l := filled(t, d, o, 9)
-	require.Equal(t, []string{"reserve 0"}, lookAfter(t, l, 1, Retention{}))
+	require.Equal(t, []string{"reserve 0"}, runMaintenance(t, l, 1, Retention{}))
 	j := l.NextMaintenance(5, Retention{})
 	d.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return true })
 	j.Run()

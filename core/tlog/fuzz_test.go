@@ -20,7 +20,7 @@ func FuzzBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, sum bool) {
 		if sum && len(b) >= batchFixed {
 			length := min(int(endian.Uint32(b[8:])), len(b))
-			endian.PutUint32(b[4:], crcOf(salted(9), b[min(8, length):max(length, 8)]))
+			endian.PutUint32(b[4:], crcOf(saltCRC(9), b[min(8, length):max(length, 8)]))
 		}
 		h, err := decodeBatchHeader(b, 9, 3, 8192)
 		if err != nil {
@@ -118,7 +118,7 @@ func resum(b []byte, at int) {
 	case string(page[:4]) == batchMagic:
 		head, err := readHeadOf(b)
 		if length := int(endian.Uint32(page[8:])); err == nil && length >= 12 && length <= len(page) {
-			endian.PutUint32(page[4:], crcOf(salted(head.salt), page[8:length]))
+			endian.PutUint32(page[4:], crcOf(saltCRC(head.salt), page[8:length]))
 		}
 	case string(page[:8]) == segmentMagic || string(page[:8]) == idMagic:
 		if length := int(endian.Uint32(page[16:])); length >= 16 && length <= len(page) {

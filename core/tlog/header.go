@@ -5,37 +5,38 @@ import (
 	"fmt"
 )
 
-// headerFormat is how ID and the headers of segments begin:
+// headerFormat describes the preamble shared by the ID file and the segment headers:
 //
 //	magic 8 | version u32 | CRC32C of all from +16 on u32 | +16 length u32 | fields …
 //
-// Later versions begin like this as well, so that a damaged version is told from a newer
-// format.
+// Future versions must keep this preamble, so that a corrupt version field can be distinguished
+// from a newer format.
 type headerFormat struct {
 	magic          string
 	version        uint32
-	minLen, maxLen uint32 // the least and the greatest length, in bytes
-	errInvalid     error  // wrapped by the errors for bytes that are no such header
+	minLen, maxLen uint32 // bounds on the header length, in bytes
+	errInvalid     error  // wrapped by the errors returned for an invalid header
 }
 
-// preambleLen is the length of magic, version, checksum and length together.
+// preambleLen is the combined size of the magic, version, checksum and length fields.
 const preambleLen = 20
 
-// begin returns the preamble, with checksum and length still zero, in a buffer of two pages.
+// begin returns a new buffer that contains the preamble. The checksum and length are left zero for
+// end to fill in.
 func (h headerFormat) begin() []byte {
 	b := endian.AppendUint32(append(make([]byte, 0, 2*pageBytes), h.magic...), h.version)
 	return append(b, make([]byte, preambleLen-len(b))...)
 }
 
-// end fills in length and checksum, and pads.
+// end fills in the length and checksum of the header in b and pads it to a page boundary.
 func (h headerFormat) end(b []byte) []byte {
 	endian.PutUint32(b[16:], uint32(len(b)))
 	endian.PutUint32(b[12:], crcOf(0, b[16:]))
 	return pad(b)
 }
 
-// withSecondCopy appends the second copy to the first. They differ in the first field, which is
-// the number of the copy, and so in the checksum.
+// withSecondCopy appends a second copy to an encoded header. The copies differ only in the copy
+// number, which is the first field, and in the checksum.
 func (h headerFormat) withSecondCopy(one []byte) []byte {
 	both := append(one, one...)
 	two := both[len(one):]
@@ -44,7 +45,8 @@ func (h headerFormat) withSecondCopy(one []byte) []byte {
 	return both
 }
 
-// isSecondCopy reports whether two begins with an intact second copy of the intact header one.
+// isSecondCopy reports whether two starts with a valid second copy of the header in one, which must
+// itself be valid.
 func (h headerFormat) isSecondCopy(one, two []byte) bool {
 	f, length, version, err := h.open(two)
 	return err == nil && version == endian.Uint32(one[8:]) && f.copyNumber(2) == nil &&
@@ -52,8 +54,8 @@ func (h headerFormat) isSecondCopy(one, two []byte) bool {
 		allZero(two[length:len(one)])
 }
 
-// open checks the beginning of b, and returns the fields, the length of the whole,
-// and its version.
+// open validates the header at the start of b. It returns a decoder for the fields after the
+// preamble, the total header length and the format version.
 func (h headerFormat) open(b []byte) (f decoder, length, version uint32, err error) {
 	f = newDecoder(b)
 	magic, version, crc, length := f.Take(8), f.U32(), f.U32(), f.U32()
@@ -63,17 +65,17 @@ func (h headerFormat) open(b []byte) (f decoder, length, version uint32, err err
 	case version > h.version && (int64(length) > int64(len(b)) || length >= preambleLen && crcOf(0, b[16:length]) == crc):
 		return f, 0, 0, fmt.Errorf("%w: version %d", errNewerSegment, version)
 	case length < h.minLen || length > h.maxLen || int(length) > len(b):
-		return f, 0, 0, fmt.Errorf("%w: %d bytes", h.errInvalid, length)
+		return f, 0, 0, fmt.Errorf("%w: invalid length %d", h.errInvalid, length)
 	case version == 0 || version > h.version || crcOf(0, b[16:length]) != crc:
-		return f, 0, 0, fmt.Errorf("%w: checksum", h.errInvalid)
+		return f, 0, 0, fmt.Errorf("%w: checksum mismatch", h.errInvalid)
 	}
 	return newDecoder(b[preambleLen:length]), length, version, nil
 }
 
-// copyNumber reads which of the two copies this is.
+// copyNumber decodes the header's copy number and returns an error unless it equals which.
 func (f *decoder) copyNumber(which byte) error {
 	if got := f.U8(); got != which {
-		return fmt.Errorf("%w: copy %d where copy %d belongs", errSegment, got, which)
+		return fmt.Errorf("%w: found copy %d, expected copy %d", errSegment, got, which)
 	}
 	return nil
 }

@@ -9,26 +9,26 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// The file ID says whose log a directory is and which segment is the newest. It
-// is replaced in one step (temporary file, sync, rename, sync of the
-// directory): that rename is the commit point of every open and of every roll.
-// It holds two copies of the following, each padded with zeros to 4096 bytes:
+// The ID file records the node that owns a log directory and the number of the newest segment. It
+// is replaced atomically by writing and syncing a temporary file, renaming it and syncing the
+// directory. The rename is the commit point of every Open and every roll. The file contains two
+// copies of the following, each padded with zeros to 4096 bytes:
 //
 //	offset  size  field
 //	     0     8  magic "ARKLOGID"
-//	     8     4  version of the format, 1 or 2
+//	     8     4  format version, 1 or 2
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
-//	              version 2 only, and later ones go on like this:
-//	     …     1  the lowest version (core.Version) that reads all that the log holds
-//	     …     8  and the instance that brought it; 0: the cluster began with it
-//	              from here on all versions:
+//	              Version 2 and all later versions:
+//	     …     1  lowest core.Version that can read the whole log
+//	     …     8  instance that introduced that version, or 0 if the cluster started with it
+//	              All versions:
 //	     …    16  incarnation of this directory
-//	     …     8  number of the newest segment; 0: none yet
-//	     …     …  cluster id, node name: each u16 length and bytes
+//	     …     8  number of the newest segment, or 0 if there is none
+//	     …     …  cluster ID and node name, each a u16 length and bytes
 //
-// It is written in version 1 while the log holds nothing that core's version 1 can't read.
-// So a build that can't understand everything refuses the directory before it looks further.
+// Format version 1 is used as long as core.Version 1 can read everything in the log. A binary that
+// is too old for the log therefore rejects the directory before it reads any segment.
 const (
 	idName    = "ID"
 	idTemp    = "ID.tmp"
@@ -41,15 +41,15 @@ const (
 type idFile struct {
 	incarnation     core.Incarnation
 	newest          uint64
-	minVersion      byte // the lowest version that reads the log; 0: the first
+	minVersion      byte // lowest core.Version that can read the log, or 0 for version 1
 	minVersionSince core.Instance
 	cluster         string
 	node            string
 }
 
-// requireVersion raises minVersion to the version that can read a record.
+// requireVersion raises minVersion, if necessary, to the lowest version that can read r.
 func (id *idFile) requireVersion(r *core.Record) {
-	if version, since := r.Needs(); version > max(id.minVersion, 1) {
+	if version, since := r.MinVersion(); version > max(id.minVersion, 1) {
 		id.minVersion = version
 		id.minVersionSince = since
 	}
@@ -71,7 +71,7 @@ func (id *idFile) encode() []byte {
 	return append(b, b...)
 }
 
-var errID = errors.New("no ID")
+var errID = errors.New("invalid ID file")
 
 var idFormat = headerFormat{magic: idMagic, version: idVersion, minLen: idFixed, maxLen: maxIDLen, errInvalid: errID}
 
@@ -83,37 +83,41 @@ func decodeID(b []byte) (*idFile, error) {
 		}
 	}
 	if err == nil && !allZero(b[length:]) {
-		err = fmt.Errorf("%w: checksum", errID) // the CRC doesn't cover the padding
+		err = fmt.Errorf("%w: non-zero padding", errID) // the padding is not covered by the CRC
 	}
 	if err != nil {
 		return nil, err
 	}
 	id := new(idFile)
 	if version > 1 {
-		id.minVersion, id.minVersionSince = f.U8(), core.Instance(f.U64())
+		id.minVersion = f.U8()
+		id.minVersionSince = core.Instance(f.U64())
 	}
-	id.incarnation, id.newest, id.cluster, id.node = f.incarnation(), f.U64(), f.Text(), f.Text()
+	id.incarnation = f.incarnation()
+	id.newest = f.U64()
+	id.cluster = f.Text()
+	id.node = f.Text()
 	if id.minVersion > core.Version {
 		return nil, newerID(b)
 	}
 	if f.Failed || version > 1 && id.minVersion < 2 || len(f.Rest) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
-		return nil, fmt.Errorf("%w: fields", errID)
+		return nil, fmt.Errorf("%w: malformed fields", errID)
 	}
 	return id, nil
 }
 
-// newerID returns an error that names the version which an ID requires; nil if the ID names no
-// newer one.
+// newerID returns an error that states the version required by the encoded ID file b, or nil if b
+// does not require a version newer than core.Version.
 func newerID(b []byte) error {
 	f := newDecoder(b[min(preambleLen, len(b)):])
-	e := &core.NewerError{Cluster: f.U8(), Since: core.Instance(f.U64()), Speaks: core.Version}
+	e := &core.NewerError{Cluster: f.U8(), Since: core.Instance(f.U64()), MaxVersion: core.Version}
 	if f.Failed || e.Cluster <= core.Version || e.Since > maxInstance {
 		return nil
 	}
 	return fmt.Errorf("%w (T105; %w)", e, ErrNewer)
 }
 
-// writeID replaces the file ID durably.
+// writeID atomically and durably replaces the ID file.
 func writeID(d disk.Disk, dir string, id *idFile) error {
 	f, err := d.Create(join(dir, idTemp))
 	if err != nil {
@@ -134,13 +138,13 @@ func writeID(d disk.Disk, dir string, id *idFile) error {
 	return failedSync(d.SyncDir(dir))
 }
 
-// readID reads the file ID. disk.ErrNotExist if there is none; damage says what
-// is wrong with one of its copies.
+// readID reads the ID file. It returns disk.ErrNotExist if the file does not exist. If only one of
+// the two copies is corrupt, readID succeeds and describes the problem in damage.
 func readID(d disk.Disk, dir string) (id *idFile, damage string, err error) {
 	return readIDInto(make([]byte, 2*pageBytes), d, dir)
 }
 
-// readIDInto is readID with memory to read into.
+// readIDInto is like readID but uses b as its read buffer.
 func readIDInto(b []byte, d disk.Disk, dir string) (id *idFile, damage string, err error) {
 	f, err := d.Open(join(dir, idName))
 	if err != nil {
@@ -165,12 +169,12 @@ func readIDInto(b []byte, d disk.Disk, dir string) (id *idFile, damage string, e
 	case errors.Is(err1, errNewerSegment):
 		return nil, "", newerFile(join(dir, idName), err1)
 	default:
-		return nil, "", damagedf("%s is unreadable (%v); "+joinAnew,
+		return nil, "", damagedf("%s is unreadable (%v). Next: "+rejoinAdvice,
 			join(dir, idName), err1)
 	}
 }
 
-// join puts a file's path together; the root of a disk is ".".
+// join returns the path of the file name in dir. A dir of "." or "" is the root of the disk.
 func join(dir, name string) string {
 	if dir == "." || dir == "" {
 		return name
@@ -178,5 +182,6 @@ func join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// closeQuietly closes a file that was only read: nothing can be lost any more.
+// closeQuietly closes f and ignores the error. Use it only where a failed close cannot lose data,
+// such as for a file that was only read.
 func closeQuietly(f segmentReader) { _ = f.Close() }

@@ -7,31 +7,32 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// extentBytes is about the most that one extent covers.
+// extentBytes is the approximate maximum number of log bytes that one extent covers.
 const extentBytes = 256 << 10
 
-// index tells in which parts of which segments an instance may be. It is sparse: 10 million
-// instances that were synced one by one (40 GB of log) cost 160,000 extents. An extent in the
-// slice never changes, so jobs read a copy of the slice header.
+// index maps instances to the byte ranges (extents) of the segments that may contain them. The
+// index is sparse. For example, 10 million individually synced instances (40 GB of log) need
+// 160,000 extents. Elements of the extents slice are immutable, so jobs can safely read a copy of
+// the slice header.
 type index struct {
 	extents     []extent
-	tail        extent // the newest, still growing; end 0: none
-	extentBytes int64  // about how much one extent covers; 0: the constant extentBytes
+	tail        extent // the extent still being extended, unused if tail.end is 0
+	extentBytes int64  // approximate extent size, or 0 for the default
 }
 
-// extent is an entry of the index. It covers the batches at the offsets off..end-1 of a segment,
-// whose accepted entries are of the instances min..max.
+// extent is an index entry. It covers the batches at offsets [off, end) of a segment, whose
+// accepted entries have instances in the range [min, max].
 type extent struct {
 	segment  uint64
 	salt     uint64
 	off, end int64
-	// Numbers of the batches from its first to its last: each was intact when it was
-	// indexed, or is known to be damaged.
+	// first and last are the numbers of the extent's first and last batch. Every batch in this
+	// range was either intact when it was indexed or is known to be damaged.
 	first, last uint64
 	min, max    core.Instance
-	runningMax  core.Instance // highest max of this extent and all before it
-	// successor is set if the extent is a whole segment that the start skipped: it is the header of
-	// the next segment. The first read that needs the segment scans it.
+	runningMax  core.Instance // highest instance in this and all earlier extents
+	// successor is the header of the next segment if this extent covers a whole segment that Open
+	// skipped, and nil otherwise. A skipped segment is scanned by the first read that needs it.
 	successor *segmentHeader
 }
 
@@ -42,7 +43,7 @@ func (x *index) add(p placement) {
 	}
 	ext := &x.tail
 	if p.segment < ext.segment || p.segment == ext.segment && p.off < ext.end {
-		assertf("batch at %d of segment %d indexed behind %d of segment %d", p.off, p.segment, ext.end, ext.segment)
+		assertf("batch at offset %d of segment %d is indexed out of order, after offset %d of segment %d", p.off, p.segment, ext.end, ext.segment)
 	}
 	if ext.end != 0 && (ext.segment != p.segment || p.end-ext.off > cmp.Or(x.extentBytes, extentBytes)) {
 		x.closeTail()
@@ -57,7 +58,8 @@ func (x *index) add(p placement) {
 	ext.runningMax = max(ext.runningMax, ext.max)
 }
 
-// closeTail ends the growing extent.
+// closeTail moves the extent that is still being extended, if any, to the list of immutable
+// extents.
 func (x *index) closeTail() {
 	if x.tail.end != 0 {
 		x.extents = append(x.extents, x.tail)
@@ -65,7 +67,7 @@ func (x *index) closeTail() {
 	}
 }
 
-// addUnscanned indexes a segment that the start skipped.
+// addUnscanned adds an extent for a whole segment that Open skipped.
 func (x *index) addUnscanned(ext extent) {
 	x.closeTail()
 	ext.runningMax = max(x.tail.runningMax, ext.max)
@@ -73,13 +75,14 @@ func (x *index) addUnscanned(ext extent) {
 	x.tail = extent{runningMax: ext.runningMax}
 }
 
-// snapshot returns all extents; jobs may read them beside later adds.
+// snapshot returns the immutable extents and a copy of the tail extent. Jobs may read the result
+// concurrently with later changes to the index.
 func (x *index) snapshot() ([]extent, extent) {
 	return x.extents[:len(x.extents):len(x.extents)], x.tail
 }
 
-// replace exchanges the extents of a segment other than the newest. It copies the slice, which
-// jobs may be reading.
+// replace replaces the extents of a segment, which must not be the active one. It allocates a new
+// slice because jobs may be reading the old one.
 func (x *index) replace(segment uint64, extents []extent) {
 	if x.tail.segment == segment {
 		x.closeTail()
@@ -96,7 +99,7 @@ func (x *index) replace(segment uint64, extents []extent) {
 	x.extents = withRunningMax(all)
 }
 
-// withRunningMax recomputes runningMax of each extent.
+// withRunningMax recomputes the runningMax field of each extent in place and returns extents.
 func withRunningMax(extents []extent) []extent {
 	reach := core.Instance(0)
 	for i := range extents {
@@ -106,12 +109,12 @@ func withRunningMax(extents []extent) []extent {
 	return extents
 }
 
-// isUnscanned reports whether the start skipped a segment and no read has scanned it since.
+// isUnscanned reports whether Open skipped the segment and no read has scanned it since.
 func (x *index) isUnscanned(segment uint64) bool {
 	return slices.ContainsFunc(x.extents, func(ext extent) bool { return ext.segment == segment && ext.successor != nil })
 }
 
-// firstFrom returns the lowest instance from base on that an extent covers; 0: none.
+// firstFrom returns the lowest indexed instance that is at least base, or 0 if there is none.
 func (x *index) firstFrom(base core.Instance) (first core.Instance) {
 	consider := func(ext extent) {
 		if ext.end != 0 && ext.max >= base && (first == 0 || max(ext.min, base) < first) {

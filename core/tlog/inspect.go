@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Inspect returns what Open would find in a log that nobody has open, and writes
-// nothing. Where there is no log yet, that is a new one.
+// Inspect returns the state that Open would recover, without writing to the disk. The log must not
+// be open. If the directory contains no log, the result describes a new, empty log.
 func Inspect(d disk.Disk, o Options) (*Opened, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (l *Log) inspect() (*Opened, error) {
 	return opened, err
 }
 
-// Exists reports whether dir has anything of a log.
+// Exists reports whether dir contains an ID file or any segment file.
 func Exists(d disk.Disk, dir string) (bool, error) {
 	names, err := d.List(dir)
 	return slices.ContainsFunc(names, func(name string) bool {
@@ -49,13 +49,13 @@ func Exists(d disk.Disk, dir string) (bool, error) {
 	}), err
 }
 
-// ReadFile calls visit with the entries of one segment's file, in the order in which they were
-// written, chosen or not. It takes no lock and changes nothing. If some are lost it goes on, and
-// returns ErrDamaged.
+// ReadFile calls visit for each accepted entry in one segment file, in the order written, whether
+// or not the entry was chosen. It does not lock or modify the log. If some entries are corrupt, it
+// visits the rest and then returns ErrDamaged.
 func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error {
 	number, _, ok := segmentNumber(name)
 	if !ok {
-		return fmt.Errorf("tlog: %s isn't named as a file of a log is: NNN.tlog or NNN.tlx", name)
+		return fmt.Errorf("tlog: %s is not a segment file name (expected NNN.tlog or NNN.tlx)", name)
 	}
 	f, err := openSegmentFile(d, dir, number)
 	if err != nil {
@@ -74,10 +74,10 @@ func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error
 	if err := walk(pg, head, successorOf(d, dir, head.number), v); err != nil || !v.damaged {
 		return err
 	}
-	return fmt.Errorf("%w: entries of %s are lost", ErrDamaged, name)
+	return fmt.Errorf("%w: some entries in %s are unreadable", ErrDamaged, name)
 }
 
-// entryVisitor passes intact entries on.
+// entryVisitor is a visitor that calls a function for each intact accepted entry.
 type entryVisitor struct {
 	visit   func(core.Entry) error
 	damaged bool

@@ -8,16 +8,16 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// InstallJob makes the log go on from a snapshot. It is the Log's again after
+// InstallJob restarts the log after a snapshot. The caller must not use the job after
 // FinishInstall.
 type InstallJob struct {
 	w              *writer
 	snapshot       core.Instance
 	state          core.HardState
-	oldLog         *ReadJob // locates the entries in the segments that are replaced
+	oldLog         *ReadJob // locates entries in the segments being replaced
 	last           core.Instance
-	writtenHoles   []hole         // those that have a notice in the new segment
-	writtenUnknown []core.Unknown // likewise
+	writtenHoles   []hole         // lost batches already recorded in the new segment
+	writtenUnknown []core.Unknown // unreadable entries already recorded in the new segment
 
 	hasReserve      bool
 	releasedReserve bool
@@ -29,16 +29,17 @@ type InstallJob struct {
 	ran       bool
 }
 
-// NextInstall returns the job that continues the log above a snapshot of instance s, which the
-// state machine has durably installed. The job writes a segment that replaces all others, with
-// the promise, the snapshot's setting and this log's entries above s. Entries at or below s are
-// void from this call on, even if the job fails.
+// NextInstall returns a job that restarts the log after a snapshot at instance s, which the state
+// machine must already have installed durably. The job writes a segment that replaces all others
+// and contains the promise, the snapshot's setting and this log's entries above s. Entries at or
+// below s become obsolete immediately, even if the job fails.
 //
-// No sync may be in flight. Appends that aren't durable yet are written after the job, and so is
-// their state: its commit index may rest on them, and its promise may be younger than they are.
+// No sync may be in flight. Appends that are not yet durable are written after the job, together
+// with their hard state. That state cannot be written earlier, because its commit index may depend
+// on the queued entries and its promise may be newer than they are.
 func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	if l.writerLent || l.failed {
-		assertf("a snapshot is installed beside a sync, or after one that failed")
+		assertf("NextInstall called while a write job is in flight or after one has failed")
 	}
 	state := l.w.state
 	state.Commit = max(state.Commit, s)
@@ -52,7 +53,8 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	return l.installing
 }
 
-// Run writes and syncs, on any goroutine.
+// Run writes and syncs the new segment. It may be called on any goroutine. If the disk is full, it
+// deletes the reserve file and retries once.
 func (j *InstallJob) Run() {
 	j.ran = true
 	j.err = j.writeSegment()
@@ -66,23 +68,27 @@ func (j *InstallJob) Run() {
 	}
 }
 
-// writeSegment writes and publishes the new segment. On a full disk it leaves the log as it was.
+// writeSegment writes the new segment and makes it live. If the disk is full, the log is left
+// unchanged.
 func (j *InstallJob) writeSegment() error {
 	w := j.w
 	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.state, prevTable: w.table}
-	j.index, j.damage, j.writtenHoles, j.writtenUnknown = index{extentBytes: w.opts.stepBytes(extentBytes)}, newDamage(), nil, nil
+	j.index = index{extentBytes: w.opts.stepBytes(extentBytes)}
+	j.damage = newDamage()
+	j.writtenHoles = nil
+	j.writtenUnknown = nil
 	j.damageSum = 0
 	return w.switchSegment(h, func() error {
 		err := j.carry()
 		if err == nil {
-			_, err = w.writeBatch(nil, j.state) // a sync marker
+			_, err = w.writeBatch(nil, j.state) // write a sync marker
 		}
 		return err
 	})
 }
 
-// carry copies the entries above the snapshot, each in its highest ballot, and writes notices
-// for the damage there.
+// carry copies the highest-ballot entry of each instance above the snapshot into the new segment,
+// and writes notices for any damage in that range.
 func (j *InstallJob) carry() error {
 	d := j.oldLog.damage
 	if err := j.carryDamage(d); err != nil {
@@ -103,7 +109,7 @@ func (j *InstallJob) carry() error {
 			err = j.carryHoles(r.damage.holes)
 		}
 		if err == nil {
-			err = j.carryUnknown(r.damage) // this may be the first scan of a segment
+			err = j.carryUnknown(r.damage) // locate may have found new damage in a segment that Open skipped
 		}
 		if err != nil {
 			return err
@@ -115,7 +121,8 @@ func (j *InstallJob) carry() error {
 	return nil
 }
 
-// carryHoles writes one notice for each hole that reaches above the snapshot.
+// carryHoles writes a notice for each lost batch that affects instances above the snapshot,
+// skipping those already written.
 func (j *InstallJob) carryHoles(all []hole) error {
 	for _, h := range all {
 		if h.through <= j.snapshot || slices.Contains(j.writtenHoles, h) {
@@ -129,16 +136,17 @@ func (j *InstallJob) carryHoles(all []hole) error {
 	return nil
 }
 
-// noByteLimit lets a read look at everything in its range.
+// noByteLimit disables the size limit of a ReadJob.
 const noByteLimit = int(^uint(0) >> 1)
 
-// carryEntries writes what a read has located, in batches.
+// carryEntries copies the entries that r has located into the new segment. It writes a notice in
+// place of each unreadable entry.
 func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 	var recs []core.Record
 	bytes := 0
 	for k, loc := range r.best {
 		if !loc.unreadable && r.damage.checkServable(r.from+core.Instance(k), loc) != nil {
-			continue // not held, or noted as gone
+			continue // there is no entry, or a notice already records its loss
 		}
 		var b []byte
 		err := ErrDamaged
@@ -182,8 +190,8 @@ func (j *InstallJob) writeBatch(recs []core.Record) error {
 	return nil
 }
 
-// carryDamage writes notices for the damage that was known before the job, as far as the
-// snapshot doesn't cover it.
+// carryDamage writes notices for the damage that was known before the job started, except for
+// damage that the snapshot makes irrelevant.
 func (j *InstallJob) carryDamage(d *damage) error {
 	if f := d.forgotten; f.present {
 		if err := j.writeNotice(core.Record{Kind: core.RecordForgotten, Instance: f.lostAbove, Ballot: core.Ballot{Member: f.maxVoidID}}); err != nil {
@@ -230,11 +238,12 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 	return nil
 }
 
-// FinishInstall takes the job back. ErrNoSpace: the disk is full, nothing has happened, and it may be tried
-// again. After any other error the caller stops for good.
+// FinishInstall completes a job that has run. If the disk is full, it returns ErrNoSpace, the
+// segments are unchanged, and the install may be retried. Any other error is permanent and the
+// caller must stop.
 func (l *Log) FinishInstall(j *InstallJob) error {
 	if j != l.installing || !j.ran {
-		assertf("an install job came back that isn't out, or didn't run")
+		assertf("FinishInstall called with a job that is not in flight or has not run")
 	}
 	l.installing = nil
 	l.reclaimWriter()

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// install tells the log of a snapshot, and opens it anew.
+// install tells the log of a snapshot, and opens it again.
 func installAndOpen(t *testing.T, d disk.Disk, l *Log, s core.Instance) (*Log, *Opened) {
 	t.Helper()
 	j := l.NextInstall(s, nil)
@@ -22,21 +22,21 @@ func installAndOpen(t *testing.T, d disk.Disk, l *Log, s core.Instance) (*Log, *
 	return mustOpen(t, d, options())
 }
 
-// TestInstallNotesWhatRottedSinceTheOpen: an own entry above the snapshot that can't
+// TestInstallRecordsEntriesCorruptedSinceOpen: an own entry above the snapshot that can't
 // be read any more was a vote; it is unknown from then on, and not absent.
-func TestInstallNotesWhatRottedSinceTheOpen(t *testing.T) {
-	for _, rotten := range [][]int{{3}, {4}, {3, 4}} {
+func TestInstallRecordsEntriesCorruptedSinceOpen(t *testing.T) {
+	for _, corrupt := range [][]int{{3}, {4}, {3, 4}} {
 		d := simdisk.NewMem(0)
 		l := filled(t, d, options(), 4)
 		var unknown []core.Unknown
-		for _, i := range rotten {
+		for _, i := range corrupt {
 			at := bytes.Index(bytesOf(t, d, "log/001.tlog"), fmt.Append(nil, "value ", i))
 			require.NoError(t, d.Flip("log/001.tlog", int64(at), 1))
 			unknown = append(unknown, core.Unknown{Instance: core.Instance(i), Ballot: core.Ballot{Round: 1, Member: 1}})
 		}
 		l, opened := installAndOpen(t, d, l, 2)
 		require.Equal(t, unknown, opened.Restored.Unknown)
-		for _, i := range rotten {
+		for _, i := range corrupt {
 			_, err := read(t, l, core.Instance(i), core.Instance(i), 9)
 			require.Error(t, err)
 		}
@@ -55,9 +55,9 @@ func TestInstallSaysWhatToDoAboutADriveThatCantRead(t *testing.T) {
 	require.ErrorContains(t, l.FinishInstall(j), "replace the drive")
 }
 
-// TestTwoRottenRecordsInABatch: both are unknown, whether an install or a start writes
-// the batch anew, and what is intact between them is carried over.
-func TestTwoRottenRecordsInABatch(t *testing.T) {
+// TestTwoCorruptRecordsInABatch: both are unknown, whether an install or a start writes
+// the batch again, and what is intact between them is carried over.
+func TestTwoCorruptRecordsInABatch(t *testing.T) {
 	for _, install := range []bool{false, true} {
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
@@ -81,9 +81,9 @@ func TestTwoRottenRecordsInABatch(t *testing.T) {
 	}
 }
 
-// TestInstallNotesHeadersThatRottedSinceTheOpen: likewise with a whole batch, which the
+// TestInstallRecordsHeadersCorruptedSinceOpen: likewise with a whole batch, which the
 // next header names, or nobody.
-func TestInstallNotesHeadersThatRottedSinceTheOpen(t *testing.T) {
+func TestInstallRecordsHeadersCorruptedSinceOpen(t *testing.T) {
 	anything := core.Unknown{Instance: 3, Ballot: maxBallot}
 	for batch, unknown := range map[int]core.Unknown{3: {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, 4: anything} { // each on its own
 		d := simdisk.NewMem(0)

@@ -9,61 +9,72 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Defaults of Options.
+// Default values for Options, in bytes.
 const (
 	DefaultTLogMaxSize = 64 << 20
 	DefaultCacheBytes  = 64 << 20
-	// DefaultReserve is what production keeps in the reserve file: two segments.
+	// DefaultReserve is the size of the reserve file in production, equal to two segments.
 	DefaultReserve = 2 * DefaultTLogMaxSize
 )
 
-// Options is what Open needs.
+// Options configures a Log.
 type Options struct {
-	Dir       string // of the log, on the Disk; made if absent
-	ClusterID string // a log of another cluster or node is refused
+	Dir string // log directory on the Disk, created if it does not exist
+	// ClusterID and Node identify the node that owns the log. Open rejects a log that belongs to
+	// another cluster or node.
+	ClusterID string
 	Node      string
 
-	TLogMaxSize    int64 // a segment rolls before it grows beyond; 0: DefaultTLogMaxSize
-	TLogMaxEntries int   // or when it has as many entries; 0: no such rule
-	// Preallocate is how many bytes of zeros are written ahead of use at a time; 0: none.
+	// TLogMaxSize is the segment size in bytes at which the log rolls to a new segment. If zero,
+	// DefaultTLogMaxSize is used.
+	TLogMaxSize int64
+	// TLogMaxEntries is the number of entries at which the log rolls to a new segment. Zero means
+	// no limit.
+	TLogMaxEntries int
+	// Preallocate is the number of zero bytes written at a time to extend a segment before it is
+	// used. Zero disables preallocation.
 	Preallocate int64
-	CacheBytes  int64 // newest entries kept in memory for Cached; 0: DefaultCacheBytes
-	// BatchBytes bounds the bodies of one batch, unless it is one large record: the
-	// rest of an append goes into the next; 0: DefaultBatchBytes.
+	// CacheBytes limits the size of the in-memory cache of recent entries. If zero,
+	// DefaultCacheBytes is used.
+	CacheBytes int64
+	// BatchBytes limits the total size of the record bodies in one batch. A single larger record
+	// gets its own batch, and records that do not fit go into the next batch. If zero,
+	// DefaultBatchBytes is used.
 	BatchBytes int
-	// Rand fills with random bytes, for incarnation and salts. A SyncJob that rolls
-	// calls it where it runs.
+	// Rand fills its argument with random bytes, which are used for the incarnation and the segment
+	// salts. It is required. A job that starts a new segment calls Rand on the job's goroutine.
 	Rand func([]byte)
 
-	// Checkpoint is the instance of the state machine's durable checkpoint; 0: none.
-	// What is at or below it is chosen and applied, so older segments need not be
-	// read at the start, and the commit index is not below it.
+	// Checkpoint is the last instance in the state machine's durable checkpoint, or 0 if there is
+	// none. All instances up to Checkpoint are chosen and applied, so Open can skip older segments
+	// and restores a commit index of at least Checkpoint.
 	Checkpoint core.Instance
-	// Installed says that the checkpoint came by a snapshot. If the log was not told
-	// so before the process ended (NextInstall), what it holds through Checkpoint may
-	// be other than what was chosen, and is void.
+	// Installed indicates that the checkpoint was installed from a snapshot. If the process exited
+	// before the log recorded the snapshot (see NextInstall), the log's entries up to Checkpoint
+	// may differ from the chosen values, so Open discards them.
 	Installed bool
-	// Setting is the checkpoint's setting (checkpoint.go).
+	// Setting is the encoded core.Setting (members, waivers and version) as of the checkpoint.
 	Setting []byte
-	// Owner is the incarnation of the log beside which the checkpoint was written. If that was
-	// another log, Open calls Keep with this log's cluster (zero: none yet) to ask whether the
-	// checkpoint may count as a snapshot, and fails with Keep's error (checkpoint.go). If Keep is
-	// nil, the checkpoint is taken to be this log's.
+	// Owner is the incarnation of the log that was in use when the checkpoint was written. If that
+	// was a different log, Open calls Keep to check whether the checkpoint may be treated as a
+	// snapshot, and fails if Keep returns an error. Keep receives the incarnation of this log's
+	// cluster, which is zero if the log has no genesis yet. If Keep is nil, the checkpoint is
+	// assumed to belong to this log. See checkpoint.go.
 	Owner core.Incarnation
 	Keep  func(cluster core.Incarnation) error
-	// Compress lets NextMaintenance compress older segments.
+	// Compress enables background compression of older segments.
 	Compress bool
-	// Reserve is the size of a file that is removed when the disk is full, so that
-	// a start, promises and votes still find space; bytes, 0: none.
+	// Reserve is the size in bytes of a file that is deleted when the disk fills up, so that the
+	// node can still start, promise and vote. Zero disables the reserve.
 	Reserve int64
 }
 
 func (o *Options) complete() error {
 	if len(o.ClusterID) > maxName || len(o.Node) > maxName {
-		return fmt.Errorf("tlog: names of clusters and nodes have at most %d bytes", maxName)
+		return fmt.Errorf("tlog: the cluster ID and the node name must each be at most %d bytes long", maxName)
 	}
 	if o.Rand == nil {
-		assertf("Options without Rand")
+		assertf("Options.Rand is nil")
 	}
 	o.TLogMaxSize = cmp.Or(o.TLogMaxSize, DefaultTLogMaxSize)
 	o.CacheBytes = cmp.Or(o.CacheBytes, DefaultCacheBytes)
@@ -72,40 +83,42 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// stepBytes returns how many bytes to handle in one step: limit, or an eighth of a segment if
-// that is less. So small segments, as in tests, are handled in several steps too.
+// stepBytes returns the number of bytes to process in one step, which is limit or an eighth of a
+// segment, whichever is less. This ensures that the small segments used in tests also take several
+// steps.
 func (o *Options) stepBytes(limit int64) int64 { return min(limit, o.TLogMaxSize/8) }
 
-// StepBytes returns limit, or an eighth of a segment if that is less. Callers size their own steps
-// by it.
+// StepBytes returns limit or an eighth of the maximum segment size, whichever is less. Callers use
+// it to scale their own units of work to the segment size.
 func (l *Log) StepBytes(limit int) int { return int(l.opts.stepBytes(int64(limit))) }
 
-// Opened is what Open found.
+// Opened describes the state that Open recovered.
 type Opened struct {
 	Incarnation core.Incarnation
-	// Restored has the entries above Commit, without a hole, and what damage may
-	// have taken.
+	// Restored contains the hard state, the consecutive entries above the commit index, and the
+	// instances that may have been lost to corruption.
 	Restored    core.Restored
-	First, Last core.Instance // of the accepted entries held; 0 if none
-	// Base is the lowest instance that the log may hold: what is below was removed,
-	// or a snapshot took its place. 1: it is whole.
+	First, Last core.Instance // range of accepted instances in the log, or 0 if empty
+	// Base is the lowest instance that the log may contain. Lower instances were removed or
+	// replaced by a snapshot. Base is 1 if the log is complete.
 	Base core.Instance
-	// Settings is the newest setting appended (RecordSetting); nil: none.
+	// Settings is the body of the newest core.RecordSetting, or nil if there is none.
 	Settings []byte
-	// Ahead: the checkpoint has instances that this log never held, though no
-	// snapshot brought them. So the log is not the one that it was made from, and
-	// promises may be lost with it: the node must not vote. Where Keep agrees, a new
-	// log takes its place instead.
-	Ahead bool
-	// Kept: the checkpoint is of another log, and counts as a snapshot.
-	Kept bool
-	// Report says what recovery found and did, one sentence each, for the log.
+	// CheckpointAhead is true if the checkpoint includes instances that this log never contained
+	// and that did not come from a snapshot. The checkpoint was then made from a different log,
+	// whose promises may be lost, so the node must not vote. If Options.Keep accepts the
+	// checkpoint, Open creates a new log instead of setting this field.
+	CheckpointAhead bool
+	// StoreKept is true if the checkpoint was made from a different log and is treated as a
+	// snapshot.
+	StoreKept bool
+	// Report contains one log message for each finding or action of recovery.
 	Report []string
 }
 
-// Log is the transaction log of one node. One owner calls its methods; Run of
-// its jobs may happen on another goroutine each, one SyncJob at a time, any
-// number of ReadJobs.
+// Log is the transaction log of one node. Its methods are not safe for concurrent use, but the Run
+// method of each job may be called on another goroutine. One SyncJob and any number of ReadJobs may
+// be in flight at a time.
 type Log struct {
 	d           disk.Disk
 	opts        Options
@@ -113,51 +126,55 @@ type Log struct {
 	incarnation core.Incarnation
 	w           *writer
 
-	queue              queue
-	job                SyncJob
-	installing         *InstallJob
-	writerLent         bool           // job or installing is in flight and owns w
-	state              core.HardState // of the newest append
-	durable            core.Position
-	endsWithMarker     bool // the newest batch is a sync marker, or there is none
-	headerHasForgotten bool // the newest header repeats the notice of forgotten promises
-	failed             bool // a sync failed: there will be no more
+	queue      queue
+	job        SyncJob
+	installing *InstallJob
+	writerLent bool           // a sync or install job is in flight and owns w
+	state      core.HardState // hard state of the latest Append
+	durable    core.Position
+	// endsWithMarker is true if the last batch is a sync marker or the log has no batches.
+	endsWithMarker bool
+	// headerHasForgotten is true if the newest segment header records that promises were forgotten.
+	headerHasForgotten bool
+	failed             bool // a sync failed, so no further writes are allowed
 
 	cache       cache
 	index       index
-	damage      *damage // never changed once a job may have it: replaced
+	damage      *damage // copy-on-write, because jobs read it concurrently
 	first, last core.Instance
-	base        core.Instance // what is below is void
+	base        core.Instance // entries below base are obsolete
 
-	batches     uint64    // made durable by this process
-	written     int64     // bytes of these
-	segments    []segment // oldest first; the last one is being written
-	upkeep      upkeep
+	batches     uint64    // number of batches synced since Open
+	written     int64     // total size of the batches synced since Open
+	segments    []segment // oldest first, ending with the active segment
+	maintenance maintenance
 	space       space
-	readDamage  []string // describes the damage that reads have found
-	startDamage []string // describes the damage that keeps the node from voting
-	damageSum   uint64   // of all known damage; see addDamage
-	readBuf     []byte   // lent to the next ReadJob
-	headerBuf   []byte   // during Open only, for small files and headers
+	readDamage  []string // descriptions of damage found by reads
+	startDamage []string // descriptions of damage that prevents the node from voting
+	damageSum   uint64   // hash of all known damaged batches (see addDamage)
+	readBuf     []byte   // buffer reused by the next ReadJob
+	headerBuf   []byte   // scratch buffer for headers and small files during Open
 }
 
-// First returns the lowest instance of the accepted entries held; 0: none.
+// First returns the lowest instance with an accepted entry in the log, or 0 if there is none.
 func (l *Log) First() core.Instance { return l.first }
 
-// Last returns the highest instance of the accepted entries appended, durable or
-// not; 0: none.
+// Last returns the highest instance with an accepted entry in the log, including entries that are
+// not yet durable. It returns 0 if there is none.
 func (l *Log) Last() core.Instance { return l.last }
 
-// Append adds records as append number pos, with the state to go into the
-// header of their batch. Nothing is written: see NextSync. The entries can be
-// read through Cached at once. The bytes of the records are kept and must not
-// change; recs itself isn't kept.
+// Append queues recs for writing, together with the hard state to store in their batch header. pos
+// identifies the append and must be greater than that of the previous call. Append performs no I/O
+// (see NextSync), but the entries are immediately available from Cached.
+//
+// The log retains the Bytes of each record, so the caller must not modify them. The recs slice
+// itself may be reused.
 func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position) {
 	if pos <= l.queue.last {
-		assertf("append %d follows %d", pos, l.queue.last)
+		assertf("append position %d is not greater than the previous position %d", pos, l.queue.last)
 	}
 	if state.Promised.Less(l.state.Promised) || state.Commit < l.state.Commit || state.LongestLease < l.state.LongestLease {
-		assertf("append %d takes back %+v, with %+v", pos, l.state, state)
+		assertf("append %d moves the hard state backwards from %+v to %+v", pos, l.state, state)
 	}
 	l.state = state
 	l.queue.add(recs, state, pos)
@@ -179,8 +196,8 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	l.cache.trim(l.opts.CacheBytes, l.durable)
 }
 
-// stampHealed puts the damage sum into each RecordHealed, so that the record doesn't heal damage
-// that happens later.
+// stampHealed stores the hash of the currently known damage in each RecordHealed, so that the
+// record does not clear damage that occurs later.
 func (l *Log) stampHealed(recs []core.Record) {
 	for i := range recs {
 		if recs[i].Kind == core.RecordHealed {
@@ -189,16 +206,17 @@ func (l *Log) stampHealed(recs []core.Record) {
 	}
 }
 
-// Unwritten returns about how many bytes of memory the records take that are appended and not
-// yet durable.
+// Unwritten returns the approximate memory usage, in bytes, of the records that are appended but
+// not yet durable.
 func (l *Log) Unwritten() int { return int(l.queue.bytes) }
 
-// Written is how many bytes of batches this process has made durable.
+// Written returns the total size in bytes of the batches synced since Open.
 func (l *Log) Written() int64 { return l.written }
 
-// Cached returns consecutive entries from, from+1, … through at most through,
-// in their highest ballot, durable or not, of at most maxBytes together but at
-// least one. It returns nil if from isn't in memory: ask NextRead.
+// Cached returns consecutive entries in the range [from, through] from memory, each with its
+// highest ballot. The entries may not be durable yet. Their total size is at most maxBytes, except
+// that the first entry is always included. If from is not cached, Cached returns nil and the caller
+// should use NextRead.
 func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 	if from < l.base {
 		return nil
@@ -206,8 +224,8 @@ func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 	return l.cache.entries(from, through, maxBytes)
 }
 
-// Close gives up the files and the lock. Nothing is written: what was appended
-// and not synced is gone.
+// Close closes the log's files and releases the directory lock. Records that were appended but not
+// synced are discarded.
 func (l *Log) Close() error {
 	err := l.w.file.Close()
 	if err2 := l.unlock.Unlock(); err == nil {
@@ -216,6 +234,6 @@ func (l *Log) Close() error {
 	return err
 }
 
-// Archived reports whether a file of a log directory is a compressed segment, or
-// becomes one: a host may keep these on another disk.
+// Archived reports whether name is a compressed segment or the temporary file used to create one. A
+// host may store these files on a separate disk.
 func Archived(name string) bool { return strings.Contains(name, ".tlx") || name == compressedTemp }

@@ -6,26 +6,26 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A read locates its entries in two steps. If the start skipped a segment, because it holds
-// nothing above the checkpoint, the first read that needs it scans its batch headers, and the
-// Log keeps the extents and the damage found. Then the read searches the extents that may hold
-// its instances.
+// A read locates its entries in two steps. First, it scans the batch headers of any required
+// segment that Open skipped because it contains nothing above the checkpoint. The Log keeps the
+// resulting extents and damage, so later reads do not repeat the scan. Second, the read searches
+// the extents that may contain the requested instances.
 
-// segmentScan is a visitor that indexes a segment which the start skipped, and collects its
-// damage.
+// segmentScan is a visitor that builds the index of a segment that Open skipped and collects any
+// damage in it.
 type segmentScan struct {
 	segment uint64
 	salt    uint64
 	head    *parsedHeader
-	through core.Instance // highest instance in it
+	through core.Instance // highest instance in the segment
 	index   index
 	commit  core.Instance
-	lastEnd address // behind the last intact batch
+	lastEnd address // end of the last intact batch
 	unknown []tableEntry
 	holes   []hole
 }
 
-// scanSegment reads the batch headers of a skipped segment and returns its extents.
+// scanSegment reads the batch headers of a segment that Open skipped and returns its index entries.
 func (j *ReadJob) scanSegment(files *openFiles, ext extent) ([]extent, error) {
 	pg, err := files.open(ext.segment)
 	if err != nil {
@@ -33,7 +33,7 @@ func (j *ReadJob) scanSegment(files *openFiles, ext extent) ([]extent, error) {
 	}
 	head, err := readSegmentHeader(pg.f)
 	if err == nil && (head.number != ext.segment || head.salt != ext.salt) {
-		err = fmt.Errorf("%w: it is of segment %d", errSegment, head.number)
+		err = fmt.Errorf("%w: the number or salt is unexpected (found segment %d)", errSegment, head.number)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, segmentName(ext.segment), err)
@@ -51,8 +51,8 @@ func (j *ReadJob) scanSegment(files *openFiles, ext extent) ([]extent, error) {
 	return s.index.extents, nil
 }
 
-// mergeScan adds the result of a scan to the index and the damage, unless another read scanned
-// the segment first.
+// mergeScan adds the extents and damage found by a segment scan to the Log, unless another read has
+// already done so for the same segment.
 func (l *Log) mergeScan(scan *segmentScan) {
 	if !l.index.isUnscanned(scan.segment) {
 		return
@@ -60,14 +60,14 @@ func (l *Log) mergeScan(scan *segmentScan) {
 	l.index.replace(scan.segment, scan.index.extents)
 	if scan.damaged() {
 		l.damage = scan.addTo(l.damage)
-		l.readDamage = append(l.readDamage, fmt.Sprintf("%s: damaged: %d batches can't be read, nor what they held; %d records are known from the next header",
+		l.readDamage = append(l.readDamage, fmt.Sprintf("%s: damaged: %d batches with unknown contents and %d identified records are unreadable",
 			segmentName(scan.segment), len(scan.holes), len(scan.unknown)))
 	}
 }
 
 func (s *segmentScan) damaged() bool { return len(s.unknown)+len(s.holes) > 0 }
 
-// addTo returns the damage known so far with what was found here.
+// addTo returns a copy of d that also includes the damage found by this scan.
 func (s *segmentScan) addTo(d *damage) *damage {
 	d = d.clone()
 	for _, e := range s.unknown {
@@ -107,12 +107,13 @@ func (s *segmentScan) onLost(uint64) error {
 	return nil
 }
 
-// onTorn implements visitor: behind a segment that was followed nothing is in doubt.
+// onTorn implements visitor. It does nothing, because all batches of a segment that has a successor
+// were synced.
 func (s *segmentScan) onTorn(uint64, int64) error { return nil }
 
-// search reads the batch headers of an extent to locate the job's entries. A batch may have been
-// damaged since it was indexed, so each is classified as in recovery. A read that just skipped
-// an unreadable batch would serve the older entries which that batch replaced.
+// search reads the batch headers in an extent to locate the job's entries. It classifies each batch
+// in the same way as recovery, because a batch may have been corrupted since it was indexed. Simply
+// skipping an unreadable batch could return older entries that the batch had replaced.
 func (j *ReadJob) search(files *openFiles, ext extent) error {
 	pg, err := files.open(ext.segment)
 	if err != nil {
@@ -127,8 +128,8 @@ func (j *ReadJob) search(files *openFiles, ext extent) error {
 type searcher struct {
 	job     *ReadJob
 	extent  extent
-	commit  core.Instance // of the last intact header
-	lastEnd address       // behind its batch
+	commit  core.Instance // commit index in the last intact batch header
+	lastEnd address       // end of the last batch with an intact header
 }
 
 // onBatch implements visitor.
@@ -159,5 +160,5 @@ func (s *searcher) onLost(uint64) error {
 	return nil
 }
 
-// onTorn implements visitor: nothing that was indexed is in doubt.
+// onTorn implements visitor. It does nothing, because all indexed batches were synced.
 func (s *searcher) onTorn(uint64, int64) error { return nil }

@@ -9,30 +9,31 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// SegmentInfo describes one segment's file.
+// SegmentInfo describes one segment file.
 type SegmentInfo struct {
 	Name        string
 	Number      uint64
-	Kind        string        // "tlog", or "tlx" if it is compressed
-	Bytes       int64         // on the disk
-	Length      int64         // uncompressed
-	First, Last core.Instance // of the accepted entries; 0: none
+	Kind        string        // "tlog", or "tlx" if the file is compressed
+	Bytes       int64         // size of the file on disk
+	Length      int64         // uncompressed size, in bytes
+	First, Last core.Instance // range of accepted instances, or 0 if there are none
 	Entries     int
 	Batches     int
-	Base        core.Instance // what is below is void
-	Follows     uint64        // 0: none
-	Replaces    uint64        // 0: none
-	KnownSynced bool          // something behind its last entries shows that they were synced
-	Counts      bool          // it is a part of the log; else the next start removes it
-	// Damage says what can't be read, one sentence each.
+	Base        core.Instance // entries below Base are obsolete
+	Follows     uint64        // number of the previous segment, or 0 if none
+	Replaces    uint64        // number of the segment that this one replaced, or 0 if none
+	KnownSynced bool          // later data proves that the last entries were synced
+	// Live is true if the segment is part of the log. The next Open removes segments that are not.
+	Live bool
+	// Damage contains one description for each corrupt part of the segment.
 	Damage []string
 
-	torn string // a batch at the end that was never acknowledged, or is being written
+	torn string // describes the incomplete last batch, if there is one
 }
 
-// Ls describes the segments in dir, oldest first. It reads the headers of batches,
-// and no bodies (Verify does). It takes no lock and changes nothing, so a segment
-// that a running log removes meanwhile is left out.
+// Ls describes the segments in dir, oldest first. It reads only the batch headers, so use Verify to
+// check the record bodies. It does not lock or modify the log, and it omits any segment that a
+// running node removes concurrently.
 func Ls(d disk.Disk, dir string) ([]SegmentInfo, error) {
 	in, err := newInspection(d, dir)
 	if err != nil {
@@ -52,13 +53,14 @@ func Ls(d disk.Disk, dir string) ([]SegmentInfo, error) {
 	return list, nil
 }
 
-// inspection is what Ls and Verify know of a log directory, which they read without its lock.
+// inspection holds the list of segments in a log directory, which Ls and Verify read without
+// locking it.
 type inspection struct {
 	d       disk.Disk
 	dir     string
-	id      *idFile // nil: absent or unreadable
+	id      *idFile // nil if the ID file is missing or unreadable
 	numbers []uint64
-	chain   []uint64 // those that count, as far as it can be told
+	chain   []uint64 // numbers of the segments known to be live, newest first
 }
 
 func newInspection(d disk.Disk, dir string) (*inspection, error) {
@@ -74,7 +76,7 @@ func newInspection(d disk.Disk, dir string) (*inspection, error) {
 	}
 	slices.Sort(in.numbers)
 	if in.id, _, err = readID(d, dir); err != nil {
-		in.id = nil // Verify says so
+		in.id = nil // Verify reports this error separately
 		return in, nil
 	}
 	m, err := readManifest(d, dir, in.id.incarnation)
@@ -99,7 +101,7 @@ func newInspection(d disk.Disk, dir string) (*inspection, error) {
 	return in, nil
 }
 
-// headerOf returns the header of a segment; nil if it can't be read.
+// headerOf returns the header of a segment, or nil if it cannot be read.
 func headerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 	f, err := openSegmentFile(d, dir, number)
 	if err != nil {
@@ -113,10 +115,11 @@ func headerOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 	return &head.segmentHeader
 }
 
-// segment describes one segment; bodies are read if asked for. What is wrong with
-// the segment is in its Damage; an error is the disk's, or says that it is gone.
+// segment describes one segment, and also verifies its record bodies if bodies is true. Corruption
+// is reported in SegmentInfo.Damage. An error means that the disk failed or the file no longer
+// exists.
 func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) {
-	s := &SegmentInfo{Name: segmentName(number), Number: number, Kind: "tlog", Counts: slices.Contains(in.chain, number)}
+	s := &SegmentInfo{Name: segmentName(number), Number: number, Kind: "tlog", Live: slices.Contains(in.chain, number)}
 	f, err := openSegmentFile(in.d, in.dir, number)
 	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
 		s.Name = compressedName(number)
@@ -131,7 +134,8 @@ func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) 
 	return s, s.describe(f, in.successor(number), bodies)
 }
 
-// describe fills in what a segment's file holds; next is the header of its successor.
+// describe fills in s from the contents of f. next is the header of the following segment, or nil
+// if there is none.
 func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool) error {
 	s.Name = f.name
 	s.Bytes = f.bytes
@@ -145,7 +149,7 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 	s.Length = pg.size
 	head, err := readSegmentHeader(f)
 	if errors.Is(err, errSegment) || errors.Is(err, errNewerSegment) {
-		s.Damage = append(s.Damage, fmt.Sprintf("header: %v, in both copies", err))
+		s.Damage = append(s.Damage, fmt.Sprintf("both copies of the header are unreadable: %v", err))
 		return nil
 	}
 	if err != nil {
@@ -160,7 +164,7 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 		return err
 	}
 	if next != nil && l.last == next.prevLast && !slices.Equal(l.table, next.prevTable) {
-		l.damage("the header of %s names other records than batch %d has", segmentName(next.number), l.last)
+		l.damage("the record table in the header of %s does not match batch %d", segmentName(next.number), l.last)
 	}
 	s.KnownSynced = l.empty || next != nil || head.lastCarried >= l.last
 	if c, ok := f.segmentReader.(*compressedReader); ok {
@@ -169,8 +173,8 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 	return nil
 }
 
-// successor returns the header of the segment that follows one: among several, of which
-// each replaced the one before, the one that counts. It is nil where none can be read.
+// successor returns the header of the segment that follows the given one, or nil if no such header
+// is readable. If several segments have followed it, each replacing the last, the live one is used.
 func (in *inspection) successor(number uint64) *segmentHeader {
 	if k := slices.Index(in.chain, number); k > 0 {
 		return headerOf(in.d, in.dir, in.chain[k-1])
@@ -178,11 +182,11 @@ func (in *inspection) successor(number uint64) *segmentHeader {
 	return successorOf(in.d, in.dir, number)
 }
 
-// lister is a visitor that adds up what a segment holds.
+// lister is a visitor that accumulates the statistics and damage of a segment in a SegmentInfo.
 type lister struct {
 	info  *SegmentInfo
 	empty bool   // the last batch has no records
-	last  uint64 // its number
+	last  uint64 // number of the last batch
 	table []tableEntry
 }
 
@@ -203,7 +207,7 @@ func (l *lister) onBatch(_ *scanner, f region, bad []int, padding bool) error {
 		l.damage("batch %d at offset %d: %v", f.head.number, f.off, &f.head.table[i])
 	}
 	if padding {
-		l.damage("batch %d at offset %d: the padding has changed", f.head.number, f.off)
+		l.damage("batch %d at offset %d: the padding is corrupt", f.head.number, f.off)
 	}
 	l.empty = len(f.head.table) == 0
 	l.last = f.head.number
@@ -217,17 +221,18 @@ func (l *lister) damage(format string, args ...any) {
 
 // onUnreadable implements visitor.
 func (l *lister) onUnreadable(number uint64, table []tableEntry) error {
-	l.damage("batch %d can't be read; its %d records are known from the next header", number, len(table))
+	l.damage("batch %d is unreadable, but the next header identifies its %d records", number, len(table))
 	return nil
 }
 
 // onLost implements visitor.
 func (l *lister) onLost(number uint64) error {
-	l.damage("batch %d can't be read, nor what it held", number)
+	l.damage("batch %d is unreadable and its contents are unknown", number)
 	return nil
 }
 
-// onTorn implements visitor: it was never acknowledged, or is being written just now.
+// onTorn implements visitor. A torn batch was never acknowledged or is still being written, so it
+// is not reported as damage.
 func (l *lister) onTorn(number uint64, off int64) error {
 	l.info.torn = fmt.Sprintf("batch %d at offset %d", number, off)
 	return nil

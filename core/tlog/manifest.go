@@ -9,25 +9,25 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// The file BASE, the manifest, says which old segments were removed since the newest segment
-// began; the header of every segment says it for the time before. It has two
-// slots of two pages, written in turn, each page with a copy of the following,
-// padded with zeros to 4096 bytes. The slot with the higher serial counts.
+// The manifest, a file named BASE, records which old segments were removed since the newest segment
+// was created. Earlier removals are recorded in the segment headers. The file has two slots that
+// are written alternately, and the slot with the higher serial number is current. A slot consists
+// of two pages, each containing a copy of the following, padded with zeros to 4096 bytes:
 //
 //	offset  size  field
 //	     0     8  magic "ARKBASE\n"
-//	     8     4  version of the format, 1
+//	     8     4  format version, 1
 //	    12     4  CRC32C of bytes 16..63
 //	    16    16  incarnation of the log directory
-//	    32     8  serial, ascending
-//	    40     8  the oldest segment that counts
-//	    48     8  base instance: entries below it are void
+//	    32     8  serial number, incremented for each removal
+//	    40     8  number of the oldest live segment
+//	    48     8  base instance, below which entries are obsolete
 //	    56     8  zeros
 //
-// It is written in place, so that a full disk can't keep a log from shrinking: a
-// segment is removed when the slot that says so is synced, and not before. A BASE
-// that is absent or unreadable therefore says that nothing was removed since the
-// newest segment began. If something was, the open finds a segment missing and fails.
+// The file is updated in place, so that the log can shrink even when the disk is full. A segment is
+// removed only after the slot that records its removal is synced. A missing or unreadable manifest
+// is taken to mean that nothing was removed since the newest segment was created. If that is wrong,
+// Open finds that a segment is missing and fails.
 const (
 	baseName      = "BASE"
 	baseMagic     = "ARKBASE\n"
@@ -37,7 +37,7 @@ const (
 	baseFileBytes = 2 * baseSlotBytes
 )
 
-// manifest is one slot of the file BASE.
+// manifest is the decoded content of one slot of the BASE file.
 type manifest struct {
 	incarnation core.Incarnation
 	serial      uint64
@@ -45,7 +45,7 @@ type manifest struct {
 	base        core.Instance
 }
 
-// encode returns a slot.
+// encode returns the on-disk form of the slot, which consists of two identical pages.
 func (m *manifest) encode() []byte {
 	b := append([]byte{}, baseMagic...)
 	b = endian.AppendUint32(b, baseVersion)
@@ -60,10 +60,10 @@ func (m *manifest) encode() []byte {
 	return append(b, b...)
 }
 
-// offset returns the place of a slot in the file.
+// offset returns the file offset of the slot that m is written to.
 func (m *manifest) offset() int64 { return int64(m.serial%2) * baseSlotBytes }
 
-// decodeManifest reads one page, and reports whether it is an intact copy.
+// decodeManifest decodes one page of the BASE file and reports whether it is valid.
 func decodeManifest(b []byte) (*manifest, bool) {
 	f := newDecoder(b)
 	magic := f.Take(8)
@@ -76,14 +76,15 @@ func decodeManifest(b []byte) (*manifest, bool) {
 	return m, m.oldest <= maxNumber && m.base <= maxInstance+1
 }
 
-// readManifest returns the newest slot of BASE, or nil if there is none. With disk.ErrIO it
-// returns the newest slot that the drive can still read.
+// readManifest returns the newest valid slot of the BASE file, or nil if there is none. If part of
+// the file is unreadable, it returns the newest readable slot along with disk.ErrIO.
 func readManifest(d disk.Disk, dir string, incarnation core.Incarnation) (*manifest, error) {
 	return readManifestInto(make([]byte, baseFileBytes), d, dir, incarnation)
 }
 
-// readManifestInto is readManifest with a buffer. It reads twice: a single wrong read could show
-// only the older slot, and the next slot written would then not have the highest serial.
+// readManifestInto is like readManifest but uses b as its read buffer. It reads the file twice,
+// because a transient bad read could hide the newer slot, and the next slot written would then not
+// have the highest serial number.
 func readManifestInto(b []byte, d disk.Disk, dir string, incarnation core.Incarnation) (*manifest, error) {
 	f, err := d.Open(join(dir, baseName))
 	if errors.Is(err, disk.ErrNotExist) {
@@ -95,7 +96,7 @@ func readManifestInto(b []byte, d disk.Disk, dir string, incarnation core.Incarn
 	defer closeQuietly(f)
 	var newest *manifest
 	for range 2 {
-		if b, err = readFront(f, b[:baseFileBytes]); err != nil && !errors.Is(err, disk.ErrIO) {
+		if b, err = readPrefix(f, b[:baseFileBytes]); err != nil && !errors.Is(err, disk.ErrIO) {
 			return nil, err
 		}
 		for page := range slices.Chunk(b, pageBytes) {
@@ -108,15 +109,17 @@ func readManifestInto(b []byte, d disk.Disk, dir string, incarnation core.Incarn
 	return newest, err
 }
 
-// prepareManifest creates BASE if it is absent, while the disk has space; on a full disk the
-// first removal creates it. A BASE that the drive can't read is created anew. The new segment's
-// header repeats its content, and a slot that became readable again would have a higher serial
-// than those written from now on.
+// prepareManifest loads the manifest's serial number, or creates the BASE file if it does not
+// exist. If the disk is full, creation is left to the first segment removal.
+//
+// A file that fails with an I/O error is recreated. This loses nothing, because the new segment's
+// header contains the same information. Keeping the file would be unsafe, because a slot that
+// became readable again could have a higher serial number than the slots written from now on.
 func (l *Log) prepareManifest(names []string) error {
 	if slices.Contains(names, baseName) {
 		m, err := readManifestInto(l.headerBuf, l.d, l.opts.Dir, l.w.id.incarnation)
 		if m != nil {
-			l.upkeep.serial = m.serial
+			l.maintenance.serial = m.serial
 		}
 		if !errors.Is(err, disk.ErrIO) {
 			return err
@@ -135,7 +138,8 @@ func (l *Log) prepareManifest(names []string) error {
 	return err
 }
 
-// writeManifest makes durable that older segments don't count any more.
+// writeManifest writes m to its slot in the BASE file and syncs it. Afterwards, segments older than
+// m.oldest may be removed.
 func writeManifest(d disk.Disk, dir string, m *manifest) error {
 	path := join(dir, baseName)
 	f, err := d.Open(path)

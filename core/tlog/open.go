@@ -11,10 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Open takes the log in o.Dir for this process, recovers it, writes the
-// newest segment anew (what was read back may never have reached the platter),
-// makes that durable, and only then returns what the node may build on. It makes
-// a new log where there is none. All its I/O happens before it returns.
+// Open locks the directory o.Dir and recovers the log in it, or creates a new log if there is none.
+// It returns the log and the recovered state. All I/O is complete when Open returns.
+//
+// Open rewrites and syncs the newest segment before it returns. Data read from that segment may
+// exist only in the page cache, so the node could otherwise act on state that a power loss would
+// erase.
 func Open(d disk.Disk, o Options) (*Log, *Opened, error) {
 	if err := o.complete(); err != nil {
 		return nil, nil, err
@@ -34,7 +36,7 @@ func Open(d disk.Disk, o Options) (*Log, *Opened, error) {
 		if l.w != nil && l.w.file != nil {
 			closeQuietly(l.w.file)
 		}
-		_ = unlock.Unlock() // the first error is the one to tell
+		_ = unlock.Unlock() // report the original error instead
 		return nil, nil, explainIOError(err)
 	}
 	return l, opened, nil
@@ -58,7 +60,9 @@ func (l *Log) open() (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	if chain.id != id { // renewed: the old segments must not count when the first is overwritten
+	// If recovery replaced the log with a new one, write the new ID file first. The old segments
+	// must no longer be live when the first of them is overwritten.
+	if chain.id != id {
 		if err := writeID(l.d, l.opts.Dir, chain.id); err != nil {
 			return nil, err
 		}
@@ -77,7 +81,8 @@ func (l *Log) open() (*Opened, error) {
 	return opened, nil
 }
 
-// recover reads what there is and classifies it. It writes nothing.
+// recover reads the segments, classifies any damage and rebuilds the state of the log. It does not
+// write to the disk.
 func (l *Log) recover(chain *segmentChain, r *recovery, names []string) (*Opened, error) {
 	var err error
 	if chain.manifest, err = readManifestInto(l.headerBuf, l.d, l.opts.Dir, chain.id.incarnation); err != nil && !errors.Is(err, disk.ErrIO) {
@@ -95,19 +100,20 @@ func (l *Log) recover(chain *segmentChain, r *recovery, names []string) (*Opened
 		return nil, err
 	}
 	ahead := r.reconcile(l.opts.Checkpoint, l.opts.Installed || kept)
-	if why := l.whyObsolete(r, ahead); why != "" {
-		l.renew(chain, r, why)
+	if why := l.obsoleteReason(r, ahead); why != "" {
+		l.resetToNewLog(chain, r, why)
 		return l.recover(chain, r, names)
 	}
 	return l.finishRecovery(chain, r, ahead, kept)
 }
 
-// finishRecovery combines the recovered state with the checkpoint, and sets up the Log from the
+// finishRecovery combines the recovered state with the checkpoint and initializes the Log from the
 // result.
 func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool) (*Opened, error) {
 	var checkpoint core.Instance
-	if !ahead { // else it says nothing about this log
-		checkpoint, r.setting = l.opts.Checkpoint, laterSetting(r.setting, l.opts.Setting)
+	if !ahead { // ignore a checkpoint that was not made from this log
+		checkpoint = l.opts.Checkpoint
+		r.setting = laterSetting(r.setting, l.opts.Setting)
 	}
 	restored, err := r.finish(checkpoint)
 	if err != nil {
@@ -126,19 +132,20 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 	restored.Setting = r.setting
 	l.startDamage = r.damage.describe(max(r.base-1, checkpoint))
 	if len(l.startDamage) > 0 {
-		r.reportf("%s: this node votes again when it has learned what was chosen", strings.Join(l.startDamage, ", "))
+		r.reportf("%s: this node will not vote until it has learned the chosen values", strings.Join(l.startDamage, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
-		Settings: restored.Setting, Ahead: ahead, Kept: kept, Report: r.report}, nil
+		Settings: restored.Setting, CheckpointAhead: ahead, StoreKept: kept, Report: r.report}, nil
 }
 
-// startWriting sets up the writer and replaces the newest segment. On a full disk it frees space
-// and tries once more.
+// startWriting sets up the writer and replaces the newest segment. If the disk is full, it frees
+// space and retries once.
 func (l *Log) startWriting(chain *segmentChain, r *recovery, names []string) error {
 	if err := l.findZeroFiles(names); err != nil {
 		return err
 	}
-	index, damage := l.index, l.damage.clone()
+	index := l.index
+	damage := l.damage.clone()
 	l.w = l.newWriter(chain, r)
 	l.damageSum = r.olderDamageSum
 	err := l.replaceNewest(chain, l.state)
@@ -146,7 +153,7 @@ func (l *Log) startWriting(chain *segmentChain, r *recovery, names []string) err
 		if err := l.freeSpace(chain, names); err != nil {
 			return err
 		}
-		r.reportf("the disk is full: gave up the reserve to go on")
+		r.reportf("the disk is full: released the reserve file to continue")
 		l.index = index
 		l.damage = damage
 		l.w = l.newWriter(chain, r)
@@ -163,7 +170,8 @@ func (l *Log) startWriting(chain *segmentChain, r *recovery, names []string) err
 	return l.prepareManifest(names)
 }
 
-// newWriter returns a writer that begins the next segment.
+// newWriter returns a writer initialized with the recovered state and ready to create the next
+// segment.
 func (l *Log) newWriter(chain *segmentChain, r *recovery) *writer {
 	w := &writer{d: l.d, opts: &l.opts, id: *chain.id, genesis: r.genesis, adopted: r.adopted, setting: r.setting,
 		base: r.base, oldest: chain.id.newest + 1, hasAhead: l.space.hasAhead, forgotten: r.damage.forgotten}
@@ -173,7 +181,8 @@ func (l *Log) newWriter(chain *segmentChain, r *recovery) *writer {
 	return w
 }
 
-// loadID reads the file ID, or makes one up where there is no log yet.
+// loadID reads and validates the ID file. If the directory contains no log yet, it generates a new
+// identity without writing it.
 func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 	r := &recovery{damage: newDamage(), name: l.opts.Dir}
 	id, damage, err := readIDInto(l.headerBuf, l.d, l.opts.Dir)
@@ -183,15 +192,15 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 			return nil, nil, err
 		}
 		id = l.newID()
-		r.reportf("made a new log, incarnation %v", id.incarnation)
+		r.reportf("created a new log, incarnation %v", id.incarnation)
 		return id, r, nil
 	case err != nil:
 		return nil, nil, err
 	case id.cluster != l.opts.ClusterID:
-		return nil, nil, foreignf("%s is of cluster %q, and the configuration says cluster_id = %s; correct cluster_id, or point tlog_dir at this node's own directory",
+		return nil, nil, foreignf("%s belongs to cluster %q, but the configuration file has cluster_id = %s. Next: correct cluster_id, or point tlog_dir at this node's own directory",
 			join(l.opts.Dir, idName), id.cluster, l.opts.ClusterID)
 	case id.node != l.opts.Node:
-		return nil, nil, foreignf("%s is of node %q, and this is started as node %q; start it as %[2]s, or point tlog_dir at its own directory",
+		return nil, nil, foreignf("%s belongs to node %q, but this process was started as node %q. Next: start it as %[2]s, or point tlog_dir at this node's own directory",
 			join(l.opts.Dir, idName), id.node, l.opts.Node)
 	}
 	if damage != "" {
@@ -200,28 +209,29 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 	return id, r, nil
 }
 
-// newID makes up the identity of a new log.
+// newID generates the identity of a new log, with a random incarnation.
 func (l *Log) newID() *idFile {
 	id := &idFile{cluster: l.opts.ClusterID, node: l.opts.Node}
 	l.opts.Rand(id.incarnation[:])
 	if id.incarnation.IsZero() {
-		assertf("Options.Rand gave zeros")
+		assertf("Options.Rand returned only zeros")
 	}
 	return id
 }
 
-// syncID makes the file ID durable. A new one is made before the first
-// segment: so a segment without an ID has lost it.
+// syncID makes the ID file durable, creating it if necessary. The file is created before the first
+// segment, so a directory with segments but no ID file must have lost it.
 func (l *Log) syncID(id *idFile, names []string) error {
 	if !slices.Contains(names, idName) {
 		return writeID(l.d, l.opts.Dir, id)
 	}
-	// The process may have been killed between the rename of ID and the sync of
-	// the directory: what this open makes must not become durable before ID.
+	// The previous process may have been killed after renaming the ID file but before syncing the
+	// directory. Sync it now, so that no file created by this Open becomes durable before the ID
+	// file.
 	return l.d.SyncDir(l.opts.Dir)
 }
 
-// refuseOrphans refuses a directory that has segments but no ID.
+// refuseOrphans returns an error if a directory without an ID file contains segment files.
 func refuseOrphans(d disk.Disk, dir string, names []string) error {
 	for _, name := range names {
 		ext := name[strings.LastIndexByte(name, '.')+1:]
@@ -231,15 +241,16 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 		if ours, err := hasOurMagic(d, join(dir, name)); err != nil {
 			return err
 		} else if !ours {
-			return foreignf("%s is not of this software, most likely of the OCaml Arakoon; point tlog_dir at an empty directory, and take its entries over with arakoon import", join(dir, name))
+			return foreignf("%s has an unknown format and was probably written by the OCaml Arakoon. Next: point tlog_dir at an empty directory, and migrate the data with arakoon import", join(dir, name))
 		}
-		return missingf("%s is there but %s is not; restore the file itself, never an older copy, or "+joinAnew,
+		return missingf("%s exists but %s does not. Next: restore the original file (never an older copy), or "+rejoinAdvice,
 			join(dir, name), join(dir, idName))
 	}
 	return nil
 }
 
-// hasOurMagic tells our files from others, which are left alone; it reads twice if need be.
+// hasOurMagic reports whether the file starts with the magic number of a plain or compressed
+// segment. On a mismatch it reads the file again, in case the first read returned bad data.
 func hasOurMagic(d disk.Disk, path string) (ours bool, err error) {
 	f, err := d.Open(path)
 	if err != nil {
@@ -257,8 +268,8 @@ func hasOurMagic(d disk.Disk, path string) (ours bool, err error) {
 	return ours, err
 }
 
-// replaceNewest carries the newest segment into a new one and publishes that. Afterwards
-// everything that this open has read is durable.
+// replaceNewest copies the records of the newest segment into a new segment, which then replaces
+// it. Afterwards, all state that recovery has read is durable.
 func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 	h := segmentHeader{firstBatch: 1, state: state}
 	newest := chain.newest()
@@ -269,7 +280,7 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		h.firstBatch = newest.head.firstBatch
 		h.prevTable = newest.head.prevTable
 		h.prevSummary = newest.head.prevSummary
-		if n := len(l.segments); n > 1 { // a header of version 1 has no summary
+		if n := len(l.segments); n > 1 { // use the recovered summary, because version 1 headers have none
 			h.prevSummary = l.segments[n-2].summary
 		}
 		h.state.Commit = min(state.Commit, newest.head.state.Commit)
@@ -294,7 +305,8 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		l.damageSum = c.newDamageSum
 		carried = l.w.nextNumber - 1
 		if carried >= h.firstBatch || l.w.state != state {
-			// A sync marker. It also carries the state of the old segment's last batch.
+			// Write a sync marker, which also preserves the hard state from the last batch of the
+			// old segment.
 			if _, err := l.w.writeBatch(nil, state); err != nil {
 				return err
 			}
@@ -303,13 +315,13 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 	return l.w.publish(carried)
 }
 
-// maxDamagedEntries bounds the entries above the commit index that Open returns when damage
-// keeps the node from voting. A node that votes must get them all, or it would deny having
-// accepted some.
+// maxDamagedEntries is the number of entries above the commit index after which Open stops reading
+// if damage prevents the node from voting. There is no limit for a node that can vote, because it
+// would otherwise deny having accepted the omitted entries.
 const maxDamagedEntries = 4096
 
-// entriesAbove reads the entries above the commit index, up to the first hole. A
-// hole that no damage explains is broken state of our own.
+// entriesAbove reads and caches the entries above the commit index, up to the first gap. It returns
+// an error if known damage does not explain the gap.
 func (l *Log) entriesAbove(commit core.Instance) ([]core.Entry, error) {
 	var all []core.Entry
 	for next := commit + 1; next <= l.last; next = commit + 1 + core.Instance(len(all)) {
@@ -320,7 +332,7 @@ func (l *Log) entriesAbove(commit core.Instance) ([]core.Entry, error) {
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("entries above the commit index %d: %w", commit, err)
+			return nil, fmt.Errorf("reading the entries above commit index %d: %w", commit, err)
 		}
 		all = append(all, got...)
 		if len(l.startDamage) > 0 && len(all) >= maxDamagedEntries {

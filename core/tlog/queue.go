@@ -2,34 +2,35 @@ package tlog
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// DefaultBatchBytes is the default of Options.BatchBytes.
+// DefaultBatchBytes is the default value of Options.BatchBytes.
 const DefaultBatchBytes = 8 << 20
 
-// queuedOverhead is about what a queued record costs in memory beside its body: in the queue, in
-// the cache, and for the vote that waits for it.
+// queuedOverhead is the approximate memory cost of a queued record in bytes, excluding its body. It
+// accounts for the queue, the cache and the vote that is waiting for the sync.
 const queuedOverhead = 256
 
-// queue holds the records that are appended and not yet durable. They stay queued while a job
-// writes them, so that the write can be retried on a full disk.
+// queue holds the records that are appended but not yet durable. Records stay queued while a job
+// writes them, so that the write can be retried if the disk is full.
 type queue struct {
 	recs    []core.Record
 	appends []queuedAppend
-	bytes   int64         // that the records take in memory, about
-	last    core.Position // of the newest append ever added
+	bytes   int64         // approximate memory usage of the queued records
+	last    core.Position // position of the most recent append
 }
 
-// queuedAppend is one append: its last count records are in the queue.
+// queuedAppend describes one call to Log.Append. count is the number of its records that are still
+// queued.
 type queuedAppend struct {
 	pos   core.Position
 	state core.HardState
 	count int
 }
 
-// queuePrefix says how much of the queue a batch holds.
+// queuePrefix describes the leading part of the queue that goes into one batch.
 type queuePrefix struct {
 	records int
-	appends int // whole ones
-	partial int // records of the append behind those
+	appends int // number of appends included completely
+	partial int // number of records included from the next, incomplete append
 }
 
 func (q *queue) add(recs []core.Record, state core.HardState, pos core.Position) {
@@ -43,14 +44,16 @@ func (q *queue) add(recs []core.Record, state core.HardState, pos core.Position)
 
 func (q *queue) empty() bool { return len(q.appends) == 0 }
 
-// peek appends the records of the next batch to recs: bodies of at most maxBytes, or one record.
-// It returns the state for the batch's header, and the newest append that the batch completes
-// (0: none).
+// peek appends the records of the next batch to recs without removing them from the queue. Their
+// bodies total at most maxBytes, unless the batch has a single record. It also returns the hard
+// state for the batch header, the position of the last append that the batch completes (0 if none),
+// and the prefix to pass to drop.
 //
-// The state is that of the newest append with a record in the batch. If the batch splits that
-// append, its commit index may cover an entry or a setting that stays queued. After a crash the
-// node would then take an older entry for chosen, or lack the setting. So the commit index is
-// lowered to below those records, but not below prevCommit, which the previous batch has.
+// The hard state is that of the last append in the batch. If the batch contains only part of that
+// append, the append's commit index may cover an entry or a setting that is still queued. After a
+// crash, the node would then treat an older entry as chosen or miss the setting. To prevent this,
+// peek lowers the commit index to exclude those records, but not below prevCommit, the commit index
+// of the previous batch.
 func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int) ([]core.Record, core.HardState, core.Position, queuePrefix) {
 	n, bytes := 0, 0
 	for n < len(q.recs) && n < maxRecords && (n == 0 || bytes+len(q.recs[n].Bytes) <= maxBytes) {
@@ -76,9 +79,9 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 			switch r := &q.recs[n+i]; r.Kind {
 			case core.RecordAccepted:
 				state.Commit = min(state.Commit, r.Instance-1)
-			case core.RecordSetting: // of an instance that the commit index has just passed
+			case core.RecordSetting: // the new commit index covers this setting, so do not advance it yet
 				state.Commit = 0
-			default: // says nothing of what is chosen
+			default: // other kinds do not constrain the commit index
 			}
 		}
 		state.Commit = max(state.Commit, min(prevCommit, a.state.Commit))
@@ -86,7 +89,7 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 	return recs, state, completes, prefix
 }
 
-// drop takes out of the queue what is durable now.
+// drop removes a prefix from the queue after it has become durable.
 func (q *queue) drop(prefix queuePrefix) {
 	for i := range q.recs[:prefix.records] {
 		q.bytes -= queuedOverhead + int64(len(q.recs[i].Bytes))
@@ -98,12 +101,12 @@ func (q *queue) drop(prefix queuePrefix) {
 	}
 }
 
-// dropFront clears the first n elements and returns the rest. It moves nothing: a million small
-// records may wait for a slow disk, and each sync removes only a few.
+// dropFront zeroes the first n elements of list and returns the rest. It avoids copying, because a
+// million small records may be queued for a slow disk while each sync removes only a few.
 func dropFront[T any](list []T, n int) []T {
 	clear(list[:n])
 	if n == len(list) {
-		return list[:0] // its memory is used again
+		return list[:0] // reuse the backing array
 	}
 	return list[n:]
 }

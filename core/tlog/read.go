@@ -9,10 +9,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// maxReadEntries bounds the entries of one ReadJob.
+// maxReadEntries is the maximum number of entries that one ReadJob returns.
 const maxReadEntries = 4096
 
-// ReadJob reads entries from the durable part of the log.
+// ReadJob reads a range of entries from disk. Create one with Log.NextRead, call Run, and pass it
+// to Log.FinishRead.
 type ReadJob struct {
 	d             disk.Disk
 	dir           string
@@ -21,32 +22,32 @@ type ReadJob struct {
 	damage        *damage
 	from, through core.Instance
 	maxBytes      int
-	queued        []core.Entry // appended and not yet durable
-	buf           []byte       // to read into; nil: none yet
+	queued        []core.Entry // entries in the range that are appended but not yet durable
+	buf           []byte       // read buffer, allocated on first use
 
-	scans   []segmentScan // of the skipped segments that this job needed
-	best    []location    // of the instances from, from+1, …
+	scans   []segmentScan // results of scanning segments that Open skipped
+	best    []location    // best[k] is the location of instance from+k
 	entries []core.Entry
 	err     error
 }
 
-// queuedSegment is the segment number given to queued entries: it sorts behind all that is
-// written.
+// queuedSegment is the placeholder segment number of entries that are not yet durable. It sorts
+// after all real segments.
 const queuedSegment = 1<<64 - 1
 
-// location says where the entry of the highest ballot of an instance is.
+// location describes where an entry is stored on disk.
 type location struct {
 	segment    uint64
 	salt       uint64
 	off        int64
-	entry      tableEntry // kind 0: none found
-	unreadable bool       // the header of its batch is damaged
+	entry      tableEntry // entry.kind is 0 if no entry was found
+	unreadable bool       // the header of the entry's batch is corrupt
 }
 
-// NextRead hands out a job that reads consecutive entries from, from+1, … through
-// at most through, of at most about maxBytes together but at least one, each in
-// its highest ballot. It may run beside appends and syncs, and sees what was
-// durable when it was made.
+// NextRead returns a job that reads consecutive entries in the range [from, through], each with its
+// highest ballot. Their total size is limited to approximately maxBytes, but the first entry is
+// always included. The job may run concurrently with appends and syncs. It sees the log as it was
+// when NextRead was called.
 func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
 	j := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.readBuf}
 	l.readBuf = nil
@@ -59,9 +60,9 @@ func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
 	return j
 }
 
-// overlayQueued gives a job everything in its range that waits for its sync, whether or
-// not it is in the cache: a run that begins on disk may go on into instances that
-// were replaced in memory meanwhile, and must not serve what they replace.
+// overlayQueued gives j all queued entries in its range, whether or not they are cached. A read
+// that starts on disk may reach instances that have since been replaced in memory, and it must not
+// return their older entries.
 func (l *Log) overlayQueued(j *ReadJob, recs []core.Record) {
 	for i := range recs {
 		r := &recs[i]
@@ -71,21 +72,23 @@ func (l *Log) overlayQueued(j *ReadJob, recs []core.Record) {
 	}
 }
 
-// FinishRead returns what a job has read: at least one entry, or an error.
-// ErrCollapsed: the log begins above the first instance. ErrMoved: it was written
-// anew meanwhile, so that another job finds the entry. ErrNotHeld: the log has no
-// durable entry for it. ErrDamaged: it had, but can't be trusted to read it any
-// more.
+// FinishRead completes a job that has run and returns at least one entry or an error. The errors
+// refer to the first requested instance:
+//
+//   - ErrCollapsed if the instance precedes the start of the log.
+//   - ErrMoved if the entry was copied to another segment during the read. The caller should retry.
+//   - ErrNotHeld if the log has no durable entry for the instance.
+//   - ErrDamaged if the entry is corrupt or may have been replaced by a lost entry.
 func (l *Log) FinishRead(j *ReadJob) ([]core.Entry, error) {
 	if len(j.entries) == 0 && j.err == nil {
-		assertf("a read job came back that didn't run")
+		assertf("FinishRead called with a job that has not run")
 	}
 	l.readBuf = j.buf
 	for i := range j.scans {
 		l.mergeScan(&j.scans[i])
 	}
 	if j.from != 0 && j.from < l.base {
-		return nil, collapsedError(j.from, l.base) // it was removed, or void, meanwhile
+		return nil, collapsedError(j.from, l.base) // the entry was discarded while the job was running
 	}
 	var removed removedError
 	if errors.As(j.err, &removed) {
@@ -94,37 +97,38 @@ func (l *Log) FinishRead(j *ReadJob) ([]core.Entry, error) {
 	return j.entries, j.explainDamage(j.err)
 }
 
-// explainRemoval returns the error for a read that found a segment's file removed.
+// explainRemoval returns the error to report when a read finds that a segment file no longer
+// exists.
 func (l *Log) explainRemoval(from core.Instance, segment uint64) error {
 	removing := l.removing(segment)
 	switch {
-	case removing && from < l.upkeep.job.manifest.base:
-		return collapsedError(from, l.upkeep.job.manifest.base)
+	case removing && from < l.maintenance.job.manifest.base:
+		return collapsedError(from, l.maintenance.job.manifest.base)
 	case removing, l.segmentIndex(segment) < 0:
 		return fmt.Errorf("%w: instance %d, from %s", ErrMoved, from, segmentName(segment))
 	default:
-		return missingf("%s was removed under a running node", segmentName(segment))
+		return missingf("%s was removed while the node was running", segmentName(segment))
 	}
 }
 
-// explainDamage adds advice for the operator to an error that reports damage.
+// explainDamage adds advice for the operator if err indicates corruption or an I/O error.
 func (j *ReadJob) explainDamage(err error) error {
 	if err = explainIOError(err); errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%w, in %s; start the node again, and it takes that from the others, or "+joinAnew, err, j.dir)
+		return fmt.Errorf("%w, in %s. Next: restart the node so that it fetches the lost data from its peers, or "+rejoinAdvice, err, j.dir)
 	}
 	return err
 }
 
 func collapsedError(i, base core.Instance) error {
-	return fmt.Errorf("%w: instance %d, it begins at %d", ErrCollapsed, i, base)
+	return fmt.Errorf("%w: requested instance %d, but the log starts at %d", ErrCollapsed, i, base)
 }
 
-// removedError says that a segment's file isn't there any more.
+// removedError indicates that the file of the segment with this number no longer exists.
 type removedError uint64
 
 func (e removedError) Error() string { return segmentName(uint64(e)) + " was removed" }
 
-// Run reads, on any goroutine.
+// Run performs the read. It may be called on any goroutine.
 func (j *ReadJob) Run() {
 	if j.err != nil {
 		return
@@ -134,7 +138,9 @@ func (j *ReadJob) Run() {
 	j.err = j.read(&files)
 	j.buf = files.window.buf
 	if len(j.entries) > 0 {
-		j.err = nil // what is wrong further on is for the read that begins there
+		// Return the entries read so far. The error will be reported by the read that starts at the
+		// failing instance.
+		j.err = nil
 	}
 }
 
@@ -181,7 +187,8 @@ func readBodyAt(files *openFiles, loc location) ([]byte, error) {
 	return b, nil
 }
 
-// queuedReplacement returns the waiting entry that replaces what is on disk, if there is one.
+// queuedReplacement returns the queued entry that supersedes the on-disk entry for instance i, or
+// nil if there is none.
 func (j *ReadJob) queuedReplacement(i core.Instance, loc location) (newest *core.Entry) {
 	highest := loc.entry.ballot
 	for k := range j.queued {
@@ -193,11 +200,12 @@ func (j *ReadJob) queuedReplacement(i core.Instance, loc location) (newest *core
 	return newest
 }
 
-// locate finds the highest ballots of a run of instances that begins at from.
+// locate fills j.best with the location of the highest-ballot entry for each instance in a range
+// that starts at j.from.
 func (j *ReadJob) locate(files *openFiles) error {
 	extents := j.extents
 	if j.tail.end != 0 {
-		extents = append(extents, j.tail) // copies: the capacity is the length
+		extents = append(extents, j.tail) // append copies the shared slice, because its capacity equals its length
 	}
 	first := sort.Search(len(extents), func(k int) bool { return extents[k].runningMax >= j.from })
 	through := core.Instance(0)
@@ -237,8 +245,8 @@ func (j *ReadJob) locate(files *openFiles) error {
 	return nil
 }
 
-// consider keeps a location if it has the highest ballot of its instance so far. Of equal
-// ballots the later one wins.
+// consider records loc if it has the highest ballot seen so far for its instance. If the ballots
+// are equal, the later entry wins.
 func (j *ReadJob) consider(loc location) {
 	i := loc.entry.instance
 	if loc.entry.kind != core.RecordAccepted || i < j.from || i-j.from >= core.Instance(len(j.best)) {
@@ -250,7 +258,7 @@ func (j *ReadJob) consider(loc location) {
 	}
 }
 
-// openFiles keeps the segments of one job open.
+// openFiles caches the segment files that one job has opened.
 type openFiles struct {
 	d      disk.Disk
 	dir    string

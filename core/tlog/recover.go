@@ -8,32 +8,37 @@ import (
 
 // recovery is a visitor that rebuilds the state of a log from its segments, oldest first.
 type recovery struct {
-	state          core.HardState
-	genesis        []byte
-	genesisLost    bool // a genesis record is unreadable
-	adopted        core.SeatSet
-	damage         *damage
-	setting        []byte
-	settingLost    bool          // a record with a later setting may be unreadable
-	settingThrough core.Instance // if settingLost: setting reflects the entries through this instance
-	voidThrough    core.Instance // the base in the newest header, less one
-	index          *index        // nil while the newest segment is visited: it is replaced
-	segments       []segment     // visited so far
+	state       core.HardState
+	genesis     []byte
+	genesisLost bool // a genesis record is unreadable
+	adopted     core.SeatSet
+	damage      *damage
+	setting     []byte
+	settingLost bool // an unreadable record may contain a newer setting
+	// settingThrough is the last instance that setting is known to reflect. It is valid only if
+	// settingLost is true.
+	settingThrough core.Instance
+	voidThrough    core.Instance // base instance in the newest segment header, minus one
+	// index receives the locations of the batches. It is nil while the newest segment is visited,
+	// because that segment is about to be replaced.
+	index          *index
+	segments       []segment // segments visited so far
 	base           core.Instance
-	first, last    core.Instance // of the entries that aren't void
-	reach          core.Instance // highest instance ever accepted, damaged or not
-	lastEnd        address       // behind the last batch with an intact header
+	first, last    core.Instance // range of accepted instances at or above base
+	reach          core.Instance // highest instance ever accepted, including damaged entries
+	lastEnd        address       // end of the last batch with an intact header
 	name           string
 	report         []string
-	damageSum      uint64 // of the damage so far; see addDamage
-	olderDamageSum uint64 // of the damage before the newest segment
+	damageSum      uint64 // hash of the damage found so far (see addDamage)
+	olderDamageSum uint64 // hash of the damage found before the newest segment
 }
 
 func (r *recovery) reportf(format string, args ...any) {
 	r.report = append(r.report, r.name+": "+fmt.Sprintf(format, args...))
 }
 
-// beginSegment applies a segment's header, which counts as an intact batch.
+// beginSegment adds a segment to the recovered list and applies the state in its header, as it
+// would for an intact batch.
 func (r *recovery) beginSegment(s *chainSegment) {
 	h := s.head
 	r.name = segmentName(h.number)
@@ -54,8 +59,9 @@ func (r *recovery) beginSegment(s *chainSegment) {
 	r.damage.forgotten.merge(h.forgotten)
 }
 
-// skipSegment stands in for reading a segment. The header of its successor has its summary, and
-// repeats the rest of its state.
+// skipSegment accounts for the current segment without reading its batches. This is possible
+// because successor, the header of the next segment, contains a summary of its entries and a copy
+// of its other state.
 func (r *recovery) skipSegment(successor *segmentHeader) {
 	current := &r.segments[len(r.segments)-1]
 	current.summary = successor.prevSummary
@@ -67,15 +73,16 @@ func (r *recovery) skipSegment(successor *segmentHeader) {
 		min: current.min, max: current.max, successor: successor})
 }
 
-// restoreSummary gives the segment just read the summary that its successor's header has. Damage
-// can hide entries from the walk, and the next header is written from this summary. With too low
-// a summary the next start would skip the segment and miss the damage.
+// restoreSummary replaces the summary of the segment just read with the one stored in the next
+// segment's header. The computed summary can be incomplete, because damage hides entries. If an
+// incomplete summary were written to a new header, the next Open could skip the segment and miss
+// the damage.
 func (r *recovery) restoreSummary(all summary) {
 	r.segments[len(r.segments)-1].summary = all
 	r.reach = max(r.reach, all.max)
 }
 
-// extendRange records that the log holds entries of the instances from..through.
+// extendRange records that the log contains entries for the instances in [from, through].
 func (r *recovery) extendRange(from, through core.Instance) {
 	r.reach = max(r.reach, through)
 	if through < r.base {
@@ -88,7 +95,8 @@ func (r *recovery) extendRange(from, through core.Instance) {
 	}
 }
 
-// applyState applies the state of an intact header. A promise never goes back.
+// applyState applies the hard state from an intact header. The promised ballot and the longest
+// lease never decrease.
 func (r *recovery) applyState(s core.HardState) {
 	if r.state.Promised.Less(s.Promised) {
 		r.state.Promised = s.Promised
@@ -106,9 +114,9 @@ func (r *recovery) onBatch(s *scanner, f region, bad []int, padding bool) error 
 	r.applyState(f.head.state)
 	if len(bad) > 0 {
 		r.state.Commit = prevCommit
-		r.reportf("damaged: batch %d at offset %d lost %d of its %d records", f.head.number, f.off, len(bad), len(f.head.table))
+		r.reportf("damaged: batch %d at offset %d has %d corrupt records out of %d", f.head.number, f.off, len(bad), len(f.head.table))
 	} else if padding {
-		r.reportf("damaged: the padding of batch %d at offset %d; its records are intact", f.head.number, f.off)
+		r.reportf("damaged: the padding of batch %d at offset %d is corrupt, but its records are intact", f.head.number, f.off)
 	}
 	p := placement{segment: s.segment, salt: s.salt, number: f.head.number, off: f.off, end: f.end}
 	r.lastEnd = address{s.segment, f.end}
@@ -139,7 +147,7 @@ func (r *recovery) applyEntry(e tableEntry) {
 	r.extendRange(e.instance, e.instance)
 }
 
-// applyRecord applies an intact record that is not an entry.
+// applyRecord applies an intact record other than an accepted entry.
 func (r *recovery) applyRecord(s *scanner, f region, i int) error {
 	e := f.head.table[i]
 	if isNotice(e.kind) {
@@ -161,7 +169,8 @@ func (r *recovery) applyRecord(s *scanner, f region, i int) error {
 	return nil
 }
 
-// applyDamage applies an unreadable record, or a notice that an earlier start or the node wrote.
+// applyDamage updates the recovered state for an unreadable record, or for a notice record that
+// describes earlier data loss or its repair.
 func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 	switch e.kind {
 	case core.RecordAccepted, recordUnknown:
@@ -181,7 +190,9 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 		}
 	case core.RecordGenesis:
 		r.genesisLost = true
-	case core.RecordAdopted: // a smaller set is safe: the voters say it again
+	case core.RecordAdopted:
+		// Losing this record is safe, because the voters announce again that they have adopted the
+		// genesis.
 	case core.RecordSetting:
 		r.loseSetting(commit)
 	}
@@ -190,7 +201,7 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 // onUnreadable implements visitor.
 func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 	r.damageSum = addDamage(r.damageSum, number)
-	r.reportf("damaged: batch %d can't be read; its %d records are known from the next header", number, len(table))
+	r.reportf("damaged: batch %d is unreadable, but the next header identifies its %d records", number, len(table))
 	for _, e := range table {
 		r.applyDamage(e, r.state.Commit)
 	}
@@ -200,7 +211,7 @@ func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 // onLost implements visitor.
 func (r *recovery) onLost(number uint64) error {
 	r.damageSum = addDamage(r.damageSum, number)
-	r.reportf("damaged: batch %d can't be read, nor what it held: anything above instance %d may be gone", number, r.state.Commit)
+	r.reportf("damaged: batch %d is unreadable and its contents are unknown, so any entry above instance %d may be lost", number, r.state.Commit)
 	r.damage.addLostBatch(r.state.Commit, r.lastEnd)
 	r.loseSetting(r.state.Commit)
 	return nil
@@ -208,27 +219,28 @@ func (r *recovery) onLost(number uint64) error {
 
 // onTorn implements visitor.
 func (r *recovery) onTorn(number uint64, off int64) error {
-	r.reportf("cut batch %d at offset %d: torn, never acknowledged", number, off)
+	r.reportf("discarded batch %d at offset %d: torn, never acknowledged", number, off)
 	return nil
 }
 
-// reconcile compares the log with the state machine's checkpoint. If the checkpoint is a
-// snapshot above the commit index, the entries through it become void: they may not be the
-// chosen ones.
+// reconcile compares the log with the state machine's checkpoint. If the checkpoint is a snapshot
+// above the commit index, the entries up to the checkpoint are discarded, because they may not be
+// the chosen values.
 //
-// It reports whether the checkpoint is ahead: it has instances that the log never held and no
-// snapshot brought. Then nothing is changed, so that the next start finds the same. No
-// checkpoint is ahead of a log with a lost batch, which may have held anything.
+// It reports whether the checkpoint is ahead of the log, meaning that it includes instances that
+// the log never contained and that did not come from a snapshot. In that case nothing is changed,
+// so that the next Open reaches the same result. A checkpoint is never considered ahead of a log
+// with a lost batch, because that batch may have contained any instance.
 func (r *recovery) reconcile(checkpoint core.Instance, installed bool) (ahead bool) {
 	reach := max(r.reach, r.base-1)
 	switch {
 	case checkpoint > reach && !installed && !r.damage.batchLost:
-		r.reportf("the checkpoint is of instance %d, but the log never went beyond %d: it is not the log of that checkpoint", checkpoint, reach)
+		r.reportf("the checkpoint is at instance %d but the log ends at instance %d, so the checkpoint was not made from this log", checkpoint, reach)
 		return true
 	case !installed || checkpoint <= max(r.damage.safeCommit(r.state.Commit), r.base-1):
 		return false
 	}
-	r.reportf("a snapshot of instance %d took the place of what is below", checkpoint)
+	r.reportf("a snapshot replaced the entries up to instance %d", checkpoint)
 	r.base = checkpoint + 1
 	if r.last < r.base {
 		r.first = 0
@@ -239,8 +251,8 @@ func (r *recovery) reconcile(checkpoint core.Instance, installed bool) (ahead bo
 	return false
 }
 
-// finish returns what the node gets, without the entries. What is at or below the
-// checkpoint is chosen and applied, whatever the log still says about it.
+// finish returns the recovered state for the node, without the entries. Instances up to checkpoint
+// are treated as chosen and applied, regardless of the contents of the log.
 func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
 	reach := max(r.reach, r.last, r.state.Commit)
 	r.state.Commit = max(r.damage.safeCommit(r.state.Commit), r.base-1, checkpoint)
@@ -252,25 +264,27 @@ func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
 	}
 	if len(r.genesis) == 0 {
 		if r.genesisLost || r.damage.batchLost {
-			return restored, damagedf("%s: the genesis of the cluster is gone; "+joinAnew, r.name)
+			return restored, damagedf("%s: the cluster's genesis record is lost. Next: "+rejoinAdvice, r.name)
 		}
 		return restored, nil
 	}
 	g, err := core.DecodeGenesis(r.genesis)
 	if err != nil {
-		return restored, damagedf("%s: the genesis in the log: %v; "+joinAnew, r.name, err)
+		return restored, damagedf("%s: cannot decode the genesis record: %v. Next: "+rejoinAdvice, r.name, err)
 	}
 	restored.Genesis = g
 	return restored, nil
 }
 
-// applySetting applies an intact setting, which makes up for any lost before it.
+// applySetting applies an intact setting, which supersedes any setting that was lost earlier in the
+// log.
 func (r *recovery) applySetting(b []byte) {
 	r.setting = laterSetting(r.setting, b)
 	r.settingLost = false
 }
 
-// loseSetting records that a setting may be lost behind a batch with this commit index.
+// loseSetting records that a setting record may have been lost after the batch with the given
+// commit index.
 func (r *recovery) loseSetting(commit core.Instance) {
 	if !r.settingLost {
 		r.settingLost = true
@@ -278,10 +292,13 @@ func (r *recovery) loseSetting(commit core.Instance) {
 	}
 }
 
-// chosenBySetting returns through which instance a setting with members shows the entries to be
-// chosen; they were written before it. The commit index may be lower: an append was split, or
-// there is damage below the checkpoint. A node that started so would ask the new voters about
-// instances that the old ones decided.
+// chosenBySetting returns the instance up to which the recovered setting proves the log's entries
+// to be chosen, or 0 if the setting contains no membership change. Those entries were written
+// before the setting record.
+//
+// The recovered commit index can be lower if an append was split across batches or there is damage
+// below the checkpoint. A node that started with the lower index would ask the new voters about
+// instances that the old voters decided.
 func (r *recovery) chosenBySetting() core.Instance {
 	s, err := core.DecodeSetting(r.setting)
 	if err != nil || s.Members.Instance == 0 {

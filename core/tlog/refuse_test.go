@@ -70,7 +70,7 @@ var refusals = []struct {
 		require.NoError(t, d.Remove("log/ID"))
 		require.NoError(t, d.Remove("log/001.tlog"))
 		write(t, d, "log/000.tlog", []byte{0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 2, 0, 0, 0, 9, 9})
-	}, ErrForeign, []string{"T101", "log/000.tlog", "OCaml", "take its entries over"}},
+	}, ErrForeign, []string{"T101", "log/000.tlog", "OCaml", "migrate the data with arakoon import"}},
 	{"OCaml archive", func(t *testing.T, d *simdisk.Mem) {
 		require.NoError(t, d.Remove("log/ID"))
 		require.NoError(t, d.Remove("log/001.tlog"))
@@ -100,7 +100,7 @@ var refusals = []struct {
 		id.minVersion, id.minVersionSince = core.Version+1, 7
 		require.NoError(t, writeID(d, "log", id))
 		write(t, d, "log/ID", newer(bytesOf(t, d, "log/ID"), 0, pageBytes))
-	}, ErrNewer, []string{"T105", "speaks version 6 since instance 7", "start the newer build again"}},
+	}, ErrNewer, []string{"T105", "protocol version 6 since instance 7", "start the newer binary again"}},
 	{"newer segment", func(t *testing.T, d *simdisk.Mem) {
 		write(t, d, "log/001.tlog", newer(bytesOf(t, d, "log/001.tlog"), 0, pageBytes))
 	}, ErrNewer, []string{"T102", "log/001.tlog"}},

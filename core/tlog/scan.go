@@ -7,26 +7,25 @@ import (
 	"slices"
 )
 
-// windowBytes is how much of a file is read at a time.
+// windowBytes is the size of the read buffer used to scan a segment.
 const windowBytes = 256 << 10
 
-// segmentReader gives the uncompressed bytes of a segment.
+// segmentReader provides random access to the uncompressed contents of a segment.
 type segmentReader interface {
 	ReadAt(p []byte, off int64) (int, error)
 	Size() (int64, error)
 	Close() error
 }
 
-// pager reads one file through a window, so that a walk over small batches
-// costs few reads.
+// pager reads a file through a buffer, so that scanning many small batches needs few disk reads.
 type pager struct {
 	f    segmentReader
 	size int64
 	w    *window
 }
 
-// window buffers a part of a file. Pagers that are used in turn share one window, which belongs
-// to the pager that read last.
+// window is a read buffer that several pagers can share. It holds data from the file of the pager
+// that read most recently.
 type window struct {
 	owner *pager
 	start int64
@@ -38,8 +37,8 @@ func newPager(f segmentReader, w *window) (*pager, error) {
 	return &pager{f: f, size: size, w: w}, err
 }
 
-// bytesAt returns the n bytes at off, fewer at the end of the file. They are valid
-// until the next call of a pager with this window; n is at most windowBytes.
+// bytesAt returns n bytes at offset off, or fewer at the end of the file. n must not exceed
+// windowBytes. The result is valid until the next read by any pager that shares the buffer.
 func (p *pager) bytesAt(off int64, n int) ([]byte, error) {
 	n = int(max(min(int64(n), p.size-off), 0))
 	w := p.w
@@ -52,9 +51,9 @@ func (p *pager) bytesAt(off int64, n int) ([]byte, error) {
 	return w.buf[off-w.start:][:n], nil
 }
 
-// invalidate makes the next read come from the file. Bytes that fail a check are read twice: a
-// drive may return the wrong bytes once, and an intact batch would be cut as torn or recorded as
-// damaged.
+// invalidate discards the buffered data, so that the next read goes to the file. Callers use it to
+// reread data that fails verification. Otherwise a transient bad read could cause an intact batch
+// to be discarded as torn or recorded as damaged.
 func (p *pager) invalidate() { p.w.owner = nil }
 
 func (p *pager) fill(off int64) error {
@@ -74,7 +73,7 @@ func (p *pager) fill(off int64) error {
 	return nil
 }
 
-// scanner walks over the batches of one segment, from one offset to another.
+// scanner iterates over the batches of one segment between the offsets off and end.
 type scanner struct {
 	pg      *pager
 	segment uint64
@@ -83,17 +82,17 @@ type scanner struct {
 	end     int64
 }
 
-// region is a part of a segment: a batch with an intact header, or (head nil) the bytes between
-// such batches.
+// region is a byte range of a segment. It is either a batch with an intact header or, if head is
+// nil, the gap between such batches.
 type region struct {
 	off, end int64
 	head     *batchHeader
-	zero     bool // no header: only zeros
+	zero     bool // the region is a gap that contains only zeros
 }
 
-// next returns the next region; false at the end. A region without a header is read twice, all
-// the way to the next header. If one wrong read hid that header, a damaged batch would pass for
-// a torn one, and its loss would be forgotten.
+// next returns the next region, or false at the end of the range. A gap between batches is scanned
+// twice, up to the next valid header. Otherwise a transient bad read could hide that header, and a
+// damaged batch would be mistaken for a torn one and silently discarded.
 func (s *scanner) next() (region, bool, error) {
 	from := s.off
 	f, more, err := s.nextOnce()
@@ -105,12 +104,14 @@ func (s *scanner) next() (region, bool, error) {
 	again, more, err := s.nextOnce()
 	again.zero = again.zero && f.zero
 	if err == nil && again.head == nil && f.end < again.end {
-		again.end, s.off = f.end, f.end
+		again.end = f.end
+		s.off = f.end
 	}
 	return again, more, err
 }
 
-// nextOnce looks for a header at every page, so that a damaged length hides no later batch.
+// nextOnce scans for the next region without rereading. It checks every page for a batch header, so
+// that a corrupt length field cannot hide later batches.
 func (s *scanner) nextOnce() (region, bool, error) {
 	f := region{off: s.off, zero: true}
 	for s.off < s.end {
@@ -122,7 +123,7 @@ func (s *scanner) nextOnce() (region, bool, error) {
 		switch {
 		case err == nil && s.off > f.off:
 			f.end = s.off
-			return f, true, nil // the batch is found again at the next call
+			return f, true, nil // return the gap now and the batch on the next call
 		case err == nil:
 			s.off += head.size()
 			return region{off: f.off, end: s.off, head: head}, true, nil
@@ -134,14 +135,15 @@ func (s *scanner) nextOnce() (region, bool, error) {
 	return f, f.end > f.off, nil
 }
 
-// checkBodies reads the bodies of a batch and returns the indexes of the records
-// that are damaged; padding tells whether what lies behind them is.
+// checkBodies verifies the record bodies of a batch. It returns the indexes of the corrupt records
+// and whether the padding after them is corrupt.
 func (s *scanner) checkBodies(f region) (bad []int, padding bool, err error) {
 	if bad, padding, err = s.checkBodiesOnce(f); err != nil || len(bad) == 0 && !padding {
 		return bad, padding, err
 	}
 	s.pg.invalidate()
-	again, padded, err := s.checkBodiesOnce(f) // this read may be wrong too, so both must agree
+	// Either read may have returned bad data, so report only the corruption that both reads found.
+	again, padded, err := s.checkBodiesOnce(f)
 	bad = slices.DeleteFunc(bad, func(i int) bool { return !slices.Contains(again, i) })
 	return bad, padding && padded, err
 }
@@ -162,16 +164,17 @@ func (s *scanner) checkBodiesOnce(f region) (bad []int, padding bool, err error)
 	return bad, err == nil && (!allZero(b) || int64(len(b)) != f.end-off), err
 }
 
-// checksum returns the salted CRC of n bytes, which may be more than a window.
+// checksum returns the salted CRC of the n bytes at offset off. n may exceed the size of the read
+// buffer.
 func (s *scanner) checksum(off, n int64) (uint32, error) {
-	crc := salted(s.salt)
+	crc := saltCRC(s.salt)
 	for n > 0 {
 		b, err := s.pg.bytesAt(off, int(min(n, windowBytes)))
 		if err != nil {
 			return 0, err
 		}
 		if len(b) == 0 {
-			return ^crc, nil // the file ends too early
+			return ^crc, nil // the file is truncated, so force a checksum mismatch
 		}
 		crc = crcOf(crc, b)
 		off += int64(len(b))
@@ -180,7 +183,7 @@ func (s *scanner) checksum(off, n int64) (uint32, error) {
 	return crc, nil
 }
 
-// body reads the bytes of record i of a batch into fresh memory.
+// body reads and verifies the body of record i in batch f. The result is newly allocated.
 func (s *scanner) body(f region, i int) ([]byte, error) {
 	off := f.off + f.head.length
 	for _, e := range f.head.table[:i] {
@@ -189,17 +192,17 @@ func (s *scanner) body(f region, i int) ([]byte, error) {
 	return readBody(s.pg.f, s.salt, off, f.head.table[i])
 }
 
-// readBody reads one body and checks it, twice if need be.
+// readBody reads a record body and verifies its checksum, retrying once on a mismatch.
 func readBody(f segmentReader, salt uint64, off int64, e tableEntry) ([]byte, error) {
 	b := make([]byte, e.length)
 	for range 2 {
 		if _, err := f.ReadAt(b, off); err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
 		}
-		if crcOf(salted(salt), b) == e.crc {
+		if crcOf(saltCRC(salt), b) == e.crc {
 			return b, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: the %d bytes of instance %d at offset %d have changed", ErrDamaged,
+	return nil, fmt.Errorf("%w: checksum mismatch in the %d-byte record of instance %d at offset %d", ErrDamaged,
 		e.length, e.instance, off)
 }

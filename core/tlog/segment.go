@@ -12,74 +12,74 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// A segment is a file NNN.tlog: its header twice, then batches. The second copy
-// begins at the page behind the first, and the batches at the page behind the
-// second. A copy of the header is
+// A segment is a file named NNN.tlog that contains two copies of its header followed by batches.
+// Each copy and the first batch start on a page boundary. The header has this layout:
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLOG\n"
-//	     8     4  version of the format, 1 to 3
+//	     8     4  format version, 1 to 3
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
-//	    20     1  which copy: 1 or 2
-//	    21     8  number of the segment, as in its name
-//	    29     8  salt, random: it enters the CRCs of the batches
+//	    20     1  copy number, 1 or 2
+//	    21     8  segment number, as in the file name
+//	    29     8  random salt that seeds the CRCs of the batches
 //	    37    16  incarnation of the log directory
-//	    53     8  segment that this one follows; 0: none, or what was before
-//	              doesn't count any more (a snapshot took its place)
-//	    61     8  number of the last batch there: it was synced before this
-//	              segment began
-//	    69     8  segment that this one replaces (an open, a snapshot); 0: none
-//	              (a roll)
-//	    77     8  a, number of the first batch here
-//	    85     8  b, number of the last batch that was written here anew; they
-//	              were synced before this segment counted; a-1: none
-//	    93     8  base instance: entries below it are void, here and before
+//	    53     8  number of the previous segment, or 0 if there is none or a
+//	              snapshot replaced all earlier segments
+//	    61     8  number of the last batch in the previous segment, which was
+//	              synced before this segment was created
+//	    69     8  number of the segment that this one replaces (after Open or a
+//	              snapshot), or 0 after a roll
+//	    77     8  a, the number of the first batch
+//	    85     8  b, the number of the last batch copied into this segment, or a-1
+//	              if none. Batches a..b were synced before the segment became live.
+//	    93     8  base instance: lower entries in this and earlier segments are obsolete
 //	   101    12  promised ballot
 //	   113     8  commit index
-//	   121     8  longest lease ever granted, nanoseconds
-//	   129     8  first voters known to have adopted the genesis, a set of seats
-//	   137     4  chain: CRC of the header of the batch before a
-//	   141     4  length of the genesis; 0: the directory is blank
-//	   145     …  genesis, as core.EncodeGenesis writes it
-//	     …     …  cluster id, node name: each u16 length and bytes
-//	     …     1  m, number of records of the batch before a
-//	     …  29·m  its record table
-//	              version 2 goes on, version 1 ends here:
-//	     …     8  the segment that counts as the oldest since this one began: what
-//	              is older was removed, or may be
-//	     …    25  what the segment that this one follows holds: its lowest and its
-//	              highest instance and how many accepted entries (u64 each; zeros:
-//	              none), and 1 if notices of damage are among its records
-//	     …     …  newest setting: u16 length and bytes; empty: none yet
-//	              version 3 goes on, and is written only where promises are forgotten:
-//	     …    12  the highest member id that is void, u32, and the instance of the notice
-//	     H     …  zeros up to a multiple of 4096
+//	   121     8  longest lease ever granted, in nanoseconds
+//	   129     8  initial voters known to have adopted the genesis (core.SeatSet)
+//	   137     4  CRC of the header of batch a-1
+//	   141     4  length of the genesis, or 0 if there is none yet
+//	   145     …  genesis, encoded by core.EncodeGenesis
+//	     …     …  cluster ID and node name, each a u16 length and bytes
+//	     …     1  m, the number of records in batch a-1
+//	     …  29·m  record table of batch a-1
+//	              Version 1 ends here. Version 2 adds:
+//	     …     8  oldest live segment when this segment was created. Older
+//	              segments have been or may be removed.
+//	     …    25  summary of the previous segment: lowest instance, highest instance
+//	              and number of accepted entries (u64 each, all 0 if it has no
+//	              entries), then 1 if it contains notices and 0 otherwise
+//	     …     …  newest setting, a u16 length and bytes, empty if there is none
+//	              Version 3, written only if promises were forgotten, adds:
+//	     …    12  highest unusable member ID (u32) and the instance of the notice (u64)
+//	     H     …  zero padding to a multiple of 4096
 //
-// There are two copies because nothing of a segment can be checked without its
-// salt.
+// The header is stored twice because no batch in the segment can be verified without the salt.
 const (
 	segmentMagic   = "ARKTLOG\n"
 	segmentVersion = 3
 	forgottenLen   = 12
-	forgottenSince = 3       // the core.Version whose builds read version 3
-	maxNumber      = 1 << 62 // of a segment or a batch: far from overflow
+	forgottenSince = 3       // first core.Version that can read header version 3
+	maxNumber      = 1 << 62 // highest segment or batch number, low enough to rule out overflow
 	segmentFixed   = 145
-	maxName        = 1024 // bytes of a cluster id or a node name
+	maxName        = 1024 // maximum length of a cluster ID or node name, in bytes
 	maxSegmentHead = segmentFixed + core.MaxGenesisBytes + 2*(2+maxName) + 1 + maxRecords*tableEntryLen +
 		8 + summaryLen + 2 + core.MaxSettingBytes + forgottenLen
 )
 
-// segmentHeader is what both copies say.
+// segmentHeader is the decoded header of a segment file.
 type segmentHeader struct {
 	number      uint64
 	salt        uint64
 	incarnation core.Incarnation
-	prev        uint64 // followed segment; 0: none
-	prevLast    uint64 // its last batch
-	replaced    uint64 // 0: none
+	prev        uint64 // number of the previous segment, or 0 if none
+	prevLast    uint64 // number of the last batch in the previous segment
+	replaced    uint64 // number of the segment that this one replaces, or 0 if none
 	firstBatch  uint64 // number of the first batch
-	lastCarried uint64 // the last batch carried from the replaced segment; firstBatch-1: none
+	// lastCarried is the number of the last batch copied from the replaced segment, or firstBatch-1
+	// if no batches were copied.
+	lastCarried uint64
 	base        core.Instance
 	state       core.HardState
 	adopted     core.SeatSet
@@ -89,19 +89,21 @@ type segmentHeader struct {
 	node        string
 	prevTable   []tableEntry
 
-	// hasSummary says that the header has the following fields, which version 2 added.
+	// hasSummary is true if the header has format version 2 or later, which added oldest,
+	// prevSummary and setting.
 	hasSummary  bool
 	oldest      uint64
-	prevSummary summary // of the segment that this one follows
+	prevSummary summary // summary of the previous segment
 	setting     []byte
 
-	forgotten forgotten // what version 3 added
+	forgotten forgotten // added in format version 3
 }
 
-// forgotten sums up all notices of forgotten promises. Later segment headers repeat it.
+// forgotten combines all core.RecordForgotten records, which mark a disk that was rolled back and
+// has lost promises. Later segment headers store a copy.
 type forgotten struct {
 	present   bool
-	maxVoidID core.MemberID // member ids through this one are void
+	maxVoidID core.MemberID // the node may not vote with a member ID up to this value
 	lostAbove core.Instance
 }
 
@@ -109,11 +111,16 @@ func (f *forgotten) merge(g forgotten) {
 	*f = forgotten{f.present || g.present, max(f.maxVoidID, g.maxVoidID), max(f.lostAbove, g.lostAbove)}
 }
 
-// summary says which instances a segment holds, so that a start can skip it.
+// summary describes the instances in a segment, so that Open can decide to skip the segment without
+// reading it.
 type summary struct {
-	min, max core.Instance // of the accepted entries, and of those that are gone; max 0: none
+	// min and max are the lowest and highest instance in the segment, including unreadable entries.
+	// max is 0 if the segment has no entries.
+	min, max core.Instance
 	entries  uint64
-	notices  bool // a record tells of damage, so the segment is read whole at every start
+	// notices is true if the segment contains a notice of data loss or repair. Open never skips
+	// such a segment.
+	notices bool
 }
 
 const summaryLen = 25
@@ -125,7 +132,7 @@ func (c *summary) include(i core.Instance) {
 	c.max = max(c.max, i)
 }
 
-// addRecord counts a record that is written or was read.
+// addRecord updates the summary with one record of the segment.
 func (c *summary) addRecord(e *tableEntry) {
 	switch e.kind {
 	case core.RecordAccepted:
@@ -133,7 +140,7 @@ func (c *summary) addRecord(e *tableEntry) {
 		c.entries++
 	case recordUnknown:
 		c.include(e.instance)
-	default: // the headers repeat it
+	default: // other kinds do not affect the instance range
 	}
 	c.notices = c.notices || isNotice(e.kind)
 }
@@ -147,11 +154,11 @@ func (c *summary) encode(dst []byte) []byte {
 	return append(dst, 0)
 }
 
-func (f *decoder) content() summary {
+func (f *decoder) summary() summary {
 	return summary{min: core.Instance(f.U64()), max: core.Instance(f.U64()), entries: f.U64(), notices: f.U8() != 0}
 }
 
-// size returns the length of both copies.
+// size returns the combined size of both copies of the header, including padding.
 func (h *segmentHeader) size() int64 {
 	names := 2 + len(h.cluster) + 2 + len(h.node)
 	n := segmentFixed + len(h.genesis) + names + 1 + len(h.prevTable)*tableEntryLen + 8 + summaryLen + 2 + len(h.setting)
@@ -161,7 +168,7 @@ func (h *segmentHeader) size() int64 {
 	return 2 * padded(int64(n))
 }
 
-// encode returns both copies, padded.
+// encode returns both copies of the header, each padded to a page boundary.
 func (h *segmentHeader) encode() []byte {
 	format := segmentFormat
 	if !h.forgotten.present {
@@ -190,14 +197,15 @@ func (h *segmentHeader) encode() []byte {
 	return segmentFormat.withSecondCopy(segmentFormat.end(b))
 }
 
-var errSegment = errors.New("no segment header")
+var errSegment = errors.New("invalid segment header")
 
-// errNewerSegment marks a copy that says it is of a newer format.
-var errNewerSegment = errors.New("segment header of a newer format")
+// errNewerSegment indicates that a header has a newer format version than this binary supports.
+var errNewerSegment = errors.New("the header has a newer format")
 
 var segmentFormat = headerFormat{magic: segmentMagic, version: segmentVersion, minLen: segmentFixed, maxLen: maxSegmentHead, errInvalid: errSegment}
 
-// decodeSegmentHeader reads one copy; size is its padded length.
+// decodeSegmentHeader decodes the header at the start of b, which must be the copy with number
+// which (1 or 2). It also returns the padded size of that copy.
 func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, err error) {
 	f, length, version, err := segmentFormat.open(b)
 	if err == nil {
@@ -210,10 +218,13 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 		prevLast: f.U64(), replaced: f.U64(), firstBatch: f.U64(), lastCarried: f.U64(), base: core.Instance(f.U64()),
 		state: f.hardState(), adopted: core.SeatSet(f.U64()), prevCRC: f.U32()}
 	h.genesis = append([]byte(nil), f.Take(int(f.U32()))...)
-	h.cluster, h.node = f.Text(), f.Text()
+	h.cluster = f.Text()
+	h.node = f.Text()
 	h.prevTable = f.table(int(f.U8()))
 	if version > 1 {
-		h.hasSummary, h.oldest, h.prevSummary = true, f.U64(), f.content()
+		h.hasSummary = true
+		h.oldest = f.U64()
+		h.prevSummary = f.summary()
 		h.setting = append([]byte(nil), f.Take(int(f.U16()))...)
 	}
 	if version > 2 {
@@ -221,54 +232,56 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 	}
 	size = padded(int64(length))
 	if !f.Done() || int64(len(b)) < size || !allZero(b[length:size]) {
-		return nil, 0, fmt.Errorf("%w: fields", errSegment)
+		return nil, 0, fmt.Errorf("%w: malformed fields or padding", errSegment)
 	}
 	return h, size, h.check()
 }
 
 func (h *segmentHeader) check() error {
 	if h.number == 0 || h.number > maxNumber || h.firstBatch == 0 || h.lastCarried > maxNumber || h.lastCarried+1 < h.firstBatch || h.prev >= h.number || h.replaced >= h.number {
-		return fmt.Errorf("%w: segment %d follows %d, replaces %d, batches %d to %d", errSegment,
+		return fmt.Errorf("%w: inconsistent numbers: segment %d, previous segment %d, replaced segment %d, batches %d to %d", errSegment,
 			h.number, h.prev, h.replaced, h.firstBatch, h.lastCarried)
 	}
-	if !saneState(h.state) || len(h.prevTable) > maxRecords || h.base > maxInstance+1 ||
+	if !validState(h.state) || len(h.prevTable) > maxRecords || h.base > maxInstance+1 ||
 		len(h.setting) > core.MaxSettingBytes || h.forgotten.lostAbove > maxInstance {
-		return fmt.Errorf("%w: state", errSegment)
+		return fmt.Errorf("%w: a state field is out of range", errSegment)
 	}
 	if h.oldest > h.number || h.prevSummary.min > h.prevSummary.max || h.prevSummary.max > maxInstance {
-		return fmt.Errorf("%w: oldest segment %d, instances %d to %d before", errSegment, h.oldest, h.prevSummary.min, h.prevSummary.max)
+		return fmt.Errorf("%w: field out of range: oldest segment %d, previous segment's instances %d to %d", errSegment, h.oldest, h.prevSummary.min, h.prevSummary.max)
 	}
 	return checkTable(h.prevTable)
 }
 
-// parsedHeader is a segment's header as it was read from the file.
+// parsedHeader is a segment header together with information gathered while reading it from the
+// file.
 type parsedHeader struct {
 	segmentHeader
 	batchesOffset int64    // offset of the first batch
-	damage        []string // what is wrong with one of the copies
+	damage        []string // describes the corrupt copy of the header, if any
 }
 
-// readSegmentHeader returns what the intact copies say. An error wraps
-// errSegment when no copy is readable, errNewerSegment for a newer format, or
-// is the disk's.
+// readSegmentHeader reads a segment's header from whichever copy is intact. It returns an error
+// that wraps errSegment if both copies are corrupt, an error that wraps errNewerSegment if the
+// format is too new, or an I/O error.
 func readSegmentHeader(f segmentReader) (*parsedHeader, error) {
 	return readSegmentHeaderInto(make([]byte, 2*pageBytes), f)
 }
 
-// readSegmentHeaderInto is readSegmentHeader with two pages of memory to read into.
+// readSegmentHeaderInto is like readSegmentHeader but uses front, which must hold two pages, as its
+// read buffer.
 func readSegmentHeaderInto(front []byte, f segmentReader) (*parsedHeader, error) {
 	const window = 2 * (maxSegmentHead + pageBytes) / pageBytes * pageBytes
 	size, err := f.Size()
 	if err != nil {
 		return nil, err
 	}
-	// Nearly always both copies are intact, a page each.
-	if b, err := readFront(f, front[:min(2*pageBytes, size)]); err == nil {
+	// Fast path: both copies are intact and each fits in one page.
+	if b, err := readPrefix(f, front[:min(2*pageBytes, size)]); err == nil {
 		if found, err := findSegmentHeader(b); err == nil && len(found.damage) == 0 {
 			return found, nil
 		}
 	}
-	b, err := readFront(f, make([]byte, min(window, size)))
+	b, err := readPrefix(f, make([]byte, min(window, size)))
 	if err != nil && !errors.Is(err, disk.ErrIO) {
 		return nil, err
 	}
@@ -279,10 +292,11 @@ func readSegmentHeaderInto(front []byte, f segmentReader) (*parsedHeader, error)
 	return found, nil
 }
 
-// readFront fills b with the first bytes of a file, and cuts it if there are fewer. With
-// disk.ErrIO it returns what the drive can read of them, a page at a time: what stands there
-// twice was written and synced as one, so the copy that is left says all that the other did.
-func readFront(f segmentReader, b []byte) ([]byte, error) {
+// readPrefix reads the start of a file into b and returns the part of b that was filled. If the
+// read fails with disk.ErrIO, it retries page by page and returns the readable pages along with the
+// error. This lets the caller use the surviving copy of a duplicated header, which is equivalent to
+// the lost copy because both were written and synced together.
+func readPrefix(f segmentReader, b []byte) ([]byte, error) {
 	got, err := f.ReadAt(b, 0)
 	if errors.Is(err, disk.ErrIO) {
 		clear(b)
@@ -299,7 +313,8 @@ func readFront(f segmentReader, b []byte) ([]byte, error) {
 	return b[:got], err
 }
 
-// findSegmentHeader looks for the copies in the first bytes of a file.
+// findSegmentHeader decodes the first intact copy of the header in b, which holds the start of a
+// segment file.
 func findSegmentHeader(b []byte) (*parsedHeader, error) {
 	one, size, err1 := decodeSegmentHeader(b, 1)
 	if err1 == nil {
@@ -321,14 +336,14 @@ func findSegmentHeader(b []byte) (*parsedHeader, error) {
 	return nil, err1
 }
 
-// segmentName returns the name of a segment's file: 001.tlog.
+// segmentName returns the file name of a segment, for example "001.tlog".
 func segmentName(number uint64) string { return fmt.Sprintf("%03d.tlog", number) }
 
-// compressedName returns the name of a compressed segment's file: 001.tlx.
+// compressedName returns the file name of a compressed segment, for example "001.tlx".
 func compressedName(number uint64) string { return fmt.Sprintf("%03d.tlx", number) }
 
-// segmentNumber returns the number in the name of a segment's file, and whether it
-// is a compressed one; ok is false for other names.
+// segmentNumber parses a segment file name. It returns the segment number and whether the file is
+// compressed. ok is false if name is not a segment file name.
 func segmentNumber(name string) (number uint64, tlx, ok bool) {
 	digits, tlx := strings.CutSuffix(name, ".tlx")
 	if !tlx {

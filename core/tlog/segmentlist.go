@@ -6,24 +6,24 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// segment is what the owner of a log knows of one of its files.
+// segment holds the in-memory metadata of one segment file.
 type segment struct {
 	number        uint64
 	salt          uint64
-	batchesOffset int64 // of the first batch, in the uncompressed file
-	end           int64 // behind the last batch, maybe with zeros
-	bytes         int64 // that the file takes on the disk, about
+	batchesOffset int64 // offset of the first batch in the uncompressed file
+	end           int64 // end offset of the batches, possibly including trailing zeros
+	bytes         int64 // approximate size of the file on disk
 	summary
-	tlx bool // compressed
-	// superseded says that a snapshot replaced the segment, which only waits for its removal.
+	tlx bool // the file is compressed
+	// superseded is true if a snapshot has replaced the segment and it is awaiting removal.
 	superseded bool
 }
 
-// newest returns the segment that is being written.
+// newest returns the active segment, to which new batches are written.
 func (l *Log) newest() *segment { return &l.segments[len(l.segments)-1] }
 
-// addBatch enters a durable batch into the list of segments and the index. The batch may have
-// begun a new segment.
+// addBatch records a durable batch in the segment list and the index. If the batch is the first in
+// a new segment, that segment is added to the list.
 func (l *Log) addBatch(p placement) {
 	if l.newest().number != p.segment {
 		l.segments = append(l.segments, segment{number: p.segment, salt: p.salt, batchesOffset: l.w.batchesOffset})
@@ -35,23 +35,24 @@ func (l *Log) addBatch(p placement) {
 	l.index.add(p)
 }
 
-// segmentIndex returns the place in the list of a segment; -1 if it isn't there.
+// segmentIndex returns the position in l.segments of the segment with the given number, or -1 if
+// there is none.
 func (l *Log) segmentIndex(number uint64) int {
 	return slices.IndexFunc(l.segments, func(s segment) bool { return s.number == number })
 }
 
-// oldest returns the number of the oldest segment that counts.
+// oldest returns the number of the oldest segment that has not been superseded by a snapshot.
 func (l *Log) oldest() uint64 {
 	for i := range l.segments {
 		if !l.segments[i].superseded {
 			return l.segments[i].number
 		}
 	}
-	assertf("a log without a segment")
+	assertf("the log has no live segment")
 	return 0
 }
 
-// raiseBase makes everything below base void: it is served no more.
+// raiseBase marks all entries below base as obsolete, so that reads no longer return them.
 func (l *Log) raiseBase(base core.Instance) {
 	if base <= l.base {
 		return
@@ -61,7 +62,7 @@ func (l *Log) raiseBase(base core.Instance) {
 	l.updateRange()
 }
 
-// updateRange recomputes first and last after entries have become void.
+// updateRange recomputes l.first and l.last after entries have been discarded.
 func (l *Log) updateRange() {
 	base := l.base
 	l.first = l.index.firstFrom(base)

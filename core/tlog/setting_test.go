@@ -74,7 +74,7 @@ func TestSetting_GoneWithItsEntriesIsRefused(t *testing.T) {
 	l := filled(t, d, plain(), 3)
 	appendSync(t, l, 4, promised(1, 3), settingRecord(3))
 	appendSync(t, l, 5, promised(2, 3))
-	require.Equal(t, []string{"remove 1"}, lookAfter(t, l, 4, Retention{}))
+	require.Equal(t, []string{"remove 1"}, runMaintenance(t, l, 4, Retention{}))
 	require.NoError(t, l.Close())
 	require.NoError(t, d.Flip("log/002.tlog", 2*pageBytes+9, 1))
 	o := plain()
@@ -158,7 +158,7 @@ func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
 	for i := 1; i <= 6; i++ {
 		appendSync(t, l, core.Position(1+i), promised(1, i), accepted(i, 1, "v"))
 	}
-	lookAfter(t, l, 7, Retention{Segments: 3})
+	runMaintenance(t, l, 7, Retention{Segments: 3})
 	require.Greater(t, l.First(), core.Instance(2))
 	restart(9)
 	appendSync(t, l, 1, promised(1, 6), forgot(11))

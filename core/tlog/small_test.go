@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What damage may have taken is judged by the worst that is known of it.
+// What damage may have taken is determined by the worst that is known of it.
 func TestDamage_TheWorstOfSeveralCounts(t *testing.T) {
 	low, high := core.Ballot{Round: 1, Member: 1}, core.Ballot{Round: 2, Member: 1}
 	d := newDamage()
@@ -69,10 +69,10 @@ func TestOptions_NamesHaveALimit(t *testing.T) {
 func TestNames_OfWhatPeopleRead(t *testing.T) {
 	b := core.Ballot{Round: 4, Member: 2}
 	for want, e := range map[string]tableEntry{ // every case stands alone
-		"accepted i=7 ballot=4.2 bytes=3 crc=0000000a":   {kind: core.RecordAccepted, instance: 7, ballot: b, length: 3, crc: 10},
-		"setting bytes=3 crc=0000000a":                   {kind: core.RecordSetting, length: 3, crc: 10},
-		"unknown i=7 ballot=4.2: damage took it":         {kind: recordUnknown, instance: 7, ballot: b},
-		"lost: damage may have taken anything above i=7": {kind: recordLostBatch, instance: 7},
+		"accepted i=7 ballot=4.2 bytes=3 crc=0000000a":    {kind: core.RecordAccepted, instance: 7, ballot: b, length: 3, crc: 10},
+		"setting bytes=3 crc=0000000a":                    {kind: core.RecordSetting, length: 3, crc: 10},
+		"unknown i=7 ballot=4.2: the entry is unreadable": {kind: recordUnknown, instance: 7, ballot: b},
+		"lost: any entry above i=7 may be missing":        {kind: recordLostBatch, instance: 7},
 		"kind=99": {kind: 99},
 	} {
 		require.Equal(t, want, e.String())

@@ -7,28 +7,29 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Files beside the segments. Both hold zeros and nothing else.
+// Names of the zero-filled files in the log directory, and of their temporary versions.
 const (
-	// reserveName is removed when the disk is full.
+	// reserveName is the file that is deleted to free space when the disk is full.
 	reserveName = "reserve"
 	reserveTemp = "reserve.tmp"
-	// aheadName is the next segment, written ahead of use.
+	// aheadName is the preallocated file that becomes the next segment.
 	aheadName = "ahead"
 	aheadTemp = "ahead.tmp"
 )
 
-// space is what the log knows about free disk space.
+// space tracks the zero-filled files and whether the disk is full.
 type space struct {
-	hasReserve bool // the file reserve exists
-	hasAhead   bool // the file ahead exists
+	hasReserve bool // the reserve file exists
+	hasAhead   bool // the preallocated next segment exists
 	full       bool
 }
 
-// writeFailed records that a write found no space, even without the reserve.
+// writeFailed marks the disk as full after a write ran out of space with no reserve left to
+// release.
 func (s *space) writeFailed() { s.full = true }
 
-// writeSucceeded records that a batch was written. The disk counts as full until the reserve
-// exists again.
+// writeSucceeded updates the disk-full state after a successful write. Once the reserve file has
+// been released, the disk is considered full until the file is recreated.
 func (s *space) writeSucceeded(releasedReserve bool, reserve int64) {
 	switch {
 	case releasedReserve:
@@ -38,12 +39,12 @@ func (s *space) writeSucceeded(releasedReserve bool, reserve int64) {
 	}
 }
 
-// unknownFree is what Space says when the disk doesn't tell.
+// unknownFree is the free space that Space reports if the disk cannot be queried.
 const unknownFree = 1 << 62
 
-// Space returns how many bytes the disk has left, whether the reserve exists, and whether the
-// disk counts as full. It does from a write that found no space until the reserve exists again,
-// or, if none is configured, until a write succeeds.
+// Space returns the free space on the disk in bytes, whether the reserve file exists, and whether
+// the disk is considered full. The disk is considered full from the time a write runs out of space
+// until the reserve file is recreated or, if no reserve is configured, until a write succeeds.
 func (l *Log) Space() (free uint64, reserve, full bool) {
 	free, err := l.d.Free()
 	if err != nil {
@@ -52,7 +53,7 @@ func (l *Log) Space() (free uint64, reserve, full bool) {
 	return free, l.space.hasReserve, l.space.full
 }
 
-// findZeroFiles checks whether the files reserve and ahead exist.
+// findZeroFiles records whether the reserve file and the preallocated next segment exist.
 func (l *Log) findZeroFiles(names []string) error {
 	var err error
 	if l.space.hasReserve, err = l.hasFileOfSize(names, reserveName, l.opts.Reserve); err != nil {
@@ -64,7 +65,8 @@ func (l *Log) findZeroFiles(names []string) error {
 	return err
 }
 
-// hasFileOfSize reports whether a file has at least so many bytes.
+// hasFileOfSize reports whether name is listed in names and the file is non-empty and at least the
+// given size.
 func (l *Log) hasFileOfSize(names []string, name string, bytes int64) (bool, error) {
 	if !slices.Contains(names, name) {
 		return false, nil
@@ -78,8 +80,8 @@ func (l *Log) hasFileOfSize(names []string, name string, bytes int64) (bool, err
 	return size >= max(bytes, 1), err
 }
 
-// freeSpace removes whatever doesn't count, and the reserve, so that a start can go
-// on although the disk is full.
+// freeSpace lets Open proceed on a full disk by deleting stray segments, temporary files, the
+// preallocated segment and the reserve file.
 func (l *Log) freeSpace(chain *segmentChain, names []string) error {
 	if l.w.file != nil {
 		closeQuietly(l.w.file)
@@ -101,7 +103,7 @@ func (l *Log) freeSpace(chain *segmentChain, names []string) error {
 	return nil
 }
 
-// zeroFile is a file of zeros that is being made, a slice at a time.
+// zeroFile tracks the incremental creation of a zero-filled file.
 type zeroFile struct {
 	name, temp    string
 	size, written int64
@@ -109,7 +111,8 @@ type zeroFile struct {
 	created       bool // the temporary file exists
 }
 
-// run writes a slice; done when the file is in place.
+// run writes and syncs the next chunk of zeros. After the last chunk, it renames the file to its
+// final name and returns true.
 func (z *zeroFile) run(d disk.Disk, dir string) (done bool, err error) {
 	f, err := z.open(d, dir)
 	if err != nil {
@@ -145,16 +148,17 @@ func (z *zeroFile) open(d disk.Disk, dir string) (disk.File, error) {
 	return f, err
 }
 
-// leaveSegments is how much space, in segments, a new file of zeros must leave free, so that it
-// never causes updates to be refused.
-const leaveSegments = 4
+// headroomSegments is the free space, in segments, that must remain after a zero-filled file is
+// created. It ensures that creating the file never causes updates to be rejected.
+const headroomSegments = 4
 
-// nextZeros plans the next slice of the reserve, and then of the next segment.
+// nextZeros sets up j to write the next chunk of the reserve file or, once that exists, of the
+// preallocated segment. It reports whether there is such work to do.
 func (l *Log) nextZeros(j *MaintenanceJob) bool {
-	u := &l.upkeep
+	u := &l.maintenance
 	if u.zeros == nil {
 		slice := l.opts.stepBytes(sliceBytes)
-		leave := (leaveSegments - 1) * l.opts.TLogMaxSize
+		leave := (headroomSegments - 1) * l.opts.TLogMaxSize
 		switch {
 		case l.opts.Reserve > 0 && !l.space.hasReserve:
 			if l.hasSpace(l.opts.Reserve + leave) {
@@ -177,8 +181,8 @@ func (l *Log) nextZeros(j *MaintenanceJob) bool {
 	return true
 }
 
-// aheadBytes returns how long the next segment will be, about: segments that roll by
-// entries stay shorter than they may.
+// aheadBytes estimates the size of the next segment. If an entry limit is configured, segments may
+// roll before they reach the maximum size, so the size of the last completed segment is used.
 func (l *Log) aheadBytes() int64 {
 	if n := len(l.segments); l.opts.TLogMaxEntries > 0 && n > 1 && !l.segments[n-2].superseded {
 		return min(padded(l.segments[n-2].end), l.opts.TLogMaxSize)
@@ -186,9 +190,9 @@ func (l *Log) aheadBytes() int64 {
 	return l.opts.TLogMaxSize
 }
 
-// finishZeros records that a file of zeros is complete.
+// finishZeros records that the reserve file or the preallocated segment has been created.
 func (l *Log) finishZeros(kind MaintenanceKind) {
-	l.upkeep.zeros = nil
+	l.maintenance.zeros = nil
 	if kind == MaintenanceReserve {
 		l.space.hasReserve = true
 		l.space.full = false

@@ -6,27 +6,27 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Stats is what a status page and metrics want to know of a log.
+// Stats describes the state of a log for status pages and metrics.
 type Stats struct {
-	Segments   int   // files, those that wait for their removal included
-	Compressed int   // of them
-	Bytes      int64 // that they take on the disk
+	Segments   int   // number of segment files, including those awaiting removal
+	Compressed int   // number of compressed segment files
+	Bytes      int64 // total size of the segment files on disk
 	Entries    uint64
-	// First and Last are the accepted entries held; 0: none. Base is the lowest
-	// instance that may be held.
+	// First and Last are the lowest and highest accepted instance in the log, or 0 if it is empty.
+	// Base is the lowest instance that the log may contain.
 	First, Last, Base core.Instance
-	DurableBatches    uint64 // made durable by this process
-	Waiting           int    // records appended and not durable
-	Reserve, Full     bool   // as Space says
-	// Damage says what is gone that the node must learn again before it votes, and what
-	// reads have found to be damaged since the start.
+	DurableBatches    uint64 // number of batches synced since Open
+	Queued            int    // number of records appended but not yet durable
+	Reserve, Full     bool   // see Log.Space
+	// Damage describes the lost entries that the node must learn again before it can vote, and any
+	// damage that reads have found since Open.
 	Damage []string
 }
 
-// Stats returns figures as of now.
+// Stats returns the current statistics of the log.
 func (l *Log) Stats() Stats {
 	s := Stats{Segments: len(l.segments), First: l.first, Last: l.last, Base: l.base, DurableBatches: l.batches,
-		Waiting: len(l.queue.recs), Reserve: l.space.hasReserve, Full: l.space.full, Damage: slices.Concat(l.startDamage, l.readDamage)}
+		Queued: len(l.queue.recs), Reserve: l.space.hasReserve, Full: l.space.full, Damage: slices.Concat(l.startDamage, l.readDamage)}
 	for i := range l.segments {
 		k := &l.segments[i]
 		s.Bytes += k.bytes
@@ -38,7 +38,8 @@ func (l *Log) Stats() Stats {
 	return s
 }
 
-// BytesOf returns the length, uncompressed, of the segments that may hold entries from first through last.
+// BytesOf returns the total uncompressed size of the segments that may contain entries in the range
+// [first, last].
 func (l *Log) BytesOf(first, last core.Instance) (bytes int64) {
 	for i := range l.segments {
 		if s := &l.segments[i]; !s.superseded && s.max >= first && s.min <= last {

@@ -8,16 +8,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// SyncJob makes one batch durable. It is the Log's again after FinishSync.
+// SyncJob writes and syncs one batch. The Log reuses the job, so the caller must not use it after
+// FinishSync.
 type SyncJob struct {
 	w         *writer
 	recs      []core.Record
 	state     core.HardState
-	completes core.Position // the newest append that this batch completes; 0: none
+	completes core.Position // position of the last append that this batch completes, or 0
 	prefix    queuePrefix
 	isMarker  bool
 
-	hasReserve      bool // the job may release the reserve
+	hasReserve      bool // the job may delete the reserve file if the disk is full
 	releasedReserve bool
 
 	placement placement
@@ -25,8 +26,8 @@ type SyncJob struct {
 	ran       bool
 }
 
-// Run writes and syncs, on any goroutine. It rolls to a new segment first when
-// the newest one is full, and releases the reserve when the disk is.
+// Run writes and syncs the batch. It may be called on any goroutine. It rolls to a new segment if
+// the active one is full. If the disk is full, it deletes the reserve file and retries once.
 func (j *SyncJob) Run() {
 	j.ran = true
 	j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
@@ -40,7 +41,7 @@ func (j *SyncJob) Run() {
 	}
 }
 
-// releaseReserve removes the reserve file, to free space on a full disk.
+// releaseReserve deletes the reserve file to free space on a full disk.
 func (w *writer) releaseReserve() error {
 	err := w.d.Remove(join(w.opts.Dir, reserveName))
 	if errors.Is(err, disk.ErrNotExist) {
@@ -49,9 +50,9 @@ func (w *writer) releaseReserve() error {
 	return err
 }
 
-// NextSync makes a batch of what was appended (of at most 128 records; the rest
-// waits for the next) and hands out the job that makes it durable. It returns
-// nil when nothing waits, when a job is in flight, or after a failure.
+// NextSync returns a job that writes and syncs the next batch of appended records. A batch holds at
+// most 128 records, and the rest stay queued. NextSync returns nil if the queue is empty, a sync or
+// install job is in flight, or the log has failed.
 func (l *Log) NextSync() *SyncJob {
 	if l.writerLent || l.failed || l.queue.empty() {
 		return nil
@@ -61,10 +62,10 @@ func (l *Log) NextSync() *SyncJob {
 	return &l.job
 }
 
-// NextSyncMarker returns the job that writes a sync marker: an empty batch that proves to a later
-// start that the batch before it was synced. It returns nil if the newest batch is a sync
-// marker, if an append is queued or a job in flight, or after a failure. The caller asks when
-// nothing was appended for a second.
+// NextSyncMarker returns a job that writes a sync marker, an empty batch that proves to recovery
+// that the previous batch was synced. Call it after the log has been idle for a second. It returns
+// nil if the log already ends with a sync marker, an append is queued, a sync or install job is in
+// flight, or the log has failed.
 func (l *Log) NextSyncMarker() *SyncJob {
 	if l.writerLent || l.failed || l.endsWithMarker || !l.queue.empty() {
 		return nil
@@ -80,27 +81,32 @@ func (l *Log) prepareSync(j SyncJob) {
 	l.job = j
 }
 
-// lendWriter gives the writer to a job, with what it needs to begin a new segment.
+// lendWriter reserves the writer for a job and gives it the state needed to start a new segment.
 func (l *Log) lendWriter() {
 	l.writerLent = true
-	l.w.base, l.w.oldest, l.w.hasAhead = l.base, l.oldest(), l.space.hasAhead
+	l.w.base = l.base
+	l.w.oldest = l.oldest()
+	l.w.hasAhead = l.space.hasAhead
 }
 
-// FinishSync takes the job back, and returns the position through which all
-// appends are durable. ErrNoSpace: the disk is full, and nothing has happened;
-// what was appended waits, in order, and NextSync gives it again: the caller asks
-// after a while (250 ms), or at once if its own state needs it. After any other
-// error it stops for good: nothing is known about what the failed sync covered,
-// and it isn't tried again.
+// FinishSync completes a job that has run and returns the position up to which all appends are
+// durable.
+//
+// If the disk is full, it returns ErrNoSpace and the records stay queued in order. The caller
+// should call NextSync again after a delay (250 ms), or immediately if its own state requires it.
+// Any other error is permanent and the caller must stop. A failed sync is never retried, because it
+// is unknown which writes reached the disk.
 func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	if !l.writerLent || j != &l.job || !j.ran {
-		assertf("a sync job came back that isn't out, or didn't run")
+		assertf("FinishSync called with a job that is not in flight or has not run")
 	}
 	l.reclaimWriter()
 	if j.releasedReserve {
 		l.space.hasReserve = false
 	}
-	clear(j.recs) // lets go of the bytes: those that are needed are in the queue
+	// Drop the job's references to the record bodies. The queue still holds any that must be
+	// retried.
+	clear(j.recs)
 	if isNoSpace(j.err) {
 		l.space.writeFailed()
 		return l.durable, fmt.Errorf("%w: %w", ErrNoSpace, j.err)
@@ -123,8 +129,8 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	return l.durable, nil
 }
 
-// applyNotices updates the damage by the node's own notices in a durable batch: RecordForgotten
-// and RecordHealed.
+// applyNotices updates the damage state from the RecordForgotten and RecordHealed records in the
+// batch that j has synced.
 func (l *Log) applyNotices(j *SyncJob) {
 	for i := range l.queue.recs[:j.prefix.records] {
 		switch r := &l.queue.recs[i]; r.Kind {
@@ -135,12 +141,12 @@ func (l *Log) applyNotices(j *SyncJob) {
 			l.damage = l.damage.clone()
 			l.damage.heal(r.Instance)
 			l.startDamage = nil
-		default: // no notice of a node
+		default: // other kinds do not affect the damage state
 		}
 	}
 }
 
-// reclaimWriter takes the writer back from a job.
+// reclaimWriter returns ownership of the writer from a finished job to the Log.
 func (l *Log) reclaimWriter() {
 	l.writerLent = false
 	l.headerHasForgotten = l.w.head.forgotten.present

@@ -11,34 +11,35 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// A compressed segment is a file NNN.tlx. It stands for the bytes of NNN.tlog:
-// a reader sees those, at the offsets that they had, with all their
-// checksums. It holds a header twice, each copy padded with zeros to a multiple
-// of 4096, and then the blocks, back to back. A copy of the header is
+// A compressed segment is a file named NNN.tlx. Readers see the exact contents of the original
+// NNN.tlog, with the same offsets and checksums. The file contains two copies of a header, each
+// padded with zeros to a multiple of 4096 bytes, followed by the compressed blocks. The header has
+// this layout:
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLX2\n"
-//	     8     4  version of the format, 1 or 2
+//	     8     4  format version, 1 or 2
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
-//	    20     1  which copy: 1 or 2
-//	    21     8  number of the segment
-//	    29     8  length of the segment, uncompressed
-//	    37     4  B, length of the segment's own header, both copies
-//	    41     4  c, length of that, compressed
-//	    45     4  n, number of blocks
-//	    49   8·n  for each block: its length (u32), and its CRC32C (u32), begun
-//	              with the number of the segment
-//	     …     c  the segment's own header, compressed
-//	     H     …  zeros
+//	    20     1  copy number, 1 or 2
+//	    21     8  segment number
+//	    29     8  uncompressed length of the segment
+//	    37     4  B, the length of both copies of the original segment header
+//	    41     4  c, the compressed length of the original segment header
+//	    45     4  n, the number of blocks
+//	    49   8·n  for each block, its length (u32) and its CRC32C (u32), seeded
+//	              with the segment number
+//	     …     c  the original segment header, compressed
+//	     H     …  zero padding
 //
-// Block k (from 0) holds the F bytes of the segment from B+k·F on; the last block holds the
-// rest. Each is compressed on its own, in S2's block format, so that a read needs one or two. F
-// is 2^20. Since version 2 it is halved, down to 2^12, until it is at most an eighth of the
-// segment's length: so small segments, as in tests, have several blocks too.
+// Block k, counting from 0, holds F bytes of the segment starting at offset B+k·F. The last block
+// holds the remainder. Each block is compressed independently in the S2 block format, so a read
+// needs only one or two blocks. F is 2^20. Since version 2, F is halved until it is at most an
+// eighth of the segment's length or reaches 2^12, so that the small segments used in tests also
+// have several blocks.
 //
-// A block that fails its checksum is never decompressed. It reads as zeros, which
-// the checksums of the batches take for what they are: damage.
+// A block with a checksum mismatch is never decompressed. It reads as zeros, which the batch
+// checksums then detect as damage.
 const (
 	compressedMagic   = "ARKTLX2\n"
 	compressedVersion = 2
@@ -46,28 +47,29 @@ const (
 	blockBytes        = 1 << 20
 	minBlockBytes     = 1 << 12
 	maxBlocks         = 1 << 14
-	maxRawHeader      = 2 * (maxSegmentHead + pageBytes) // the segment's, both copies
-	// maxCompressedHead is far above any header of ours.
+	maxRawHeader      = 2 * (maxSegmentHead + pageBytes) // upper bound for both copies of a segment header
+	// maxCompressedHead is a generous upper bound on the header size of a compressed segment.
 	maxCompressedHead = compressedFixed + 8*maxBlocks + 2*maxRawHeader
 )
 
-// block locates one compressed block in the file. Reports of damage call it a "frame".
+// block describes the location and checksum of one compressed block in the file.
 type block struct {
 	off    int64
 	length uint32
 	crc    uint32
 }
 
-// compressedHead is what both copies of the header say.
+// compressedHead is the decoded header of a compressed segment.
 type compressedHead struct {
 	number     uint64
-	rawBytes   int64  // length of the segment
-	blockBytes int64  // length of a block, uncompressed
-	rawHeader  []byte // the segment's own header
+	rawBytes   int64  // uncompressed length of the segment
+	blockBytes int64  // uncompressed length of a full block
+	rawHeader  []byte // header of the original segment, uncompressed
 	blocks     []block
 }
 
-// newCompressedHead begins the header of a segment of raw bytes.
+// newCompressedHead returns a header without blocks for a segment whose uncompressed length is raw.
+// It chooses the block size according to the format version.
 func newCompressedHead(version uint32, number uint64, raw int64) compressedHead {
 	h := compressedHead{number: number, rawBytes: raw, blockBytes: blockBytes}
 	for version > 1 && h.blockBytes > max(raw/8, minBlockBytes) {
@@ -76,17 +78,18 @@ func newCompressedHead(version uint32, number uint64, raw int64) compressedHead 
 	return h
 }
 
-// blockCount returns how many blocks follow a segment header of the given length.
+// blockCount returns the number of blocks needed for the data that follows a segment header of
+// headerLen bytes.
 func (h *compressedHead) blockCount(headerLen int64) int64 {
 	return (h.rawBytes - headerLen + h.blockBytes - 1) / h.blockBytes
 }
 
-// blockLen returns how many bytes the uncompressed block k has.
+// blockLen returns the uncompressed length of block k.
 func (h *compressedHead) blockLen(k int) int {
 	return int(min(h.rawBytes-int64(len(h.rawHeader))-int64(k)*h.blockBytes, h.blockBytes))
 }
 
-// encode returns both copies, padded.
+// encode returns both copies of the header, each padded to a page boundary.
 func (h *compressedHead) encode() []byte {
 	packed := s2.Encode(nil, h.rawHeader)
 	b := append(compressedFormat.begin(), 1)
@@ -104,21 +107,21 @@ func (h *compressedHead) encode() []byte {
 var compressedFormat = headerFormat{magic: compressedMagic, version: compressedVersion, minLen: compressedFixed,
 	maxLen: maxCompressedHead, errInvalid: errSegment}
 
-// decodeCompressedHead reads one copy; size is its padded length. Its errors are
-// those of a segment's header.
+// decodeCompressedHead decodes one copy of a compressed segment's header and returns its padded
+// size. It returns the same errors as decodeSegmentHeader.
 func decodeCompressedHead(b []byte, which byte) (h *compressedHead, size int64, err error) {
 	h, packed, size, err := checkCompressedHead(b, which)
 	if err != nil {
 		return nil, 0, err
 	}
 	if h.rawHeader, err = s2.Decode(nil, packed); err != nil {
-		return nil, 0, fmt.Errorf("%w: the segment's own: %w", errSegment, err)
+		return nil, 0, fmt.Errorf("%w: cannot decompress the embedded header: %w", errSegment, err)
 	}
 	return h, size, nil
 }
 
-// checkCompressedHead reads one copy, but doesn't unpack the segment's own header: the
-// checksum vouches for it.
+// checkCompressedHead is like decodeCompressedHead but returns the embedded segment header in
+// compressed form. The checksum is enough to verify it.
 func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte, size int64, err error) {
 	f, length, version, err := compressedFormat.open(b)
 	if err == nil {
@@ -134,7 +137,7 @@ func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte
 	n := int64(f.U32())
 	size = padded(int64(length))
 	if headerLen > maxRawHeader || h.rawBytes < headerLen || h.rawBytes > maxBlocks*blockBytes || n != h.blockCount(headerLen) || n*8 > int64(len(f.Rest)) {
-		return nil, nil, 0, fmt.Errorf("%w: %d frames for %d bytes behind %d", errSegment, n, h.rawBytes, headerLen)
+		return nil, nil, 0, fmt.Errorf("%w: inconsistent sizes: %d blocks, segment length %d, header length %d", errSegment, n, h.rawBytes, headerLen)
 	}
 	off := 2 * size
 	h.blocks = make([]block, n)
@@ -144,27 +147,29 @@ func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte
 	}
 	packed = f.Take(inFile)
 	if got, err := s2.DecodedLen(packed); !f.Done() || err != nil || int64(got) != headerLen {
-		return nil, nil, 0, fmt.Errorf("%w: the segment's own", errSegment)
+		return nil, nil, 0, fmt.Errorf("%w: the embedded header is malformed", errSegment)
 	}
 	return h, packed, size, nil
 }
 
-// compressedReader is the segmentReader of a compressed segment.
+// compressedReader implements segmentReader for a compressed segment.
 type compressedReader struct {
 	*compressedHead
 	f           disk.File
 	bytes       int64
-	damage      []string // found so far
-	loadedBlock int      // block in buf; -1: none
+	damage      []string // descriptions of the corruption found so far
+	loadedBlock int      // index of the block in buf, or -1 if none
 	buf         []byte
 	packed      []byte
 }
 
-// openCompressed reads the header of a compressed segment. It takes the file over.
+// openCompressed reads the header of a compressed segment and returns a reader for it. It takes
+// ownership of f and closes it on error.
 func openCompressed(f disk.File) (*compressedReader, error) {
 	c := &compressedReader{f: f, loadedBlock: -1}
 	err := c.readHead()
-	if errors.Is(err, errSegment) { // one read has both copies: it may have been wrong
+	// Retry once, because a single bad read can affect both copies of the header.
+	if errors.Is(err, errSegment) {
 		err = c.readHead()
 	}
 	if err != nil {
@@ -179,7 +184,7 @@ func (c *compressedReader) readHead() (err error) {
 		return err
 	}
 	for n := min(c.bytes, 4*pageBytes); ; n = min(c.bytes, n*8) {
-		b, err := readFront(c.f, make([]byte, n))
+		b, err := readPrefix(c.f, make([]byte, n))
 		if err != nil && !errors.Is(err, disk.ErrIO) {
 			return err
 		}
@@ -193,8 +198,8 @@ func (c *compressedReader) readHead() (err error) {
 	}
 }
 
-// findHead looks for the copies in the first bytes of the file. It reports false if they
-// aren't there, or if more bytes may show the second one.
+// findHead decodes the header from b, which holds the start of the file. It returns false if b
+// contains no intact copy, or if more bytes are needed to check the second copy.
 func (c *compressedReader) findHead(b []byte) (found bool, err error) {
 	one, size, err1 := decodeCompressedHead(b, 1)
 	if err1 == nil {
@@ -217,7 +222,7 @@ func (c *compressedReader) findHead(b []byte) (found bool, err error) {
 	return false, err1
 }
 
-// Size implements segmentReader: the uncompressed length.
+// Size implements segmentReader. It returns the uncompressed length of the segment.
 func (c *compressedReader) Size() (int64, error) { return c.rawBytes, nil }
 
 // Close implements segmentReader.
@@ -247,16 +252,17 @@ func (c *compressedReader) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// load brings block k into buf: zeros where it is damaged. It reads twice if need be: a
-// caller that doesn't trust the result, and asks again, gets the same.
+// load decompresses block k into c.buf, or fills c.buf with zeros if the block is corrupt. It
+// retries a bad read itself, because a caller that rereads would only get the cached block again.
 func (c *compressedReader) load(k int) error {
 	if c.loadedBlock == k {
 		return nil
 	}
 	c.loadedBlock = -1
-	f, length := c.blocks[k], c.blockLen(k)
+	f := c.blocks[k]
+	length := c.blockLen(k)
 	if cap(c.buf) < length {
-		c.buf = make([]byte, length) // a small segment has one small block
+		c.buf = make([]byte, length) // allocate only as much as needed, because blocks may be small
 	}
 	c.buf = c.buf[:length]
 	ok, err := c.unpack(f)
@@ -268,13 +274,13 @@ func (c *compressedReader) load(k int) error {
 	}
 	if !ok {
 		clear(c.buf)
-		c.damage = append(c.damage, fmt.Sprintf("frame %d at offset %d, %d bytes: checksum", k, f.off, f.length))
+		c.damage = append(c.damage, fmt.Sprintf("compressed block %d at offset %d (%d bytes) is corrupt", k, f.off, f.length))
 	}
 	c.loadedBlock = k
 	return nil
 }
 
-// unpack reads a block into buf, and reports whether it is in order.
+// unpack reads a block, decompresses it into c.buf and reports whether it is valid.
 func (c *compressedReader) unpack(f block) (bool, error) {
 	if int(f.length) > s2.MaxEncodedLen(blockBytes) {
 		return false, nil
@@ -284,24 +290,24 @@ func (c *compressedReader) unpack(f block) (bool, error) {
 		return false, err
 	}
 	got, err := s2.DecodedLen(c.packed)
-	if crcOf(salted(c.number), c.packed) != f.crc || err != nil || got != len(c.buf) {
+	if crcOf(saltCRC(c.number), c.packed) != f.crc || err != nil || got != len(c.buf) {
 		return false, nil
 	}
 	_, err = s2.Decode(c.buf, c.packed)
 	return err == nil, nil
 }
 
-// segmentFile is a segment's file, compressed or not.
+// segmentFile is an open segment file, which may be compressed.
 type segmentFile struct {
 	segmentReader
 	file  *reopeningFile
 	name  string
 	tlx   bool
-	bytes int64 // on the disk
+	bytes int64 // size of the file on disk
 }
 
-// suspend closes the file and frees the block buffers until the next read: a start visits more
-// segments than a process may have open.
+// suspend closes the file and frees its decompression buffers until the next read. Open may visit
+// more segments than the process can have files open.
 func (o *segmentFile) suspend() {
 	o.file.suspend()
 	if c, ok := o.segmentReader.(*compressedReader); ok {
@@ -311,9 +317,9 @@ func (o *segmentFile) suspend() {
 	}
 }
 
-// reopeningFile is a file that can be closed and is opened again by the next read.
+// reopeningFile is a file that can be closed temporarily and is reopened by the next read.
 type reopeningFile struct {
-	disk.File // nil: suspended
+	disk.File // nil while the file is temporarily closed
 	d         disk.Disk
 	path      string
 }
@@ -343,8 +349,9 @@ func (f *reopeningFile) Close() error {
 	return f.File.Close()
 }
 
-// openSegmentFile opens a segment. While a running log compresses it, both files are
-// there or the compressed one is. disk.ErrNotExist if neither is.
+// openSegmentFile opens the plain or compressed file of a segment, and returns disk.ErrNotExist if
+// neither exists. It tries the plain file first, which is safe during concurrent compression
+// because the compressed file is in place before the plain one is removed.
 func openSegmentFile(d disk.Disk, dir string, number uint64) (*segmentFile, error) {
 	name := segmentName(number)
 	f, err := openReopening(d, join(dir, name))
@@ -358,7 +365,7 @@ func openSegmentFile(d disk.Disk, dir string, number uint64) (*segmentFile, erro
 		case errors.Is(err, errNewerSegment):
 			return nil, newerFile(join(dir, name), err)
 		case errors.Is(err, errSegment):
-			return nil, damagedf("%s: %v, in both copies; "+joinAnew, join(dir, name), err)
+			return nil, damagedf("%s: both copies of the header are corrupt (%v). Next: "+rejoinAdvice, join(dir, name), err)
 		case err != nil:
 			return nil, err
 		}

@@ -45,7 +45,7 @@ func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 		appendSync(t, l, core.Position(i), promised(1, i-1), recs...)
 		want = append(want, core.Entry{Instance: r.Instance, Ballot: r.Ballot, Value: r.Bytes})
 	}
-	require.Equal(t, []string{"compress 1", "compress 2"}, lookAfter(t, l, 16, Retention{Segments: 99}))
+	require.Equal(t, []string{"compress 1", "compress 2"}, runMaintenance(t, l, 16, Retention{Segments: 99}))
 	require.NoError(t, l.Close())
 	require.NoError(t, d.SyncDir("log"))
 	d.PowerLoss(simdisk.LoseAll)
@@ -201,7 +201,7 @@ func resumCompressed(b []byte) {
 			if size > len(b) || off+size > len(b) {
 				break
 			}
-			endian.PutUint32(entry[4:], crcOf(salted(endian.Uint64(page[21:])), b[off:off+size]))
+			endian.PutUint32(entry[4:], crcOf(saltCRC(endian.Uint64(page[21:])), b[off:off+size]))
 			off += size
 		}
 		endian.PutUint32(page[12:], crcOf(0, page[16:length]))
@@ -212,7 +212,7 @@ func resumCompressed(b []byte) {
 func TestBlocksThatClaimAHugeLength(t *testing.T) {
 	h := compressedHead{number: 1, rawBytes: 3 * pageBytes, rawHeader: make([]byte, 2*pageBytes)}
 	packed := s2.Encode(nil, make([]byte, 64<<20))
-	h.blocks = []block{{0, uint32(len(packed)), crcOf(salted(1), packed)}}
+	h.blocks = []block{{0, uint32(len(packed)), crcOf(saltCRC(1), packed)}}
 	b := append(h.encode(), packed...)
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("log"))
@@ -267,7 +267,7 @@ func TestGoldenCompressedSegment(t *testing.T) {
 		c, o := d.Clone(), historyOptions()
 		o.Compress = true
 		l, _ := mustOpen(t, c, o)
-		require.Equal(t, []string{"compress 1", "compress 3"}, lookAfter(t, l, 99, Retention{Segments: 9}))
+		require.Equal(t, []string{"compress 1", "compress 3"}, runMaintenance(t, l, 99, Retention{Segments: 9}))
 		b := bytesOf(t, c, "log/001.tlx")
 		var out strings.Builder
 		fmt.Fprintf(&out, "== 001.tlx %d\n", len(b))
@@ -350,7 +350,7 @@ func TestStart_CompressedSegmentsKeepNoBlocks(t *testing.T) {
 			}
 			appendSync(t, l, core.Position(pos+1), promised(1, i-1), recs...)
 		}
-		lookAfter(t, l, core.Instance(i), Retention{Segments: 99})
+		runMaintenance(t, l, core.Instance(i), Retention{Segments: 99})
 		require.NoError(t, l.Close())
 
 		id, _, err := readID(d, "log")
@@ -404,7 +404,7 @@ func TestStart_HasFewFilesOpen(t *testing.T) {
 	o := plain()
 	o.Compress = true
 	l := filled(t, d, o, 100)
-	lookAfter(t, l, 40, Retention{Segments: 99})
+	runMaintenance(t, l, 40, Retention{Segments: 99})
 	require.NoError(t, l.Close())
 	for _, o.Checkpoint = range []core.Instance{0, 50, 99} {
 		h := &handles{Disk: d.Clone()}

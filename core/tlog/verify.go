@@ -8,23 +8,23 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Report is what Verify found.
+// Report is the result of Verify.
 type Report struct {
 	Segments int
 	Batches  int
 	Entries  int
-	Bytes    int64 // read, uncompressed
-	// Damage says what can't be read any more, or is missing. Empty: the log is
-	// intact.
+	Bytes    int64 // uncompressed bytes read
+	// Damage describes each piece of corrupt or missing data. It is empty if the log is intact.
 	Damage []string
-	// Notes are no damage: what a crash, or a log in use, leaves at the end.
+	// Notes describes harmless findings, such as a torn last batch left by a crash or by a write in
+	// progress.
 	Notes []string
 }
 
-// Verify reads all of the log in dir, compressed segments included, checks every
-// checksum and that no segment is missing, and writes a line of progress per
-// segment to w. It takes no lock and changes nothing. Damage is in the Report; an
-// error is the disk's, or w's.
+// Verify reads the whole log in dir, including compressed segments. It verifies every checksum,
+// checks that no segment is missing, and writes one progress line per segment to w. It does not
+// lock or modify the log. Corruption is described in the Report. An error is returned only if
+// reading the disk or writing to w fails.
 func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 	r := &Report{}
 	in, err := newInspection(d, dir)
@@ -37,7 +37,7 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 	for i, number := range in.numbers {
 		s, err := in.segment(number, true)
 		if errors.Is(err, disk.ErrNotExist) {
-			continue // a running log removed it
+			continue // a running node removed the segment after it was listed
 		}
 		if err != nil {
 			return nil, err
@@ -51,7 +51,7 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 	return r, nil
 }
 
-// checkID checks ID, and that each segment of the chain exists.
+// checkID verifies the ID file and checks that every live segment exists.
 func (r *Report) checkID(in *inspection) error {
 	_, damage, err := readID(in.d, in.dir)
 	switch {
@@ -82,7 +82,8 @@ func (r *Report) checkID(in *inspection) error {
 	return nil
 }
 
-// removedSince reports whether a running log has removed a segment since in looked.
+// removedSince reports whether a running node has collapsed the given segment since the directory
+// was first inspected.
 func removedSince(in *inspection, number uint64) bool {
 	again, err := newInspection(in.d, in.dir)
 	return err == nil && len(again.chain) > 0 && again.chain[len(again.chain)-1] > number
@@ -94,17 +95,17 @@ func (r *Report) addSegment(s *SegmentInfo) {
 	r.Entries += s.Entries
 	r.Bytes += s.Length
 	for _, what := range s.Damage {
-		if s.Counts {
+		if s.Live {
 			r.damagef("%s: %s", s.Name, what)
 		} else {
 			r.notef("%s: %s", s.Name, what)
 		}
 	}
-	if !s.Counts {
-		r.notef("%s doesn't count: the next start removes it", s.Name)
+	if !s.Live {
+		r.notef("%s is not part of the log and will be removed at the next start", s.Name)
 	}
 	if s.torn != "" {
-		r.notef("%s: %s is torn: never acknowledged, or being written", s.Name, s.torn)
+		r.notef("%s: %s is torn (it was never acknowledged or is still being written)", s.Name, s.torn)
 	}
 }
 

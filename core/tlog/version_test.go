@@ -10,9 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// From the first record on that a build of version 1 would misunderstand, it can't open the
+// From the first record on that a version 1 binary would misunderstand, it can't open the
 // directory at all: not even to found a genesis that it takes for damaged.
-func TestID_KeepsOldBuildsAwayFromWhatTheyWouldMisread(t *testing.T) {
+func TestID_RejectsOldVersionsThatWouldMisreadTheLog(t *testing.T) {
 	old := idFormat
 	old.version = 1
 	opens := func(d disk.Disk) error {

@@ -30,7 +30,7 @@ type world struct {
 	allowed    core.Instance // the log may begin as late as here
 	told       core.Ballot   // promised in what told the log of a snapshot
 
-	did map[MaintenanceKind]int // pieces of upkeep
+	did map[MaintenanceKind]int // maintenance jobs
 }
 
 func newWorld(d *simdisk.Mem, o Options) *world {
@@ -117,8 +117,8 @@ func (w *world) finish(j *SyncJob) error {
 	return err
 }
 
-// upkeep runs up to n pieces of background work.
-func (w *world) upkeep(n int, retain Retention) error {
+// maintenance runs up to n pieces of background work.
+func (w *world) maintenance(n int, retain Retention) error {
 	for range n {
 		j := w.l.NextMaintenance(w.checkpoint+1, retain)
 		if j == nil {
@@ -238,8 +238,8 @@ func (w *world) check(d *simdisk.Mem) error {
 	if err != nil {
 		return err
 	}
-	if len(opened.Restored.Unknown) > 0 || opened.Ahead {
-		return fmt.Errorf("a crash looks like damage: %v, %v, %v", opened.Ahead, opened.Restored.Unknown, opened.Report)
+	if len(opened.Restored.Unknown) > 0 || opened.CheckpointAhead {
+		return fmt.Errorf("a crash looks like damage: %v, %v, %v", opened.CheckpointAhead, opened.Restored.Unknown, opened.Report)
 	}
 	n := v.acked
 	err = v.compare(l, opened, n)
@@ -254,11 +254,11 @@ func (w *world) check(d *simdisk.Mem) error {
 		return err
 	}
 	v.l, v.appends = l, v.appends[:n]
-	if err := v.upkeep(3, Retention{}); err != nil {
+	if err := v.maintenance(3, Retention{}); err != nil {
 		return err
 	}
 	if err := v.reads(l, n); err != nil {
-		return fmt.Errorf("after upkeep: %w", err)
+		return fmt.Errorf("after maintenance: %w", err)
 	}
 	return l.Close()
 }
@@ -272,24 +272,24 @@ func genesisRecord() core.Record {
 	return core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
 }
 
-// upkeepOptions roll often and have everything on.
-func upkeepOptions() Options {
+// maintenanceOptions roll often and have everything on.
+func maintenanceOptions() Options {
 	o := options()
 	o.TLogMaxEntries, o.TLogMaxSize = 3, 16*pageBytes
 	o.Compress, o.Reserve, o.Preallocate = true, 4*pageBytes, pageBytes
 	return o
 }
 
-// runLife plays a fixed life with all kinds of upkeep and two snapshots.
-func (w *world) runLife() error {
+// runWorkload runs a fixed workload with all kinds of maintenance and two snapshots.
+func (w *world) runWorkload() error {
 	if err := w.open(); err != nil {
 		return err
 	}
 	step := func(state core.HardState, recs ...core.Record) func() error {
 		return func() error { w.add(state, recs...); return w.sync() }
 	}
-	look := func() error { return w.upkeep(20, Retention{Segments: 3}) }
-	collapse := func() error { return w.upkeep(20, Retention{}) }
+	look := func() error { return w.maintenance(20, Retention{Segments: 3}) }
+	collapse := func() error { return w.maintenance(20, Retention{}) }
 	cp := func(i core.Instance) func() error {
 		return func() error { w.checkpoint, w.installed = i, false; return nil }
 	}

@@ -8,55 +8,55 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// writer writes batches at the end of the newest segment. While a SyncJob or an
-// InstallJob is in flight it belongs to that job.
+// writer appends batches to the active segment. While a SyncJob or InstallJob is in flight, that
+// job has exclusive access to the writer.
 type writer struct {
 	d    disk.Disk
 	opts *Options
 	id   idFile
 
-	head          segmentHeader // of the segment being written
+	head          segmentHeader // header of the active segment
 	file          disk.File
-	batchesOffset int64   // where the first batch went
-	end           int64   // where the next batch goes
-	allocated     int64   // zeros are written up to here
-	dirtyEnd      int64   // a failed write may have left bytes up to here; 0: none
-	summary       summary // of the segment being written
+	batchesOffset int64   // offset of the first batch
+	end           int64   // offset of the next batch
+	allocated     int64   // end offset of the preallocated space
+	dirtyEnd      int64   // end offset of data left by a failed write, or 0 if none
+	summary       summary // summary of the active segment
 
-	nextNumber uint64         // of the next batch
+	nextNumber uint64         // number of the next batch
 	prevCRC    uint32         // CRC of the last batch's header
-	table      []tableEntry   // of the last batch
-	spareTable []tableEntry   // reused for the next table
-	state      core.HardState // of the last batch
+	table      []tableEntry   // record table of the last batch
+	spareTable []tableEntry   // buffer reused for the next record table
+	state      core.HardState // hard state in the last batch
 	genesis    []byte
 	adopted    core.SeatSet
 	setting    []byte
 	forgotten  forgotten
 
-	// What the owner sets before a job: it goes into the next segment's header.
+	// The Log sets base, oldest and hasAhead before each job, in case the job starts a new segment.
 	base      core.Instance
 	oldest    uint64
-	hasAhead  bool // a file of zeros waits to be the next segment
-	usedAhead bool // that file was used up, or is unusable
+	hasAhead  bool // a preallocated file is available for the next segment
+	usedAhead bool // the preallocated file was consumed or is unusable
 
 	buf []byte
 }
 
-// placement says where a batch went.
+// placement describes the location of a batch on disk and the instances in it.
 type placement struct {
 	segment  uint64
 	salt     uint64
 	number   uint64
 	off, end int64
-	min, max core.Instance // of its accepted entries; max 0: it has none
+	min, max core.Instance // range of accepted instances, or 0 if the batch has none
 }
 
-// writeBatch writes one batch without a sync. It keeps the records in the order given.
+// writeBatch writes recs, in order, as one batch. It does not sync the file.
 func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement, error) {
 	h := batchHeader{segment: w.head.number, offset: w.end, number: w.nextNumber, prevCRC: w.prevCRC,
 		state: state, prevTable: w.table}
 	placed := placement{segment: w.head.number, salt: w.head.salt, number: w.nextNumber, off: w.end}
-	begin := salted(w.head.salt)
+	begin := saltCRC(w.head.salt)
 	h.table = w.spareTable[:0]
 	for i := range recs {
 		r := &recs[i]
@@ -68,7 +68,7 @@ func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement
 		}
 	}
 	if err := checkTable(h.table); err != nil {
-		assertf("asked to write a %v", err)
+		assertf("cannot write batch: %v", err)
 	}
 	w.buf = h.encode(slices.Grow(w.buf[:0], int(h.maxSize())), w.head.salt)
 	for i := range recs {
@@ -76,7 +76,7 @@ func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement
 	}
 	w.buf = pad(w.buf)
 	if w.end < w.batchesOffset || w.end%pageBytes != 0 || int64(len(w.buf)) != h.size() {
-		assertf("a batch of %d bytes at %d, its header says %d", len(w.buf), w.end, h.size())
+		assertf("batch of %d bytes at offset %d is misplaced or does not match the size %d in its header", len(w.buf), w.end, h.size())
 	}
 	if _, err := w.file.WriteAt(w.buf, w.end); err != nil {
 		w.dirtyEnd = w.end + int64(len(w.buf))
@@ -99,7 +99,8 @@ func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement
 	return placed, nil
 }
 
-// maxSpareBuffer is how many bytes of buffer are kept between batches.
+// maxSpareBuffer is the capacity in bytes of the largest write buffer that is reused between
+// batches.
 const maxSpareBuffer = 16 << 20
 
 func (p *placement) include(i core.Instance) {
@@ -109,7 +110,7 @@ func (p *placement) include(i core.Instance) {
 	p.max = max(p.max, i)
 }
 
-// rememberForHeader keeps what later segment headers repeat.
+// rememberForHeader saves the state in recs that must be copied into later segment headers.
 func (w *writer) rememberForHeader(recs []core.Record) {
 	for i := range recs {
 		switch recs[i].Kind {
@@ -121,12 +122,13 @@ func (w *writer) rememberForHeader(recs []core.Record) {
 			w.setting = laterSetting(w.setting, recs[i].Bytes)
 		case core.RecordForgotten:
 			w.forgotten.merge(forgotten{true, recs[i].Ballot.Member, recs[i].Instance})
-		default: // headers don't repeat it
+		default: // other kinds are not copied into segment headers
 		}
 	}
 }
 
-// writeAndSync makes one batch durable: it rolls first if the segment is full.
+// writeAndSync writes and syncs one batch. If the active segment is full, it first rolls to a new
+// segment.
 func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placement, error) {
 	size := int64(maxBatchHeader + pageBytes)
 	for i := range recs {
@@ -154,8 +156,8 @@ func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placeme
 	return placed, failedSync(err)
 }
 
-// requireVersion makes ID name the version that can read the records, before any of them is
-// written.
+// requireVersion raises the minimum version in the ID file if recs need a newer reader. It must be
+// called before the records are written.
 func (w *writer) requireVersion(recs []core.Record) error {
 	id := w.id
 	for i := range recs {
@@ -171,16 +173,16 @@ func (w *writer) requireVersion(recs []core.Record) error {
 	return nil
 }
 
-// full reports whether a batch of about size bytes belongs in a new segment.
-// A segment that holds no entry yet takes anything.
+// full reports whether a batch of approximately size bytes must go into a new segment. A segment
+// without entries accepts a batch of any size.
 func (w *writer) full(size int64) bool {
 	return w.summary.entries > 0 && (w.end+size > w.opts.TLogMaxSize ||
 		w.opts.TLogMaxEntries > 0 && w.summary.entries >= uint64(w.opts.TLogMaxEntries))
 }
 
-// zeroFailedWrite overwrites what a write left on a full disk. Only zeros may follow a batch
-// until it is synced, because recovery takes any other bytes there as proof of the sync
-// (classify.go).
+// zeroFailedWrite zeroes any data left by a write that failed on a full disk. An unsynced batch
+// must be followed only by zeros, because recovery treats any other data as proof that the batch
+// was synced (see classify.go).
 func (w *writer) zeroFailedWrite() error {
 	if w.dirtyEnd == 0 {
 		return nil
@@ -199,9 +201,9 @@ func (w *writer) zeroFailedWrite() error {
 	return failedSync(w.file.Sync())
 }
 
-// preallocate writes zeros ahead of use, so that most syncs find the file's size unchanged. It
-// touches no sector with a part of a batch. The zeros get a sync of their own: only zeros may
-// follow a batch that isn't synced (see zeroFailedWrite).
+// preallocate extends the segment with zeros, so that most syncs do not have to update the file
+// size. It never writes to a sector that contains part of a batch. The zeros are synced separately,
+// because an unsynced batch must be followed only by zeros (see zeroFailedWrite).
 func (w *writer) preallocate(size int64) error {
 	if w.opts.Preallocate <= 0 || w.end+size <= w.allocated {
 		return nil
@@ -212,7 +214,7 @@ func (w *writer) preallocate(size int64) error {
 		n := min(goal-off, int64(len(zeros)))
 		_, err := w.file.WriteAt(zeros[:n], off)
 		if errors.Is(err, disk.ErrFull) {
-			goal = off // no space to spare; the batch itself may fit yet
+			goal = off // stop preallocating, because the batch itself may still fit
 			break
 		}
 		if err != nil {
@@ -224,16 +226,15 @@ func (w *writer) preallocate(size int64) error {
 	return failedSync(w.file.Sync())
 }
 
-// roll goes on in a new segment that follows this one, whose last batch is
-// durable.
+// roll starts a new segment after the active one, whose last batch must be durable.
 func (w *writer) roll() error {
 	h := segmentHeader{prev: w.head.number, prevLast: w.nextNumber - 1, firstBatch: w.nextNumber, lastCarried: w.nextNumber - 1,
 		state: w.state, prevTable: w.table, prevSummary: w.summary}
 	return w.switchSegment(h, func() error { return nil })
 }
 
-// switchSegment begins a segment, calls fill, and publishes the segment. On a full disk it
-// leaves the log as it was.
+// switchSegment creates a segment, calls fill to write its initial batches, and makes it the active
+// segment. If the disk is full, the log is left unchanged.
 func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 	old := *w
 	err := w.beginSegment(h)
@@ -252,24 +253,26 @@ func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 	return old.file.Close()
 }
 
-// undo goes back to the segment that was written before a new one was begun. ID
-// doesn't name the new one: its rename comes last.
+// undo abandons a new segment and restores the writer to old. This is safe because the ID file,
+// which is replaced last, does not refer to the new segment yet.
 func (w *writer) undo(old *writer) {
 	if w.file != old.file {
 		closeQuietly(w.file)
-		_ = w.d.Remove(join(w.opts.Dir, segmentName(w.head.number))) // it doesn't count: a start removes it too
+		// Ignore errors, because the segment is not live and the next Open also removes it.
+		_ = w.d.Remove(join(w.opts.Dir, segmentName(w.head.number)))
 	}
 	used := w.usedAhead
 	*w = *old
 	w.usedAhead = used
 }
 
-// beginSegment creates the next segment's file, leaving space for the header. The
-// writer goes on behind that.
+// beginSegment creates the file for the next segment and positions the writer at its first batch.
+// It leaves space for the header, which publish writes.
 func (w *writer) beginSegment(h segmentHeader) error {
 	var salt [8]byte
 	w.opts.Rand(salt[:])
-	h.number, h.salt = w.id.newest+1, endian.Uint64(salt[:])
+	h.number = w.id.newest + 1
+	h.salt = endian.Uint64(salt[:])
 	h.incarnation = w.id.incarnation
 	h.cluster = w.id.cluster
 	h.node = w.id.node
@@ -294,8 +297,8 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	w.batchesOffset = h.size()
 	w.end = w.batchesOffset
 	w.allocated = max(w.batchesOffset, allocated)
-	// The header is written last, and its table must not be overwritten until then:
-	// tables are reused.
+	// Clone the header's record table. The writer reuses its table buffers, so the table could
+	// otherwise be overwritten before publish writes the header.
 	w.nextNumber = h.firstBatch
 	w.table = slices.Clone(h.prevTable)
 	w.spareTable = nil
@@ -303,8 +306,8 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	return nil
 }
 
-// create makes the file of a segment: of the zeros that were written ahead, if
-// there are any.
+// create creates a segment file, by renaming the preallocated file if one is available. It also
+// returns the number of preallocated bytes.
 func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 	path := join(w.opts.Dir, name)
 	if w.hasAhead && !w.usedAhead {
@@ -324,14 +327,14 @@ func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 	return f, 0, err
 }
 
-// publish writes the header, which tells that the batches through carried were
-// written here by the open, and makes the segment the newest of the log. When it
-// returns nil, the segment counts, and whatever it replaces doesn't.
+// publish writes the segment header, syncs the file and makes it the newest segment of the log.
+// carried is the number of the last batch that was copied into the segment. Once publish returns
+// nil, the new segment is live and any segment that it replaces is not.
 func (w *writer) publish(carried uint64) error {
 	w.head.lastCarried = carried
 	b := w.head.encode()
 	if int64(len(b)) != w.batchesOffset {
-		assertf("a header of %d bytes, room for %d", len(b), w.batchesOffset)
+		assertf("the segment header has %d bytes, but %d were reserved", len(b), w.batchesOffset)
 	}
 	if _, err := w.file.WriteAt(b, 0); err != nil {
 		return err
@@ -339,17 +342,20 @@ func (w *writer) publish(carried uint64) error {
 	if err := w.file.Sync(); err != nil {
 		return failedSync(err)
 	}
-	return w.nameInID()
+	return w.recordInID()
 }
 
-// nameInID makes the segment, which is synced, the newest of the log.
-func (w *writer) nameInID() error {
+// recordInID updates the ID file to make the active segment the newest segment of the log. The
+// segment file must already be synced.
+func (w *writer) recordInID() error {
 	if err := w.d.SyncDir(w.opts.Dir); err != nil {
 		return failedSync(err)
 	}
 	id := w.id
 	id.newest = w.head.number
-	id.requireVersion(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting}) // a checkpoint's setting had no record
+	// A setting that came from a checkpoint was never written as a record, so its minimum version
+	// has not been checked yet.
+	id.requireVersion(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting})
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
 		return err
 	}

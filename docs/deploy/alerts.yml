@@ -1,6 +1,6 @@
-# Alert rules for Prometheus, for any number of clusters; prometheus.yml shows the labels that they need.
-# critical: updates fail or data is at risk. warning: look at it today.
-# Headings in quotes are those of docs/operations.md. "make e2e SUITE=monitoring" makes each rule fire.
+# Prometheus alerting rules for any number of clusters. See prometheus.yml for the required labels.
+# A critical alert means that updates fail or data is at risk. Handle a warning on the same day.
+# "make e2e SUITE=monitoring" tests that each rule fires.
 groups:
   - name: arakoon-cluster
     rules:
@@ -9,8 +9,8 @@ groups:
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.cluster }} is down, or refuses Prometheus'
-          description: 'Next: arakoon status. If the node answers there, the targets page of Prometheus says why the scrape fails.'
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} is down or cannot be scraped'
+          description: 'Next: run arakoon status. If the node responds, check the Targets page of Prometheus for the scrape error.'
 
       # Also fires when no node of the cluster can be scraped.
       - alert: ArakoonNoMaster
@@ -19,9 +19,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No node of {{ $labels.cluster }} reports a master'
-          description: 'Without a master, updates and consistent reads fail. Next: arakoon status says which nodes are missing.'
+          description: 'Without a master, updates and consistent reads fail. Next: run arakoon status to see which nodes are missing.'
 
-      # One or two voters never have a vote to spare: the second line keeps them silent while all vote.
+      # Clusters of one or two voters tolerate no failure, so the second line also requires a missing vote.
       - alert: ArakoonNoVoteToSpare
         expr: |
           min by (cluster) (arakoon_votes_left <= arakoon_votes_needed
@@ -29,26 +29,26 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.cluster }} has no vote to spare: {{ $value }} left'
-          description: 'One more failure stops updates, if they have not stopped yet. Restart no other node. Next: arakoon member ls'
+          summary: '{{ $labels.cluster }} cannot tolerate another failure (available voters: {{ $value }})'
+          description: 'One more failure stops updates, if they have not already stopped. Do not restart any other node. Next: run arakoon member ls.'
 
       - alert: ArakoonVoterWithoutVote
         expr: arakoon_alarms{name="vote"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.cluster }} runs, but has lost its vote'
-          description: 'Its disk is new, damaged or an older copy. Next: arakoon member ls says what it waits for; see "Replace a failed disk" in docs/operations/membership.md.'
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} is running but has lost its vote'
+          description: 'Its disk is empty, corrupt or restored from an older copy. Next: run arakoon member ls to see its progress. See "Replace a failed disk" in docs/operations/membership.md.'
 
-      # A rolling restart changes the master once per node at most.
+      # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften
         expr: sum by (cluster) (increase(arakoon_master_changes_total[15m])) > 7
         labels: {severity: warning}
         annotations:
           summary: 'The master of {{ $labels.cluster }} has changed {{ $value | printf "%.0f" }} times in 15 minutes'
-          description: 'Usual causes are slow disks, lost packets and a short lease_period. Next: arakoon node status --watch'
+          description: 'Common causes are slow disks, packet loss and a short lease_period. Next: run arakoon node status --watch.'
 
-      # In time, not in instances: nodes are scraped at different moments.
+      # Lag is measured in time instead of instances, because nodes are scraped at different moments.
       - alert: ArakoonFollowerLags
         expr: |
           arakoon_index{kind="applied"} < on (cluster) group_left ()
@@ -57,19 +57,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is more than a minute behind'
-          description: 'Its local reads are stale. Next: arakoon node status --watch shows whether it catches up.'
+          description: 'Its local reads are stale. Next: run arakoon node status --watch to see whether it is catching up.'
 
       - alert: ArakoonMemberChangeStuck
         expr: max by (cluster) (arakoon_membership_changing) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'A change of the members of {{ $labels.cluster }} has not ended within an hour'
-          description: 'Next: arakoon member ls says what it waits for; arakoon member remove NODE takes it back.'
+          summary: 'A membership change in {{ $labels.cluster }} has not completed within an hour'
+          description: 'Next: run arakoon member ls to see why it is blocked. To cancel it, run arakoon member remove NODE.'
 
   - name: arakoon-node
     rules:
-      # The first line is about syncs that have ended, the second about work that has not.
+      # The first line detects slow fsyncs that completed. The second detects disk jobs that are stuck.
       - alert: ArakoonDiskSlow
         expr: |
           rate(arakoon_log_fsync_duration_seconds_sum[2m]) / rate(arakoon_log_fsync_duration_seconds_count[2m]) > 0.25
@@ -77,8 +77,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} is slow or hangs'
-          description: 'Syncs take more than 250 ms on average, or do not end. Next: arakoon node health {{ $labels.node }}, and iostat -x and dmesg on its machine.'
+          summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} is slow or stalled'
+          description: 'Log syncs take more than 250 ms on average, or a disk operation is stuck. Next: run arakoon node health {{ $labels.node }}, and check iostat -x and dmesg on its machine.'
 
       - alert: ArakoonDiskNearlyFull
         expr: arakoon_disk_free_bytes / arakoon_disk_size_bytes < 0.2
@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} has {{ $value | humanizePercentage }} free'
-          description: 'Next: arakoon node status {{ $labels.node }}; see "Full disk" in docs/operations/recovery.md.'
+          description: 'Next: run arakoon node status {{ $labels.node }}. See "Full disk" in docs/operations/recovery.md.'
 
       - alert: ArakoonDiskFull
         expr: max without (name) (arakoon_alarms{name=~"disk_low|disk_full"}) == 1
@@ -94,17 +94,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes'
-          description: 'As master it refuses updates that need room. Next: df -h and df -i on its machine; see "Full disk" in docs/operations/recovery.md.'
+          description: 'While it is master, it refuses updates that need space. Next: run df -h and df -i on its machine. See "Full disk" in docs/operations/recovery.md.'
 
       - alert: ArakoonFileLost
         expr: arakoon_alarms{name="lost_file"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A file was removed or moved from under {{ $labels.node }} of {{ $labels.cluster }}'
-          description: 'What it writes is lost when it stops, so do not restart it yet. Next: arakoon node health {{ $labels.node }} names the file.'
+          summary: 'A data file of {{ $labels.node }} of {{ $labels.cluster }} was removed or moved while in use'
+          description: 'Data written to that file is lost when the node stops, so do not restart it yet. Next: run arakoon node health {{ $labels.node }} to identify the file.'
 
-      # A damaged page was read; the log is damaged or can't be compressed or cut; the digests differ, or did.
+      # Fires if a corrupt page was read, if the log is corrupt or cannot be compressed or truncated,
+      # or if the node's digest differs or recently differed from those of the other nodes.
       - alert: ArakoonDataDamaged
         expr: |
           arakoon_store_failed_reads_total > 0
@@ -113,8 +114,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The data of {{ $labels.node }} of {{ $labels.cluster }} is damaged, or differed from that of the others'
-          description: 'Suspect its disk and its memory. Next: arakoon node status {{ $labels.node }}; see "Damaged store or log" in docs/operations/recovery.md.'
+          summary: 'The data of {{ $labels.node }} of {{ $labels.cluster }} is corrupt or has diverged from the other nodes'
+          description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon node status {{ $labels.node }}. See "Damaged store or log" in docs/operations/recovery.md.'
 
       - alert: ArakoonCertificate
         expr: arakoon_certificate_days_left and ignoring (name) arakoon_alarms{name="certificate"} == 1
@@ -122,7 +123,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The certificate of {{ $labels.node }} of {{ $labels.cluster }} expires soon ({{ $value | printf "%.0f" }} days left), or TLS with a peer fails'
-          description: 'Next: arakoon status says which; arakoon tls renew makes new ones. See "Rotate certificates" in docs/operations/security.md.'
+          description: 'Next: run arakoon status for details, and arakoon tls renew to renew the certificates. See "Rotate certificates" in docs/operations/security.md.'
 
       - alert: ArakoonFileDescriptors
         expr: process_open_fds{job=~"arakoon.*"} / process_max_fds > 0.8
@@ -130,4 +131,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of its file descriptors'
-          description: 'Next: ss -tnp on its machine shows which clients hold them; raise LimitNOFILE or ulimit -n.'
+          description: 'Next: run ss -tnp on its machine to see which clients are connected, and raise LimitNOFILE or ulimit -n.'

@@ -1,4 +1,5 @@
-# Three nodes under TLS. docs/getting-started/install.md has the commands, and makes the Secret.
+# A three-node cluster with TLS. See docs/getting-started/install.md for the commands that create
+# the Secret and apply this manifest.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -6,8 +7,8 @@ metadata:
   labels:
     pod-security.kubernetes.io/enforce: restricted
 ---
-# Gives each pod its name, for peers and for clients. A node is ready only once it has
-# found the others, so the names must not wait for that.
+# This headless Service gives each pod a DNS name for peers and clients. The names are published
+# before the pods are ready, because a node becomes ready only after it has reached its peers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,8 +24,8 @@ spec:
     - {name: messaging, port: 4010}
     - {name: admin, port: 4020}
 ---
-# The status page of any node that is ready. The client port can't be behind one address:
-# a client chooses the master itself, and compares each node's certificate with its name.
+# This Service exposes the status page of any ready node. The client port cannot be load-balanced,
+# because clients locate the master themselves and verify each node's name in its certificate.
 apiVersion: v1
 kind: Service
 metadata:
@@ -36,7 +37,7 @@ spec:
   ports:
     - {name: admin, port: 4020}
 ---
-# A pod runs the node that has its host name. A node reads this file when it starts.
+# Each pod runs the node whose name matches its host name. Nodes read this file only at startup.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -50,7 +51,7 @@ data:
     tls_ca_cert = /etc/arakoon-tls/ca.crt
     tls_service = true
     tls_service_validate_peer = true
-    # Not in the Secret: a command in a pod shows a node's certificate instead.
+    # These files are not in the Secret, so commands run in a pod use a node's certificate instead.
     tls_cert = /etc/arakoon-tls/admin.crt
     tls_key = /etc/arakoon-tls/admin.key
 
@@ -97,8 +98,9 @@ metadata:
   namespace: arakoon
 spec:
   serviceName: nodes
-  replicas: 3 # another number changes no members: that takes the file above, and arakoon member
-  podManagementPolicy: Parallel # no node is ready alone
+  # Scaling alone does not change the membership. Also edit the ConfigMap and run "arakoon member".
+  replicas: 3
+  podManagementPolicy: Parallel # a node cannot become ready without its peers
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -110,7 +112,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30 # a clean stop takes 7 s at most
+      terminationGracePeriodSeconds: 30 # a clean shutdown takes at most 7 s
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -128,7 +130,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: arakoon
-          image: registry.example.org/arakoon:VERSION # where you have pushed the release's image
+          image: registry.example.org/arakoon:VERSION # replace with the image in your registry
           args: [server]
           env:
             - {name: ARAKOON_CONFIG, value: /etc/arakoon/arakoon.ini}
@@ -151,8 +153,9 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 3
-          # store_cache (512 MiB), 640 MiB besides, and some room; with less a node shrinks its cache.
-          # No limit of processor time: a master that is throttled keeps every client waiting.
+          # The memory covers store_cache (512 MiB), 640 MiB of overhead, and some headroom. With
+          # less memory, a node shrinks its cache. There is no CPU limit, because throttling the
+          # master would delay every client.
           resources:
             requests: {cpu: 500m, memory: 1536Mi}
             limits: {memory: 1536Mi}
@@ -161,7 +164,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          volumeMounts: # without subPath, or renewed certificates would never arrive
+          volumeMounts: # avoid subPath, which prevents renewed certificates from being updated
             - {name: data, mountPath: /var/lib/arakoon}
             - {name: config, mountPath: /etc/arakoon, readOnly: true}
             - {name: tls, mountPath: /etc/arakoon-tls, readOnly: true}

@@ -1,6 +1,6 @@
-# An example for Prometheus. alerts.yml and dashboard.json need three things of it: a job whose
-# name begins with "arakoon", and the labels cluster and node on every target.
-# Each node needs admin_port and admin_ip in its section.
+# An example Prometheus configuration. alerts.yml and dashboard.json require a job name that starts
+# with "arakoon", and the labels cluster and node on every target.
+# Set admin_port and admin_ip in each node's section of the Arakoon configuration file.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -8,16 +8,17 @@ global:
 rule_files:
   - alerts.yml
 
-# One job per cluster, since each has a CA of its own.
+# Use one job per cluster, because each cluster has its own CA.
 scrape_configs:
   - job_name: arakoon-ricky
-    scheme: https # for a cluster in clear text, leave out this and tls_config
+    scheme: https # for a cluster without TLS, remove this line and tls_config
     tls_config:
       ca_file: /etc/prometheus/ricky/ca.crt
-      # From "arakoon tls issue prometheus". It needs no role.
+      # Create these files with "arakoon tls issue prometheus". The user needs no role.
       cert_file: /etc/prometheus/ricky/prometheus.crt
       key_file: /etc/prometheus/ricky/prometheus.key
-    # Or a token instead of the certificate. A node with a new disk refuses it until it has the data.
+    # Alternatively, authenticate with a token instead of a certificate. A node with an empty disk
+    # rejects the token until it has caught up.
     # authorization: {credentials_file: /etc/prometheus/ricky/token}
     static_configs:
       - {targets: ["192.168.1.10:4020"], labels: {cluster: ricky, node: arakoon_0}}

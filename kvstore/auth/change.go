@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Apply returns the policy after a change that caller asks for. If that fails it returns p and a
-// *command.Error: CodeDenied, CodeNotFound or CodeBadInput, with a sentence.
+// Apply returns the policy that results when caller makes the given change. If the change fails, it
+// returns p and a *command.Error with CodeDenied, CodeNotFound or CodeBadInput.
 func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error) {
 	if err := p.CheckUpdate(caller, change); err != nil {
 		return p, err
@@ -23,7 +23,7 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 		return p, badInput("%s is the last admin on all keys: grant that role to another user first", change.Subject())
 	}
 	if n := next.Size(); n > MaxBytes {
-		return p, badInput("users, roles and tokens would take %d bytes, at most %d are allowed: remove some first", n, MaxBytes)
+		return p, badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first", n, MaxBytes)
 	}
 	return next, nil
 }
@@ -32,7 +32,7 @@ func badInput(format string, args ...any) error {
 	return command.Errorf(command.CodeBadInput, format, args...)
 }
 
-// with returns a policy that has u under the name; with a nil u, nobody.
+// with returns a copy of p in which the named user is set to u, or removed if u is nil.
 func (p *Policy) with(name string, u *user) *Policy {
 	users := slices.Clone(p.all())
 	i, found := p.search(name)
@@ -45,11 +45,12 @@ func (p *Policy) with(name string, u *user) *Policy {
 	return &Policy{users}
 }
 
-// changedUser returns the subject of a change as it is afterwards; nil if it is removed.
+// changedUser returns the affected user as it will be after the change, or nil if the change
+// removes the user.
 func (p *Policy) changedUser(caller string, change command.UserChange) (*user, error) {
 	u := p.find(change.Subject())
 	if _, adds := change.(command.AddUser); u == nil && !adds {
-		return nil, command.Errorf(command.CodeNotFound, "%s is no user", shown(change.Subject()))
+		return nil, command.Errorf(command.CodeNotFound, "%s is not a known user", displayName(change.Subject()))
 	}
 	switch change := change.(type) {
 	case command.AddUser:
@@ -77,9 +78,9 @@ func (p *Policy) addedUser(caller, name string) (*user, error) {
 	case !p.Open():
 		return newUser(name, "", nil), nil
 	case caller == command.Anonymous:
-		return nil, badInput("the first user becomes the admin, and this client has no identity: it needs a client certificate first")
+		return nil, badInput("the first user becomes the admin, but this client is not authenticated: connect with a client certificate")
 	case caller != name:
-		return nil, badInput("the first user must be the caller's own name, %s, or the caller would lock itself out: add that user first", shown(caller))
+		return nil, badInput("the first user must be the caller, %s, who would otherwise be locked out: add that user first", displayName(caller))
 	default:
 		return newUser(name, "", []command.Grant{{Role: command.RoleAdmin}}), nil
 	}
@@ -100,15 +101,15 @@ func (u *user) withGrant(g command.Grant) (*user, error) {
 
 func byPrefix(a, b command.Grant) int { return strings.Compare(a.Prefix, b.Prefix) }
 
-// checkGrant returns an error unless the user with the name may have g.
+// checkGrant returns an error if g is invalid or cannot be granted to the named user.
 func checkGrant(name string, g command.Grant) error {
 	switch {
 	case !g.Role.Valid():
-		return badInput("there is no %v: choose read, write or admin", g.Role)
+		return badInput("unknown %v: choose read, write or admin", g.Role)
 	case len(g.Prefix) > command.MaxGrantBytes:
-		return badInput("a prefix of %d bytes, at most %d are allowed: choose a shorter one", len(g.Prefix), command.MaxGrantBytes)
+		return badInput("the prefix has %d bytes, but at most %d are allowed: choose a shorter prefix", len(g.Prefix), command.MaxGrantBytes)
 	case g.Role == command.RoleAdmin && name == command.Anonymous:
-		return badInput("%s stands for every client without identity, and can't be an admin: grant it read or write", name)
+		return badInput("%s represents all unauthenticated clients and cannot be an admin: grant it read or write", name)
 	default:
 		return nil
 	}
@@ -127,20 +128,20 @@ func (p *Policy) withToken(u *user, hash string) (*user, error) {
 		return nil, err
 	}
 	if hash != "" && slices.ContainsFunc(p.all(), func(other *user) bool { return other != u && other.tokenHash == hash }) {
-		return nil, badInput("another user has this token: make a new one")
+		return nil, badInput("another user has this token: generate a new token")
 	}
 	return newUser(u.name, hash, u.grants), nil
 }
 
-// checkToken returns an error unless the user with the name may have a token with this hash.
+// checkToken returns an error if hash is invalid or the named user cannot have a token.
 func checkToken(name, hash string) error {
 	switch {
 	case hash == "":
 		return nil
 	case len(hash) != command.TokenHashBytes:
-		return badInput("a token's hash of %d bytes: send its SHA-256, which has %d", len(hash), command.TokenHashBytes)
+		return badInput("the token hash has %d bytes: send the token's SHA-256 hash, which has %d bytes", len(hash), command.TokenHashBytes)
 	case name == command.Anonymous:
-		return badInput("%s stands for every client without identity, and can't have a token: add a user for it", name)
+		return badInput("%s represents all unauthenticated clients and cannot have a token: add a separate user for the token", name)
 	default:
 		return nil
 	}

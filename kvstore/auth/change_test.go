@@ -27,9 +27,9 @@ func refuses(t *testing.T, p *Policy, caller string, c command.UserChange, want 
 }
 
 func TestApply_TheFirstUserIsTheCallerAndAnAdmin(t *testing.T) {
-	refuses(t, nil, "root", command.AddUser{Name: "alice"}, "bad input: the first user must be the caller's own name, root,")
-	refuses(t, nil, command.Anonymous, command.AddUser{Name: command.Anonymous}, "it needs a client certificate first")
-	refuses(t, nil, "root", command.GrantRole{User: "root", Grant: allAdmin}, "not found: root is no user")
+	refuses(t, nil, "root", command.AddUser{Name: "alice"}, "bad input: the first user must be the caller, root,")
+	refuses(t, nil, command.Anonymous, command.AddUser{Name: command.Anonymous}, "connect with a client certificate")
+	refuses(t, nil, "root", command.GrantRole{User: "root", Grant: allAdmin}, "not found: root is not a known user")
 	p := after(t, nil, command.AddUser{Name: "root"}, command.AddUser{Name: "root"})
 	require.False(t, p.Open())
 	require.Equal(t, []command.User{{Name: "root", Grants: []command.Grant{allAdmin}}}, p.Users("root"))
@@ -48,15 +48,15 @@ func TestApply_TheLastAdminStays(t *testing.T) {
 func TestApply_Refusals(t *testing.T) {
 	p := after(t, withAlice(t, grant(command.RoleWrite, "a")), command.AddUser{Name: command.Anonymous}, command.SetToken{User: "alice", Hash: hash})
 	for want, c := range map[string]command.UserChange{
-		`bad input: "" is no user name`:                         command.AddUser{},
-		"not found: bob is no user":                             command.RemoveUser{Name: "bob"},
-		`not found: alice was not granted the role read on "a"`: command.RevokeRole{User: "alice", Grant: grant(command.RoleRead, "a")},
-		"bad input: there is no role 4":                         command.GrantRole{User: "alice", Grant: grant(4, "a")},
-		"bad input: a prefix of 1025 bytes, at most 1024":       command.GrantRole{User: "alice", Grant: grant(command.RoleRead, strings.Repeat("p", 1025))},
-		"every client without identity, and can't be an admin":  command.GrantRole{User: command.Anonymous, Grant: grant(command.RoleAdmin, "a")},
-		"every client without identity, and can't have a token": command.SetToken{User: command.Anonymous, Hash: make([]byte, len(hash))},
-		"bad input: a token's hash of 31 bytes":                 command.SetToken{User: "root", Hash: hash[1:]},
-		"bad input: another user has this token":                command.SetToken{User: "root", Hash: hash},
+		`bad input: "" is not a valid user name`:                 command.AddUser{},
+		"not found: bob is not a known user":                     command.RemoveUser{Name: "bob"},
+		`not found: alice was not granted the role read on "a"`:  command.RevokeRole{User: "alice", Grant: grant(command.RoleRead, "a")},
+		"bad input: unknown role 4":                              command.GrantRole{User: "alice", Grant: grant(4, "a")},
+		"bad input: the prefix has 1025 bytes, but at most 1024": command.GrantRole{User: "alice", Grant: grant(command.RoleRead, strings.Repeat("p", 1025))},
+		"all unauthenticated clients and cannot be an admin":     command.GrantRole{User: command.Anonymous, Grant: grant(command.RoleAdmin, "a")},
+		"all unauthenticated clients and cannot have a token":    command.SetToken{User: command.Anonymous, Hash: make([]byte, len(hash))},
+		"bad input: the token hash has 31 bytes":                 command.SetToken{User: "root", Hash: hash[1:]},
+		"bad input: another user has this token":                 command.SetToken{User: "root", Hash: hash},
 	} {
 		refuses(t, p, "root", c, want)
 	}
@@ -81,7 +81,7 @@ func TestApply_TheSizeIsBounded(t *testing.T) {
 		prefix := fmt.Sprintf("%0*d", min(1000, MaxBytes-p.Size()-grantHeader), i)
 		p = after(t, p, command.GrantRole{User: "alice", Grant: grant(command.RoleRead, prefix)})
 	}
-	refuses(t, p, "root", command.AddUser{Name: "b"}, "would take 57351 bytes, at most 57344 are allowed")
+	refuses(t, p, "root", command.AddUser{Name: "b"}, "would take 57351 bytes, but at most 57344 are allowed")
 	require.Len(t, p.Encode(), MaxBytes)
 	_, err := Decode(p.Encode())
 	require.NoError(t, err)

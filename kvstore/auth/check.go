@@ -7,8 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// CheckUpdate returns nil if user may execute u, else a *command.Error with CodeDenied that names
-// the first role that is missing. The name in an UpdateAs is ignored.
+// CheckUpdate returns nil if user may execute u. Otherwise it returns a *command.Error with
+// CodeDenied that names the first missing role. If u is an UpdateAs, the user name in it is
+// ignored.
 func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	if p.Open() {
 		return nil
@@ -17,7 +18,7 @@ func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	return c.denial(c.update(u))
 }
 
-// CheckQuery is CheckUpdate for a query.
+// CheckQuery is like CheckUpdate, but checks a query.
 func (p *Policy) CheckQuery(user string, q command.Query) error {
 	if p.Open() {
 		return nil
@@ -26,7 +27,8 @@ func (p *Policy) CheckQuery(user string, q command.Query) error {
 	return c.denial(c.query(q))
 }
 
-// Require is CheckUpdate for anything else that needs a role on a prefix, such as a backup.
+// Require returns nil if user has the role g.Role on g.Prefix, and a *command.Error with CodeDenied
+// otherwise. It authorizes operations that are not commands, such as taking a backup.
 func (p *Policy) Require(user string, g command.Grant) error {
 	if p.Open() {
 		return nil
@@ -35,7 +37,7 @@ func (p *Policy) Require(user string, g command.Grant) error {
 	return c.denial(c.prefix(g.Role, g.Prefix))
 }
 
-// RequireRange is Require for the keys within bounds.
+// RequireRange is like Require, but checks the role on all keys between first and last.
 func (p *Policy) RequireRange(user string, role command.Role, first, last command.Bound) error {
 	if p.Open() {
 		return nil
@@ -44,21 +46,21 @@ func (p *Policy) RequireRange(user string, role command.Role, first, last comman
 	return c.denial(c.between(role, first, last))
 }
 
-// caller is the client whose command is checked. Its methods return the role that it lacks and on
-// what, in words; "" if it lacks none.
+// caller is the client whose command is being authorized. Its check methods return a description of
+// the missing permission, such as `write on "a/"`, or the empty string if the command is allowed.
 type caller struct {
 	name string
-	user *user // nil: it is no user
+	user *user // nil if the name is not a known user
 }
 
-// denial returns the error for what is missing. A caller that is no user is denied even a
-// command that needs no role.
+// denial returns the error for the missing permission, or nil if the command is allowed. An unknown
+// user is denied even if the command requires no role.
 func (c caller) denial(missing string) error {
 	switch {
 	case c.user == nil && missing == "":
-		return command.Errorf(command.CodeDenied, "%s is no user, and has no role", shown(c.name))
+		return command.Errorf(command.CodeDenied, "%s is not a known user and has no role", displayName(c.name))
 	case c.user == nil:
-		return command.Errorf(command.CodeDenied, "%s is no user, and lacks the role %s", shown(c.name), missing)
+		return command.Errorf(command.CodeDenied, "%s is not a known user and lacks the role %s", displayName(c.name), missing)
 	case missing != "":
 		return command.Errorf(command.CodeDenied, "%s lacks the role %s", c.name, missing)
 	default:
@@ -66,8 +68,9 @@ func (c caller) denial(missing string) error {
 	}
 }
 
-// shown returns a name for a message: quoted and cut unless a user may have it.
-func shown(name string) string {
+// displayName formats a user name for an error message. A name that is not valid is quoted and
+// truncated.
+func displayName(name string) string {
 	if command.CheckUserName(name) != nil {
 		return command.QuoteShort(name)
 	}
@@ -98,7 +101,8 @@ func (c caller) update(u command.Update) (missing string) {
 		return c.sequence(u.Updates)
 	case command.UserFunction:
 		return c.prefix(command.RoleWrite, "")
-	case command.Nop, command.MVCCUpdate: // the store looks into the latter
+	case command.Nop, command.MVCCUpdate:
+		// Nop accesses no keys, and the store authorizes an MVCCUpdate itself.
 		return ""
 	case command.EnableFeature:
 		return c.prefix(command.RoleAdmin, "")
@@ -193,8 +197,8 @@ func (c caller) readKeys(keys []string) (missing string) {
 	return missing
 }
 
-// between allows a range in which no key can be, and one that ends before the first key behind
-// the prefix that covers its lowest key.
+// between checks the role on a key range. The range is allowed if it cannot contain any key, or if
+// it lies entirely within the granted prefix that covers its lowest key.
 func (c caller) between(role command.Role, first, last command.Bound) (missing string) {
 	lowest := lowestKey(first)
 	if !last.AdmitsAsUpper(lowest) {
@@ -211,7 +215,7 @@ func (c caller) between(role command.Role, first, last command.Bound) (missing s
 	return fmt.Sprintf("%v on the range from %s to %s", role, cmp.Or(boundKey(first), "the first key"), cmp.Or(boundKey(last), "the last key"))
 }
 
-// lowestKey returns the lowest key that a lower bound admits.
+// lowestKey returns the smallest key that satisfies the lower bound b.
 func lowestKey(b command.Bound) (key string) {
 	if b.Some {
 		key = b.Key
@@ -222,7 +226,7 @@ func lowestKey(b command.Bound) (key string) {
 	return key
 }
 
-// boundKey quotes the key of a bound; "" if that is open.
+// boundKey returns the quoted key of b, or the empty string if b is unbounded.
 func boundKey(b command.Bound) string {
 	if !b.Some {
 		return ""

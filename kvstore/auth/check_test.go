@@ -74,7 +74,7 @@ func TestCheck_EachCommandNeedsItsRole(t *testing.T) {
 					}
 					require.NoError(t, check(p, "root", asked))
 					require.NoError(t, check(nil, "bob", asked))
-					require.ErrorContains(t, check(p, "bob", asked), "denied: bob is no user")
+					require.ErrorContains(t, check(p, "bob", asked), "denied: bob is not a known user")
 				}
 			}
 		}
@@ -97,11 +97,11 @@ func TestCheck_Sentences(t *testing.T) {
 		{"alice", command.SetToken{User: "root"}, "alice lacks the role admin on all keys"},
 		{"alice", command.Range{First: command.Open(), Last: command.Open()}, "alice lacks the role read on all keys"},
 		{"alice", command.Range{First: command.Including("a/"), Last: command.Open()}, `alice lacks the role read on the range from "a/" to the last key`},
-		{"bob", command.Get{Key: "k"}, `bob is no user, and lacks the role read on "k"`},
-		{"bob", command.Nop{}, "bob is no user, and has no role"},
-		{"bob", sequence(), "bob is no user, and has no role"},
-		{"bob", command.SetToken{User: "bob"}, "bob is no user, and has no role"},
-		{"b\n", command.ListUsers{}, `"b\n" is no user, and has no role`},
+		{"bob", command.Get{Key: "k"}, `bob is not a known user and lacks the role read on "k"`},
+		{"bob", command.Nop{}, "bob is not a known user and has no role"},
+		{"bob", sequence(), "bob is not a known user and has no role"},
+		{"bob", command.SetToken{User: "bob"}, "bob is not a known user and has no role"},
+		{"b\n", command.ListUsers{}, `"b\n" is not a known user and has no role`},
 	} {
 		require.Equal(t, &command.Error{Code: command.CodeDenied, Message: c.want}, check(p, c.user, c.asked))
 	}

@@ -10,8 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The encoding of a policy, little-endian. That of an open cluster is empty. There is one
-// encoding of every policy: what Decode accepts, Encode writes again.
+// A policy is encoded as follows, with little-endian numbers. A policy without users has an empty
+// encoding. The encoding is canonical: for any input that Decode accepts, Encode reproduces the
+// same bytes.
 //
 //	policy := version u8 (1), users to the end
 //	user   := name, token hash, count u16, grants
@@ -23,13 +24,14 @@ const (
 	grantHeader     = 1 + 2
 )
 
-// MaxBytes is the largest encoding. It must fit the manifest of a snapshot.
+// MaxBytes is the maximum size of an encoded policy. The limit ensures that the policy fits in a
+// snapshot manifest.
 const MaxBytes = 56 << 10
 
-// ErrMalformed is wrapped by every error of Decode.
-var ErrMalformed = errors.New("access: malformed policy")
+// ErrMalformed is wrapped by every error that Decode returns.
+var ErrMalformed = errors.New("auth: malformed policy")
 
-// Size returns the length of the encoding in bytes.
+// Size returns the size of the encoded policy in bytes.
 func (p *Policy) Size() int {
 	if p.Open() {
 		return 0
@@ -44,7 +46,8 @@ func (p *Policy) Size() int {
 	return size
 }
 
-// Encode returns the encoding, which holds the hashes of tokens; nil for an open cluster.
+// Encode returns the encoded policy, which includes the token hashes. It returns nil if there are
+// no users.
 func (p *Policy) Encode() []byte {
 	if p.Open() {
 		return nil
@@ -64,29 +67,30 @@ func appendString(b []byte, s string) []byte {
 	return append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
-// Decode reads what Encode wrote, and keeps nothing of b.
+// Decode decodes the output of Encode. It returns a nil Policy if b is empty. The result does not
+// retain b.
 func Decode(b []byte) (*Policy, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
 	if len(b) > MaxBytes || b[0] != encodingVersion {
-		return nil, fmt.Errorf("%w: version %d, %d bytes", ErrMalformed, b[0], len(b))
+		return nil, fmt.Errorf("%w: unsupported version %d or size %d", ErrMalformed, b[0], len(b))
 	}
 	p := &Policy{}
 	for r := (le.Reader{Rest: b[1:]}); len(r.Rest) > 0; {
 		u := decodeUser(&r)
 		if n := len(p.users); u == nil || n > 0 && p.users[n-1].name >= u.name {
-			return nil, fmt.Errorf("%w: user number %d", ErrMalformed, n+1)
+			return nil, fmt.Errorf("%w: user %d is invalid or out of order", ErrMalformed, n+1)
 		}
 		p.users = append(p.users, u)
 	}
 	if !slices.ContainsFunc(p.users, (*user).isClusterAdmin) {
-		return nil, fmt.Errorf("%w: no admin on all keys", ErrMalformed)
+		return nil, fmt.Errorf("%w: no user is an admin on all keys", ErrMalformed)
 	}
 	return p, nil
 }
 
-// decodeUser returns nil for bytes that are no user.
+// decodeUser decodes one user from r. It returns nil if the input is invalid.
 func decodeUser(r *le.Reader) *user {
 	name, hash := r.Text(), r.Text()
 	var grants []command.Grant

@@ -1,23 +1,26 @@
-// Package auth decides what each user may do. A [Policy] is the users of a cluster with their
-// roles and tokens. It is part of the store's state, and changes by updates in the log only, so
-// all nodes have the same one after the same instance.
+// Package auth implements role-based access control. A [Policy] holds the users of a cluster with
+// their roles and tokens. It is part of the replicated state and changes only through updates in
+// the log, so all nodes have the same policy after applying the same instance.
 //
-// # The rules
+// # Rules
 //
-//   - A cluster without users is open: everything is allowed to everybody.
-//   - Otherwise a caller that is no user is denied everything. A client without identity is the
-//     user command.Anonymous, if that was added.
-//   - A command needs its role on every key that it may touch, whatever is stored. Otherwise all
-//     of it is denied. A range must lie within one granted prefix.
-//   - Queries and assertions need read, other updates write. Counting keys needs read on all keys,
-//     a user function write on all keys.
-//   - Granting and revoking need admin on the prefix. Adding and removing users, and setting the
-//     token of another user, need admin on all keys.
-//   - The first user must be the caller, and becomes admin on all keys. There is always such an
-//     admin from then on, so a cluster never becomes open again.
+//   - A cluster without users is open: every client may do everything.
+//   - Otherwise, a caller that is not a known user is denied everything. An unauthenticated client
+//     acts as the user command.Anonymous, if that user has been added.
+//   - A command requires a role on every key that it could access, regardless of which keys exist.
+//     Otherwise the whole command is denied. A range must lie within a single granted prefix.
+//   - Queries and assertions require the read role, and other updates require the write role.
+//     Counting keys requires read on all keys, and calling a user function requires write on all
+//     keys.
+//   - Granting and revoking a role require admin on the prefix. Adding or removing a user, and
+//     setting another user's token, require admin on all keys.
+//   - The first user must be the caller, and becomes an admin on all keys. From then on there is
+//     always at least one such admin, so a cluster never becomes open again.
 //
 // # Reading order
 //
-// policy.go (users and their roles), check.go (what a command needs), change.go (changes of
-// users), codec.go.
+//	policy.go  users and their roles
+//	check.go   the roles that each command requires
+//	change.go  changes to users
+//	codec.go   the encoding of a policy
 package auth

@@ -7,19 +7,22 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Policy is the users of a cluster. It never changes, so any goroutine may use it. The nil
-// *Policy is that of an open cluster, and has all methods.
+// Policy holds the users of a cluster with their roles and tokens. It is immutable and safe for
+// concurrent use. A nil *Policy is valid and represents an open cluster, which has no users and
+// allows everything.
 type Policy struct {
-	users []*user // ascending by name; never empty
+	users []*user // sorted by name, never empty
 }
 
-// user never changes: policies share it.
+// user holds the token hash and the grants of one user. It is immutable, because successive
+// policies share it.
 type user struct {
 	name      string
-	tokenHash string          // empty: it has no token
-	grants    []command.Grant // ascending by prefix, one per prefix
-	// widest has, per role, the prefixes with that role or a higher one that lie inside no other,
-	// ascending. They are disjoint, so one binary search finds the one that covers a key.
+	tokenHash string          // empty if the user has no token
+	grants    []command.Grant // sorted by prefix, with at most one grant per prefix
+	// widest lists, for each role, the sorted prefixes on which the user has at least that role,
+	// omitting any prefix that is covered by a shorter one. The prefixes are disjoint, so a single
+	// binary search finds the prefix that covers a key.
 	widest [command.RoleAdmin + 1][]string
 }
 
@@ -35,7 +38,8 @@ func newUser(name, tokenHash string, grants []command.Grant) *user {
 	return u
 }
 
-// covering returns the shortest prefix of key on which u has the role. A nil user has none.
+// covering returns the shortest prefix of key on which u has the given role. A nil user has no
+// roles.
 func (u *user) covering(role command.Role, key string) (prefix string, found bool) {
 	if u == nil || !role.Valid() {
 		return "", false
@@ -51,19 +55,19 @@ func (u *user) covering(role command.Role, key string) (prefix string, found boo
 	return w[i], true
 }
 
-// has reports whether u has the role on key, and so on all keys that begin with it.
+// has reports whether u has the given role on key, and therefore on all keys that start with key.
 func (u *user) has(role command.Role, key string) bool {
 	_, found := u.covering(role, key)
 	return found
 }
 
-// isClusterAdmin reports whether u is admin on all keys.
+// isClusterAdmin reports whether u has the admin role on all keys.
 func (u *user) isClusterAdmin() bool { return u.has(command.RoleAdmin, "") }
 
-// Open reports whether there are no users, so that everything is allowed to everybody.
+// Open reports whether the policy has no users, in which case every client may do everything.
 func (p *Policy) Open() bool { return p == nil }
 
-// all returns the users, ascending by name.
+// all returns the users, sorted by name.
 func (p *Policy) all() []*user {
 	if p == nil {
 		return nil
@@ -71,12 +75,13 @@ func (p *Policy) all() []*user {
 	return p.users
 }
 
-// search returns the index that the name has in p.all(), or would have.
+// search returns the index of the named user in p.all(), or the index at which the user would be
+// inserted.
 func (p *Policy) search(name string) (i int, found bool) {
 	return slices.BinarySearchFunc(p.all(), name, func(u *user, name string) int { return strings.Compare(u.name, name) })
 }
 
-// find returns the user with a name, or nil.
+// find returns the named user, or nil if there is no such user.
 func (p *Policy) find(name string) *user {
 	if i, found := p.search(name); found {
 		return p.users[i]
@@ -84,7 +89,8 @@ func (p *Policy) find(name string) *user {
 	return nil
 }
 
-// UserOfToken returns the user whose token has this SHA-256.
+// UserOfToken returns the name of the user whose token has the given SHA-256 hash, and reports
+// whether there is such a user.
 func (p *Policy) UserOfToken(hash [command.TokenHashBytes]byte) (string, bool) {
 	for _, u := range p.all() {
 		if u.tokenHash == string(hash[:]) {
@@ -94,8 +100,9 @@ func (p *Policy) UserOfToken(hash [command.TokenHashBytes]byte) (string, bool) {
 	return "", false
 }
 
-// Users returns what caller may see of the users, ascending by name. An admin on all keys sees
-// everything. Others see themselves, and of other users only the grants that they may revoke.
+// Users returns the users that are visible to caller, sorted by name. An admin on all keys sees
+// everything. Other callers see themselves, and only those grants of other users that they may
+// revoke.
 func (p *Policy) Users(caller string) []command.User {
 	viewer := p.find(caller)
 	var seen []command.User

@@ -8,27 +8,31 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Store is a node's store as a Watcher sees it.
+// Store is the interface through which a Watcher reads the node's store.
 type Store interface {
-	// History returns the store's newest history.
+	// History returns the store's most recent changes.
 	History() *History
-	// View returns the newest published view, which the Watcher releases.
+	// View returns the most recently published view. The Watcher releases it.
 	View() (View, error)
-	// Reserve is called with the size of each entry before it is read; false ends the read.
+	// Reserve is called with the size of each entry before the entry is read. Returning false
+	// aborts the read.
 	Reserve(bytes int) bool
 }
 
-// View is the state after one instance; a *kvstore.View is one.
+// View is an immutable snapshot of the store after one instance. It is implemented by
+// *kvstore.View.
 type View interface {
 	Applied() core.Instance
 	AscendWhile(first, last command.Bound, reserve func(bytes int) bool, fn func(key string, value []byte) bool) error
 	Release()
 }
 
-// content says how much of the content a client has.
+// content tracks the progress of sending the current contents of the watched prefix to the client.
 type content struct {
-	phase   contentPhase
-	lastKey string // with contentBegun: the client's copy is exact up to this key
+	phase contentPhase
+	// lastKey is the last key that was sent in phase contentBegun. The client's copy is exact up to
+	// and including this key.
+	lastKey string
 }
 
 type contentPhase uint8
@@ -39,28 +43,31 @@ const (
 	contentBegun
 )
 
-// nextWithContent is Next for a client that lacks content. Each piece is read from the newest view: one
-// view for all of them would let a slow client pin the store's pages. So what the client has is first
-// brought up to that view.
+// nextWithContent implements Next for a client that still needs the contents of the prefix. Each
+// page of the contents is read from the newest view, because holding one view throughout would let
+// a slow client pin the store's pages. The keys that were already sent are therefore first brought
+// up to date with that view.
 func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, more bool, err error) {
 	view, err := store.View()
 	if err != nil {
 		return nil, false, err
 	}
 	defer view.Release()
-	// taken after the view, the history reaches it
+	// Load the history after the view, so that it includes every instance in the view.
 	h := store.History()
 	at := view.Applied()
-	if w.lost(h, at) {
+	if w.missesChanges(h, at) {
 		w.content = content{phase: contentDue}
 		w.next = position{}
 	}
-	if at < w.told || at > h.Through || w.content.phase == contentSent {
-		return nil, false, nil // the content would go back behind the client's place, or the state is being replaced
+	if at < w.sentThrough || at > h.Through || w.content.phase == contentSent {
+		// Send nothing for now. The view is older than the client's position, the store is being
+		// replaced, or the client does not need the contents after all.
+		return nil, false, nil
 	}
 	if w.content.phase == contentBegun {
 		message = w.appendChanges(nil, h, at, maxBytes)
-		if w.told < at {
+		if w.sentThrough < at {
 			return message, true, nil
 		}
 	}
@@ -68,7 +75,8 @@ func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, mo
 	return message, true, err
 }
 
-// appendPiece appends the next entries, at least one if there is any.
+// appendPiece appends the next page of the prefix's contents to b. The page holds at least one
+// entry if any remain.
 func (w *Watcher) appendPiece(b []byte, view View, reserve func(int) bool, maxBytes int) ([]byte, error) {
 	part := watch.Part{Reset: w.content.phase == contentDue, Content: true}
 	first, last := command.PrefixBounds(w.prefix)
@@ -86,7 +94,8 @@ func (w *Watcher) appendPiece(b []byte, view View, reserve func(int) bool, maxBy
 	if err != nil {
 		return nil, err
 	}
-	w.content, w.told = after, view.Applied()
-	part.Place = w.placeAt(w.told)
+	w.content = after
+	w.sentThrough = view.Applied()
+	part.Token = w.tokenAt(w.sentThrough)
 	return watch.AppendPart(b, part), nil
 }

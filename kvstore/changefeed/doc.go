@@ -1,24 +1,27 @@
-// Package changefeed keeps what the newest instances have changed, and tells it to watchers. It has all of a
-// watch's logic on the node; the hosts add connections and clocks. The client's side is package watch.
+// Package changefeed records the changes made by recent instances and delivers them to watchers. It
+// contains all of the server-side watch logic, and the server and the simulator add only
+// connections and timers. The client side is in package watch.
 //
-//	apply --> Recorder --> History --+--> Index: which watchers does an instance concern?
+//	apply --> Recorder --> History --+--> Index: finds the watchers affected by an instance
 //	                                 |      | Progress
 //	                                 |      v
 //	                                 +--> Watcher.Next --> a message
 //	                  the newest view --------^
 //
-// The log can't serve instead: it has what was asked for, not whether a test-and-set held or what a user
-// function wrote.
+// The log cannot be used for this purpose, because it contains requests rather than their effects.
+// For example, it does not show whether a test-and-set succeeded or which keys a user function
+// wrote.
 //
-// A Watcher is a prefix and a cursor. Nothing is queued for it, and it holds neither a History nor a view
-// between two messages, so a client that doesn't read costs one message. If the history no longer reaches
-// back to the cursor, the watcher gets the content anew.
+// A Watcher consists of a prefix and a cursor. It has no queue, and holds neither a History nor a
+// view between messages, so a client that stops reading costs only one buffered message. If the
+// history no longer reaches back to the cursor, the watcher sends the full contents of the prefix
+// again.
 //
 // # Reading order
 //
-//	history.go    the changes of a range of instances, immutable
-//	recorder.go   how they are noted, within a bound
-//	watcher.go    the next message for one watcher: changes
-//	content.go    the same while the content is sent
-//	index.go      the watchers of a node by prefix
+//	history.go    the immutable changes of a range of instances
+//	recorder.go   recording changes within a memory limit
+//	watcher.go    building the next message of changes for one watcher
+//	content.go    building messages while the contents of the prefix are sent
+//	index.go      the index of a node's watchers by prefix
 package changefeed

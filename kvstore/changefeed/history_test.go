@@ -82,7 +82,7 @@ type historyOnly struct {
 
 func (h historyOnly) History() *History { return h.Recorder.History() }
 
-func TestWatcher_KeepsItsPlaceWhileOtherKeysFillTheHistory(t *testing.T) {
+func TestWatcher_KeepsItsPositionWhileOtherKeysFillTheHistory(t *testing.T) {
 	var x Index
 	node, cluster := historyOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
 	w, s := NewWatcher("mine", watch.ResumeToken{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})
@@ -95,5 +95,5 @@ func TestWatcher_KeepsItsPlaceWhileOtherKeysFillTheHistory(t *testing.T) {
 	message, more, err := w.Next(node, x.Poll(s), 100)
 	require.NoError(t, err)
 	require.False(t, more)
-	require.Equal(t, watch.AppendPart(nil, watch.Part{Place: watch.ResumeToken{Instance: 101}, Changes: watch.AppendChange(nil, watch.Delete, "mine", nil)}), message)
+	require.Equal(t, watch.AppendPart(nil, watch.Part{Token: watch.ResumeToken{Instance: 101}, Changes: watch.AppendChange(nil, watch.Delete, "mine", nil)}), message)
 }

@@ -9,39 +9,46 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Index reads the history once for all watchers of a node, and wakes those that a change concerns. The
-// others neither wake nor read it. The zero Index is ready; it is not safe for concurrent use.
+// Index scans the history once on behalf of all watchers of a node, and wakes only the watchers
+// whose prefix is affected by a change. The other watchers do not have to read the history. The
+// zero Index is ready to use. An Index is not safe for concurrent use.
 type Index struct {
-	through core.Instance // it has read the history up to here
+	through core.Instance // last instance that has been scanned
 	groups  []*group      // sorted by prefix
-	round   uint64        // counts the calls of Advance
+	round   uint64        // incremented each time Advance makes progress
 }
 
-// group is the subscriptions to one prefix.
+// group holds all subscriptions to one prefix.
 type group struct {
 	prefix  string
 	members []*Subscription
-	round   uint64 // in which it was last marked
+	round   uint64 // value of Index.round when the group was last marked as affected
 }
 
 // Subscription is one watcher's entry in an Index.
 type Subscription struct {
 	group  *group
-	member int // its index in group.members
+	member int // index of this subscription in group.members
 	wake   func()
-	polled core.Instance // Through of its last Progress
-	first  core.Instance // the first instance above polled that concerns it; 0: none
+	polled core.Instance // Progress.Through as of the last Poll
+	// first is the first instance after polled that affects the watched prefix, or 0 if there is
+	// none.
+	first core.Instance
 }
 
-// Progress is what an Index knows for one watcher.
+// Progress reports how far the Index has scanned the history on behalf of one watcher.
 type Progress struct {
-	Through core.Instance // published: the changes up to here may be told
-	// No instance above QuietAfter, up to QuietThrough, concerns the watcher. So one that has nothing to be
-	// told keeps its place, however much others change.
+	// Through is the last published instance. Changes up to and including it may be sent to the
+	// client.
+	Through core.Instance
+	// No instance in (QuietAfter, QuietThrough] affects the watched prefix. This lets an idle
+	// watcher advance its position, even if changes to other keys have already pushed those
+	// instances out of the history.
 	QuietAfter, QuietThrough core.Instance
 }
 
-// Subscribe enters a prefix. Advance calls wake at the first change that concerns it after each Poll.
+// Subscribe registers a watcher for prefix. After each Poll, Advance calls wake once, at the first
+// change that affects the prefix.
 func (x *Index) Subscribe(prefix string, wake func()) *Subscription {
 	k, found := x.search(prefix)
 	if !found {
@@ -52,7 +59,7 @@ func (x *Index) Subscribe(prefix string, wake func()) *Subscription {
 	return s
 }
 
-// Unsubscribe ends a subscription.
+// Unsubscribe removes s from the index.
 func (x *Index) Unsubscribe(s *Subscription) {
 	g := s.group
 	last := len(s.group.members) - 1
@@ -68,7 +75,7 @@ func (x *Index) search(prefix string) (k int, found bool) {
 	return slices.BinarySearchFunc(x.groups, prefix, func(g *group, p string) int { return strings.Compare(g.prefix, p) })
 }
 
-// Poll returns what has happened since the last Poll.
+// Poll returns the progress since the previous Poll of s, and rearms its wake callback.
 func (x *Index) Poll(s *Subscription) Progress {
 	p := Progress{Through: x.through, QuietAfter: s.polled, QuietThrough: x.through}
 	if s.first != 0 {
@@ -79,9 +86,10 @@ func (x *Index) Poll(s *Subscription) Progress {
 	return p
 }
 
-// Advance reads the history up to the instance that the node has published.
+// Advance scans h up to the published instance and wakes the affected watchers.
 func (x *Index) Advance(h *History, published core.Instance) {
-	after, through := x.through, min(published, h.Through)
+	after := x.through
+	through := min(published, h.Through)
 	if through <= after {
 		return
 	}
@@ -90,25 +98,28 @@ func (x *Index) Advance(h *History, published core.Instance) {
 	if len(x.groups) == 0 {
 		return
 	}
-	if after < h.Base { // the missing changes may concern any watcher
-		x.markBelow("", after+1)
+	// Some changes are no longer in the history, and they may affect any watcher.
+	if after < h.Base {
+		x.markExtensionsOf("", after+1)
 		return
 	}
 	for _, r := range h.between(after, through) {
 		for rest := r.changes; len(rest) > 0; {
 			kind, key, _, size := watch.CutChange(rest)
-			x.markAbove(key, r.instance)
+			x.markPrefixesOf(key, r.instance)
 			if kind == watch.DeletePrefix {
-				x.markBelow(string(key), r.instance)
+				x.markExtensionsOf(string(key), r.instance)
 			}
 			rest = rest[size:]
 		}
 	}
 }
 
-// markAbove marks the groups with whose prefix the key begins. All of them are prefixes of what the key
-// has in common with the last group that doesn't sort behind it.
-func (x *Index) markAbove(key []byte, i core.Instance) {
+// markPrefixesOf marks every group whose prefix is a prefix of key as affected by instance i. It
+// repeatedly finds the last group that sorts at or before key, and then shortens key to the part
+// that it shares with that group's prefix. Every remaining match must be a prefix of that shared
+// part.
+func (x *Index) markPrefixesOf(key []byte, i core.Instance) {
 	for groups := x.groups; ; {
 		n := sort.Search(len(groups), func(k int) bool { return groups[k].prefix > string(key) })
 		if n == 0 {
@@ -127,8 +138,9 @@ func (x *Index) markAbove(key []byte, i core.Instance) {
 	}
 }
 
-// markBelow marks the groups whose prefix begins with the given one.
-func (x *Index) markBelow(prefix string, i core.Instance) {
+// markExtensionsOf marks every group whose prefix starts with the given prefix as affected by
+// instance i.
+func (x *Index) markExtensionsOf(prefix string, i core.Instance) {
 	for k, _ := x.search(prefix); k < len(x.groups) && strings.HasPrefix(x.groups[k].prefix, prefix); k++ {
 		x.mark(x.groups[k], i)
 	}

@@ -8,43 +8,46 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Chunks double in size between these bounds, in bytes. A change of more than maxPackedBytes gets memory
-// of its own, so little of a chunk stays unused.
+// Changes are packed into chunks that double in size from minChunkBytes up to maxChunkBytes. A
+// change larger than maxPackedBytes is allocated separately, so that little of a chunk is wasted.
 const (
 	minChunkBytes  = 256
 	maxChunkBytes  = 64 << 10
 	maxPackedBytes = maxChunkBytes / 16
 )
 
-// runOverhead is what a run counts beside its changes, in bytes. It is more than a run takes, to keep
-// their list short.
+// runOverhead is the number of bytes charged against the memory limit for each run, in addition to
+// its changes. It deliberately exceeds the size of the run struct, to keep the list of runs short.
 const runOverhead = 128
 
-// Recorder notes the changes of instances while they are applied. History is for any goroutine, the other
-// methods belong to the one that applies. Bytes are only ever appended, so readers need no lock.
+// Recorder records the changes that instances make as they are applied. The History method is safe
+// to call from any goroutine. The other methods must be called by the goroutine that applies
+// instances. Recorded bytes are never modified, so readers need no lock.
 type Recorder struct {
 	maxBytes  int
 	published atomic.Pointer[History]
 
-	base    core.Instance // the changes up to here are not kept
-	applied core.Instance // the next one is being noted
+	base    core.Instance // changes up to and including this instance have been discarded
+	applied core.Instance // last instance that has been completely recorded
 	runs    []run
-	bytes   int    // what runs count
-	chunk   []byte // the newest
-	inRuns  int    // chunk[:inRuns] belongs to runs
+	bytes   int    // total size of runs, including runOverhead
+	chunk   []byte // buffer that new changes are appended to
+	inRuns  int    // chunk[:inRuns] is already referenced by runs
 }
 
-// NewRecorder returns a Recorder before the first instance that keeps about maxBytes of changes.
+// NewRecorder returns an empty Recorder that retains approximately maxBytes of changes.
 func NewRecorder(maxBytes int) *Recorder {
 	r := &Recorder{maxBytes: maxBytes}
 	r.Restart(0)
 	return r
 }
 
-// History returns the changes up to the last instance that has ended.
+// History returns the retained changes up to the last completed instance.
 func (r *Recorder) History() *History { return r.published.Load() }
 
-// Restart forgets all changes, because the state after applied has not come by applying them.
+// Restart discards all changes and resumes recording after the given instance. It must be called
+// when the state is replaced, for example by a snapshot, instead of being reached by applying
+// instances.
 func (r *Recorder) Restart(applied core.Instance) {
 	r.base = applied
 	r.applied = applied
@@ -55,7 +58,7 @@ func (r *Recorder) Restart(applied core.Instance) {
 	r.publish()
 }
 
-// Note adds a change to the instance that is being applied. It copies key and value.
+// Note records a change made by the instance that is being applied. It copies key and value.
 func (r *Recorder) Note(kind watch.Kind, key string, value []byte) {
 	size := watch.MaxChangeOverhead + len(key) + len(value)
 	switch {
@@ -71,7 +74,7 @@ func (r *Recorder) Note(kind watch.Kind, key string, value []byte) {
 	r.chunk = watch.AppendChange(r.chunk, kind, key, value)
 }
 
-// EndInstance makes the instance that was being applied a part of the History.
+// EndInstance completes the current instance and publishes its changes in the History.
 func (r *Recorder) EndInstance() {
 	r.endRun()
 	r.applied++
@@ -82,7 +85,7 @@ func (r *Recorder) publish() {
 	r.published.Store(&History{Base: min(r.base, r.applied), Through: r.applied, runs: r.runs})
 }
 
-// endRun makes a run of the chunk's newest changes.
+// endRun turns the changes appended to the current chunk since the last run into a new run.
 func (r *Recorder) endRun() {
 	if changes := r.chunk[r.inRuns:]; len(changes) > 0 {
 		r.inRuns = len(r.chunk)
@@ -92,7 +95,7 @@ func (r *Recorder) endRun() {
 
 func (r *Recorder) addRun(changes []byte) {
 	if r.base > r.applied {
-		return // this instance alone has exceeded the bound
+		return // the current instance alone exceeded the memory limit and was discarded
 	}
 	r.runs = append(r.runs, run{r.applied + 1, changes})
 	r.bytes += runOverhead + len(changes)
@@ -101,8 +104,9 @@ func (r *Recorder) addRun(changes []byte) {
 	}
 }
 
-// trim drops the oldest instances, each as a whole, and the one that is being applied only if it must. It
-// frees an eighth of the bound at a time, since it has to copy the list: readers have the old one.
+// trim discards the oldest instances, each in its entirety, to get below the memory limit. It
+// discards the current instance only as a last resort. It frees an eighth of the limit at a time to
+// amortize copying the list of runs, which is necessary because readers still use the old list.
 func (r *Recorder) trim() {
 	runs := r.runs
 	for len(runs) > 0 && (r.bytes > r.maxBytes || runs[0].instance == r.base || runs[0].instance <= r.applied && r.bytes > r.maxBytes-r.maxBytes/8) {

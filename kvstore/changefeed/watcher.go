@@ -7,31 +7,34 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// maxScanBytes is after how many bytes of history a message ends, however few of them concern the watcher.
+// maxScanBytes limits the bytes of history that are scanned for one message, even if few of the
+// changes match the watched prefix.
 const maxScanBytes = 1 << 20
 
-// Watcher is the node's side of one watch.
+// Watcher holds the server-side state of one watch. It is not safe for concurrent use.
 type Watcher struct {
-	prefix  string
-	cluster core.Incarnation
-	told    core.Instance // the client has all changes up to here
-	next    position      // within the instance after told
-	content content
+	prefix      string
+	cluster     core.Incarnation
+	sentThrough core.Instance // all changes up to and including this instance have been sent
+	next        position      // progress within the instance after sentThrough
+	content     content
 }
 
-// position says how far an instance has been sent that didn't fit into one message.
+// position records how much of an instance has been sent when its changes do not fit in one
+// message.
 type position struct {
 	begun  bool
-	passed int // bytes of its changes that are sent, or don't concern the watcher
-	sent   int // bytes of the change behind those
+	passed int // bytes of the instance's changes that were fully sent or filtered out
+	sent   int // bytes of the next change that were already sent
 }
 
-// NewWatcher returns a watcher for a client that has been told everything up to from, on a node of the given
-// cluster. If the node is behind that place, the watcher waits.
+// NewWatcher returns a Watcher that resumes after the token from, on a node of the given cluster.
+// If the token is partial or belongs to another cluster, the watch starts with the full contents of
+// the prefix. If the node is behind the token, the Watcher waits for it to catch up.
 func NewWatcher(prefix string, from watch.ResumeToken, cluster core.Incarnation) *Watcher {
 	w := &Watcher{prefix: prefix, cluster: cluster}
 	if from.Cluster == cluster {
-		w.told = core.Instance(from.Instance)
+		w.sentThrough = core.Instance(from.Instance)
 	}
 	if from.Cluster != cluster || from.Partial {
 		w.content.phase = contentDue
@@ -39,45 +42,53 @@ func NewWatcher(prefix string, from watch.ResumeToken, cluster core.Incarnation)
 	return w
 }
 
-// Told returns the instance up to which the messages so far have all changes.
-func (w *Watcher) Told() core.Instance { return w.told }
+// SentThrough returns the last instance whose changes are fully covered by the messages returned so
+// far.
+func (w *Watcher) SentThrough() core.Instance { return w.sentThrough }
 
-// Next returns the next message, which may be empty, and whether to call it again without waiting for the
-// Index. Changes take about maxBytes of it, and so does content, but for an entry that is larger.
+// Next returns the next message for the client, which may be empty. If more is true, the caller
+// should call Next again without waiting to be woken by the Index. The message is limited to
+// approximately maxBytes, but can be longer if it carries a single large entry of the prefix's
+// contents.
 //
-// p is the watcher's newest Progress. Next gets what else it needs from store, and keeps nothing of it.
+// p must be the result of the watcher's latest Poll. Next does not retain any view or history from
+// store.
 func (w *Watcher) Next(store Store, p Progress, maxBytes int) (message []byte, more bool, err error) {
-	if p.QuietAfter <= w.told {
-		w.told = max(w.told, p.QuietThrough)
+	if p.QuietAfter <= w.sentThrough {
+		w.sentThrough = max(w.sentThrough, p.QuietThrough)
 	}
-	if h := store.History(); w.content.phase == contentSent && !w.lost(h, p.Through) {
+	if h := store.History(); w.content.phase == contentSent && !w.missesChanges(h, p.Through) {
 		message = w.appendChanges(nil, h, p.Through, maxBytes)
-		return message, w.told < min(p.Through, h.Through), nil
+		return message, w.sentThrough < min(p.Through, h.Through), nil
 	}
 	return w.nextWithContent(store, maxBytes)
 }
 
-// lost reports whether h lacks changes that the watcher needs to get to through.
-func (w *Watcher) lost(h *History, through core.Instance) bool { return w.told < min(h.Base, through) }
+// missesChanges reports whether h has already discarded changes that the watcher needs in order to
+// reach the instance through.
+func (w *Watcher) missesChanges(h *History, through core.Instance) bool {
+	return w.sentThrough < min(h.Base, through)
+}
 
-// AppendPlace appends a batch without changes, unless the client is in the middle of another one or has
-// no place yet.
-func (w *Watcher) AppendPlace(b []byte) []byte {
+// AppendResumeToken appends a batch that carries only the current resume token. It appends nothing
+// if another batch is partially sent, or if the client is still waiting for the first page of the
+// contents.
+func (w *Watcher) AppendResumeToken(b []byte) []byte {
 	if w.next.begun || w.content.phase == contentDue {
 		return b
 	}
-	return watch.AppendPart(b, watch.Part{Place: w.placeAt(w.told)})
+	return watch.AppendPart(b, watch.Part{Token: w.tokenAt(w.sentThrough)})
 }
 
-func (w *Watcher) placeAt(i core.Instance) watch.ResumeToken {
+func (w *Watcher) tokenAt(i core.Instance) watch.ResumeToken {
 	return watch.ResumeToken{Cluster: w.cluster, Instance: uint64(i), Partial: w.content.phase != contentSent}
 }
 
-// appendChanges appends a part for each instance up to through that concerns the watcher, until b has
-// maxBytes.
+// appendChanges appends one part for each instance up to through that affects the watched prefix.
+// It stops once b reaches maxBytes.
 func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, maxBytes int) []byte {
 	var changes []byte
-	for runs, scanned := h.between(w.told, through), 0; len(runs) > 0; {
+	for runs, scanned := h.between(w.sentThrough, through), 0; len(runs) > 0; {
 		if len(b) >= maxBytes || scanned >= maxScanBytes {
 			return b
 		}
@@ -86,24 +97,24 @@ func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, max
 		n := firstAbove(runs, i)
 		changes, whole = w.filter(changes[:0], runs[:n], maxBytes-len(b))
 		if len(changes) > 0 || w.next.begun {
-			b = watch.AppendPart(b, watch.Part{Place: w.placeAt(i), More: !whole, Changes: changes})
+			b = watch.AppendPart(b, watch.Part{Token: w.tokenAt(i), More: !whole, Changes: changes})
 		}
 		if !whole {
-			w.told = i - 1
+			w.sentThrough = i - 1
 			w.next.begun = true
 			return b
 		}
 		runs = runs[n:]
 		scanned += w.next.passed
-		w.told = i
+		w.sentThrough = i
 		w.next = position{}
 	}
-	w.told = max(w.told, min(through, h.Through))
+	w.sentThrough = max(w.sentThrough, min(through, h.Through))
 	return b
 }
 
-// filter appends those changes of one instance that concern the watcher, from w.next on, until b has
-// maxBytes. It reports whether it came to their end.
+// filter appends the changes of one instance that affect the watched prefix, starting at w.next,
+// until b reaches maxBytes. It reports whether it reached the end of the instance.
 func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bool) {
 	skip := w.next.passed
 	for _, r := range runs {
@@ -112,9 +123,9 @@ func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bo
 		for len(rest) > 0 {
 			change, size := w.cut(rest)
 			change = change[w.next.sent:]
-			if room := maxBytes - len(b); len(change) > room {
-				w.next.sent += room
-				return append(b, change[:room]...), false
+			if free := maxBytes - len(b); len(change) > free {
+				w.next.sent += free
+				return append(b, change[:free]...), false
 			}
 			b = append(b, change...)
 			rest = rest[size:]
@@ -125,13 +136,15 @@ func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bo
 	return b, true
 }
 
-// cut returns the size of the first of the encoded changes, and what the watcher is told of it. Of a
-// delete-prefix that covers more than its prefix it learns no more than it may read.
-func (w *Watcher) cut(changes []byte) (told []byte, size int) {
+// cut examines the first encoded change in changes. It returns the bytes to send to the client,
+// which are nil if the change is irrelevant, and the size of the original change. A prefix deletion
+// that is wider than the watched prefix is narrowed to it, so that the client learns nothing about
+// keys that it may not read.
+func (w *Watcher) cut(changes []byte) (visible []byte, size int) {
 	kind, key, _, size := watch.CutChange(changes)
 	switch {
 	case w.content.phase == contentBegun && string(key) > w.content.lastKey:
-		return nil, size // a later piece has the outcome
+		return nil, size // a later page of the contents will reflect this change
 	case len(key) >= len(w.prefix) && string(key[:len(w.prefix)]) == w.prefix:
 		return changes[:size], size
 	case kind == watch.DeletePrefix && strings.HasPrefix(w.prefix, string(key)):

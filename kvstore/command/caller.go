@@ -1,14 +1,14 @@
 package command
 
 type (
-	// UpdateAs is an update with the name of its caller, which the host has verified. It is always
-	// outermost. An update without it is that of Anonymous.
+	// UpdateAs wraps an update with the name of the authenticated user that sent it. It must be the
+	// outermost update. An update without this wrapper is executed as Anonymous.
 	UpdateAs struct {
 		User   string
 		Update Update
 	}
 
-	// QueryAs is a query with the name of its caller, as UpdateAs.
+	// QueryAs wraps a query with the name of the authenticated user that sent it, like UpdateAs.
 	QueryAs struct {
 		User  string
 		Query Query
@@ -18,10 +18,12 @@ type (
 func (UpdateAs) isUpdate() {}
 func (QueryAs) isQuery()   {}
 
-// maxCallerBytes is how much UpdateAs adds to an encoding at most: kind, length, name.
+// maxCallerBytes is the maximum number of bytes that UpdateAs adds to an encoded update: the kind,
+// the name length and the name.
 const maxCallerBytes = 1 + 4 + MaxUserNameBytes
 
-// Caller returns the name of an update's caller, and the update without UpdateAs.
+// Caller unwraps an UpdateAs and returns the user name and the inner update. For any other update
+// it returns Anonymous and u.
 func Caller(u Update) (user string, bare Update) {
 	if as, ok := u.(UpdateAs); ok {
 		return as.User, as.Update
@@ -29,7 +31,8 @@ func Caller(u Update) (user string, bare Update) {
 	return Anonymous, u
 }
 
-// QueryCaller returns the name of a query's caller, and the query without QueryAs.
+// QueryCaller unwraps a QueryAs and returns the user name and the inner query. For any other query
+// it returns Anonymous and q.
 func QueryCaller(q Query) (user string, bare Query) {
 	if as, ok := q.(QueryAs); ok {
 		return as.User, as.Query
@@ -37,15 +40,17 @@ func QueryCaller(q Query) (user string, bare Query) {
 	return Anonymous, q
 }
 
-// UsersVersion is the cluster's version (core.Version) from which a log may hold UpdateAs and
-// changes of users.
+// UsersVersion is the first cluster version (core.Version) in which the log may contain UpdateAs
+// and UserChange updates.
 const UsersVersion = 4
 
-// FunctionsVersion is the cluster's version from which a master knows which user functions the nodes have.
+// FunctionsVersion is the first cluster version in which nodes report their user functions to the
+// master.
 const FunctionsVersion = 5
 
-// NeedsVersion returns the version that a cluster must have reached before u may enter its log;
-// 0: any. An older node would execute u otherwise, and its state would differ from then on.
+// NeedsVersion returns the cluster version that is required before u may be added to the log, or 0
+// if any version will do. A node with an older version would execute u differently, and its state
+// would diverge.
 func NeedsVersion(u Update) byte {
 	if len(Calls(u)) > 0 {
 		return FunctionsVersion

@@ -6,15 +6,15 @@ import (
 	"fmt"
 )
 
-// The encoding of an update. Numbers are little-endian, and there is one
-// encoding of every update: what Decode accepts, Append writes again.
+// encodingVersion is the first byte of every encoded update. Numbers are little-endian. The
+// encoding is canonical: for any input that Decode accepts, Append reproduces the same bytes.
 //
 //	encoding := version u8 (1), [33 u8 (UpdateAs), name,] update or change
 //	change   := kind u8, then
 //	 34 AddUser       name               37 RevokeRole    name, grant
 //	 35 RemoveUser    name               38 SetToken      name, hash
 //	 36 GrantRole     name, grant        39 EnableFeature name
-//	 40 Revised       ballot, request
+//	 40 MVCCUpdate    ballot, request
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -28,7 +28,7 @@ import (
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
-// The kinds are Arakoon's tags where it has one.
+// Updates that exist in the OCaml Arakoon use its tag as their kind.
 const encodingVersion = 1
 
 const (
@@ -51,14 +51,14 @@ const (
 	kindRevokeRole    = 37
 	kindSetToken      = 38
 	kindEnableFeature = 39
-	kindRevised       = 40
+	kindMVCCUpdate    = 40
 )
 
-// loggedSteps is how many steps an update in a log may have. It exceeds MaxSteps so that logs
-// of versions with a higher limit can be replayed.
+// loggedSteps is the maximum number of steps in an update that is decoded from the log. It exceeds
+// MaxSteps so that logs written by versions with a higher limit can still be replayed.
 const loggedSteps = 1 << 20
 
-// ErrMalformed is wrapped by every error of Decode.
+// ErrMalformed is wrapped by every error that Decode returns.
 var ErrMalformed = errors.New("command: malformed update")
 
 // Encode returns the encoding of u.
@@ -143,15 +143,16 @@ func appendOption(dst []byte, o Option) []byte {
 	return appendBytes(append(dst, 1), o.Bytes)
 }
 
-// Decode reads what Append wrote. Keys are copies, values are slices of b: copy
-// one to keep it longer than b. Bytes that are no update give an error.
+// Decode decodes an update that was encoded by Append or Encode. Keys are copied, but values alias
+// b and must be copied if they are to outlive it. If b is not a valid encoding, the error wraps
+// ErrMalformed.
 func Decode(b []byte) (Update, error) {
 	limit := MaxUpdateBytes
 	if len(b) > 1 && b[1] == kindUpdateAs {
 		limit += maxCallerBytes
 	}
 	if len(b) > limit {
-		return nil, fmt.Errorf("%w: %d bytes, limit %d", ErrMalformed, len(b), limit)
+		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrMalformed, len(b), limit)
 	}
 	d := decoder{b: b, steps: loggedSteps}
 	if v := d.u8(); v != encodingVersion {
@@ -159,7 +160,7 @@ func Decode(b []byte) (Update, error) {
 	}
 	u := d.outermost()
 	if len(d.b) != 0 {
-		d.fail("%d bytes behind the update", len(d.b))
+		d.fail("%d trailing bytes after the update", len(d.b))
 	}
 	if d.err != nil {
 		return nil, d.err
@@ -167,11 +168,11 @@ func Decode(b []byte) (Update, error) {
 	return u, nil
 }
 
-// decoder reads fields; the first that is wrong sets err, and all later ones
-// are empty.
+// decoder reads fields from an encoded update. The first invalid field sets err, and all later
+// reads return zero values.
 type decoder struct {
 	b     []byte
-	steps int // how many more steps are allowed
+	steps int // remaining number of steps allowed
 	err   error
 }
 
@@ -184,7 +185,7 @@ func (d *decoder) fail(format string, args ...any) {
 
 func (d *decoder) u8() byte {
 	if len(d.b) == 0 {
-		d.fail("cut short")
+		d.fail("unexpected end of input")
 		return 0
 	}
 	v := d.b[0]
@@ -192,7 +193,7 @@ func (d *decoder) u8() byte {
 	return v
 }
 
-// skip reads the next byte if it is v, and reports whether it was.
+// skip consumes the next byte if it equals v, and reports whether it did.
 func (d *decoder) skip(v byte) bool {
 	if len(d.b) == 0 || d.b[0] != v {
 		return false
@@ -204,14 +205,14 @@ func (d *decoder) skip(v byte) bool {
 func (d *decoder) flag() bool {
 	v := d.u8()
 	if v > 1 {
-		d.fail("flag byte %d", v)
+		d.fail("invalid flag byte %d", v)
 	}
 	return v == 1
 }
 
 func (d *decoder) u32() uint32 {
 	if len(d.b) < 4 {
-		d.fail("cut short")
+		d.fail("unexpected end of input")
 		return 0
 	}
 	v := binary.LittleEndian.Uint32(d.b)
@@ -222,7 +223,7 @@ func (d *decoder) u32() uint32 {
 func (d *decoder) bytes() []byte {
 	n := d.u32()
 	if uint64(n) > uint64(len(d.b)) {
-		d.fail("%d bytes announced, %d left", n, len(d.b))
+		d.fail("field length %d exceeds the remaining %d bytes", n, len(d.b))
 		return nil
 	}
 	v := d.b[:n:n]
@@ -239,17 +240,18 @@ func (d *decoder) option() Option {
 	case 1:
 		return Some(d.bytes())
 	default:
-		d.fail("option byte %d", v)
+		d.fail("invalid option byte %d", v)
 		return None
 	}
 }
 
-// count reads the number of elements of at least size bytes each, so that no
-// more is allocated than came in.
+// count reads the length of a list whose elements take at least size bytes each. It rejects a
+// length that the remaining input cannot hold, so that malformed input cannot cause a huge
+// allocation.
 func (d *decoder) count(size int) int {
 	n := int(d.u32())
 	if n > d.steps || n > len(d.b)/size {
-		d.fail("%d elements in %d bytes", n, len(d.b))
+		d.fail("list too long: %d elements in %d bytes", n, len(d.b))
 		return 0
 	}
 	d.steps -= n
@@ -290,7 +292,7 @@ func (d *decoder) update(depth int) Update {
 	case kindNop:
 		return Nop{}
 	default:
-		d.fail("kind %d", kind)
+		d.fail("unknown kind %d", kind)
 		return Nop{}
 	}
 }

@@ -156,7 +156,7 @@ func TestDecode_EveryCut(t *testing.T) {
 			require.ErrorIs(t, err, ErrMalformed, "%#v cut to %d bytes", u, n)
 		}
 		_, err := Decode(append(encoded, 0))
-		require.ErrorContains(t, err, "behind the update")
+		require.ErrorContains(t, err, "trailing bytes after the update")
 	}
 }
 
@@ -171,9 +171,9 @@ func TestDecode_Refuses(t *testing.T) {
 	}{
 		{"version", []byte{2, kindNop}, "version 2"},
 		{"kind", []byte{1, 99}, "kind 99"},
-		{"nothing", nil, "cut short"},
+		{"nothing", nil, "unexpected end of input"},
 		{"option", append(Encode(Replace{Key: "k"})[:7], 2), "option byte 2"},
-		{"length", count(kindDelete, 1<<31, 'k'), "2147483648 bytes announced, 1 left"},
+		{"length", count(kindDelete, 1<<31, 'k'), "field length 2147483648 exceeds the remaining 1 bytes"},
 		{"steps", count(kindSequence, 1<<31, kindNop), "2147483648 elements in 1 bytes"},
 		{"keys", count(kindAssertRange, 0, 255, 255, 255, 255, 0), "elements"},
 		{"nested", Encode(nest(Nop{}, MaxDepth+1)), "nested deeper than 64"},

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Quote puts s into double quotes as OCaml's %S does, which the texts of
-// failures are made of: escapes for quote, backslash and the common control
-// characters, three decimal digits for every other byte that isn't printable.
+// Quote returns s in double quotes, formatted like OCaml's %S, which Arakoon's error messages use.
+// Quotes, backslashes and common control characters are escaped with a backslash. Other
+// non-printable bytes are written as a backslash and three decimal digits.
 func Quote(s string) string {
 	out := make([]byte, 0, len(s)+2)
 	out = append(out, '"')
@@ -32,10 +32,11 @@ func Quote(s string) string {
 	return string(append(out, '"'))
 }
 
-// quotedBytes is how much of a string QuoteShort shows.
+// quotedBytes is the length, in bytes, at which QuoteShort truncates a string.
 const quotedBytes = 100
 
-// QuoteShort is Quote for a key or a name in a message: it cuts a long one, and adds three dots.
+// QuoteShort is like Quote, but truncates a long string and appends "...". It is meant for keys and
+// names in messages.
 func QuoteShort(s string) string {
 	if len(s) > quotedBytes {
 		return Quote(s[:quotedBytes]) + "..."
@@ -43,15 +44,15 @@ func QuoteShort(s string) string {
 	return Quote(s)
 }
 
-// What Describe shows at most.
+// These limits keep the output of Describe short.
 const (
-	describedSteps    = 5   // of a sequence
-	describedDepth    = 2   // of nested sequences
-	describedKeyBytes = 256 // of a key
+	describedSteps    = 5   // steps shown per sequence
+	describedDepth    = 2   // levels of nested sequences shown
+	describedKeyBytes = 256 // bytes shown per key
 )
 
-// Describe names an update and its key, without values and hashes, as in the refusal of an
-// update that is too large.
+// Describe returns a short description of an update, with its type and key but without values or
+// token hashes. It is used, for example, in the error for an update that is too large.
 func Describe(u Update) string { return describe(u, describedDepth) }
 
 func describe(u Update, depth int) string {
@@ -115,21 +116,22 @@ func describeSequence(s Sequence, depth int) string {
 	return fmt.Sprintf("Sequence([%s... (%d more) ])", strings.Join(parts, "; "), len(s.Updates)-len(shown))
 }
 
-// MaxTextBytes bounds the text of a failure: thousands of them may wait for their clients.
+// MaxTextBytes is the maximum length of a failure message. It limits memory use when thousands of
+// results are waiting to be sent to clients.
 const MaxTextBytes = 4 << 10
 
-// RangeMismatch is the text of a failed AssertRange.
+// RangeMismatch returns the message for a failed AssertRange, truncated to MaxTextBytes.
 func RangeMismatch(expected, actual []string) string {
 	return RangeText(expected, actual, MaxTextBytes)
 }
 
-// RangeText is RangeMismatch with another bound.
+// RangeText is like RangeMismatch, but truncates the message to maxBytes.
 func RangeText(expected, actual []string, maxBytes int) string {
 	text := "ContainsExactly [ " + Quote(joinKeys(expected, "; ", maxBytes)) + " ] actual: " + joinKeys(actual, ",", maxBytes)
 	return text[:min(len(text), maxBytes)]
 }
 
-// joinKeys joins keys until the text is longer than maxBytes.
+// joinKeys joins keys with separator, and stops as soon as the result exceeds maxBytes.
 func joinKeys(keys []string, separator string, maxBytes int) string {
 	var text strings.Builder
 	for i, k := range keys {

@@ -1,38 +1,42 @@
-// Package command is the vocabulary of Arakoon: what clients ask for (updates
-// and queries), what they get (results and answers), and how an update is
-// written as bytes. The store, the model, the wire and the clients share it, so
-// it holds data and its encoding, and no state.
+// Package command defines the requests that clients send (updates and queries), their results, and
+// the binary encoding of updates. It is shared by the store, the reference model, the wire protocol
+// and the clients, so it contains only data types and their encoding, and no state.
 //
 //	client -> Update -> Limits.Check -> Encode -> log -> Decode -> store -> Result
-//	client -> Query -------------------------------------> view of store -> Answer
+//	client -> Query -------------------------------------> view of store -> QueryResult
 //
-// # Words
+// # Updates and queries
 //
-// An [Update] may change the state; it goes through the log and gives a [Result].
-// A [Query] reads one state and gives an [Answer]. Both carry a [Code] from
-// Arakoon's table of return codes, and its texts byte for byte, because clients
-// compare some of them. [Assert] and [AssertExists] are both: a step of a
-// sequence, and a read.
+// An [Update] may change the state. It is replicated through the log and produces a [Result]. A
+// [Query] reads one consistent state and produces a [QueryResult]. Both results carry a [Code] from
+// Arakoon's table of return codes. Their messages match those of the OCaml Arakoon byte for byte,
+// because clients compare some of them. [Assert] and [AssertExists] can be used both as a step of a
+// sequence and as a query.
 //
-// Keys and values are any bytes, the empty key is a key. Order is unsigned byte
-// order; a proper prefix sorts before its extensions, which is Go's order of
-// strings. Keys are strings because they are compared and looked up all the
-// time; values are byte slices that nobody changes once they are here. An absent
-// value is [None], never nil.
+// Keys and values are arbitrary bytes, and the empty key is valid. Keys are ordered like Go
+// strings: by unsigned bytes, with a prefix sorting before its extensions. Keys are strings because
+// they are compared and looked up frequently. Values are byte slices that must not be modified once
+// they are part of a command or result. An absent value is represented by [None], never by nil.
 //
-// # Order of elements
+// # Order of lists
 //
-// A list in an [Answer] is in the order in which a reader wants it: the walk's
-// order for ranges (ascending, or descending for [RevRangeEntries]), the order
-// of the keys asked for in the others. The Arakoon protocol sends every one of
-// them back to front, except MULTI_GET_OPTION; that is the wire's business.
+// The lists in a [QueryResult] are in their natural order. Range queries return keys in ascending
+// order, or descending for [RevRangeEntries]. Other queries return values in the order of the
+// requested keys. The Arakoon protocol transmits all of these lists in reverse, except for
+// MULTI_GET_OPTION. Package wire performs that reversal.
 //
 // # Reading order
 //
-// update.go, query.go, result.go say what there is; codec.go how an update is
-// encoded; limits.go what is refused; footprint.go which keys a command looks
-// at; function.go the contract of user functions; describe.go texts for people.
-// Users: user.go (names and roles), userchange.go (their updates), caller.go (whose
-// command it is). Package auth has the rules. feature.go: what a cluster may
-// turn on, and the envelope of updates of the revised key space.
+//	update.go      updates
+//	query.go       queries and range bounds
+//	result.go      results and return codes
+//	codec.go       the encoding of updates
+//	limits.go      size limits
+//	footprint.go   the keys that a command accesses
+//	function.go    the contract of user functions
+//	describe.go    human-readable descriptions
+//	user.go        user names and roles (package auth has the rules)
+//	userchange.go  updates that change users
+//	caller.go      attaching the caller's identity to a command
+//	feature.go     optional features, and the envelope of MVCC updates
 package command

@@ -6,44 +6,50 @@ import (
 	"strings"
 )
 
-// FeatureRevisions is the feature that adds the revised key space, the one that etcd's clients see.
+// FeatureRevisions is the name of the feature that enables the MVCC store, which holds the etcd key
+// space.
 const FeatureRevisions = "revisions"
 
-// FeaturesVersion is the cluster's version from which a log may hold a FeatureUpdate.
+// FeaturesVersion is the first cluster version in which the log may contain a FeatureUpdate.
 const FeaturesVersion = 5
 
-// Features returns the names of all features that this build has, ascending.
+// Features returns the names of all features that this binary supports, in ascending order.
 func Features() []string { return []string{FeatureRevisions} }
 
-// CheckFeature returns nil if this build has a feature, else an *Error with CodeBadInput.
+// CheckFeature returns nil if this binary supports the named feature, and an *Error with
+// CodeBadInput otherwise.
 func CheckFeature(name string) error {
 	if slices.Contains(Features(), name) {
 		return nil
 	}
-	return Errorf(CodeBadInput, "there is no feature %s; this build has: %s", QuoteShort(name), strings.Join(Features(), ", "))
+	return Errorf(CodeBadInput, "unknown feature %s (supported features: %s)", QuoteShort(name), strings.Join(Features(), ", "))
 }
 
-// FeatureUpdate is EnableFeature or Revised. It touches no plain key, and is never a step of a sequence.
+// FeatureUpdate is implemented by EnableFeature and MVCCUpdate. Such an update does not access the
+// native key space and cannot be a step of a sequence.
 type FeatureUpdate interface {
 	Update
 	isFeatureUpdate()
 }
 
 type (
-	// EnableFeature turns a feature on for good, unless it is on. It needs the role admin on all keys.
+	// EnableFeature permanently enables a feature. It has no effect if the feature is already
+	// enabled. It requires the admin role on all keys.
 	EnableFeature struct{ Name string }
 
-	// Revised carries an update of the revised key space. It fails with CodeNotSupported while
-	// FeatureRevisions is off.
+	// MVCCUpdate carries an update of the MVCC store. It fails with CodeNotSupported until
+	// FeatureRevisions is enabled.
 	MVCCUpdate struct {
-		Request []byte // as package mvcc encodes it
-		// Ballot is empty in a client's update. In the master's own (package lessor) it is that master's
-		// ballot, in bytes that compare as ballots do. Such an update needs no role, and fails with
-		// CodeNotMaster if the barrier of a higher ballot lies before it in the log.
+		Request []byte // encoded by package mvcc
+		// Ballot is empty in updates from clients. In updates that the master generates itself (see
+		// package lessor), it holds the master's ballot, encoded so that byte order matches ballot
+		// order. Such an update requires no role. It fails with CodeNotMaster if a master with a
+		// higher ballot has already committed its barrier (first log entry).
 		Ballot string
 	}
 
-	// ListFeatures reads Answer.Keys: the features that are on, ascending.
+	// ListFeatures returns the names of the enabled features in QueryResult.Keys, in ascending
+	// order.
 	ListFeatures struct{}
 )
 
@@ -55,12 +61,12 @@ func (ListFeatures) isQuery()          {}
 
 func appendFeatureUpdate(dst []byte, u FeatureUpdate) []byte {
 	if r, ok := u.(MVCCUpdate); ok {
-		return appendBytes(appendString(append(dst, kindRevised), r.Ballot), r.Request)
+		return appendBytes(appendString(append(dst, kindMVCCUpdate), r.Ballot), r.Request)
 	}
 	return appendString(append(dst, kindEnableFeature), u.(EnableFeature).Name)
 }
 
-// featureUpdateBytes is the length of the fields of an encoding.
+// featureUpdateBytes returns the encoded size of the fields of u, excluding the kind byte.
 func featureUpdateBytes(u FeatureUpdate) int {
 	if r, ok := u.(MVCCUpdate); ok {
 		return 4 + len(r.Ballot) + 4 + len(r.Request)
@@ -70,7 +76,7 @@ func featureUpdateBytes(u FeatureUpdate) int {
 
 func describeFeatureUpdate(u FeatureUpdate) string {
 	if r, ok := u.(MVCCUpdate); ok {
-		return fmt.Sprintf("%-15s;%d;\"...\"", "Revised", len(r.Request))
+		return fmt.Sprintf("%-15s;%d;\"...\"", "MVCCUpdate", len(r.Request))
 	}
 	return describeKey("EnableFeature", u.(EnableFeature).Name)
 }

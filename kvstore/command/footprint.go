@@ -2,13 +2,16 @@ package command
 
 import "slices"
 
-// Footprint says which plain keys a command may look at or change. It may name too
-// many, never too few: the checker partitions histories by it.
+// Footprint describes the keys of the native key space that a command may read or write. It may
+// include extra keys but must never omit one, because the linearizability checker uses it to
+// partition histories.
 type Footprint struct {
-	Keys   []string // ascending, no repetitions
+	Keys   []string // sorted, without duplicates
 	Ranges []Interval
-	All    bool // any key at all
-	Users  bool // it lists or changes users, which decide about every command
+	All    bool // true if the command may access any key
+	// Users is true if the command lists or changes users. Such a change can affect the
+	// authorization of every other command.
+	Users bool
 }
 
 // Interval is a range of keys.
@@ -19,7 +22,8 @@ func (i Interval) Covers(key string) bool {
 	return i.First.AdmitsAsLower(key) && i.Last.AdmitsAsUpper(key)
 }
 
-// Single returns the only key that the command looks at, if that is so.
+// Single returns the key that the command accesses, and reports whether it accesses exactly one
+// key.
 func (f Footprint) Single() (string, bool) {
 	if f.All || len(f.Ranges) != 0 || len(f.Keys) != 1 {
 		return "", false
@@ -107,7 +111,7 @@ func QueryKeys(q Query) Footprint {
 	return f.compact()
 }
 
-// compact sorts the keys and drops repetitions, so that Single means what it says.
+// compact sorts f.Keys and removes duplicates, as Single requires.
 func (f Footprint) compact() Footprint {
 	if len(f.Keys) > 1 {
 		slices.Sort(f.Keys)

@@ -7,36 +7,41 @@ import (
 	"strings"
 )
 
-// Function is a user function: Go code that runs inside the update, on every
-// node, at the same place in the log. So it must depend on nothing but its
-// argument and tx, and its errors' texts must be the same everywhere.
+// Function is a user function: Go code that every node runs as part of an update, at the same
+// position in the log. It must be deterministic. Its behaviour, including its error messages, may
+// depend only on arg and on the data read through tx.
 //
-// An *Error is given to the client as it is; every other error, and a panic,
-// becomes CodeUserFunctionFailure with its text. Whatever it did is undone then.
-// Package kvstore/function gives arguments and results types; docs/guides/user-functions.md has the rules.
+// A returned *Error is passed to the client unchanged. Any other error, or a panic, is reported as
+// CodeUserFunctionFailure with the error's text. In all of these cases the function's writes are
+// discarded.
+//
+// Package kvstore/function adds typed arguments and results. See docs/guides/user-functions.md for
+// the full rules.
 type Function func(tx Tx, arg Option) (Option, error)
 
-// Tx is what a Function may do. It sees its own writes, and those of earlier
-// steps of the sequence that called it. It is invalid once the function returns, and
-// not safe for concurrent use. Values are copied both ways. Past MaxCallBytes its methods panic,
-// and the update fails.
+// Tx gives a Function access to the store. Reads observe the function's own writes and those of
+// earlier steps in the enclosing sequence. Values are copied in both directions.
+//
+// A Tx is invalid once the function returns, and is not safe for concurrent use. If the update
+// exceeds MaxCallBytes, the methods panic and the update fails.
 type Tx interface {
-	// Get returns the value of key, None if it is absent.
+	// Get returns the value of key, or None if the key does not exist.
 	Get(key string) Option
 	// Set stores value under key.
 	Set(key string, value []byte)
-	// Delete removes key and reports whether it was there.
+	// Delete removes key and reports whether it existed.
 	Delete(key string) bool
-	// Range returns the entries within the bounds, ascending, max at most (max <
-	// 0: all of them).
+	// Range returns at most max entries between first and last, in ascending order. A negative max
+	// means no limit.
 	Range(first, last Bound, max int) []Entry
 }
 
-// Functions are the user functions of a node, by name. Nodes may differ in which
-// they have, never in what the function of a name does.
+// Functions maps names to the user functions of a node. Nodes may have different sets of functions,
+// but a function with a given name must behave identically on all nodes.
 type Functions map[string]Function
 
-// Register adds a function at build time. A name that is taken panics.
+// Register adds a function. It must be called before the node starts, and panics if the name is
+// already registered.
 func (f Functions) Register(name string, fn Function) {
 	if _, taken := f[name]; taken {
 		panic(fmt.Sprintf("command: user function %q registered twice", name))
@@ -49,8 +54,8 @@ func (f Functions) Names() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(name string) bool { return f[name] == nil })
 }
 
-// Check gives the refusal of an update that calls an unregistered function, which a
-// server sends before it looks for the master: *Error or nil.
+// Check returns an *Error if u calls a function that is not registered, and nil otherwise. A server
+// performs this check before it checks whether it is the master.
 func (f Functions) Check(u Update) error {
 	for _, name := range Calls(u) {
 		if f[name] == nil {
@@ -60,7 +65,8 @@ func (f Functions) Check(u Update) error {
 	return nil
 }
 
-// Calls returns the names of the functions that u calls, at any depth: ascending, without repetitions.
+// Calls returns the names of the functions that u calls, including calls in nested sequences. The
+// names are sorted and contain no duplicates.
 func Calls(u Update) []string {
 	names := appendCalls(nil, u)
 	slices.Sort(names)
@@ -82,29 +88,33 @@ func appendCalls(names []string, u Update) []string {
 	return names
 }
 
-// callTextStart begins every text of CodeBadInput that is about a call, as it does Arakoon's one.
+// callTextStart is the prefix of every CodeBadInput message about a user function call. It matches
+// the OCaml Arakoon's message for an unknown function.
 const callTextStart = "User function "
 
-// AboutCall reports whether the text of a CodeBadInput says that a call was refused or too large.
+// AboutCall reports whether the message of a CodeBadInput error refers to a user function call that
+// was rejected or exceeded its limit.
 func AboutCall(text string) bool { return strings.HasPrefix(text, callTextStart) }
 
-// FunctionNotFound is the text of CodeBadInput for an unknown user function.
+// FunctionNotFound returns the CodeBadInput message for a call to an unknown user function.
 func FunctionNotFound(name string) string { return callTextStart + Quote(name) + " could not be found" }
 
-// CallRefused is the text of CodeBadInput for a call that other nodes could not execute.
+// CallRefused returns the CodeBadInput message for a call that was rejected because other nodes
+// could not execute it.
 func CallRefused(name, why string) string {
 	return callTextStart + Quote(name) + " was not called: " + why
 }
 
-// CallTooLarge is the text of CodeBadInput for a call that goes past MaxCallBytes. It enters the apply
-// chain, so its words must not change.
+// CallTooLarge returns the CodeBadInput message for a call that exceeds MaxCallBytes. The wording
+// must not change, because the message is hashed into the apply chain, which nodes compare to
+// detect divergence.
 func CallTooLarge(name string) string {
 	return fmt.Sprintf("%s%s read and wrote more than the %d bytes that one update may: nothing was changed, do the work in parts",
 		callTextStart, Quote(name), MaxCallBytes)
 }
 
-// MayClose reports whether the result of u may have a code that closes the connection:
-// what a user function fails with.
+// MayClose reports whether u can fail with a code that closes the client's connection. This is the
+// case if u calls a user function.
 func MayClose(u Update) bool {
 	switch u := u.(type) {
 	case UserFunction:

@@ -1,38 +1,39 @@
 package command
 
-// Limits of one update. They are checked before an update enters the log; the
-// decoder enforces the last three again, on its own.
+// These limits apply to a single update, and are checked before the update is added to the log.
+// Decode independently limits the size, the nesting depth and the number of steps.
 const (
-	// MaxValueBytes: the value of a Set or Confirm and the wanted value of a
-	// TestAndSet or Replace must be shorter than this. Arakoon doesn't check it
-	// inside sequences, and neither do we.
+	// MaxValueBytes is the exclusive upper limit on the size of the value that a Set, Confirm,
+	// TestAndSet or Replace stores. As in the OCaml Arakoon, the limit is not checked inside
+	// sequences.
 	MaxValueBytes = 8 << 20
-	// MaxUpdateBytes is the largest update, by Size, and the largest encoding
-	// without an UpdateAs. Keys have no limit of their own.
+	// MaxUpdateBytes is the maximum size of an update as measured by Size, and the maximum length
+	// of its encoding, excluding any UpdateAs wrapper. There is no separate limit on keys.
 	MaxUpdateBytes = 32 << 20
-	// MaxDepth is how deep sequences may be nested; one that holds no other has
-	// depth 1.
+	// MaxDepth is the maximum nesting depth of sequences. A sequence that contains no other
+	// sequence has depth 1.
 	MaxDepth = 64
-	// MaxSteps is how many updates one update may consist of, sequences and
-	// keys of range assertions included: all other updates wait meanwhile. Logs may
-	// hold more (loggedSteps).
+	// MaxSteps is the maximum number of steps in one update, counting nested sequences and the keys
+	// of range assertions. It bounds how long one update can delay all others. Existing logs may
+	// contain larger updates (see loggedSteps).
 	MaxSteps = 1 << 16
 )
 
-// The bound on the user functions of one update. It is checked while they run, by every node alike, so
-// it can change only with the cluster's version.
+// These constants limit the work done by the user functions of one update. Every node must enforce
+// them identically during execution, so they can change only with the cluster version.
 const (
-	// MaxCallBytes is how much the calls of one update may read and write together: the keys, values
-	// and bounds that pass through Tx, and their results or the texts of their errors.
+	// MaxCallBytes is the total number of bytes that the user functions of one update may read and
+	// write. It counts the keys, values and range bounds that pass through Tx, and the functions'
+	// results or error messages.
 	MaxCallBytes = 32 << 20
-	// CallAccessBytes is counted besides for each use of Tx, and for each entry of a range. It bounds
-	// the number of small accesses, during which all other updates wait.
+	// CallAccessBytes is an additional charge for each Tx method call and for each entry that Range
+	// returns. It limits the number of small accesses, during which all other updates are blocked.
 	CallAccessBytes = 128
 )
 
-// Size returns the bytes of the update in Arakoon's own encoding, which is what
-// its limit of 32 MiB measures: a four-byte tag, four bytes before every string
-// and list, one byte before every option. The caller's name doesn't count.
+// Size returns the size of u in the OCaml Arakoon's encoding, to which the 32 MiB limit applies.
+// That encoding uses a four-byte tag, four bytes before every string and list, and one byte before
+// every option. The user name in an UpdateAs is not counted.
 func Size(u Update) int {
 	const tag, length = 4, 4
 	switch u := u.(type) {
@@ -86,7 +87,7 @@ func optionSize(o Option) int {
 	return 1 + 4 + len(o.Bytes)
 }
 
-// value returns the value that the update itself carries into the store.
+// value returns the value that u would store, or nil if u does not directly store a value.
 func value(u Update) []byte {
 	switch u := u.(type) {
 	case Set:
@@ -104,19 +105,19 @@ func value(u Update) []byte {
 	}
 }
 
-// Limits are what an operator may lower.
+// Limits holds the update size limits that an operator can lower.
 type Limits struct {
-	ValueBytes  int // as MaxValueBytes
-	UpdateBytes int // as MaxUpdateBytes, and no more than it
+	ValueBytes  int // exclusive limit on the size of a value, like MaxValueBytes
+	UpdateBytes int // limit on the size of an update, at most MaxUpdateBytes
 }
 
-// DefaultLimits are Arakoon's.
+// DefaultLimits returns the limits of the OCaml Arakoon.
 func DefaultLimits() Limits {
 	return Limits{ValueBytes: MaxValueBytes, UpdateBytes: MaxUpdateBytes}
 }
 
-// Check says why an update may not enter the log, with the code and text that
-// Arakoon gives: *Error, or nil.
+// Check returns an *Error if u exceeds a limit, and nil otherwise. For the size limits, the code
+// and message match those of the OCaml Arakoon.
 func (l Limits) Check(u Update) error {
 	if n := len(value(u)); n >= l.ValueBytes {
 		return &Error{Code: CodeUnknownFailure, Message: UnknownFailureText}
@@ -131,12 +132,13 @@ func (l Limits) Check(u Update) error {
 	return nil
 }
 
-// TooManySteps is the refusal of an update that has so many steps, or more.
+// TooManySteps returns the error for an update with at least n steps, where n exceeds MaxSteps.
 func TooManySteps(n int) *Error {
-	return Errorf(CodeBadInput, "a sequence of %d steps, at most %d are allowed: send it in parts", n, MaxSteps)
+	return Errorf(CodeBadInput, "the sequence has %d steps, but at most %d are allowed: split it into smaller sequences", n, MaxSteps)
 }
 
-// Steps counts as MaxSteps does: a single update has none.
+// Steps returns the number of steps in u that count towards MaxSteps. It returns 0 for a simple
+// update such as Set.
 func Steps(u Update) int {
 	switch u := u.(type) {
 	case AssertRange:

@@ -1,58 +1,60 @@
 package command
 
-// Query reads a state: one of Get, Exists, Assert, AssertExists, MultiGet,
-// MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount,
-// ListUsers, ListFeatures; or one of these in a QueryAs.
+// Query is a read-only request. It is one of Get, Exists, Assert, AssertExists, MultiGet,
+// MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount, ListUsers and
+// ListFeatures, optionally wrapped in a QueryAs.
 type Query interface{ isQuery() }
 
 type (
-	// Get reads Answer.Value. CodeNotFound with the text NotFoundText, not with
-	// the key, if it is absent.
+	// Get returns the value of Key in QueryResult.Value. If the key does not exist, it fails with
+	// CodeNotFound, and the message is NotFoundText rather than the key.
 	Get struct{ Key string }
 
-	// Exists tells Answer.Found.
+	// Exists reports in QueryResult.Found whether Key exists.
 	Exists struct{ Key string }
 
-	// MultiGet reads Answer.Values, in the order of Keys, which is the order in
-	// which they came over the wire. If any is absent there is no partial answer:
-	// CodeNotFound with the last absent one.
+	// MultiGet returns the values of Keys in QueryResult.Values, in the same order. Keys is in the
+	// order in which the keys were received on the wire. If any keys do not exist, the whole query
+	// fails with CodeNotFound and the last such key as the message.
 	MultiGet struct{ Keys []string }
 
-	// MultiGetOption reads Answer.Options, in the order of Keys.
+	// MultiGetOption returns the values of Keys in QueryResult.Options, in the same order. A key
+	// that does not exist yields None.
 	MultiGetOption struct{ Keys []string }
 
-	// Range reads Answer.Keys: the lowest Max keys within the bounds, ascending.
-	// Max < 0: all of them.
+	// Range returns the first Max keys between First and Last in QueryResult.Keys, in ascending
+	// order. A negative Max means no limit.
 	Range struct {
 		First, Last Bound
 		Max         int32
 	}
 
-	// RangeEntries reads Answer.Entries, as Range.
+	// RangeEntries is like Range, but returns keys and values in QueryResult.Entries.
 	RangeEntries struct {
 		First, Last Bound
 		Max         int32
 	}
 
-	// RevRangeEntries reads Answer.Entries: the highest Max entries within the
-	// bounds, descending. The upper bound comes first. Max < 0: all of them.
+	// RevRangeEntries returns the last Max entries between Low and High in QueryResult.Entries, in
+	// descending order. A negative Max means no limit.
 	RevRangeEntries struct {
 		High, Low Bound
 		Max       int32
 	}
 
-	// PrefixKeys reads Answer.Keys: the lowest Max keys with the prefix (it may be
-	// one of them), ascending. Max < 0: all of them.
+	// PrefixKeys returns the first Max keys that start with or equal Prefix in QueryResult.Keys, in
+	// ascending order. A negative Max means no limit.
 	PrefixKeys struct {
 		Prefix string
 		Max    int32
 	}
 
-	// KeyCount reads Answer.Count, the number of all keys.
+	// KeyCount returns the total number of keys in QueryResult.Count.
 	KeyCount struct{}
 
-	// ListUsers reads Answer.Value, for DecodeUsers: the users, ascending by name. An admin on
-	// all keys sees all. Others see themselves, and of other users the grants that they may revoke.
+	// ListUsers returns the users, sorted by name, in QueryResult.Value. Use DecodeUsers to decode
+	// the value. An admin on all keys sees every user. Other callers see themselves, and only those
+	// grants of other users that they may revoke.
 	ListUsers struct{}
 )
 
@@ -69,25 +71,25 @@ func (PrefixKeys) isQuery()      {}
 func (KeyCount) isQuery()        {}
 func (ListUsers) isQuery()       {}
 
-// Bound is one end of a range. Without Some the end is open; then Inclusive
-// matters for a lower bound only, and only for the empty key, which an open
-// lower bound includes if Inclusive is set.
+// Bound is one end of a key range. If Some is false, the range is unbounded on that side. In that
+// case Inclusive matters only for a lower bound, where it determines whether the empty key is
+// included.
 type Bound struct {
 	Key       string
 	Some      bool
 	Inclusive bool
 }
 
-// Open is the bound of a range that has no end on this side.
+// Open returns a Bound that leaves the range unbounded on one side.
 func Open() Bound { return Bound{Inclusive: true} }
 
-// Including is a bound that belongs to the range.
+// Including returns an inclusive bound at key.
 func Including(key string) Bound { return Bound{Key: key, Some: true, Inclusive: true} }
 
-// Excluding is a bound that doesn't belong to the range.
+// Excluding returns an exclusive bound at key.
 func Excluding(key string) Bound { return Bound{Key: key, Some: true} }
 
-// AdmitsAsLower reports whether key is inside a range with the lower bound b.
+// AdmitsAsLower reports whether key satisfies b when b is used as a lower bound.
 func (b Bound) AdmitsAsLower(key string) bool {
 	if !b.Some {
 		return b.Inclusive || key != ""
@@ -95,12 +97,13 @@ func (b Bound) AdmitsAsLower(key string) bool {
 	return key > b.Key || b.Inclusive && key == b.Key
 }
 
-// AdmitsAsUpper reports whether key is inside a range with the upper bound b.
+// AdmitsAsUpper reports whether key satisfies b when b is used as an upper bound.
 func (b Bound) AdmitsAsUpper(key string) bool {
 	return !b.Some || key < b.Key || b.Inclusive && key == b.Key
 }
 
-// PrefixBounds returns the bounds of the range of keys that have the prefix.
+// PrefixBounds returns the bounds of the range that contains exactly the keys with the given
+// prefix.
 func PrefixBounds(prefix string) (first, last Bound) {
 	end := len(prefix)
 	for end > 0 && prefix[end-1] == 0xff {

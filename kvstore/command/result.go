@@ -6,24 +6,24 @@ import (
 	"slices"
 )
 
-// Option is a value or none. The zero Option is None.
+// Option is an optional value. The zero Option is None.
 type Option struct {
 	Bytes []byte
 	Some  bool
 }
 
-// None is no value.
+// None is the Option that holds no value.
 var None = Option{}
 
-// Some returns the option that holds b.
+// Some returns an Option that holds b.
 func Some(b []byte) Option { return Option{Bytes: b, Some: true} }
 
-// Equal reports whether both are none, or both hold the same bytes.
+// Equal reports whether o and p are both None or both hold the same bytes.
 func (o Option) Equal(p Option) bool {
 	return o.Some == p.Some && bytes.Equal(o.Bytes, p.Bytes)
 }
 
-// String shows the option to people.
+// String returns the quoted value, or "none".
 func (o Option) String() string {
 	if !o.Some {
 		return "none"
@@ -31,7 +31,7 @@ func (o Option) String() string {
 	return fmt.Sprintf("%q", o.Bytes)
 }
 
-// Entry is a key with its value.
+// Entry is a key-value pair.
 type Entry struct {
 	Key   string
 	Value []byte
@@ -40,30 +40,33 @@ type Entry struct {
 // Code is a return code of the Arakoon protocol.
 type Code uint32
 
-// The return codes that a server sends.
+// These are the return codes of the Arakoon protocol.
 const (
 	CodeOK                  Code = 0x00
-	CodeNoMagic             Code = 0x01 // the only one without a message
-	CodeNotMaster           Code = 0x04 // message: the master's name, or None
-	CodeNotFound            Code = 0x05 // message: the key, or NotFoundText
-	CodeWrongCluster        Code = 0x06 // defined, never sent
-	CodeAssertionFailed     Code = 0x07 // message: the key, or both lists of a range
+	CodeNoMagic             Code = 0x01 // the only error code that is sent without a message
+	CodeNotMaster           Code = 0x04 // the message is the master's name, or "None"
+	CodeNotFound            Code = 0x05 // the message is the key, or NotFoundText
+	CodeWrongCluster        Code = 0x06 // defined by the protocol, but never sent
+	CodeAssertionFailed     Code = 0x07 // the message is the key, or the expected and actual keys
 	CodeReadOnly            Code = 0x08
 	CodeOutsideInterval     Code = 0x09
 	CodeGoingDown           Code = 0x10
 	CodeNotSupported        Code = 0x20
-	CodeNoLongerMaster      Code = 0x21 // the outcome is unknown
-	CodeBadInput            Code = 0x26 // too large, or an unknown user function
+	CodeNoLongerMaster      Code = 0x21 // the update may or may not have been applied
+	CodeBadInput            Code = 0x26 // for example, an oversized update or an unknown user function
 	CodeInconsistentRead    Code = 0x80
 	CodeUserFunctionFailure Code = 0x81
 	CodeUserHookNotFound    Code = 0x82
-	CodeDenied              Code = 0x83 // not Arakoon's; message: the user and the role that it lacks
-	CodeMaxConnections      Code = 0xfe
-	CodeUnknownFailure      Code = 0xff
+	// CodeDenied is an extension of the OCaml Arakoon's codes. The message names the user and the
+	// missing role.
+	CodeDenied         Code = 0x83
+	CodeMaxConnections Code = 0xfe
+	CodeUnknownFailure Code = 0xff
 )
 
-// Closes reports whether an answer with this code is the last one on its connection.
-// (So is CodeNotFound for an unknown opcode.)
+// Closes reports whether the server closes the connection after a response with this code. The
+// server also closes it after responding to an unknown opcode with CodeNotFound, which Closes does
+// not reflect.
 func (c Code) Closes() bool {
 	switch c {
 	case CodeOK, CodeNotFound, CodeAssertionFailed, CodeNoLongerMaster, CodeBadInput, CodeInconsistentRead, CodeDenied:
@@ -73,13 +76,13 @@ func (c Code) Closes() bool {
 	}
 }
 
-// Texts that the protocol fixes.
+// These messages are defined by the Arakoon protocol and must not change.
 const (
-	NotFoundText       = "Not_found"       // CodeNotFound of Get
-	UnknownFailureText = "unknown failure" // CodeUnknownFailure, by default
+	NotFoundText       = "Not_found"       // sent with CodeNotFound in response to Get
+	UnknownFailureText = "unknown failure" // default message for CodeUnknownFailure
 )
 
-// String names the code as the protocol's reference does.
+// String returns the name of the code, as used in the protocol reference.
 func (c Code) String() string {
 	switch c {
 	case CodeOK:
@@ -123,14 +126,15 @@ func (c Code) String() string {
 	}
 }
 
-// Error is a failure as the protocol sends it. The store gives it where an error
-// is called for (Admit, user functions); compare Code after errors.As.
+// Error is a protocol-level failure, consisting of a return code and a message. It is returned by
+// Store.Admit, for example, and may be returned by user functions. Use errors.As to inspect the
+// Code.
 type Error struct {
 	Code    Code
 	Message string
 }
 
-// Error gives the code's name and the message.
+// Error returns the name of the code, followed by the message.
 func (e *Error) Error() string {
 	if e.Message == "" {
 		return e.Code.String()
@@ -138,24 +142,26 @@ func (e *Error) Error() string {
 	return e.Code.String() + ": " + e.Message
 }
 
-// Errorf makes an Error.
+// Errorf returns an *Error with the given code and a formatted message.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Result is what an update gave. Which of the fields means something depends on
-// the update; the others are zero.
+// Result is the result of an update. The type of the update determines which fields are set. The
+// other fields are zero.
 type Result struct {
 	Code    Code
-	Message string // of a failure, byte for byte as the protocol wants it
-	Option  Option // TestAndSet, Replace: the value before; UserFunction: its result
-	Count   int    // DeletePrefix: keys deleted
+	Message string // failure message, exactly as sent to the client
+	// Option is the previous value for TestAndSet and Replace, and the return value for
+	// UserFunction.
+	Option Option
+	Count  int // number of keys deleted by DeletePrefix
 }
 
-// Failed makes the Result of a failure.
+// Failed returns the Result of an update that failed with the given code and message.
 func Failed(code Code, message string) Result { return Result{Code: code, Message: message} }
 
-// Err returns the failure as an *Error, or nil.
+// Err returns the failure as an *Error, or nil if the update succeeded.
 func (r Result) Err() error {
 	if r.Code == CodeOK {
 		return nil
@@ -163,12 +169,12 @@ func (r Result) Err() error {
 	return &Error{Code: r.Code, Message: r.Message}
 }
 
-// Equal reports whether both results look the same to a client.
+// Equal reports whether r and s are indistinguishable to a client.
 func (r Result) Equal(s Result) bool {
 	return r.Code == s.Code && r.Message == s.Message && r.Option.Equal(s.Option) && r.Count == s.Count
 }
 
-// String shows the result to people.
+// String returns a human-readable form of the result.
 func (r Result) String() string {
 	switch {
 	case r.Code != CodeOK:
@@ -182,24 +188,24 @@ func (r Result) String() string {
 	}
 }
 
-// Answer is what a query gave. Which of the fields means something depends on
-// the query; the others are zero. Nobody may change what it points at.
+// QueryResult is the result of a query. The type of the query determines which fields are set. The
+// other fields are zero. The slices may be shared with the store and must not be modified.
 type QueryResult struct {
 	Code    Code
-	Message string   // of a failure, byte for byte as the protocol wants it
-	Found   bool     // Exists
-	Count   int64    // KeyCount
-	Value   []byte   // Get, ListUsers
-	Values  [][]byte // MultiGet
-	Options []Option // MultiGetOption
-	Keys    []string // Range, PrefixKeys
-	Entries []Entry  // RangeEntries, RevRangeEntries
+	Message string   // failure message, exactly as sent to the client
+	Found   bool     // set by Exists
+	Count   int64    // set by KeyCount
+	Value   []byte   // set by Get and ListUsers
+	Values  [][]byte // set by MultiGet
+	Options []Option // set by MultiGetOption
+	Keys    []string // set by Range, PrefixKeys and ListFeatures
+	Entries []Entry  // set by RangeEntries and RevRangeEntries
 }
 
-// Refused makes the Answer of a failure.
+// Refused returns the QueryResult of a query that failed with the given code and message.
 func Refused(code Code, message string) QueryResult { return QueryResult{Code: code, Message: message} }
 
-// Err returns the failure as an *Error, or nil.
+// Err returns the failure as an *Error, or nil if the query succeeded.
 func (a QueryResult) Err() error {
 	if a.Code == CodeOK {
 		return nil
@@ -207,8 +213,8 @@ func (a QueryResult) Err() error {
 	return &Error{Code: a.Code, Message: a.Message}
 }
 
-// Equal reports whether both answers look the same to a client: an empty list is
-// an empty list, nil or not.
+// Equal reports whether a and b are indistinguishable to a client. Nil and empty slices are
+// considered equal.
 func (a QueryResult) Equal(b QueryResult) bool {
 	return a.Code == b.Code && a.Message == b.Message && a.Found == b.Found && a.Count == b.Count &&
 		bytes.Equal(a.Value, b.Value) &&
@@ -220,7 +226,7 @@ func (a QueryResult) Equal(b QueryResult) bool {
 		})
 }
 
-// String shows the answer to people.
+// String returns a human-readable form of the result.
 func (a QueryResult) String() string {
 	switch {
 	case a.Code != CodeOK:

@@ -5,28 +5,29 @@ import (
 	"strings"
 )
 
-// Anonymous is the name of a client without identity. As a user it may read and write, but it
-// can't be an admin or have a token.
+// Anonymous is the user name of unauthenticated clients. This user can be granted the read and
+// write roles, but cannot be an admin or have a token.
 const Anonymous = "anonymous"
 
-// Limits of users, in bytes.
+// These are the size limits, in bytes, for user names, grants and token hashes.
 const (
 	MaxUserNameBytes = 128
-	MaxGrantBytes    = 1024 // of a grant's prefix
-	TokenHashBytes   = 32   // SHA-256
+	MaxGrantBytes    = 1024 // maximum length of the key prefix in a grant
+	TokenHashBytes   = 32   // size of a SHA-256 hash
 )
 
-// CheckUserName returns an *Error with CodeBadInput unless name has 1 to MaxUserNameBytes
+// CheckUserName returns an *Error with CodeBadInput unless name consists of 1 to MaxUserNameBytes
 // printable ASCII characters.
 func CheckUserName(name string) error {
 	unprintable := func(r rune) bool { return r < ' ' || r > '~' }
 	if name == "" || len(name) > MaxUserNameBytes || strings.ContainsFunc(name, unprintable) {
-		return Errorf(CodeBadInput, "%s is no user name: choose one of 1 to %d printable ASCII characters", QuoteShort(name), MaxUserNameBytes)
+		return Errorf(CodeBadInput, "%s is not a valid user name: use 1 to %d printable ASCII characters", QuoteShort(name), MaxUserNameBytes)
 	}
 	return nil
 }
 
-// UserNamed returns the user that a certificate's name stands for: Anonymous if it can't be a user's.
+// UserNamed maps the name in a client certificate to a user name. It returns Anonymous if name is
+// not a valid user name.
 func UserNamed(name string) string {
 	if name == "" || CheckUserName(name) != nil {
 		return Anonymous
@@ -34,14 +35,19 @@ func UserNamed(name string) string {
 	return name
 }
 
-// Role says what a user may do with the keys under a prefix. Each includes the lower ones.
+// Role is a level of access to the keys under a prefix. Each role includes the permissions of the
+// lower roles.
 type Role uint8
 
-// The roles, ascending. Their numbers are in logs and stores.
+// The roles are listed in ascending order of privilege. Their numeric values are persisted in logs
+// and store files.
 const (
-	RoleRead  Role = 1 + iota
-	RoleWrite      // also change them
-	RoleAdmin      // also grant and revoke roles on them; on all keys: also manage users and tokens
+	RoleRead Role = 1 + iota
+	// RoleWrite allows changing keys as well as reading them.
+	RoleWrite
+	// RoleAdmin additionally allows granting and revoking roles under the prefix. An admin on all
+	// keys can also manage users and tokens.
+	RoleAdmin
 )
 
 var roleNames = [...]string{RoleRead: "read", RoleWrite: "write", RoleAdmin: "admin"}
@@ -49,7 +55,7 @@ var roleNames = [...]string{RoleRead: "read", RoleWrite: "write", RoleAdmin: "ad
 // Valid reports whether r is one of the three roles.
 func (r Role) Valid() bool { return RoleRead <= r && r <= RoleAdmin }
 
-// String returns the word that ParseRole reads.
+// String returns the name of the role, as accepted by ParseRole.
 func (r Role) String() string {
 	if !r.Valid() {
 		return fmt.Sprintf("role %d", uint8(r))
@@ -57,7 +63,7 @@ func (r Role) String() string {
 	return roleNames[r]
 }
 
-// ParseRole reads "read", "write" or "admin".
+// ParseRole parses "read", "write" or "admin". It returns false for any other string.
 func ParseRole(word string) (Role, bool) {
 	for r := RoleRead; r <= RoleAdmin; r++ {
 		if r.String() == word {
@@ -67,13 +73,13 @@ func ParseRole(word string) (Role, bool) {
 	return 0, false
 }
 
-// Grant is a role on the keys with a prefix; on all keys if that is empty.
+// Grant is a role on all keys that start with Prefix. An empty Prefix matches all keys.
 type Grant struct {
 	Role   Role
 	Prefix string
 }
 
-// String shows the grant to people: `write on "a/"`, `read on all keys`.
+// String returns a human-readable form of the grant, such as `write on "a/"` or `read on all keys`.
 func (g Grant) String() string {
 	if g.Prefix == "" {
 		return g.Role.String() + " on all keys"
@@ -81,14 +87,14 @@ func (g Grant) String() string {
 	return g.Role.String() + " on " + QuoteShort(g.Prefix)
 }
 
-// User is a user as ListUsers shows it.
+// User describes a user in the result of ListUsers.
 type User struct {
 	Name     string
-	Grants   []Grant // ascending by prefix, one per prefix
+	Grants   []Grant // sorted by prefix, with at most one grant per prefix
 	HasToken bool
 }
 
-// EncodeUsers returns the value of an answer to ListUsers, in the terms of codec.go:
+// EncodeUsers encodes the result of a ListUsers query. The format uses the notation of codec.go:
 //
 //	users := count u32, then per user: name, has a token u8, count u32, grants
 func EncodeUsers(users []User) []byte {
@@ -102,7 +108,7 @@ func EncodeUsers(users []User) []byte {
 	return b
 }
 
-// DecodeUsers reads what EncodeUsers wrote. Other bytes give an error that wraps ErrMalformed.
+// DecodeUsers decodes the output of EncodeUsers. If b is invalid, the error wraps ErrMalformed.
 func DecodeUsers(b []byte) ([]User, error) {
 	const minUserBytes, minGrantBytes = 9, 5
 	d := decoder{b: b, steps: loggedSteps}
@@ -115,7 +121,7 @@ func DecodeUsers(b []byte) ([]User, error) {
 		users = append(users, u)
 	}
 	if len(d.b) != 0 {
-		d.fail("%d bytes behind the users", len(d.b))
+		d.fail("%d trailing bytes after the user list", len(d.b))
 	}
 	if d.err != nil {
 		return nil, d.err

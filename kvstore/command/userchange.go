@@ -2,36 +2,40 @@ package command
 
 import "fmt"
 
-// UserChange is an update of users, roles or tokens: one of AddUser, RemoveUser, GrantRole,
-// RevokeRole, SetToken. It is never a step of a sequence. It fails with CodeNotFound if its user
-// doesn't exist, and with CodeBadInput if it breaks a rule of package auth.
+// UserChange is an update that changes users, roles or tokens. It is one of AddUser, RemoveUser,
+// GrantRole, RevokeRole and SetToken, and cannot be a step of a sequence. It fails with
+// CodeNotFound if the user does not exist, and with CodeBadInput if it violates a rule of package
+// auth.
 type UserChange interface {
 	Update
-	// Subject returns the name of the user that is changed.
+	// Subject returns the name of the user that the change applies to.
 	Subject() string
 }
 
 type (
-	// AddUser adds a user without roles, unless it exists. The first user of a cluster must be
-	// the caller, and becomes admin on all keys.
+	// AddUser adds a user without any roles. It has no effect if the user already exists. The first
+	// user of a cluster must be the caller, and becomes an admin on all keys.
 	AddUser struct{ Name string }
 
-	// RemoveUser removes a user with its roles and its token.
+	// RemoveUser removes a user, along with the user's roles and token.
 	RemoveUser struct{ Name string }
 
-	// GrantRole gives a user a role on a prefix, in place of the one that it had on that prefix.
+	// GrantRole grants a user a role on a prefix, replacing any role that the user had on the same
+	// prefix.
 	GrantRole struct {
 		User  string
 		Grant Grant
 	}
 
-	// RevokeRole takes a grant away. CodeNotFound unless the user has exactly this one.
+	// RevokeRole removes a grant from a user. It fails with CodeNotFound unless the user has
+	// exactly this grant.
 	RevokeRole struct {
 		User  string
 		Grant Grant
 	}
 
-	// SetToken replaces a user's token. Hash is the token's SHA-256; empty: it has none any more.
+	// SetToken replaces a user's token. Hash is the SHA-256 of the new token. An empty Hash removes
+	// the token.
 	SetToken struct {
 		User string
 		Hash []byte
@@ -59,7 +63,8 @@ func (c RevokeRole) Subject() string { return c.User }
 // Subject implements UserChange.
 func (c SetToken) Subject() string { return c.User }
 
-// Format implements fmt.Formatter, so that no verb prints the hash.
+// Format implements fmt.Formatter. It redacts the token hash, so that the hash never appears in
+// formatted output.
 func (c SetToken) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "{%q %s}", c.User, c.tokenWord()) }
 
 func (c SetToken) tokenWord() string {
@@ -69,7 +74,7 @@ func (c SetToken) tokenWord() string {
 	return "hidden"
 }
 
-// userChangeKind returns the kind of a change in its encoding.
+// userChangeKind returns the kind byte that identifies c in the encoding.
 func userChangeKind(c UserChange) byte {
 	switch c.(type) {
 	case AddUser:
@@ -105,12 +110,13 @@ func appendGrant(dst []byte, g Grant) []byte {
 
 func (d *decoder) grant() Grant { return Grant{Role: Role(d.u8()), Prefix: d.string()} }
 
-// userChangeOrUpdate reads an update that is no step of a sequence.
+// userChangeOrUpdate decodes a top-level update, which, unlike a step of a sequence, may also be a
+// UserChange or a FeatureUpdate.
 func (d *decoder) userChangeOrUpdate() Update {
 	switch {
-	case len(d.b) > 0 && d.b[0] < kindAddUser: // the usual case
+	case len(d.b) > 0 && d.b[0] < kindAddUser: // fast path for ordinary updates
 		return d.update(MaxDepth)
-	case d.skip(kindRevised):
+	case d.skip(kindMVCCUpdate):
 		return MVCCUpdate{Ballot: d.string(), Request: d.bytes()}
 	case d.skip(kindEnableFeature):
 		return EnableFeature{Name: d.string()}

@@ -57,7 +57,7 @@ func TestFunc_ArgumentsAndResultsKeepTheirTypes(t *testing.T) {
 	require.Panics(t, func() { All(add, add) })
 }
 
-func TestFunc_SaysWhatDoesntFit(t *testing.T) {
+func TestFunc_ReportsEncodingErrors(t *testing.T) {
 	c := modelCaller{model.New(All(add))}
 	for _, arg := range []string{``, `5`, `{"Key":"a","Amuont":1}`, `{"Key":"a"} and more`} {
 		_, err := c.UserFunction(t.Context(), "add", command.Some([]byte(arg)))
@@ -69,7 +69,7 @@ func TestFunc_SaysWhatDoesntFit(t *testing.T) {
 	for arg, want := range map[addition]string{
 		{"text", 1}:                `the value of "text" is not JSON`,
 		{"large", math.MaxFloat64}: `the value for "large" can't be written`,
-		{"a", math.Inf(1)}:         `"add" was not called: its argument`,
+		{"a", math.Inf(1)}:         `"add" was not called: cannot encode its argument`,
 	} {
 		_, err := add.Call(t.Context(), c, arg)
 		require.ErrorContains(t, err, want)

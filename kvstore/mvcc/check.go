@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Check returns the Error for a request that no state could accept, or nil. Execute and Query
-// check again; a caller saves the way through the log by it, and may Encode only what has passed.
+// Check validates a request without reading any state. It returns an Error if the request is
+// invalid. Execute and Query repeat the validation, but calling Check first keeps invalid requests
+// out of the log. Only requests that pass Check may be passed to Encode.
 func Check(request Request) error { return Result{Refusal: check(request)}.Err() }
 
 func check(request Request) Error {
@@ -33,8 +34,9 @@ func refuseIf(bad bool, refusal Error) Error {
 	return 0
 }
 
-// checkOperation checks a part of a Txn, whose own lists may have room operations.
-func checkOperation(operation Request, room int) Error {
+// checkOperation validates an operation of a Txn. If the operation is a nested Txn, remaining is
+// the maximum length of its lists.
+func checkOperation(operation Request, remaining int) Error {
 	switch o := operation.(type) {
 	case Put:
 		return cmp.Or(
@@ -47,7 +49,7 @@ func checkOperation(operation Request, room int) Error {
 	case Range:
 		return cmp.Or(checkSpan(o.Span), refuseIf(o.SortBy > FieldValue, ErrInvalidSort))
 	case Txn:
-		return checkTxn(o, room)
+		return checkTxn(o, remaining)
 	default:
 		return ErrMalformed
 	}
@@ -55,9 +57,9 @@ func checkOperation(operation Request, room int) Error {
 
 func checkSpan(s Span) Error { return refuseIf(s.Key == "", ErrEmptyKey) }
 
-func checkTxn(t Txn, room int) (refusal Error) {
-	room -= max(len(t.If), len(t.Then), len(t.Else))
-	if room < 0 {
+func checkTxn(t Txn, remaining int) (refusal Error) {
+	remaining -= max(len(t.If), len(t.Then), len(t.Else))
+	if remaining < 0 {
 		return ErrTooManyOperations
 	}
 	for _, c := range t.If {
@@ -65,7 +67,7 @@ func checkTxn(t Txn, room int) (refusal Error) {
 		refusal = cmp.Or(refusal, checkSpan(c.Span), refuseIf(unknown, ErrMalformed))
 	}
 	for _, operation := range slices.Concat(t.Then, t.Else) {
-		refusal = cmp.Or(refusal, checkOperation(operation, room))
+		refusal = cmp.Or(refusal, checkOperation(operation, remaining))
 	}
 	return refusal
 }
@@ -74,7 +76,7 @@ func checkWholeTxn(t Txn) Error {
 	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
 		return refusal
 	}
-	steps := -1 // t itself is none
+	steps := -1 // do not count the outermost Txn
 	walk(t, func(r Request) {
 		nested, _ := r.(Txn)
 		steps += 1 + len(nested.If)
@@ -86,7 +88,7 @@ func checkWholeTxn(t Txn) Error {
 	return refuseIf(twice, ErrDuplicateKey)
 }
 
-// walk visits a request and all operations in it, on both branches.
+// walk calls visit for request and, recursively, for the operations in both branches of a Txn.
 func walk(request Request, visit func(Request)) {
 	visit(request)
 	if t, ok := request.(Txn); ok {
@@ -96,19 +98,21 @@ func walk(request Request, visit func(Request)) {
 	}
 }
 
-// write is a Put or a DeleteRange.
+// write describes the keys modified by a Put or a DeleteRange.
 type write struct {
 	span Span
 	put  bool
 }
 
-// clashes reports whether both may change one key. Of two deletes only the first does.
-func (w write) clashes(other write) bool {
+// conflicts reports whether w and other could modify the same key. Two deletions never conflict,
+// because the second one finds the key already deleted.
+func (w write) conflicts(other write) bool {
 	return w.put && other.span.Covers(w.span.Key) || other.put && w.span.Covers(other.span.Key)
 }
 
-// writesOf returns what an operation may write, and whether one execution may change a key twice.
-// History relies on it that none does: it has one event per key and revision.
+// writesOf returns the writes that an operation may perform, and reports whether a single execution
+// could modify the same key twice. Such requests must be rejected, because the history stores at
+// most one event per key and revision.
 func writesOf(operation Request) (writes []write, twice bool) {
 	switch o := operation.(type) {
 	case Put:
@@ -127,7 +131,7 @@ func writesOf(operation Request) (writes []write, twice bool) {
 func writesOfList(operations []Request) (all []write, twice bool) {
 	for _, operation := range operations {
 		writes, twice := writesOf(operation)
-		if twice || slices.ContainsFunc(writes, func(w write) bool { return slices.ContainsFunc(all, w.clashes) }) {
+		if twice || slices.ContainsFunc(writes, func(w write) bool { return slices.ContainsFunc(all, w.conflicts) }) {
 			return nil, true
 		}
 		all = append(all, writes...)

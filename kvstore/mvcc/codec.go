@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// The encoding. A request is its kind in one byte, then its fields in the order of the methods
-// below. Numbers are zigzag varints; strings and lists have their length in front. One method
-// per type both writes and reads, so the two can't differ.
+// A request is encoded as one of these kind bytes, followed by its fields in the order defined by
+// the codec methods. Integers are zigzag varints, and strings and lists are length-prefixed. Each
+// type has a single method for both encoding and decoding, so the two directions cannot diverge.
 const (
 	kindPut = iota + 1
 	kindDeleteRange
@@ -30,7 +30,8 @@ func Encode(request Request) []byte {
 	return c.data
 }
 
-// Decode reads what Encode wrote, or fails with an Error. The values of the request are parts of encoded.
+// Decode decodes a request that was encoded by Encode. On failure, it returns an Error. The values
+// in the request alias encoded.
 func Decode(encoded []byte) (Request, error) {
 	request, refusal := decode(encoded)
 	return request, Result{Refusal: refusal}.Err()
@@ -55,10 +56,10 @@ func EncodeResult(r Result) []byte {
 	return c.data
 }
 
-// DecodeResult reads what EncodeResult wrote, or fails with ErrMalformed. The values of the result
-// are parts of encoded.
+// DecodeResult decodes a result that was encoded by EncodeResult, or returns ErrMalformed. The
+// values in the result alias encoded.
 func DecodeResult(encoded []byte) (r Result, err error) {
-	const smallestElement = 6 // an Entry
+	const smallestElement = 6 // minimum size of an encoded Entry, in bytes
 	c := codec{data: encoded, reading: true, elements: int64(len(encoded) / smallestElement)}
 	c.result(&r)
 	if !c.done() {
@@ -67,14 +68,15 @@ func DecodeResult(encoded []byte) (r Result, err error) {
 	return r, nil
 }
 
-// EncodePart returns the encoding of a part with at most MaxSteps leases and entries.
+// EncodePart returns the encoding of p, which must contain at most MaxSteps leases and entries in
+// total.
 func EncodePart(p Part) []byte {
 	var c codec
 	c.part(&p)
 	return c.data
 }
 
-// decodePart returns the zero Part, which is not well formed, for what EncodePart didn't write.
+// decodePart decodes a Part. For invalid input it returns the zero Part, which fails validation.
 func decodePart(encoded []byte) (p Part) {
 	c := codec{data: encoded, reading: true, elements: MaxSteps}
 	c.part(&p)
@@ -84,13 +86,16 @@ func decodePart(encoded []byte) (p Part) {
 	return p
 }
 
-// codec appends to data, or consumes it. After a failure it reads zeros.
+// codec encodes values by appending to data or, if reading is set, decodes them from data. After a
+// decoding error, all further reads return zero values.
 type codec struct {
-	data     []byte
-	reading  bool
-	failed   bool
-	elements int64 // that all lists together may still have: bounds what hostile bytes allocate
-	depth    int   // of lists
+	data    []byte
+	reading bool
+	failed  bool
+	// elements is the remaining number of list elements that may be decoded. It limits the memory
+	// that malicious input can allocate.
+	elements int64
+	depth    int // nesting depth of the current list
 }
 
 func (c *codec) done() bool { return !c.failed && len(c.data) == 0 }
@@ -105,7 +110,8 @@ func (c *codec) numbers(fields ...*int64) {
 		if !c.reading {
 			c.data = binary.AppendVarint(c.data, *field)
 		} else if n, size := binary.Varint(c.data); size > 0 {
-			*field, c.data = n, c.data[size:]
+			*field = n
+			c.data = c.data[size:]
 		} else {
 			c.fail()
 		}
@@ -117,13 +123,14 @@ func small[T ~uint8](c *codec, field *T) {
 	case !c.reading:
 		c.data = append(c.data, byte(*field))
 	case len(c.data) > 0:
-		*field, c.data = T(c.data[0]), c.data[1:]
+		*field = T(c.data[0])
+		c.data = c.data[1:]
 	default:
 		c.fail()
 	}
 }
 
-// flags puts up to eight into one byte.
+// flags encodes or decodes up to eight booleans as one byte.
 func (c *codec) flags(fields ...*bool) {
 	var bits uint8
 	for i, field := range fields {
@@ -152,7 +159,8 @@ func text[T string | []byte](c *codec, field *T) {
 	case n < 0 || n > int64(len(c.data)):
 		c.fail()
 	case n > 0:
-		*field, c.data = T(slices.Clip(c.data[:n])), c.data[n:]
+		*field = T(slices.Clip(c.data[:n]))
+		c.data = c.data[n:]
 	}
 }
 
@@ -164,7 +172,8 @@ func list[T any](c *codec, field *[]T, element func(*codec, *T)) {
 			c.fail()
 			return
 		}
-		*field, c.elements = make([]T, n), c.elements-n
+		*field = make([]T, n)
+		c.elements -= n
 	}
 	c.depth++
 	for i := range *field {
@@ -237,7 +246,7 @@ func (c *codec) request(r *Request) {
 	}
 }
 
-// variant writes or reads the fields of a request of type T.
+// variant encodes or decodes the fields of a request of type T.
 func variant[T Request](c *codec, r *Request, fields func(*T)) {
 	request, _ := (*r).(T)
 	fields(&request)
@@ -295,7 +304,8 @@ func (c *codec) entry(e *Entry) {
 	c.version(e)
 }
 
-// version is an entry without its key, as the map stores it.
+// version encodes or decodes an entry without its key, which is the form in which entries are
+// stored.
 func (c *codec) version(e *Entry) {
 	c.numbers(&e.CreateRevision, &e.ModRevision, &e.Version, &e.Lease)
 	text(c, &e.Value)
@@ -309,7 +319,8 @@ func (c *codec) lease(l *Lease) {
 func (c *codec) counters(n *Counters) {
 	c.numbers(&n.Revision, &n.Compacted, &n.Clock, &n.Keys, &n.Leases, &n.Grants, &n.HistoryBytes,
 		&n.oldest, &n.runFirst, &n.runBytes)
-	if n.Restoring || c.reading && len(c.data) > 0 { // the byte is there only during a restore
+	// The flags byte is present only while a restore is in progress.
+	if n.Restoring || c.reading && len(c.data) > 0 {
 		c.flags(&n.Restoring)
 	}
 }

@@ -1,11 +1,11 @@
 package mvcc
 
-// commit writes what a request has changed. It reads nothing, so it can't fail half-way.
+// commit writes the buffered changes to space. It performs no reads, so it cannot fail partway.
 func (s *state) commit(space Space, before Counters) {
 	s.counters.Revision = s.revision()
-	for place, c := range s.changes {
+	for index, c := range s.changes {
 		s.writeCurrent(space, c)
-		s.writeHistory(space, c, place)
+		s.writeHistory(space, c, index)
 	}
 	s.writeLeases(space)
 	s.writeRuns(space, before)
@@ -43,9 +43,10 @@ func (s *state) writeCurrent(space Space, c *change) {
 	}
 }
 
-// writeHistory puts an event and the version that it ends into the same run, so that the
-// previous value lives as long as the event.
-func (s *state) writeHistory(space Space, c *change, place int) {
+// writeHistory stores the event for a change and the version that the change supersedes. Both go
+// into the same history segment, so that the previous value is available for as long as the event
+// is.
+func (s *state) writeHistory(space Space, c *change, index int) {
 	n := &s.counters
 	key := c.new.Key
 	kind := byte(eventDelete)
@@ -61,7 +62,7 @@ func (s *state) writeHistory(space Space, c *change, place int) {
 	if c.new.exists() {
 		kind = eventPut
 	}
-	add(eventKey(n.runFirst, n.Revision, place), append([]byte{kind}, key...))
+	add(eventKey(n.runFirst, n.Revision, index), append([]byte{kind}, key...))
 }
 
 func writeLease(space Space, id int64, l *Lease) {

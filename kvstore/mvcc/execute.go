@@ -2,22 +2,22 @@ package mvcc
 
 import "cmp"
 
-// Execute applies an encoded request to the key space. Result and writes depend on nothing but
-// the two arguments. A refused request has written nothing.
+// Execute applies an encoded request to the key space. It is deterministic: the result and the
+// writes depend only on the arguments. If the request fails, nothing is written.
 func Execute(space Space, encoded []byte) Result {
 	s := open(space, MaxReadBytes, MaxResultBytes)
 	before := s.counters
 	request, refusal := decode(encoded)
 	s.refuse(cmp.Or(refusal, check(request)))
-	result := s.answer(request)
+	result := s.evaluate(request)
 	if result.Refusal == 0 {
 		s.commit(space, before)
 	}
 	return result
 }
 
-// answer works out the result of a request and what it changes, without writing.
-func (s *state) answer(request Request) (result Result) {
+// evaluate computes the result of a request and buffers its changes in s, without writing them.
+func (s *state) evaluate(request Request) (result Result) {
 	s.refuse(refuseIf(s.counters.Restoring, ErrRestoring))
 	if s.refusal == 0 {
 		result = s.perform(request)

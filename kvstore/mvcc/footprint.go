@@ -2,7 +2,8 @@ package mvcc
 
 import "slices"
 
-// ReadOnly reports whether a request is a query: it changes nothing, whichever branches are taken.
+// ReadOnly reports whether request is a query. A transaction is a query only if none of its
+// branches can write.
 func ReadOnly(request Request) bool {
 	only := true
 	walk(request, func(r Request) {
@@ -15,8 +16,9 @@ func ReadOnly(request Request) bool {
 	return only
 }
 
-// Grows reports whether a request may add a key, a value or a lease. The others must pass on a
-// full disk, though a delete frees nothing before its revision is compacted.
+// Grows reports whether request may add a key, a value or a lease. All other requests must be
+// accepted even if the disk is full. Note that a deletion frees no space until its revision is
+// compacted.
 func Grows(request Request) (grows bool) {
 	walk(request, func(r Request) {
 		switch r.(type) {
@@ -28,15 +30,16 @@ func Grows(request Request) (grows bool) {
 	return grows
 }
 
-// Footprint is what the sender of a request must be allowed, whichever branches are taken.
+// Footprint lists the permissions that a request requires, across all branches of a transaction.
 type Footprint struct {
 	Reads, Writes []Span
-	Admin         bool // it concerns all keys: Compact
-	Master        bool // no client may send it: Renewed, Expire, Tick
+	Admin         bool // set for Compact, which affects all keys
+	Master        bool // set for Renewed, Expire and Tick, which only the master may send
 }
 
-// FootprintOf returns the footprint of a request in the state that it will meet. Only Revoke and
-// GetLease read that, for the keys of their lease; the caller looks at r.Err afterwards.
+// FootprintOf returns the permissions that request requires when it is executed against r. It reads
+// r only for Revoke and GetLease, to list the keys attached to the lease. The caller must check
+// r.Err afterwards.
 func FootprintOf(r Reader, request Request) (f Footprint) {
 	walk(request, func(request Request) {
 		switch q := request.(type) {
@@ -66,13 +69,14 @@ func FootprintOf(r Reader, request Request) (f Footprint) {
 			f.Admin = true
 		case Renewed, Expire, Tick:
 			f.Master = true
-		default: // Grant and ListLeases name no key
+		default: // Grant and ListLeases do not access any keys
 		}
 	})
 	return f
 }
 
-// LeasesUsed returns the leases to which a request may attach a key, or whose ID it asks for.
+// LeasesUsed returns the sorted IDs of the leases that request may attach keys to, or that it
+// grants with an explicit ID.
 func LeasesUsed(request Request) (ids []int64) {
 	walk(request, func(r Request) {
 		if p, isPut := r.(Put); isPut && p.Lease != 0 {
@@ -85,7 +89,8 @@ func LeasesUsed(request Request) (ids []int64) {
 	return slices.Compact(ids)
 }
 
-// EachKeyOfLease visits keys until visit returns false, which must not use r. The caller looks at r.Err afterwards.
+// EachKeyOfLease calls visit for each key attached to a lease, until visit returns false. The
+// callback must not use r. The caller must check r.Err afterwards.
 func EachKeyOfLease(r Reader, id int64, visit func(key string) bool) {
 	prefix := attachedTo(id)
 	r.Ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool { return visit(key[len(prefix):]) })

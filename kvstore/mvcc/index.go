@@ -5,51 +5,58 @@ import (
 	"slices"
 )
 
-// Index reads the events once for all watchers of a node, and wakes those that an event concerns.
-// The others neither wake nor read. The zero Index is ready; it is not safe for concurrent use.
+// Index reads each new event once on behalf of all watchers on a node, and wakes only the watchers
+// whose span contains the event's key. The zero value is ready to use. An Index is not safe for
+// concurrent use.
 //
-// A watcher subscribes, and then repeats: Poll, take the node's newest state, Watcher.Next, and
-// unless Batch.More, wait to be woken.
+// After subscribing, a watcher repeats these steps: call Poll, obtain the node's latest state, call
+// Watcher.Next, and wait to be woken unless Batch.More is set.
 type Index struct {
-	through int64 // it has read the events up to here
+	through int64 // last revision whose events have been processed
 	groups  map[Span]*group
-	ranges  []*group // those of more than one key, by their first: a search tree with its root in the middle
-	stale   bool     // ranges has changed since reach was computed
-	round   uint64   // counts the calls of Advance
+	// ranges holds the groups that watch a key range, sorted by start key. The slice is an implicit
+	// interval tree whose root is the middle element.
+	ranges []*group
+	stale  bool   // whether group.maxEnd must be recomputed
+	round  uint64 // incremented whenever Advance processes new revisions
 }
 
-// group is the subscriptions to one span.
+// group holds all subscriptions to the same span.
 type group struct {
 	span    Span
 	members []*Subscription
-	round   uint64 // in which it was last marked
-	reach   string // the highest End in its subtree of Index.ranges
+	round   uint64 // value of Index.round when the group was last woken
+	maxEnd  string // highest span end in this group's subtree of Index.ranges
 }
 
-// Subscription is one watcher's entry in an Index.
+// Subscription represents a watcher's registration in an Index.
 type Subscription struct {
 	group  *group
-	place  int // in group.members
+	index  int // position in group.members
 	wake   func()
-	polled int64 // Index.through at its last Poll
-	first  int64 // the first revision above polled that may concern it; 0: none
+	polled int64 // value of Index.through at the last Poll
+	// first is the first revision after polled that may have a matching event, or 0 if there is
+	// none.
+	first int64
 }
 
-// Quiet says that no revision above After, up to Through, concerns a watcher. So one that has nothing
-// to be told keeps up without reading, and no compaction ends it.
-type Quiet struct{ After, Through int64 }
+// QuietRange is a range of revisions (After, Through] that contains no events for a watcher. It
+// lets an idle watcher advance its cursor without reading, so that compaction does not cancel the
+// watcher.
+type QuietRange struct{ After, Through int64 }
 
-// eventsPerAdvance bounds the reading of one Advance. Beyond it all watchers are woken, and read for themselves.
+// eventsPerAdvance is the maximum number of events that one call to Advance reads. If there are
+// more, Advance wakes all watchers, and each reads the events itself.
 const eventsPerAdvance = 1 << 16
 
-// Subscribe enters a span. Advance calls wake, which must not use the Index, at the first event
-// that concerns it after each Poll.
+// Subscribe registers interest in the keys of span. After each Poll, Advance calls wake once, for
+// the first event that may match. The wake function must not use the Index.
 func (x *Index) Subscribe(span Span, wake func()) *Subscription {
 	g := x.groups[span]
 	if g == nil {
 		g = x.addGroup(span)
 	}
-	s := &Subscription{group: g, place: len(g.members), wake: wake, polled: x.through}
+	s := &Subscription{group: g, index: len(g.members), wake: wake, polled: x.through}
 	g.members = append(g.members, s)
 	return s
 }
@@ -67,15 +74,18 @@ func (x *Index) addGroup(span Span) *group {
 	return g
 }
 
-// Unsubscribe ends a subscription. A second call does nothing.
+// Unsubscribe removes a subscription. It is safe to call more than once.
 func (x *Index) Unsubscribe(s *Subscription) {
 	g := s.group
 	if g == nil {
 		return
 	}
 	last := len(g.members) - 1
-	g.members[s.place], g.members[last].place = g.members[last], s.place
-	g.members, s.group = slices.Delete(g.members, last, last+1), nil
+	moved := g.members[last]
+	g.members[s.index] = moved
+	moved.index = s.index
+	g.members = slices.Delete(g.members, last, last+1)
+	s.group = nil
 	if last > 0 {
 		return
 	}
@@ -92,9 +102,10 @@ func (x *Index) search(span Span) int {
 	return k
 }
 
-// Poll returns what is known of the revisions since the last Poll.
-func (x *Index) Poll(s *Subscription) Quiet {
-	quiet := Quiet{After: s.polled, Through: x.through}
+// Poll returns the range of revisions since the previous Poll that is known to contain no events
+// for s, and re-arms the subscription's wake function.
+func (x *Index) Poll(s *Subscription) QuietRange {
+	quiet := QuietRange{After: s.polled, Through: x.through}
 	if s.first != 0 {
 		quiet.Through = s.first - 1
 	}
@@ -103,11 +114,13 @@ func (x *Index) Poll(s *Subscription) Quiet {
 	return quiet
 }
 
-// Advance reads the events that are new in a state of the node. An older state than before is
-// passed over. On ErrUnreadable it has woken all watchers.
+// Advance processes the events in r that it has not seen before and wakes the matching watchers. It
+// does nothing if r has no new revisions. If a read fails, it wakes all watchers and returns
+// ErrUnreadable.
 func (x *Index) Advance(r Reader) error {
 	s := open(r, unbounded, 0)
-	from, newest := x.through, s.counters.Revision
+	from := x.through
+	newest := s.counters.Revision
 	if s.err() == nil && newest <= from {
 		return nil
 	}
@@ -121,17 +134,18 @@ func (x *Index) Advance(r Reader) error {
 	return s.err()
 }
 
-// markEvents returns the revision up to which it has come.
+// markEvents wakes the watchers that match new events, and returns the last revision that it
+// processed.
 func (x *Index) markEvents(s *state) (through int64) {
 	if x.stale {
-		computeReach(x.ranges)
+		computeMaxEnd(x.ranges)
 		x.stale = false
 	}
 	through = x.through
-	enough := eventsPerAdvance
+	budget := eventsPerAdvance
 	for _, r := range s.runsFrom(through + 1) {
-		through = s.eachEvent(r, through, enough, func(e storedEvent) {
-			enough--
+		through = s.eachEvent(r, through, budget, func(e storedEvent) {
+			budget--
 			x.mark(x.groups[Span{Key: e.key}], e.revision)
 			x.markRanges(x.ranges, e)
 		})
@@ -142,23 +156,23 @@ func (x *Index) markEvents(s *state) (through int64) {
 	return through
 }
 
-// computeReach returns the highest End of a subtree.
-func computeReach(tree []*group) string {
+// computeMaxEnd sets maxEnd for every node of the interval tree and returns the value at the root.
+func computeMaxEnd(tree []*group) string {
 	if len(tree) == 0 {
 		return ""
 	}
 	middle := len(tree) / 2
-	ends := []string{computeReach(tree[:middle]), tree[middle].span.End, computeReach(tree[middle+1:])}
-	tree[middle].reach = slices.Max(ends)
+	ends := []string{computeMaxEnd(tree[:middle]), tree[middle].span.End, computeMaxEnd(tree[middle+1:])}
+	tree[middle].maxEnd = slices.Max(ends)
 	if slices.Contains(ends, NoEnd) {
-		tree[middle].reach = NoEnd
+		tree[middle].maxEnd = NoEnd
 	}
-	return tree[middle].reach
+	return tree[middle].maxEnd
 }
 
 func (x *Index) markRanges(tree []*group, e storedEvent) {
 	middle := len(tree) / 2
-	if len(tree) == 0 || !(Span{End: tree[middle].reach}).Covers(e.key) {
+	if len(tree) == 0 || !(Span{End: tree[middle].maxEnd}).Covers(e.key) {
 		return
 	}
 	x.markRanges(tree[:middle], e)
@@ -177,10 +191,11 @@ func (x *Index) mark(g *group, revision int64) {
 	}
 }
 
-// markAll is for events that were not read, and so may concern any watcher.
+// markAll wakes all watchers. It is used when events were not read and could therefore match any
+// watcher.
 func (x *Index) markAll(revision int64) {
 	all := make([]*group, 0, len(x.groups))
-	for _, g := range x.groups { // sorted below
+	for _, g := range x.groups { // the result is sorted below
 		all = append(all, g)
 	}
 	slices.SortFunc(all, func(a, b *group) int { return compareSpans(a.span, b.span) })

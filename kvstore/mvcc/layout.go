@@ -5,21 +5,23 @@ import (
 	"strings"
 )
 
-// The keys of the map, by their first byte. Numbers in keys have eight bytes, the highest first.
-// A run is named by its first revision. Keys that begin with a zero are left to the store.
+// The first byte of a key in the underlying map identifies the type of the record. Integers in keys
+// are encoded as eight big-endian bytes. History is stored in segments called runs, each of which
+// is identified by its first revision. Keys that start with a zero byte are reserved for the
+// caller.
 const (
-	countersKey    = "\x01" // -> Counters
-	currentPrefix  = "\x02" // key -> its version
-	leasePrefix    = "\x03" // lease -> Lease
-	attachedPrefix = "\x04" // lease, key -> nothing
-	closedPrefix   = "\x05" // last revision of a closed run -> its first revision and bytes
-	runsPrefix     = "\x06" // run, then one of:
-	endedTag       = "\x01" //   escaped key, revision -> the version that ended at that revision
-	eventTag       = "\x02" //   revision, place in it -> kind and key of an event
-	restoreKey     = "\x07" // -> the ID of the newest restore, and the number of its next part
+	countersKey    = "\x01" // stores the Counters
+	currentPrefix  = "\x02" // maps a key to its current version
+	leasePrefix    = "\x03" // maps a lease ID to its Lease
+	attachedPrefix = "\x04" // indexes keys by lease ID, with empty values
+	closedPrefix   = "\x05" // maps the last revision of a closed run to its first revision and size
+	runsPrefix     = "\x06" // followed by a run's first revision and then endedTag or eventTag
+	endedTag       = "\x01" // maps an escaped key and a revision to the version superseded at that revision
+	eventTag       = "\x02" // maps a revision and an index to the type and key of an event
+	restoreKey     = "\x07" // stores the ID of the latest restore and its next part number
 )
 
-// The kinds of a stored event.
+// Types of stored events.
 const (
 	eventPut    = 1
 	eventDelete = 2
@@ -33,7 +35,8 @@ func number(n int64) string {
 	return string(b[:])
 }
 
-// numberAt reads the number that begins so many numbers before the end of a key; 0 if the key is too short.
+// numberAt decodes the fromEnd-th eight-byte integer from the end of key, counting from 1. It
+// returns 0 if key is too short.
 func numberAt(key string, fromEnd int) int64 {
 	start := len(key) - fromEnd*numberBytes
 	if start < 0 {
@@ -42,7 +45,8 @@ func numberAt(key string, fromEnd int) int64 {
 	return int64(binary.BigEndian.Uint64([]byte(key[start : start+numberBytes])))
 }
 
-// prefixEnd returns the lowest key above all that begin with a prefix of this layout.
+// prefixEnd returns the smallest key that is greater than every key with the given prefix. The
+// prefix must contain a byte other than 0xff.
 func prefixEnd(prefix string) string {
 	last := len(prefix) - 1
 	for prefix[last] == 0xff {
@@ -57,19 +61,19 @@ func runPrefix(run int64) string    { return runsPrefix + number(run) }
 func endedPrefix(run int64) string  { return runsPrefix + number(run) + endedTag }
 func eventsPrefix(run int64) string { return runsPrefix + number(run) + eventTag }
 
-func eventKey(run, revision int64, place int) string {
-	return eventsPrefix(run) + number(revision) + number(int64(place))
+func eventKey(run, revision int64, index int) string {
+	return eventsPrefix(run) + number(revision) + number(int64(index))
 }
 
 func endedKey(run int64, key string, end int64) string {
 	return endedPrefix(run) + escape(key) + number(end)
 }
 
-// escape keeps the order of keys and makes none the prefix of another, so that the versions of
-// a key lie together, whatever follows it.
+// escape encodes key such that the sort order is preserved and no encoded key is a prefix of
+// another. This keeps all versions of a key adjacent when a revision is appended.
 func escape(key string) string { return strings.ReplaceAll(key, "\x00", "\x00\xff") + "\x00\x00" }
 
-// keyOfEnded returns the key in what endedKey has made.
+// keyOfEnded extracts the user key from a map key created by endedKey.
 func keyOfEnded(stored string) string {
 	const front, back = len(runsPrefix) + numberBytes + len(endedTag), len("\x00\x00") + numberBytes
 	if len(stored) < front+back {
@@ -78,16 +82,17 @@ func keyOfEnded(stored string) string {
 	return strings.ReplaceAll(stored[front:len(stored)-back], "\x00\xff", "\x00")
 }
 
-// bounds returns where the keys of the span lie in the map, if each is spelled so behind a prefix.
-func (s Span) bounds(prefix string, spell func(string) string) (from, to string) {
-	from = prefix + spell(s.Key)
+// bounds returns the range [from, to) of map keys that corresponds to the span, given that each
+// user key is stored as prefix + encodeKey(key).
+func (s Span) bounds(prefix string, encodeKey func(string) string) (from, to string) {
+	from = prefix + encodeKey(s.Key)
 	switch s.End {
 	case "":
-		return from, prefix + spell(s.Key+"\x00")
+		return from, prefix + encodeKey(s.Key+"\x00")
 	case NoEnd:
 		return from, prefixEnd(prefix)
 	default:
-		return from, prefix + spell(max(s.Key, s.End))
+		return from, prefix + encodeKey(max(s.Key, s.End))
 	}
 }
 

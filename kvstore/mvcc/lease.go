@@ -1,6 +1,6 @@
 package mvcc
 
-// lease returns a lease with the request's own changes.
+// lease looks up a lease by ID, taking the request's uncommitted changes into account.
 func (s *state) lease(id int64) (Lease, bool) {
 	if l, changed := s.leases.Get(id); changed && l != nil {
 		return *l, true
@@ -43,10 +43,13 @@ func (s *state) grant(g Grant) Lease {
 	return l
 }
 
-// freeLeaseID returns an ID that no earlier serial was given, far from the small ones that clients
-// choose. It has the sixteen hexadecimal digits that tools print.
+// freeLeaseID derives an unused lease ID from a serial number. Different serial numbers yield
+// different IDs. The IDs are large, so they are unlikely to collide with IDs chosen by clients, and
+// they fill the 16 hexadecimal digits that etcd tools print.
 func (s *state) freeLeaseID(serial int64) int64 {
-	const odd, top = 0x9e3779b97f4a7c15, 1 << 62 // an odd factor permutes the numbers below top
+	// Multiplication by an odd number modulo a power of two is a permutation, so the IDs are
+	// distinct.
+	const odd, top = 0x9e3779b97f4a7c15, 1 << 62
 	for n := uint64(serial); ; n += 1 << 44 {
 		id := int64(top | n*odd%top)
 		if _, taken := s.lease(id); !taken {
@@ -63,7 +66,8 @@ func (s *state) renew(ref LeaseRef) Lease {
 	return l
 }
 
-// moveBetweenLeases keeps the sums of the leases of a key that changes.
+// moveBetweenLeases updates the key and byte counts of the affected leases when old is replaced by
+// new.
 func (s *state) moveBetweenLeases(old, new Entry) {
 	s.addToLease(old.Lease, -1, -old.bytes())
 	s.addToLease(new.Lease, 1, new.bytes())
@@ -81,7 +85,7 @@ func (s *state) addToLease(id, keys, bytes int64) {
 	s.leases.Set(id, &l)
 }
 
-// endLease deletes a lease and its keys, in their order.
+// endLease deletes a lease and its attached keys, in key order.
 func (s *state) endLease(l Lease) Lease {
 	for _, key := range s.keysOfLease(l.ID) {
 		old := s.load(key, currentPrefix+key).clone()

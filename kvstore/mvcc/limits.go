@@ -1,50 +1,56 @@
 package mvcc
 
-// Limits of a request. Every node must refuse alike, so the limits of updates in this file can
-// change only with the cluster's version.
+// Limits on the size of a request. All nodes must reject the same updates, so the limits in this
+// file that apply to updates can be changed only together with the cluster version.
 const (
-	MaxKeyBytes     = 64 << 10 // of a key that is put
+	MaxKeyBytes     = 64 << 10 // maximum length of the key in a Put
 	MaxValueBytes   = 8 << 20
-	MaxRequestBytes = 16 << 20 // of the encoding
-	// MaxOperations bounds each list of a Txn. A nested one has what the longest list around it leaves.
+	MaxRequestBytes = 16 << 20 // maximum size of an encoded request
+	// MaxOperations is the maximum length of the If, Then and Else lists of a Txn. For a nested
+	// Txn, the limit is reduced by the length of the longest list of each enclosing Txn.
 	MaxOperations = 128
-	// MaxSteps bounds the comparisons and operations of a Txn with all nested ones, and the leases of an Expire.
+	// MaxSteps is the maximum total number of comparisons and operations in a Txn, including nested
+	// transactions. It also limits the number of leases in an Expire.
 	MaxSteps = 1024
 
-	MinTTL = 2             // seconds
-	MaxTTL = 9_000_000_000 // seconds; in nanoseconds it fits an int64
+	MinTTL = 2             // in seconds
+	MaxTTL = 9_000_000_000 // in seconds, chosen so that the TTL in nanoseconds fits in an int64
 )
 
-// Limits of the work of one update, during which all others wait.
+// Limits on the work done by a single update, which blocks all other updates while it runs.
 const (
-	MaxChanges     = 1 << 17   // keys that it puts or deletes
-	MaxChangeBytes = 64 << 20  // these keys with their old and new values
-	MaxReadBytes   = 256 << 20 // entries that it looks at, each with entryOverhead
-	MaxResultBytes = 16 << 20  // entries that it returns, each with entryOverhead
+	MaxChanges     = 1 << 17   // number of keys put or deleted
+	MaxChangeBytes = 64 << 20  // total size of the changed keys and their old and new values
+	MaxReadBytes   = 256 << 20 // total size of the entries read, including entryOverhead
+	MaxResultBytes = 16 << 20  // total size of the entries returned, including entryOverhead
 )
 
-// Limits of a lease. Its keys go in one update, which must not fail.
+// Limits on the keys attached to one lease. When a lease ends, all of its keys are deleted in a
+// single update, which must not exceed the limits for updates.
 const (
 	MaxLeaseKeys  = 1 << 16
 	MaxLeaseBytes = MaxChangeBytes
 )
 
-// MaxLeases bounds the leases that exist at a time. Every node has them in memory.
+// MaxLeases is the maximum number of leases that can exist at the same time. Every node keeps all
+// leases in memory.
 const MaxLeases = 1 << 18
 
-// MaxQueryReadBytes is MaxReadBytes for a query, for which no update waits.
+// MaxQueryReadBytes is the maximum number of bytes that a read-only request may scan. It is higher
+// than MaxReadBytes because queries do not block updates.
 const MaxQueryReadBytes = 16 << 30
 
 const (
-	// entryOverhead is counted for each entry besides its bytes, so that small ones are bounded too.
+	// entryOverhead is added to the size of each entry when limits are enforced, so that the number
+	// of small entries is also bounded.
 	entryOverhead = 128
-	// countedKeyBytes is counted for each key that Reader.Count counts.
+	// countedKeyBytes is charged against the read limit for each key counted by Reader.Count.
 	countedKeyBytes = 32
-	// runBytes is the size from which on a run of history is closed.
+	// runBytes is the size at which a history segment (run) is closed and a new one is started.
 	runBytes = 64 << 20
 )
 
-// size returns what an entry counts for in a result.
+// size returns the number of bytes that e counts towards the result size limit.
 func (e Entry) size() int64 { return e.bytes() + entryOverhead }
 
 func (e Entry) bytes() int64 { return int64(len(e.Key) + len(e.Value)) }

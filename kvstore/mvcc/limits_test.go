@@ -77,7 +77,7 @@ func TestManyKeys_MeetTheLimits(t *testing.T) {
 
 	w := Watcher{Span: everything, Cursor: page.Revision}
 	require.Equal(t, page.Revision+1, m.must(t, Revoke{ID: 1}).Revision)
-	b, err := w.Next(m, Quiet{}, 1)
+	b, err := w.Next(m, QuietRange{}, 1)
 	require.NoError(t, err)
 	require.Len(t, b.Events, MaxLeaseKeys, "one revision is one batch")
 }
@@ -121,7 +121,7 @@ func TestQuietWatcher_NeitherWakesNorReadsAndOutlivesCompactions(t *testing.T) {
 	var index Index
 	require.NoError(t, index.Advance(m))
 	subscription := index.Subscribe(w.Span, func() { t.Fatal("woken by the keys of others") })
-	next := func(w *Watcher, quiet Quiet) Batch {
+	next := func(w *Watcher, quiet QuietRange) Batch {
 		b, err := w.Next(m, quiet, plenty)
 		require.NoError(t, err)
 		return b
@@ -133,12 +133,12 @@ func TestQuietWatcher_NeitherWakesNorReadsAndOutlivesCompactions(t *testing.T) {
 		m.must(t, Compact{Revision: m.counters(t).Revision})
 	}
 	now := m.counters(t).Revision
-	require.Equal(t, now, next(new(w), Quiet{}).Compacted, "without the index")
+	require.Equal(t, now, next(new(w), QuietRange{}).Compacted, "without the index")
 	m.reads = 0
 	require.Equal(t, Batch{Revision: now, Progress: now}, next(&w, index.Poll(subscription)))
 	require.Equal(t, 1, m.reads)
-	require.Equal(t, now, next(&Watcher{Span: everything, Cursor: now - 2}, Quiet{}).Compacted, "a new one below the boundary")
-	require.NotEmpty(t, next(&Watcher{Span: everything, Cursor: now - 1}, Quiet{}).Events, "a new one at the boundary")
+	require.Equal(t, now, next(&Watcher{Span: everything, Cursor: now - 2}, QuietRange{}).Compacted, "a new one below the boundary")
+	require.NotEmpty(t, next(&Watcher{Span: everything, Cursor: now - 1}, QuietRange{}).Events, "a new one at the boundary")
 }
 
 func BenchmarkPut(b *testing.B) {

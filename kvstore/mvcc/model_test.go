@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/model/revisions"
 )
 
-func drawer(seed uint64) *mvcctest.Drawer {
-	return &mvcctest.Drawer{Below: rand.New(rand.NewPCG(seed, 0)).IntN, Master: true}
+func drawer(seed uint64) *mvcctest.Generator {
+	return &mvcctest.Generator{Below: rand.New(rand.NewPCG(seed, 0)).IntN, Master: true}
 }
 
 // Every result and every batch of a random history is the model's.
@@ -30,7 +30,7 @@ func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
 
 type history struct {
 	t        *testing.T
-	d        *mvcctest.Drawer
+	d        *mvcctest.Generator
 	space    *memory
 	model    *revisions.Model
 	compacts bool
@@ -60,7 +60,7 @@ func (h *history) step() {
 	require.Len(h.t, h.model.Apply(ListLeases{}).Leases, int(h.space.counters(h.t).Leases))
 	if h.d.Below(3) == 0 {
 		require.NoError(h.t, h.index.Advance(h.space))
-		h.asleepHaveHeardAll()
+		h.checkNoMissedWakeups()
 	}
 	h.watch(&h.watchers[h.d.Below(len(h.watchers))])
 }
@@ -74,12 +74,12 @@ func (h *history) agree(r Request, got Result) {
 	}
 }
 
-func (h *history) watch(place **watch) {
-	w := *place
+func (h *history) watch(slot **watch) {
+	w := *slot
 	if w == nil {
 		w = &watch{Watcher: h.d.Watcher(), awake: true}
 		w.told.Watcher, w.subscription = w.Watcher, h.index.Subscribe(w.Span, func() { w.awake = true })
-		*place = w
+		*slot = w
 	}
 	if !w.awake && h.d.Below(4) != 0 {
 		return
@@ -89,12 +89,12 @@ func (h *history) watch(place **watch) {
 	require.NoError(h.t, w.told.Hear(h.model, b), "%+v", w.Watcher)
 	if w.awake = b.More; b.Compacted != 0 || h.d.Below(20) == 0 {
 		h.index.Unsubscribe(w.subscription)
-		*place = nil
+		*slot = nil
 	}
 }
 
-// asleepHaveHeardAll: the index has woken every watcher that has something to be told.
-func (h *history) asleepHaveHeardAll() {
+// checkNoMissedWakeups checks that the index has woken every watcher that has pending events.
+func (h *history) checkNoMissedWakeups() {
 	for _, w := range h.watchers {
 		if now := h.model.Revision(); w != nil && !w.awake && w.Cursor <= now {
 			told := w.told
@@ -117,7 +117,7 @@ func TestFailingReads_ChangeNothing(t *testing.T) {
 
 			failing.reads = 0
 			watcher := w
-			if _, err := watcher.Next(failing, Quiet{}, plenty); failing.Err() != nil {
+			if _, err := watcher.Next(failing, QuietRange{}, plenty); failing.Err() != nil {
 				require.Equal(t, ErrUnreadable, err)
 				require.Equal(t, w, watcher)
 			}

@@ -1,9 +1,11 @@
 package mvcc
 
-// The version of a key at revision r is the first one that ended after r, or else the current
-// one, provided that it had begun by r. Runs are in the order of the ends of their versions.
+// To read a key at revision r, find the first version that was superseded after r, or the current
+// version if there is none. That version is the result if it was written at or before r. Otherwise
+// the key did not exist at r. A version is stored in the history segment (run) of the revision that
+// superseded it, so the segments are searched from oldest to newest.
 
-// entryAt returns the version of a key that a put made at a revision.
+// entryAt returns the version of key that was written at exactly the given revision.
 func (s *state) entryAt(key string, revision int64, runs []run) Entry {
 	e := s.load(key, currentPrefix+key)
 	if e.ModRevision == revision {
@@ -21,24 +23,27 @@ func (s *state) entryAt(key string, revision int64, runs []run) Entry {
 	return e
 }
 
-// candidate is a version without its value, and where it lies.
+// candidate is a version of a key with its value omitted, and the map key under which the version
+// is stored.
 type candidate struct {
-	entry Entry
-	place string
+	entry  Entry
+	mapKey string
 }
 
-// source gives per key of a span the first version that ended after a revision in one run, or the current one.
+// source is one input to the merge that reads a past revision. For each key in a span, it yields
+// either the current version, or the first version in one history segment that was superseded after
+// the revision.
 type source struct {
-	run          int64  // 0: the current versions
-	lower, upper string // bounds in the map of what is still to read
+	run          int64  // first revision of the history segment, or 0 for the current versions
+	lower, upper string // range of map keys that remains to be read
 	ready        []candidate
 }
 
-// sourceBatch is how many entries a source reads before it seeks. Seeking passes over the other
-// versions of a key, however many there are.
+// sourceBatch is the number of records that a source reads before it seeks. Seeking skips the
+// remaining versions of a key, so the cost does not depend on their number.
 const sourceBatch = 32
 
-// peek returns the next candidate of a source, or nil.
+// peek returns the next candidate of src without consuming it, or nil if src is exhausted.
 func (s *state) peek(src *source, revision int64) *candidate {
 	for len(src.ready) == 0 && src.lower < src.upper {
 		s.refill(src, revision)
@@ -53,27 +58,30 @@ func (s *state) refill(src *source, revision int64) {
 	from := src.lower
 	seen := 0
 	src.lower = src.upper
-	s.ascend(from, src.upper, func(place string, stored []byte) bool {
-		key := place[len(currentPrefix):]
+	s.ascend(from, src.upper, func(mapKey string, stored []byte) bool {
+		key := mapKey[len(currentPrefix):]
 		early := false
 		if src.run != 0 {
-			key, early = keyOfEnded(place), numberAt(place, 1) <= revision
+			key = keyOfEnded(mapKey)
+			early = numberAt(mapKey, 1) <= revision
 		}
 		if n := len(src.ready); !early && (n == 0 || src.ready[n-1].entry.Key != key) {
 			e := s.parse(key, stored)
 			e.Value = nil
-			src.ready = append(src.ready, candidate{e, place})
+			src.ready = append(src.ready, candidate{e, mapKey})
 		}
 		seen++
 		if seen < sourceBatch {
 			return true
 		}
-		src.lower = max(src.resume(key, early, revision), place+"\x00")
+		src.lower = max(src.resume(key, early, revision), mapKey+"\x00")
 		return false
 	})
 }
 
-// resume returns where to go on after a version of a key; early: it had ended by the revision.
+// resume returns the map key at which to continue after reading a version of key. If early is set,
+// that version was superseded at or before revision, so a later version of the same key is still
+// needed.
 func (src *source) resume(key string, early bool, revision int64) string {
 	switch {
 	case src.run == 0:
@@ -85,7 +93,8 @@ func (src *source) resume(key string, early bool, revision int64) string {
 	}
 }
 
-// scanPast visits the versions that a span had at a revision, in the order of their keys.
+// scanPast calls visit, in key order, for each version in span that was current at the given
+// revision.
 func (s *state) scanPast(span Span, revision int64, visit func(candidate)) {
 	var sources []*source
 	for _, r := range s.runsFrom(revision + 1) {
@@ -101,7 +110,8 @@ func (s *state) scanPast(span Span, revision int64, visit func(candidate)) {
 	}
 }
 
-// takeLowest removes the lowest key from all sources, and returns its candidate in the first that has it.
+// takeLowest removes the smallest key from all sources, and returns the candidate from the first
+// source that contains it.
 func (s *state) takeLowest(sources []*source, revision int64) (lowest *candidate) {
 	s.charge(len(sources))
 	for _, src := range sources {

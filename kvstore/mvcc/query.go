@@ -2,28 +2,32 @@ package mvcc
 
 import "cmp"
 
-// Query answers a request that is ReadOnly; any other is ErrMalformed. An answer of more than
-// maxBytes (keys, values and 128 per entry or lease) is ErrResultTooLarge.
+// Query executes a read-only request. It fails with ErrMalformed if the request is not read-only,
+// and with ErrResultTooLarge if the result would exceed maxBytes. The size of a result is the total
+// length of its keys and values, plus 128 bytes per entry or lease.
 func Query(r Reader, request Request, maxBytes int) Result {
 	s := open(r, MaxQueryReadBytes, int64(maxBytes))
 	s.refuse(cmp.Or(check(request), refuseIf(!ReadOnly(request), ErrMalformed)))
-	return s.answer(request)
+	return s.evaluate(request)
 }
 
-// ReadCounters returns the counters, or ErrUnreadable.
+// ReadCounters returns the counters of the key space. It returns ErrUnreadable if they cannot be
+// read.
 func ReadCounters(r Reader) (Counters, error) {
 	s := open(r, unbounded, 0)
 	return s.counters, s.err()
 }
 
-// ReadLease returns one lease, or ErrLeaseNotFound or ErrUnreadable.
+// ReadLease returns the lease with the given ID. It returns ErrLeaseNotFound if the lease does not
+// exist, and ErrUnreadable if the read fails.
 func ReadLease(r Reader, id int64) (Lease, error) {
 	s := open(r, unbounded, 0)
 	l := s.needLease(id)
 	return l, s.err()
 }
 
-// EachLease visits all leases until visit returns false, which must not use r. It may fail with ErrUnreadable.
+// EachLease calls visit for each lease until visit returns false. The callback must not use r.
+// EachLease returns ErrUnreadable if a read fails.
 func EachLease(r Reader, visit func(Lease) bool) error {
 	s := open(r, unbounded, 0)
 	s.eachLease(visit)

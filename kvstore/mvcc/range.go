@@ -27,7 +27,8 @@ func (s *state) readRange(q Range) Result {
 	return Result{Revision: s.revision(), Entries: p.entries, Count: p.count, More: p.more}
 }
 
-// page collects the answer to a Range. With a limit it holds at most twice as many entries.
+// page accumulates the result of a Range. If the request has a limit, it buffers at most twice that
+// many entries.
 type page struct {
 	state   *state
 	query   Range
@@ -58,7 +59,7 @@ func (p *page) readPast() {
 			return
 		}
 		if p.needsValues() {
-			c.entry = p.state.load(c.entry.Key, c.place)
+			c.entry = p.state.load(c.entry.Key, c.mapKey)
 		}
 		p.collect(c.entry)
 	})
@@ -68,7 +69,7 @@ func (p *page) inKeyOrder() bool { return p.query.SortBy == FieldKey && !p.query
 
 func (p *page) needsValues() bool { return !p.query.KeysOnly || p.query.SortBy == FieldValue }
 
-// complete reports whether later keys can change only the count.
+// complete reports whether the result is final, except for the count.
 func (p *page) complete() bool { return p.query.CountOnly || p.more && p.inKeyOrder() }
 
 func (p *page) admits(e Entry) bool {
@@ -95,7 +96,7 @@ func (p *page) collect(e Entry) {
 	}
 }
 
-// trim sorts the entries, and drops those beyond the limit.
+// trim sorts the entries and drops any that exceed the limit.
 func (p *page) trim() {
 	if !p.inKeyOrder() {
 		slices.SortFunc(p.entries, p.order)

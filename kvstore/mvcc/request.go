@@ -1,10 +1,11 @@
 package mvcc
 
-// Request is an update or a query; ReadOnly tells which.
+// Request is an update or a query. Use ReadOnly to distinguish the two.
 type Request interface{ isRequest() }
 
-// Span names keys as etcd does: Key alone if End is empty, all from Key on if End is NoEnd,
-// and otherwise those in [Key, End).
+// Span is a key range with etcd's semantics. If End is empty, it contains only Key. If End is
+// NoEnd, it contains all keys greater than or equal to Key. Otherwise it contains the keys in [Key,
+// End).
 type Span struct{ Key, End string }
 
 // NoEnd is the End of a Span without an upper bound.
@@ -18,41 +19,43 @@ func (s Span) Covers(key string) bool {
 	return key >= s.Key && (s.End == NoEnd || key < s.End)
 }
 
-// Put sets a key. Its result has the replaced entry in Entries, if Previous asks for it.
+// Put sets the value of a key. If Previous is set, Result.Entries contains the replaced entry, if
+// there was one.
 type Put struct {
 	Key         string
 	Value       []byte
-	Lease       int64 // 0: none
+	Lease       int64 // ID of the lease to attach the key to, or 0 for none
 	Previous    bool
-	IgnoreValue bool // keep the value; the key must exist
-	IgnoreLease bool // keep the lease; the key must exist
+	IgnoreValue bool // keep the current value (the key must exist)
+	IgnoreLease bool // keep the current lease (the key must exist)
 }
 
-// DeleteRange deletes keys. Its result has their number in Count and, if Previous asks for
-// them, what they were in Entries.
+// DeleteRange deletes the keys in a span. Result.Count is the number of deleted keys. If Previous
+// is set, Result.Entries contains the deleted entries.
 type DeleteRange struct {
 	Span     Span
 	Previous bool
 }
 
-// Range reads keys. Its result has Entries, More, and in Count the number of all keys of the
-// span, whatever Limit and the four bounds on revisions leave out.
+// Range reads the keys in a span. It sets Entries, More and Count in the Result. Count is the total
+// number of keys in the span, regardless of Limit and the revision filters.
 type Range struct {
 	Span       Span
-	Revision   int64 // of the state to read; 0 or less: the newest
-	Limit      int64 // 0 or less: none
-	SortBy     Field // not FieldLease; equal ones stay in the order of their keys
+	Revision   int64 // revision to read at, or <= 0 for the latest
+	Limit      int64 // maximum number of entries, or <= 0 for no limit
+	SortBy     Field // must not be FieldLease, and ties are ordered by key
 	Descending bool
 	KeysOnly   bool
 	CountOnly  bool
-	// Inclusive bounds on the entries that are returned; 0: none.
+	// These fields are inclusive bounds on the revisions of the returned entries. Zero means no
+	// bound.
 	MinModRevision, MaxModRevision, MinCreateRevision, MaxCreateRevision int64
 }
 
-// Field is a part of an Entry.
+// Field selects a field of an Entry for sorting or comparison.
 type Field uint8
 
-// The fields. The first five have the numbers of etcd's sort targets.
+// Values of Field. The first five are numerically equal to etcd's sort targets.
 const (
 	FieldKey Field = iota
 	FieldVersion
@@ -62,10 +65,10 @@ const (
 	FieldLease
 )
 
-// Relation is how a field must compare with an operand.
+// Relation is the comparison operator of a Compare.
 type Relation uint8
 
-// The relations, with etcd's numbers.
+// Values of Relation. They are numerically equal to etcd's comparison operators.
 const (
 	Equal Relation = iota
 	Greater
@@ -73,57 +76,67 @@ const (
 	NotEqual
 )
 
-// Compare holds if it holds for every key of the span. If there is none, a comparison of
-// values fails, and every other field counts as 0.
+// Compare is a condition in a Txn. It succeeds if it is true for every key in the span. If the span
+// contains no keys, a comparison of values fails, and any other field is treated as 0.
 type Compare struct {
 	Span     Span
-	Field    Field // not FieldKey
+	Field    Field // must not be FieldKey
 	Relation Relation
-	Number   int64  // the operand, but for FieldValue
-	Value    []byte // the operand for FieldValue
+	Number   int64  // operand for all fields except FieldValue
+	Value    []byte // operand for FieldValue
 }
 
-// Txn executes Then if all of If hold, and otherwise Else: each a list of Put, DeleteRange,
-// Range and Txn. All comparisons, nested ones too, see the state before it; the operations see
-// what earlier ones did. Its result has Succeeded, and one of Results per operation.
+// Txn executes Then if all comparisons in If succeed, and Else otherwise. Both lists may contain
+// Put, DeleteRange, Range and Txn requests. All comparisons, including nested ones, are evaluated
+// against the state before the transaction. Each operation sees the effects of the preceding
+// operations.
+//
+// Result.Succeeded reports which branch was taken, and Result.Results has one element per executed
+// operation.
 type Txn struct {
 	If         []Compare
 	Then, Else []Request
 }
 
-// Compact gives up the states and events below a revision.
+// Compact discards the history before Revision. Earlier revisions can no longer be read or watched.
 type Compact struct{ Revision int64 }
 
-// Grant makes a lease, which its result has in Leases.
+// Grant creates a lease and returns it in Result.Leases.
 type Grant struct {
-	ID    int64 // 0: the store chooses a positive one
-	TTL   int64 // seconds; raised to MinTTL
-	Clock int64 // the master's count, as in Tick
+	ID    int64 // if 0, a positive ID is generated
+	TTL   int64 // in seconds, raised to MinTTL if it is lower
+	Clock int64 // advances Counters.Clock in the same way as Tick
 }
 
-// Revoke ends a lease, which its result has in Leases, and deletes its keys in one revision.
+// Revoke removes a lease and deletes all of its keys in one revision. It returns the lease in
+// Result.Leases.
 type Revoke struct{ ID int64 }
 
-// LeaseRef means one lease, and not a later one with the same ID.
+// LeaseRef identifies one grant of a lease. The serial number distinguishes it from later leases
+// that reuse the ID.
 type LeaseRef struct{ ID, Serial int64 }
 
-// Renewed is the master's note that a lease has been kept alive. Its result has it in Leases.
+// Renewed is proposed by the master to record that a lease has received a keep-alive. It returns
+// the lease in Result.Leases.
 type Renewed struct{ Lease LeaseRef }
 
-// Expire is the master's decision that leases are over. It passes over those that are gone, and stops
-// before one whose keys no longer fit the update. Its result has those that it ended in Leases.
+// Expire is proposed by the master to revoke expired leases. It skips leases that no longer exist,
+// and stops at the first lease whose keys would exceed the limits for one update. It returns the
+// revoked leases in Result.Leases.
 type Expire struct{ Leases []LeaseRef }
 
-// Tick is the master's update that advances Counters.Clock. That never goes back.
+// Tick is proposed by the master to advance Counters.Clock. A value lower than the current clock
+// has no effect.
 type Tick struct{ Clock int64 }
 
-// GetLease reads one lease into Leases and, if Keys asks for them, its keys into Entries (Key only).
+// GetLease returns one lease in Result.Leases. If Keys is set, it also returns the attached keys in
+// Result.Entries, with only the Key field set.
 type GetLease struct {
 	ID   int64
 	Keys bool
 }
 
-// ListLeases reads all leases into Leases.
+// ListLeases returns all leases in Result.Leases.
 type ListLeases struct{}
 
 func (Put) isRequest()         {}

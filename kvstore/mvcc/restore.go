@@ -5,25 +5,32 @@ import (
 	"strings"
 )
 
-// Part is a piece of a saved key space on its way into one without keys and leases. Entries keep their
-// revisions and versions; history is not restored. From the first part to the last all requests are
-// refused with ErrRestoring, so nobody acts on half of the keys.
+// Part is one chunk of a saved key space that is being restored. The target must have no keys or
+// leases. Entries keep their revisions and versions, but history is not restored. Between the first
+// and the last part, all requests fail with ErrRestoring, so that clients never see a partially
+// restored key space.
 type Part struct {
-	// ID is the same in all parts of a restore, and Number counts them from 0. A part that comes again
-	// does nothing. The first one is empty, and discards what an unfinished restore has left.
+	// ID identifies the restore, and Number is the zero-based index of this part. Applying a part
+	// again has no effect. Part 0 must be empty. It discards any data left by an unfinished
+	// restore.
 	ID, Number int64
-	// Revision is the least at which the key space goes on, compacted there. It must be above all that
-	// clients of the saved one may have seen, or their caches would stay stale and tokens would fall.
+	// Revision is the minimum revision of the restored key space, which is also compacted at that
+	// revision. It must be greater than any revision that clients of the saved key space have seen.
+	// Otherwise their caches would remain stale and fencing tokens could decrease.
 	Revision int64
-	Leases   []Lease // only ID and TTL count; each comes no later than its keys
-	Entries  []Entry
-	Last     bool
+	// Leases holds the leases to restore. Only ID and TTL are used. A lease must be in the same
+	// part as its keys or in an earlier part.
+	Leases  []Lease
+	Entries []Entry
+	Last    bool
 }
 
-// maxRestoredRevision leaves room to count on.
+// maxRestoredRevision is the highest allowed Part.Revision. It leaves ample headroom before
+// revisions overflow.
 const maxRestoredRevision = 1 << 62
 
-// Restore applies an encoded Part, or refuses it and writes nothing. It is deterministic, as Execute is.
+// Restore applies an encoded Part. If it fails, nothing is written. Like Execute, it is
+// deterministic.
 func Restore(space Space, encoded []byte) Result {
 	s := open(space, MaxReadBytes, 0)
 	p := decodePart(encoded)
@@ -31,7 +38,7 @@ func Restore(space Space, encoded []byte) Result {
 	id, next := s.lastRestore()
 	repeated := p.ID == id && p.Number < next
 	if !repeated {
-		s.takePart(p, p.ID == id && p.Number == next)
+		s.applyPart(p, p.ID == id && p.Number == next)
 	}
 	if s.outcome() == 0 && !repeated {
 		s.commitPart(space, p)
@@ -44,7 +51,8 @@ func (p Part) wellFormed() bool {
 	return p.Revision > 0 && p.Revision <= maxRestoredRevision && (p.Number > 0 || p.Number == 0 && empty)
 }
 
-// lastRestore returns the ID of the newest restore, and the number of its next part.
+// lastRestore returns the ID of the most recent restore and the number of the part that it expects
+// next.
 func (s *state) lastRestore() (id, next int64) {
 	if stored, found := s.get(restoreKey); found {
 		c := codec{data: stored, reading: true}
@@ -54,11 +62,11 @@ func (s *state) lastRestore() (id, next int64) {
 	return id, next
 }
 
-func (s *state) takePart(p Part, isNext bool) {
+func (s *state) applyPart(p Part, isNext bool) {
 	if p.Number == 0 {
 		s.beginRestore(p)
 	} else {
-		s.refuse(refuseIf(!isNext || !s.counters.Restoring, ErrPartOutOfTurn))
+		s.refuse(refuseIf(!isNext || !s.counters.Restoring, ErrPartOutOfOrder))
 	}
 	for _, l := range p.Leases {
 		s.refuse(refuseIf(l.ID == 0 || l.TTL > MaxTTL, ErrMalformed))
@@ -69,7 +77,8 @@ func (s *state) takePart(p Part, isNext bool) {
 	}
 }
 
-// beginRestore refuses a key space that is in use: an old key among newer ones could take a lock from its holder.
+// beginRestore handles the first part of a restore. It rejects a key space that is in use, because
+// a restored key with an old revision could take a lock away from its current holder.
 func (s *state) beginRestore(p Part) {
 	n := &s.counters
 	s.refuse(refuseIf(!n.Restoring && n.Keys+n.Leases > 0, ErrNotEmpty))
@@ -79,7 +88,9 @@ func (s *state) beginRestore(p Part) {
 	})
 	n.Keys = 0
 	n.Leases = 0
-	n.Grants = max(n.Grants, p.Revision) // so no new lease gets an ID that a client of the saved key space still has
+	// Skip the serial numbers that the saved key space may have used, so that a new lease cannot
+	// get an ID that a client still holds.
+	n.Grants = max(n.Grants, p.Revision)
 }
 
 func (s *state) restoreEntry(e Entry, revision int64) {
@@ -94,7 +105,8 @@ func (s *state) restoreEntry(e Entry, revision int64) {
 	s.moveBetweenLeases(Entry{}, e)
 }
 
-// commitPart writes keys without events. So it leaves a revision out, which ends every watcher as compacted.
+// commitPart writes the contents of p without generating events. It skips at least one revision and
+// compacts the key space, which cancels all existing watchers.
 func (s *state) commitPart(space Space, p Part) {
 	if p.Number == 0 {
 		for _, prefix := range []string{currentPrefix, attachedPrefix, closedPrefix, runsPrefix} {
@@ -120,19 +132,22 @@ func (s *state) commitPart(space Space, p Part) {
 	space.Set(restoreKey, c.data)
 }
 
-// Saved is told what a restore needs of a key space.
-type Saved interface {
+// Saver receives the contents of a key space from Save.
+type Saver interface {
 	Revision(int64) error
 	Lease(Lease) error
-	Entry(Entry) error // its value is valid during the call
+	Entry(Entry) error // the entry's value is valid only during the call
 }
 
-// Walk visits the entries of a map in order, until visit returns false. It may leave out those that it can't read.
+// Walk calls visit for each entry of a map in key order, until visit returns false. It may skip
+// unreadable entries.
 type Walk func(visit func(key string, value []byte) bool) error
 
-// Save tells of the revision, then of all leases, then of all keys. It fails with the first error of walk or to,
-// with ErrUnreadable, or with ErrRestoring. A key whose lease the walk has left out is left out too: it would never end.
-func Save(walk Walk, to Saved) error {
+// Save exports a key space by passing its revision, then all leases, and then all keys to a Saver.
+// It returns the first error from walk or the Saver, ErrUnreadable if a record is malformed, or
+// ErrRestoring if a restore is in progress. If walk skips a lease, Save omits the keys attached to
+// it, because they would never expire.
+func Save(walk Walk, to Saver) error {
 	s := &state{}
 	leases := map[int64]bool{}
 	err := s.saveUpTo(walk, attachedPrefix, func(key string, stored []byte) error {
@@ -151,8 +166,8 @@ func Save(walk Walk, to Saved) error {
 	if err != nil {
 		return err
 	}
-	return s.saveUpTo(walk, leasePrefix, func(place string, stored []byte) error {
-		if key, isCurrent := strings.CutPrefix(place, currentPrefix); isCurrent {
+	return s.saveUpTo(walk, leasePrefix, func(mapKey string, stored []byte) error {
+		if key, isCurrent := strings.CutPrefix(mapKey, currentPrefix); isCurrent {
 			if e := s.parse(key, stored); e.Lease == 0 || leases[e.Lease] {
 				return to.Entry(e)
 			}

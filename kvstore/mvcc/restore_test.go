@@ -52,11 +52,11 @@ func TestRestore_KeepsKeysAndLeasesAndNeverGoesBack(t *testing.T) {
 	m := &memory{}
 	for _, p := range ps {
 		w := Watcher{Span: everything, Cursor: m.counters(t).Revision}
-		_, err := w.Next(m, Quiet{}, plenty)
+		_, err := w.Next(m, QuietRange{}, plenty)
 		require.NoError(t, err)
 		require.NoError(t, m.restore(p))
 		require.NoError(t, m.restore(p), "a part may come twice")
-		b, err := w.Next(m, Quiet{}, plenty)
+		b, err := w.Next(m, QuietRange{}, plenty)
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, b.Compacted, int64(restoredAt), "a watcher goes on without the restored keys")
 		if !p.Last {
@@ -72,13 +72,13 @@ func TestRestore_KeepsKeysAndLeasesAndNeverGoesBack(t *testing.T) {
 
 	require.Equal(t, all.Revision+1, m.must(t, Revoke{ID: lease}).Revision)
 	require.Equal(t, all.Entries, Query(m, Range{Span: everything, Revision: all.Revision}, plenty).Entries)
-	b, err := (&Watcher{Span: everything, Previous: true, Cursor: all.Revision - 1}).Next(m, Quiet{}, plenty)
+	b, err := (&Watcher{Span: everything, Previous: true, Cursor: all.Revision - 1}).Next(m, QuietRange{}, plenty)
 	require.NoError(t, err)
 	require.Len(t, b.Events, 1)
 	require.Equal(t, all.Entries[1], b.Events[0].Previous)
 }
 
-func TestRestore_BeginsAnewButNeverAmongKeysInUse(t *testing.T) {
+func TestRestore_RestartsButNeverAmongKeysInUse(t *testing.T) {
 	old, _, ps := savedSpace(t)
 	require.Equal(t, ErrNotEmpty, old.restore(ps[0]))
 	m := &memory{}
@@ -87,7 +87,7 @@ func TestRestore_BeginsAnewButNeverAmongKeysInUse(t *testing.T) {
 	}
 	require.Equal(t, ErrRestoring, Save(m.walk, &parts{}))
 	require.NoError(t, m.restore(Part{ID: 2, Revision: 1}))
-	require.Equal(t, ErrPartOutOfTurn, m.restore(ps[len(ps)-1]))
+	require.Equal(t, ErrPartOutOfOrder, m.restore(ps[len(ps)-1]))
 	e, writes := Entry{Key: "k", CreateRevision: 2, ModRevision: 2, Version: 1}, m.writes
 	for want, entries := range map[Error][]Entry{ErrDuplicateKey: {e, e}, ErrEmptyKey: {{}}, ErrMalformed: {{Key: "k", CreateRevision: 2, ModRevision: 9, Version: 1}},
 		ErrLeaseNotFound: {{Key: "k", CreateRevision: 2, ModRevision: 2, Version: 1, Lease: 3}}} {

@@ -2,19 +2,24 @@ package mvcc
 
 import "strconv"
 
-// Result is the answer to a Request, which says what fields it sets. It shares no memory with the store.
+// Result is the outcome of a Request. The documentation of each request type lists the fields that
+// it sets. A Result shares no memory with the store.
 type Result struct {
-	Refusal   Error // 0: none. With one, only Revision is set
-	Revision  int64 // of the key space after the request; in a Txn, after that operation
+	// Refusal is the reason why the request failed, or 0 on success. If it is non-zero, the only
+	// other field that is set is Revision.
+	Refusal Error
+	// Revision is the revision of the key space after the request. Within a Txn, it is the revision
+	// after the individual operation.
+	Revision  int64
 	Entries   []Entry
 	Count     int64
-	More      bool // the limit has left entries out
+	More      bool // whether entries were omitted because of Range.Limit
 	Succeeded bool
 	Results   []Result
 	Leases    []Lease
 }
 
-// Err returns the refusal as an error, or nil.
+// Err returns r.Refusal as an error, or nil if the request succeeded.
 func (r Result) Err() error {
 	if r.Refusal == 0 {
 		return nil
@@ -26,46 +31,50 @@ func (r Result) Err() error {
 type Entry struct {
 	Key            string
 	Value          []byte
-	CreateRevision int64 // of the put that made the key after it was absent
-	ModRevision    int64 // of the put that made this version
-	Version        int64 // 1 at creation, one more with each put
-	Lease          int64 // 0: none
+	CreateRevision int64 // revision at which the key was last created
+	ModRevision    int64 // revision at which this version was written
+	Version        int64 // starts at 1 and is incremented by each put
+	Lease          int64 // ID of the attached lease, or 0 for none
 }
 
-// Lease is what the state knows of a lease. When it ends is known to the master alone.
+// Lease is the replicated state of a lease. The expiry time is not replicated, and is known only to
+// the master.
 type Lease struct {
 	ID        int64
-	Serial    int64 // 1 for the first lease ever granted, and so on
-	TTL       int64 // seconds
-	GrantedAt int64 // Counters.Clock after its Grant
+	Serial    int64 // sequence number of the grant, starting at 1
+	TTL       int64 // in seconds
+	GrantedAt int64 // value of Counters.Clock when the lease was granted
 	Renewed   bool
-	Keys      int64 // how many keys it has
-	Bytes     int64 // of these keys and their values
+	Keys      int64 // number of attached keys
+	Bytes     int64 // total size of the attached keys and their values
 }
 
-// Ref returns what Renewed and Expire name the lease by.
+// Ref returns the reference that identifies l in Renewed and Expire requests.
 func (l Lease) Ref() LeaseRef { return LeaseRef{ID: l.ID, Serial: l.Serial} }
 
-// Counters describe the key space as a whole.
+// Counters holds the global metadata of the key space.
 type Counters struct {
-	Revision     int64 // 1 in an empty key space
-	Compacted    int64 // the oldest revision that may be read; 0 before the first compaction
-	Clock        int64 // the highest that a Grant or Tick has carried, in the master's unit
+	Revision  int64 // current revision, which is 1 in a new key space
+	Compacted int64 // oldest readable revision, or 0 before the first compaction
+	// Clock is the replicated lease clock: the highest Clock value of any Grant or Tick. The master
+	// defines its unit.
+	Clock        int64
 	Keys         int64
 	Leases       int64
-	Grants       int64 // the Serial of the newest lease
-	HistoryBytes int64 // of the old versions and events that are stored
-	Restoring    bool  // a restore has begun, and its last Part has not come
+	Grants       int64 // serial number of the most recently granted lease
+	HistoryBytes int64 // total size of the stored old versions and events
+	Restoring    bool  // true while a restore is in progress
 
-	oldest   int64 // the first revision of the oldest run
-	runFirst int64 // the first revision of the open run
-	runBytes int64 // written to the open run
+	oldest   int64 // first revision of the oldest history segment
+	runFirst int64 // first revision of the open history segment
+	runBytes int64 // size of the open history segment
 }
 
-// Error says why a request was refused. The numbers are part of the encoding.
+// Error is the reason why a request failed. The numeric values are part of the encoding and must
+// not change.
 type Error uint8
 
-// The refusals.
+// Errors returned in Result.Refusal.
 const (
 	ErrMalformed Error = iota + 1
 	ErrEmptyKey
@@ -85,43 +94,44 @@ const (
 	ErrResultTooLarge
 	ErrLeaseFull
 	ErrTooManyLeases
-	// ErrUnreadable: Reader.Err has failed, or an entry isn't what this package writes. Other nodes
-	// may have executed the update, so a node must not go on after Execute has given this.
+	// ErrUnreadable means that the Reader failed or that a stored record is malformed. If Execute
+	// returns this error, the node must stop, because other nodes may have applied the update
+	// successfully.
 	ErrUnreadable
 	ErrRestoring
-	ErrNotEmpty      // of a Part only
-	ErrPartOutOfTurn // of a Part only
+	ErrNotEmpty       // returned only by Restore
+	ErrPartOutOfOrder // returned only by Restore
 )
 
 var errorTexts = [...]string{
 	ErrMalformed:         "the request is malformed",
 	ErrEmptyKey:          "the key is empty",
-	ErrKeyNotFound:       "the key doesn't exist",
-	ErrValueProvided:     "a put that keeps the value has a value",
-	ErrLeaseProvided:     "a put that keeps the lease has a lease",
-	ErrTooManyOperations: "the transaction has too many operations: send it in parts",
-	ErrDuplicateKey:      "the transaction may change one key twice",
-	ErrInvalidSort:       "entries can't be sorted by that",
-	ErrCompacted:         "that revision has been compacted",
-	ErrFutureRevision:    "that revision doesn't exist yet",
-	ErrLeaseNotFound:     "the lease doesn't exist",
-	ErrLeaseExists:       "the lease exists already",
-	ErrTTLTooLarge:       "the lease is too long",
+	ErrKeyNotFound:       "the key does not exist",
+	ErrValueProvided:     "a put that keeps the current value must not specify a value",
+	ErrLeaseProvided:     "a put that keeps the current lease must not specify a lease",
+	ErrTooManyOperations: "the transaction has too many operations: split it into smaller transactions",
+	ErrDuplicateKey:      "the transaction could modify the same key twice",
+	ErrInvalidSort:       "the sort target is invalid",
+	ErrCompacted:         "the requested revision has been compacted",
+	ErrFutureRevision:    "the requested revision does not exist yet",
+	ErrLeaseNotFound:     "the lease does not exist",
+	ErrLeaseExists:       "the lease already exists",
+	ErrTTLTooLarge:       "the lease TTL is too large",
 	ErrRequestTooLarge:   "the request, or a key or value in it, is too large",
-	ErrTooMuchWork:       "the request reads or changes too much at once: use smaller ranges",
-	ErrResultTooLarge:    "the answer is too large: use a limit or smaller ranges",
-	ErrLeaseFull:         "the lease has too many keys or bytes: use another one",
-	ErrTooManyLeases:     "the cluster has too many leases: revoke some, or let keys share one",
-	ErrUnreadable:        "the store can't be read",
-	ErrRestoring:         "a restore of etcd's keys has not finished: wait for arakoon load, or run it again",
-	ErrNotEmpty:          "the cluster has keys or leases of etcd's clients already: load into a new one, or first delete and revoke them all",
-	ErrPartOutOfTurn:     "another restore has begun meanwhile",
+	ErrTooMuchWork:       "the request reads or modifies too much data: use smaller ranges",
+	ErrResultTooLarge:    "the response is too large: set a limit or use smaller ranges",
+	ErrLeaseFull:         "too many keys or bytes are attached to the lease: use another lease",
+	ErrTooManyLeases:     "the cluster has too many leases: revoke unused leases, or attach several keys to one lease",
+	ErrUnreadable:        "cannot read the MVCC store",
+	ErrRestoring:         "a restore of the etcd key space has not finished: wait for arakoon load to complete, or run it again",
+	ErrNotEmpty:          "the etcd key space already contains keys or leases: load into a new cluster, or first delete all keys and revoke all leases",
+	ErrPartOutOfOrder:    "another restore has started in the meantime",
 }
 
 // Error implements error.
 func (e Error) Error() string {
 	if e == 0 || int(e) >= len(errorTexts) {
-		return "refusal " + strconv.Itoa(int(e))
+		return "unknown MVCC error " + strconv.Itoa(int(e))
 	}
 	return errorTexts[e]
 }

@@ -1,12 +1,14 @@
 package mvcc
 
-// run is a stretch of history: the events of its revisions, and the versions that these ended.
+// run is a segment of history. It contains the events of the revisions [first, last] and the
+// versions that those events superseded.
 type run struct{ first, last, bytes int64 }
 
-// openRun is the run that is written to. It is empty if it begins after the newest revision.
+// openRun returns the history segment that receives new events. The segment is empty if it starts
+// after the current revision.
 func (n *Counters) openRun() run { return run{n.runFirst, n.Revision, n.runBytes} }
 
-// eachClosedRun visits the closed runs whose last revision is in [from, to).
+// eachClosedRun calls visit for each closed history segment whose last revision is in [from, to).
 func (s *state) eachClosedRun(from, to int64, visit func(run)) {
 	s.ascend(closedPrefix+number(from), closedPrefix+number(to), func(key string, stored []byte) bool {
 		r := run{last: numberAt(key, 1)}
@@ -18,7 +20,7 @@ func (s *state) eachClosedRun(from, to int64, visit func(run)) {
 	})
 }
 
-// runsFrom returns the run of a revision and all later ones.
+// runsFrom returns the history segment that contains revision, followed by all later segments.
 func (s *state) runsFrom(revision int64) (runs []run) {
 	if revision < s.counters.runFirst {
 		s.eachClosedRun(revision, unbounded, func(r run) { runs = append(runs, r) })
@@ -26,7 +28,8 @@ func (s *state) runsFrom(revision int64) (runs []run) {
 	return append(runs, s.counters.openRun())
 }
 
-// compact drops the runs that end below the revision, whose own events must stay.
+// compact sets the compacted revision and marks the history segments that end before it for
+// deletion. The events at the compacted revision itself are kept.
 func (s *state) compact(revision int64) {
 	switch n := &s.counters; {
 	case revision == 0 && n.Compacted == 0:
@@ -40,8 +43,9 @@ func (s *state) compact(revision int64) {
 	}
 }
 
-// writeRuns removes the dropped runs. It closes the open one when that is full, and when a
-// compaction has reached into it: the next one can then drop it, however little is written.
+// writeRuns deletes the history segments that a compaction has dropped. It closes the open segment
+// if the segment is full or contains the newly compacted revision. The latter lets the next
+// compaction delete the segment even if little data is written.
 func (s *state) writeRuns(space Space, before Counters) {
 	n := &s.counters
 	for _, r := range s.dropped {
@@ -59,8 +63,9 @@ func (s *state) writeRuns(space Space, before Counters) {
 	}
 }
 
-// CompactionFor returns the lowest revision whose Compact leaves at most keepBytes of history, or
-// that leaves the least; 0 if no Compact would help. It may fail with ErrUnreadable.
+// CompactionFor returns the lowest revision at which a compaction leaves at most keepBytes of
+// history. If no revision achieves that, it returns the revision that leaves the least history. It
+// returns 0 if compaction is unnecessary or would free nothing, and ErrUnreadable if a read fails.
 func CompactionFor(r Reader, keepBytes int64) (revision int64, err error) {
 	s := open(r, unbounded, 0)
 	left := s.counters.HistoryBytes

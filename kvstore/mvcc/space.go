@@ -1,23 +1,27 @@
 package mvcc
 
-// Reader is an ordered map of bytes that doesn't change while this package reads it.
-// This package never calls a Reader from within Ascend, and never writes to a value.
+// Reader provides read access to an ordered key-value map. The map must not change while this
+// package reads it. This package never calls a Reader method from within an Ascend callback, and
+// never modifies a returned value.
 type Reader interface {
-	// Get returns the value of a key. It must stay valid until the next call of any method.
+	// Get returns the value of key. The value must remain valid until the next call to any method.
 	Get(key string) (value []byte, found bool)
-	// Ascend calls visit for the keys in [from, to) in order, until that returns false. to is never
-	// empty. The value must stay valid during that call, the key for ever.
+	// Ascend calls visit for each key in [from, to) in ascending order, until visit returns false.
+	// The upper bound is never empty. The value needs to remain valid only during the call to
+	// visit, but the key may be retained.
 	Ascend(from, to string, visit func(key string, value []byte) bool)
 	// Count returns the number of keys in [from, to).
 	Count(from, to string) int
-	// Err returns the first failure of the disk. What was read after it means nothing.
+	// Err returns the first read error. After an error, the results of the other methods are
+	// undefined.
 	Err() error
 }
 
-// Space is a Reader that can be changed. An empty one is the key space at revision 1.
+// Space is a writable Reader. An empty Space represents a new key space at revision 1.
 type Space interface {
 	Reader
-	// Set may keep both arguments: the value is made for it.
+	// Set stores value under key. The implementation may retain both arguments without copying
+	// them.
 	Set(key string, value []byte)
 	Delete(key string)
 	DeletePrefix(prefix string)

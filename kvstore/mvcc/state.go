@@ -9,27 +9,31 @@ import (
 
 const unbounded = math.MaxInt64
 
-// state is the key space as one request sees it. Its first refusal sticks, and ends all reading.
-// Nothing is written to the map before the request is known to succeed.
+// state is the view of the key space for a single request. It buffers the request's changes, so
+// that nothing is written unless the request succeeds. The first error is sticky and stops all
+// further reads.
 type state struct {
-	reader    Reader
-	counters  Counters // as before the request, until it commits
-	refusal   Error
-	mayRead   int64 // bytes
-	mayReturn int64 // bytes
+	reader Reader
+	// counters is the request's working copy of the counters. The revision is not incremented until
+	// commit.
+	counters     Counters
+	refusal      Error
+	readBudget   int64 // remaining bytes that the request may read
+	resultBudget int64 // remaining bytes that the request may return
 
-	changes     []*change                  // in the order in which they were made
-	changed     btree.Map[string, *change] // the same, by key
+	changes     []*change                  // buffered changes in execution order
+	changed     btree.Map[string, *change] // buffered changes indexed by key
 	changeBytes int64
-	leases      btree.Map[int64, *Lease] // that the request has changed; nil: ended
-	dropped     []run                    // by a compaction
+	leases      btree.Map[int64, *Lease] // modified leases, with nil for a deleted lease
+	dropped     []run                    // history segments to delete because of a compaction
 }
 
-// change is what a request does to one key. An Entry of Version 0 means that the key is absent.
+// change records the old and new version of a modified key. An Entry with Version 0 means that the
+// key does not exist.
 type change struct{ old, new Entry }
 
-func open(r Reader, mayRead, mayReturn int64) *state {
-	s := &state{reader: r, mayRead: mayRead, mayReturn: mayReturn, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
+func open(r Reader, readBudget, resultBudget int64) *state {
+	s := &state{reader: r, readBudget: readBudget, resultBudget: resultBudget, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
 	if stored, found := s.get(countersKey); found {
 		s.parseCounters(stored)
 	}
@@ -48,10 +52,12 @@ func (s *state) refuse(refusal Error) {
 	}
 }
 
-// expect refuses unless the map is as this package leaves it.
+// expect fails the request with ErrUnreadable if a consistency check on the stored data did not
+// pass.
 func (s *state) expect(sound bool) { s.refuse(refuseIf(!sound, ErrUnreadable)) }
 
-// outcome returns the refusal. A failed disk comes first, since it may have caused any other.
+// outcome returns the error of the request, or 0 on success. A read error takes precedence, because
+// it may have caused any other error.
 func (s *state) outcome() Error {
 	if s.reader.Err() != nil {
 		return ErrUnreadable
@@ -61,17 +67,18 @@ func (s *state) outcome() Error {
 
 func (s *state) err() error { return Result{Refusal: s.outcome()}.Err() }
 
-// charge counts bytes that were read, and reports whether the request may go on.
+// charge deducts bytes, plus a fixed overhead, from the read budget and reports whether the request
+// may continue.
 func (s *state) charge(bytes int) bool {
-	s.mayRead -= int64(bytes) + entryOverhead
-	s.refuse(refuseIf(s.mayRead < 0, ErrTooMuchWork))
+	s.readBudget -= int64(bytes) + entryOverhead
+	s.refuse(refuseIf(s.readBudget < 0, ErrTooMuchWork))
 	return s.refusal == 0
 }
 
-// reserve counts bytes that will be returned, and reports whether the request may go on.
+// reserve deducts bytes from the result size budget and reports whether the request may continue.
 func (s *state) reserve(bytes int64) bool {
-	s.mayReturn -= bytes
-	s.refuse(refuseIf(s.mayReturn < 0, ErrResultTooLarge))
+	s.resultBudget -= bytes
+	s.refuse(refuseIf(s.resultBudget < 0, ErrResultTooLarge))
 	return s.refusal == 0
 }
 
@@ -91,10 +98,11 @@ func (s *state) ascend(from, to string, visit func(key string, value []byte) boo
 	}
 }
 
-// revision counts the request's own changes.
+// revision returns the current revision, plus one if the request has modified any keys.
 func (s *state) revision() int64 { return s.counters.Revision + int64(min(len(s.changes), 1)) }
 
-// parse reads a stored version. Like all entries that a state gives, its value is valid until the next read.
+// parse decodes a stored version of key. The value of the returned entry aliases stored, so it is
+// valid only until the next read.
 func (s *state) parse(key string, stored []byte) Entry {
 	e := Entry{Key: key}
 	c := codec{data: stored, reading: true}
@@ -103,9 +111,10 @@ func (s *state) parse(key string, stored []byte) Entry {
 	return e
 }
 
-// load returns the version of a key that lies at a place of the map.
-func (s *state) load(key, place string) Entry {
-	if stored, found := s.get(place); found {
+// load reads the version of key that is stored under slot. If there is none, it returns an Entry
+// with Version 0.
+func (s *state) load(key, mapKey string) Entry {
+	if stored, found := s.get(mapKey); found {
 		return s.parse(key, stored)
 	}
 	return Entry{Key: key}
@@ -118,7 +127,7 @@ func (e Entry) clone() Entry {
 	return e
 }
 
-// scanStored visits the entries of a span as they were before the request.
+// scanStored calls visit for each entry in span, ignoring the request's uncommitted changes.
 func (s *state) scanStored(span Span, visit func(Entry) bool) {
 	if span.End == "" {
 		if e := s.load(span.Key, currentPrefix+span.Key); e.exists() {
@@ -130,7 +139,7 @@ func (s *state) scanStored(span Span, visit func(Entry) bool) {
 	s.ascend(from, to, func(key string, stored []byte) bool { return visit(s.parse(key[len(currentPrefix):], stored)) })
 }
 
-// scan visits the entries of a span with the request's own changes.
+// scan calls visit for each entry in span, including the request's uncommitted changes.
 func (s *state) scan(span Span, visit func(Entry) bool) {
 	own := s.changesIn(span)
 	going := true
@@ -160,7 +169,7 @@ func (s *state) changesIn(span Span) (own []*change) {
 	return own
 }
 
-// count returns how many entries scan would visit.
+// count returns the number of keys in span, including the request's uncommitted changes.
 func (s *state) count(span Span) (n int64) {
 	if from, to := span.bounds(currentPrefix, verbatim); from < to && s.refusal == 0 {
 		n = int64(s.reader.Count(from, to))

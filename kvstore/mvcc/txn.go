@@ -16,7 +16,7 @@ func (s *state) txn(t Txn) Result {
 	return result
 }
 
-// holds judges a comparison by the state before the request.
+// holds evaluates a comparison against the state before the request.
 func (s *state) holds(c Compare) bool {
 	holds := c.Field != FieldValue && c.holdsFor(Entry{})
 	s.scanStored(c.Span, func(e Entry) bool {
@@ -40,7 +40,8 @@ func (c Compare) holdsFor(e Entry) bool {
 	}
 }
 
-// put reads the stored entry: check has made sure that the request hasn't changed this key.
+// put executes a Put. It can ignore uncommitted changes when reading the old entry, because
+// validation guarantees that a request does not modify a key twice.
 func (s *state) put(p Put) (result Result) {
 	if p.Lease != 0 {
 		s.needLease(p.Lease)
@@ -79,7 +80,8 @@ func (s *state) deleteRange(d DeleteRange) (result Result) {
 	return result
 }
 
-// record notes a change, and reports whether the request may go on. It keeps both values.
+// record buffers a change and reports whether the request may continue. It retains both values
+// without copying them.
 func (s *state) record(old, new Entry) bool {
 	s.changeBytes += old.bytes() + int64(len(new.Value))
 	s.refuse(refuseIf(len(s.changes) >= MaxChanges || s.changeBytes > MaxChangeBytes, ErrTooMuchWork))

@@ -1,50 +1,61 @@
 package mvcc
 
-// Event is the change of one key.
+// Event describes a change to one key.
 type Event struct {
-	Deleted  bool
-	Entry    Entry // of a delete: only Key, and the event's revision as ModRevision
-	Previous Entry // Version 0: the key was absent, or the watcher doesn't ask for it
+	Deleted bool
+	// Entry is the new version of the key. For a deletion, only Key and ModRevision are set.
+	Entry Entry
+	// Previous is the replaced version. Its Version is 0 if the key did not exist or
+	// Watcher.Previous is false.
+	Previous Entry
 }
 
-// Watcher reads the events of a span. It has a cursor and no queue, so it costs the same however
-// far behind it is, and goes on with any later state of any node. It is not safe for concurrent use.
+// Watcher reads the events in a span. It keeps a cursor instead of a queue, so its memory use does
+// not depend on how far it lags, and it can continue on a later state from any node. It is not safe
+// for concurrent use.
 type Watcher struct {
 	Span            Span
-	NoPut, NoDelete bool // leave these events out
-	Previous        bool // fill in Event.Previous
-	// Cursor is the revision up to which all has been told: at first, the one before the first
-	// that is wanted. It may lie in the future.
+	NoPut, NoDelete bool // omit put events and delete events, respectively
+	Previous        bool // whether to set Event.Previous
+	// Cursor is the last revision whose events have been delivered. Initialize it to the start
+	// revision minus one. It may be greater than the current revision.
 	Cursor int64
 
 	begun bool
 }
 
-// Batch is what a watcher is told at once.
+// Batch is the result of a call to Watcher.Next.
 type Batch struct {
-	Events   []Event // whole revisions, in order
-	Revision int64   // of the state that was read
-	// Progress is the revision up to which all has been told with this batch. It is 0 while the
-	// cursor is ahead of the state: a lower number would make a client go back.
-	Progress  int64
-	More      bool  // call Next again, without waiting to be woken
-	Compacted int64 // if not 0, the watch is over: its events are gone, and this is the oldest revision
+	Events   []Event // in revision order, never splitting a revision
+	Revision int64   // current revision of the state that was read
+	// Progress is the revision up to which all events have been delivered, including this batch. It
+	// is 0 if the cursor is ahead of the state that was read, because reporting a lower revision
+	// would move the client backwards.
+	Progress int64
+	More     bool // if set, call Next again without waiting for a wakeup
+	// Compacted is non-zero if the watch has ended because the events that it needs were compacted.
+	// It is then the oldest available revision.
+	Compacted int64
 }
 
-// eventsPerBatch is how many events Next looks at before it stops at the end of a revision.
+// eventsPerBatch is the number of events after which Next stops at the next revision boundary.
 const eventsPerBatch = 1024
 
-// Next returns the events behind the cursor and advances it. It stops at the end of the revision in which it has
-// read maxBytes. quiet is from Index.Poll, taken before r was; the zero Quiet is always right.
-// On ErrUnreadable the cursor stays before all that is untold.
-func (w *Watcher) Next(r Reader, quiet Quiet, maxBytes int) (Batch, error) {
+// Next returns the events after the cursor and advances the cursor. Once it has collected maxBytes
+// of events, it stops at the next revision boundary.
+//
+// The quiet argument must come from a call to Index.Poll that was made before r was obtained. The
+// zero QuietRange is always valid. If Next returns ErrUnreadable, the cursor has not moved past any
+// undelivered event.
+func (w *Watcher) Next(r Reader, quiet QuietRange, maxBytes int) (Batch, error) {
 	s := open(r, unbounded, 0)
 	n := s.counters
 	w.Cursor = max(w.Cursor, 0)
 	if w.begun && w.Cursor >= quiet.After {
 		w.Cursor = max(w.Cursor, quiet.Through)
 	}
-	// One that has begun may read all that is still stored: a compaction right behind a write doesn't end it.
+	// A watcher that has already started may read compacted events for as long as they are stored,
+	// so that a compaction immediately after a write does not cancel it.
 	if next := min(w.Cursor, n.Revision) + 1; next < n.oldest || !w.begun && next < n.Compacted {
 		return Batch{Revision: n.Revision, Compacted: n.Compacted}, s.err()
 	}
@@ -61,14 +72,15 @@ func (w *Watcher) Next(r Reader, quiet Quiet, maxBytes int) (Batch, error) {
 	return batch, nil
 }
 
-// storedEvent is an event as a run has it.
+// storedEvent is an event as it is stored in the history, without values.
 type storedEvent struct {
 	key      string
 	deleted  bool
 	revision int64
 }
 
-// read returns the events behind the cursor, up to the revision through.
+// read returns the next batch of matching events after the cursor, and the last revision that the
+// batch covers.
 func (w *Watcher) read(s *state, maxBytes int64) (events []Event, through int64) {
 	runs := s.runsFrom(w.Cursor + 1)
 	var wanted []storedEvent
@@ -81,14 +93,16 @@ func (w *Watcher) read(s *state, maxBytes int64) (events []Event, through int64)
 		if maxBytes <= 0 && i > 0 && e.revision != wanted[i-1].revision {
 			return events, e.revision - 1
 		}
-		event := w.complete(s, e, runs)
-		events, maxBytes = append(events, event), maxBytes-event.Entry.size()-event.Previous.bytes()
+		event := w.loadEvent(s, e, runs)
+		events = append(events, event)
+		maxBytes -= event.Entry.size() + event.Previous.bytes()
 	}
 	return events, through
 }
 
-// complete looks up the versions of an event of the first of the runs.
-func (w *Watcher) complete(s *state, e storedEvent, runs []run) Event {
+// loadEvent builds an Event by loading the new and previous versions of the key. The event e must
+// belong to runs[0].
+func (w *Watcher) loadEvent(s *state, e storedEvent, runs []run) Event {
 	event := Event{Deleted: e.deleted, Entry: Entry{Key: e.key, ModRevision: e.revision}}
 	if !e.deleted {
 		event.Entry = s.entryAt(e.key, e.revision, runs).clone()
@@ -100,16 +114,17 @@ func (w *Watcher) complete(s *state, e storedEvent, runs []run) Event {
 	return event
 }
 
-// eachEvent visits the events of a run behind a revision. When it has seen enough it stops at the
-// end of a revision. It returns the last revision that it has covered.
-func (s *state) eachEvent(r run, cursor int64, enough int, visit func(storedEvent)) (through int64) {
+// eachEvent calls visit for each event in r with a revision greater than cursor. After about budget
+// events, it stops at the next revision boundary. It returns the last revision that it covered
+// completely.
+func (s *state) eachEvent(r run, cursor int64, budget int, visit func(storedEvent)) (through int64) {
 	if cursor >= r.last {
 		return cursor
 	}
 	through = r.last
 	s.ascend(eventKey(r.first, cursor+1, 0), prefixEnd(eventsPrefix(r.first)), func(key string, stored []byte) bool {
 		revision := numberAt(key, 2)
-		if enough <= 0 && revision != cursor {
+		if budget <= 0 && revision != cursor {
 			through = cursor
 			return false
 		}
@@ -118,7 +133,7 @@ func (s *state) eachEvent(r run, cursor int64, enough int, visit func(storedEven
 			visit(storedEvent{string(stored[1:]), stored[0] == eventDelete, revision})
 		}
 		cursor = revision
-		enough = enough - 1 - len(stored)/entryOverhead
+		budget = budget - 1 - len(stored)/entryOverhead
 		return true
 	})
 	return through

@@ -5,25 +5,25 @@ import (
 	"slices"
 )
 
-// extent is a run of neighbouring pages.
+// extent is a range of n contiguous pages.
 type extent struct{ page, n uint32 }
 
-// pendingExtent is an extent that checkpoint freedBy has freed, and that may not be reused yet.
+// pendingExtent is an extent that was freed by checkpoint freedBy and cannot be reused yet.
 type pendingExtent struct {
 	extent
 	freedBy uint64
 }
 
-// allocator knows which pages of the file are free. A page freed by checkpoint m may
-// be used again when both meta slots durably hold checkpoints from m on, and no
-// root older than m is read.
+// allocator tracks the free pages of the file. A page freed by checkpoint m becomes available for
+// reuse once both meta slots durably hold checkpoint m or later, and no reader retains a root older
+// than m.
 type allocator struct {
-	end           uint32          // pages of the file, the two metas included
-	avail         []uint64        // one bit per page that may be used
+	end           uint32          // total number of pages, including the file header
+	avail         []uint64        // bitmap of reusable pages
 	availPages    uint64          // number of bits set in avail
 	firstWord     int             // all words of avail before this index are zero
-	runSearchWord int             // where findRun resumes if the lowest words have no run
-	pending       []pendingExtent // freed but not yet reusable, ascending by freedBy
+	runSearchWord int             // index in avail at which findRun resumes its search
+	pending       []pendingExtent // freed but not yet reusable, sorted by freedBy
 	pendingPages  uint64          // number of pages in pending
 }
 
@@ -32,7 +32,7 @@ func (s *allocator) isAvailable(page uint32) bool {
 	return w < len(s.avail) && s.avail[w]&(1<<(page%64)) != 0
 }
 
-// add makes a page available. It returns false if the page was available already.
+// add marks a page as available. It returns false if the page was already available.
 func (s *allocator) add(page uint32) bool {
 	w := int(page / 64)
 	for w >= len(s.avail) {
@@ -47,7 +47,7 @@ func (s *allocator) add(page uint32) bool {
 	return true
 }
 
-// markUsed removes pages from the available ones. It returns false if one isn't available.
+// markUsed marks the pages of e as allocated. It returns false if any of them is not available.
 func (s *allocator) markUsed(e extent) bool {
 	for p := e.page; p < e.page+e.n; p++ {
 		if !s.isAvailable(p) {
@@ -59,14 +59,15 @@ func (s *allocator) markUsed(e extent) bool {
 	return true
 }
 
-// free records pages that checkpoint ckpt has freed as pending.
+// free records that checkpoint ckpt freed e. The pages cannot be reused until releasePending
+// releases them.
 func (s *allocator) free(e extent, ckpt uint64) {
 	s.pending = append(s.pending, pendingExtent{e, ckpt})
 	s.pendingPages += uint64(e.n)
 }
 
-// releasePending makes the pages available that checkpoints up to ckpt have freed. It returns
-// false if a page is free twice.
+// releasePending makes the pages freed by checkpoints up to and including ckpt available for reuse.
+// It returns false if a page was freed twice.
 func (s *allocator) releasePending(ckpt uint64) bool {
 	k := 0
 	for ; k < len(s.pending) && s.pending[k].freedBy <= ckpt; k++ {
@@ -82,8 +83,8 @@ func (s *allocator) releasePending(ckpt uint64) bool {
 	return true
 }
 
-// allocate returns the lowest available page. If there is none it extends the file, and fresh is
-// true.
+// allocate allocates the lowest available page. If no page is available, it extends the file and
+// returns fresh = true.
 func (s *allocator) allocate() (page uint32, fresh bool) {
 	for ; s.firstWord < len(s.avail); s.firstWord++ {
 		if w := s.avail[s.firstWord]; w != 0 {
@@ -97,7 +98,7 @@ func (s *allocator) allocate() (page uint32, fresh bool) {
 	return s.end - 1, true
 }
 
-// anyBelow reports whether a page with a lower number than page is available.
+// anyBelow reports whether any page with a number less than page is available.
 func (s *allocator) anyBelow(page uint32) bool {
 	for ; s.firstWord < len(s.avail); s.firstWord++ {
 		if w := s.avail[s.firstWord]; w != 0 {
@@ -107,10 +108,10 @@ func (s *allocator) anyBelow(page uint32) bool {
 	return false
 }
 
-// maxRunSearch bounds the words that are looked at for a run at a time.
+// maxRunSearch is the maximum number of bitmap words examined by one search for contiguous pages.
 const maxRunSearch = 1024
 
-// allocateRun returns n neighbouring pages.
+// allocateRun allocates n contiguous pages. It returns fresh = true if it had to extend the file.
 func (s *allocator) allocateRun(n uint32) (e extent, fresh bool) {
 	if n == 1 {
 		page, fresh := s.allocate()
@@ -125,8 +126,8 @@ func (s *allocator) allocateRun(n uint32) (e extent, fresh bool) {
 	return e, true
 }
 
-// fitsBelow reports whether a blob of size bytes could be allocated before page below. It leaves
-// all pages available.
+// fitsBelow reports whether a blob of size bytes could be allocated at page numbers less than
+// below. It does not allocate any pages.
 func (s *allocator) fitsBelow(size int, below uint32) bool {
 	var runs []extent
 	for size > 0 {
@@ -147,14 +148,14 @@ func (s *allocator) fitsBelow(size int, below uint32) bool {
 	return size <= 0
 }
 
-// findRun looks for n consecutive available pages before page below: first among the lowest,
-// then from where the last search stopped. So each search is bounded, yet small holes can't hide
-// a large one for long.
+// findRun searches for n contiguous available pages before page below. It first searches from the
+// lowest available page, and then from where the previous search stopped. This bounds the cost of
+// each search, while repeated searches still find a large gap that follows many small ones.
 func (s *allocator) findRun(n, below uint32) (uint32, bool) {
 	if page, ok := s.runFrom(s.firstWord, n, below); ok {
 		return page, true
 	}
-	const step = maxRunSearch - 1 // a run may begin in the last word
+	const step = maxRunSearch - 1 // searches overlap because a run can span two words
 	if low := s.firstWord + step; s.runSearchWord < low || s.runSearchWord > int(below/64) {
 		s.runSearchWord = low
 	}
@@ -165,7 +166,8 @@ func (s *allocator) findRun(n, below uint32) (uint32, bool) {
 	return page, ok
 }
 
-// runFrom looks for a run in the words from one on.
+// runFrom searches up to maxRunSearch bitmap words, starting at index from, for n contiguous
+// available pages before page below.
 func (s *allocator) runFrom(from int, n, below uint32) (uint32, bool) {
 	run := uint32(0)
 	last := min(len(s.avail), from+maxRunSearch)
@@ -187,7 +189,7 @@ func (s *allocator) runFrom(from int, n, below uint32) (uint32, bool) {
 	return 0, false
 }
 
-// tail returns how many available pages lie at the end of the file.
+// tail returns the number of contiguous available pages at the end of the file.
 func (s *allocator) tail() uint32 {
 	n := uint32(0)
 	for n < s.end-firstPage && s.isAvailable(s.end-1-n) {
@@ -196,8 +198,9 @@ func (s *allocator) tail() uint32 {
 	return n
 }
 
-// trimTail drops the available pages at the end of the file and returns their number, provided
-// that they are at least minPages and a sixteenth of the file.
+// trimTail removes the available pages at the end of the file from the allocator and returns their
+// number. It does nothing if there are fewer than minPages of them, or if they make up less than a
+// sixteenth of the file.
 func (s *allocator) trimTail(minPages uint64) uint32 {
 	n := s.tail()
 	if n == 0 || uint64(n) < minPages || n < s.end/16 {
@@ -209,7 +212,8 @@ func (s *allocator) trimTail(minPages uint64) uint32 {
 	return n
 }
 
-// runs returns the available pages as extents; false if there are more than limit.
+// runs returns the available pages as extents. It returns false if there are more than limit
+// extents.
 func (s *allocator) runs(limit int) (out []extent, ok bool) {
 	for w := s.firstWord; w < len(s.avail); w++ {
 		for rest := s.avail[w]; rest != 0; {
@@ -230,10 +234,12 @@ func (s *allocator) runs(limit int) (out []extent, ok bool) {
 	return out, true
 }
 
-// maxExtent is one more than the longest extent that a word of the free list holds.
+// maxExtent is the exclusive upper bound on the length of an extent, which the free list encodes in
+// 24 bits.
 const maxExtent = 1 << 24
 
-// clone copies what a checkpoint may change, so that it can be abandoned.
+// clone returns a deep copy of the allocator. A checkpoint modifies a copy so that it can be
+// abandoned.
 func (s *allocator) clone() allocator {
 	c := *s
 	c.avail = slices.Clone(s.avail)
@@ -241,7 +247,7 @@ func (s *allocator) clone() allocator {
 	return c
 }
 
-// coalesce sorts pages and joins neighbours.
+// coalesce sorts extents by page number and merges adjacent ones, in place.
 func coalesce(all []extent) []extent {
 	slices.SortFunc(all, func(a, b extent) int { return int(int64(a.page) - int64(b.page)) })
 	out := all[:0]

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Holes that are too small for a run hide for few requests only what lies behind them,
+// Holes that are too small for a run hide a larger hole after them for only a few requests,
 // wherever that is. Else each large value that is overwritten makes the file longer.
-func TestAllocator_FindsARunBehindManySmallHoles(t *testing.T) {
+func TestAllocator_FindsARunAfterManySmallHoles(t *testing.T) {
 	const part = maxRunSearch * 64 // pages that one search looks at
 	for _, at := range []uint32{1000, part - maxRun/2, part + 7, 2*part - 3*maxRun/2, 4*part - maxRun} {
 		s := allocator{end: 4 * part, runSearchWord: 3 * maxRunSearch} // an earlier search stopped there
@@ -28,7 +28,7 @@ func TestAllocator_FindsARunBehindManySmallHoles(t *testing.T) {
 	}
 }
 
-// A look for room takes none, whatever it finds.
+// Checking for free space allocates no pages, regardless of the result.
 func TestAllocator_FitsBelowAllocatesNothing(t *testing.T) {
 	s := allocator{end: 1000}
 	for p := uint32(firstPage); p < 3*maxRun; p++ {

@@ -138,7 +138,7 @@ func randomEdits(rng *rand.Rand, n int) *changes {
 	return c
 }
 
-// BenchmarkCheckpoint sets one in ten keys, so nearly every leaf is written anew.
+// BenchmarkCheckpoint sets one in ten keys, so nearly every leaf is rewritten.
 func BenchmarkCheckpoint(b *testing.B) { benchCheckpoint(b, *benchKeys/10) }
 
 // BenchmarkCheckpointOne sets one key.

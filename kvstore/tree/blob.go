@@ -4,28 +4,28 @@ import (
 	"fmt"
 )
 
-// A blob holds the bytes of one large value, or of what a long key has behind its
-// first bytes. It is a list of runs, each a run of neighbouring pages. The first
-// page of a run goes on behind its header (count is the number of pages) with
+// A blob stores a large value, the part of a long key that does not fit in a cell, or both. It is a
+// linked list of runs, where a run is a range of contiguous pages. In the first page of a run, the
+// count field of the header is the number of pages, and the header is followed by:
 //
-//	+16 next run 20 | +36 bytes of data u32 | +40 CRC32C of the other pages u32 | +44 data
+//	+16 next run 20 | +36 data length u32 | +40 CRC32C of the other pages u32 | +44 data
 //
-// and the other pages hold data only. The checksum in the pointer covers the first
-// page, so a blob can be freed without reading all of it. It is written from its
-// end, since each run points to the one behind it.
+// The other pages contain only data. The checksum in a blobRef covers only the first page of the
+// run, so a blob can be freed without reading all of it. Runs are written from last to first,
+// because each run contains a reference to the next.
 const (
 	runHead = 44
-	// maxRun is the longest run in pages: 256 KiB.
+	// maxRun is the maximum number of contiguous pages in one run of a blob (256 KiB).
 	maxRun = 64
 
 	blobRefSize = 20
 )
 
-// blobRef points to the first page of a run.
+// blobRef points to a run, which is a range of contiguous pages of a blob.
 type blobRef struct {
 	ref
-	pages int  // in this run
-	more  bool // another run follows
+	pages int  // number of pages in the run
+	more  bool // whether another run follows
 }
 
 func (r blobRef) valid() bool { return r.page != 0 && r.pages > 0 && r.pages <= maxRun }
@@ -44,46 +44,46 @@ func getBlobRef(b []byte) blobRef {
 	return blobRef{ref: getRef(b), pages: int(le.Uint16(b[16:])), more: b[18] != 0}
 }
 
-// runCapacity is how many bytes of data a run of that many pages holds.
+// runCapacity returns the number of data bytes that fit in a run of the given number of pages.
 func runCapacity(pages int) int { return pages*PageSize - runHead }
 
-// runPages is how many pages, at most maxRun, the last run of n bytes should have.
+// runPages returns the number of pages needed to store n bytes of a blob, capped at maxRun.
 func runPages(n int) int { return min((n+runHead+PageSize-1)/PageSize, maxRun) }
 
-func layoutRun(b []byte) string {
+func checkRunLayout(b []byte) string {
 	n := pageCount(b)
 	data := le.Uint32(b[36:])
 	if n < 1 || n > maxRun || data == 0 || int64(data) > int64(runCapacity(n)) {
-		return fmt.Sprintf("run of %d pages with %d bytes", n, data)
+		return fmt.Sprintf("invalid run header: %d pages, %d data bytes", n, data)
 	}
 	return ""
 }
 
-// run is the first page of a run, decoded.
+// run is the decoded header of a run.
 type run struct {
 	next      blobRef
-	dataBytes int // bytes of data in the run
+	dataBytes int
 	restCRC   uint32
 }
 
-// verifyRun verifies and decodes the first page of a run. Pointer and page must agree on the
-// run's length.
+// verifyRun verifies and decodes the first page of a run. It returns ErrDamaged if the page is
+// corrupt or inconsistent with r.
 func verifyRun(b []byte, r blobRef) (run, error) {
 	if err := verifyPage(b, r.ref, kindRun, 0); err != nil {
 		return run{}, err
 	}
 	got := run{next: getBlobRef(b[16:]), dataBytes: int(le.Uint32(b[36:])), restCRC: le.Uint32(b[40:])}
 	if pageCount(b) != r.pages || got.next.valid() != r.more {
-		return run{}, fmt.Errorf("%w: page %d (run): %d pages, not what the pointer to it says", ErrDamaged, r.page, pageCount(b))
+		return run{}, fmt.Errorf("%w: page %d (run): header with %d pages does not match the pointer to the run", ErrDamaged, r.page, pageCount(b))
 	}
 	return got, nil
 }
 
-// readBlob returns size bytes of a blob from its start. ErrDamaged if it has
-// fewer, or, with whole, more.
+// readBlob returns the first size bytes of a blob. It returns ErrDamaged if the blob is shorter
+// than size, or if whole is set and the blob is longer.
 func (f *pageReader) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 	if size > maxEntry {
-		return nil, fmt.Errorf("%w: page %d (run): the pointer to it says %d bytes", ErrDamaged, r.page, size)
+		return nil, fmt.Errorf("%w: page %d (run): blob size of %d bytes exceeds the maximum", ErrDamaged, r.page, size)
 	}
 	first := r.page
 	var out, buf []byte
@@ -97,11 +97,11 @@ func (f *pageReader) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 			return nil, err
 		}
 		if len(out)+got.dataBytes > maxEntry {
-			return nil, fmt.Errorf("%w: page %d (run): endless", ErrDamaged, first)
+			return nil, fmt.Errorf("%w: page %d (run): blob is longer than the maximum entry size", ErrDamaged, first)
 		}
 		data := buf[runHead : runHead+got.dataBytes]
 		if out == nil && !r.more {
-			out = data // mostly it is all in one run
+			out = data // avoid a copy in the common case of a single run
 			break
 		}
 		if out == nil {
@@ -114,7 +114,7 @@ func (f *pageReader) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
 		r = got.next
 	}
 	if len(out) < size || whole && len(out) != size {
-		return nil, fmt.Errorf("%w: page %d (run): %d bytes, expected %d", ErrDamaged, first, len(out), size)
+		return nil, fmt.Errorf("%w: page %d (run): blob has %d bytes, expected %d", ErrDamaged, first, len(out), size)
 	}
 	return out[:size], nil
 }
@@ -137,18 +137,19 @@ func (f *pageReader) readBlobPrefix(r blobRef, size int) ([]byte, error) {
 	return buf[runHead:][:size], err
 }
 
-// readRun fills buf with a whole run.
+// readRun reads all pages of a run into buf and verifies their checksums.
 func (f *pageReader) readRun(buf []byte, r blobRef) (got run, err error) {
 	err = f.readVerified(buf, r.page, func() error {
 		if got, err = verifyRun(buf[:PageSize], r); err == nil && checksum(buf[PageSize:]) != got.restCRC {
-			err = fmt.Errorf("%w: page %d (run): checksum of its %d pages", ErrDamaged, r.page, r.pages)
+			err = fmt.Errorf("%w: page %d (run): checksum mismatch in a run of %d pages", ErrDamaged, r.page, r.pages)
 		}
 		return err
 	})
 	return got, err
 }
 
-// runsOf calls fn for every run of a blob, reading first pages only.
+// runsOf calls fn with each range of contiguous pages of a blob. It reads at most the first page of
+// each range.
 func (f *pageReader) runsOf(r blobRef, fn func(page uint32, pages int)) error {
 	var buf [PageSize]byte
 	for {
@@ -167,9 +168,10 @@ func (f *pageReader) runsOf(r blobRef, fn func(page uint32, pages int)) error {
 	}
 }
 
-// blobWriter writes a blob, one run per call of next, from its end.
+// blobWriter writes a blob from back to front. Each call to next writes one run of contiguous
+// pages.
 type blobWriter struct {
-	head, body []byte // the data is both, one behind the other
+	head, body []byte // the blob contains head followed by body
 	left       int    // bytes not written yet
 	ref        blobRef
 }
@@ -184,10 +186,10 @@ func newBlob(key string, value []byte) *blobWriter {
 	return b
 }
 
-// done reports whether ref is the whole blob.
+// done reports whether the blob is completely written, in which case b.ref points to its start.
 func (b *blobWriter) done() bool { return b.left == 0 }
 
-// next writes the run before the ones written so far.
+// next writes the run that precedes the runs written so far.
 func (b *blobWriter) next(w *writer) error {
 	n := runPages(b.left)
 	page := w.allocateRun(n)
@@ -208,7 +210,7 @@ func (b *blobWriter) next(w *writer) error {
 	return nil
 }
 
-// copyTo copies n bytes of the data from off on.
+// copyTo copies n bytes of the blob's data, starting at offset off, to dst.
 func (b *blobWriter) copyTo(dst []byte, off, n int) {
 	if off < len(b.head) {
 		k := copy(dst[:n], b.head[off:])

@@ -2,41 +2,41 @@ package tree
 
 import "fmt"
 
-// A page with less than minFill bytes is merged with its right neighbour. A leaf with less than
-// halfFill bytes is merged only if that neighbour is rewritten anyway.
+// A page with fewer than minFill bytes is merged with its right sibling. A leaf with fewer than
+// halfFill bytes is merged only if its right sibling is being rewritten anyway.
 const (
 	minFill  = pageCapacity / 4
 	halfFill = pageCapacity / 2
 )
 
-// leafBuilder gathers the cells of the leaves that are being written, at most two
-// pages of them, so that what is left over can be split evenly.
+// leafBuilder buffers the cells for new leaves. It holds up to two pages of cells, so that the last
+// cells can be split evenly between two leaves.
 type leafBuilder struct {
-	sep   separator // of the first cell
+	sep   separator // separator that precedes the first cell
 	data  []byte
 	cells []leafCell
-	sum   Digest // of all cells
+	sum   Digest // combined digest of all buffered cells
 }
 
-// leafCell is a cell in data.
+// leafCell describes a cell in leafBuilder.data.
 type leafCell struct {
 	offset, size int
 	blob         bool
-	hasDigest    bool   // digest is set
-	digest       Digest // of the entry
-	longKey      []byte // the whole key, if it is longer than what the page holds
+	hasDigest    bool // whether the digest field is valid
+	digest       Digest
+	longKey      []byte // complete key if it is longer than maxInlineKey, otherwise nil
 }
 
 func (b *leafBuilder) size() int { return len(b.data) + 2*len(b.cells) }
 
-// add records the cell in data[from:]. The caller updates sum.
+// add records that b.data[from:] holds a new cell. The caller must update b.sum.
 func (b *leafBuilder) add(from int, c leafCell) {
 	c.offset = from
 	c.size = len(b.data) - from
 	b.cells = append(b.cells, c)
 }
 
-// addOld appends the cells from..to of a leaf, none of which has a blob.
+// addOld appends the cells [from, to) of an existing leaf. The cells must not reference blobs.
 func (b *leafBuilder) addOld(page []byte, from, to int) {
 	first := cellOffset(page, from)
 	shift := len(b.data) - first
@@ -51,7 +51,7 @@ func (b *leafBuilder) addOld(page []byte, from, to int) {
 	}
 }
 
-// key returns the whole key of a cell.
+// key returns the complete key of cell i.
 func (b *leafBuilder) key(i int) []byte {
 	c := &b.cells[i]
 	if c.longKey != nil {
@@ -65,7 +65,7 @@ func (b *leafBuilder) key(i int) []byte {
 	return cell[largeHead : largeHead+n]
 }
 
-// cellsFitting returns how many cells go on the first page, of about target bytes.
+// cellsFitting returns the number of leading cells that fit in about target bytes.
 func (b *leafBuilder) cellsFitting(target int) int {
 	size := 0
 	for i := range b.cells {
@@ -91,7 +91,7 @@ func (b *leafBuilder) dropFirst(n int) {
 	}
 }
 
-// branchBuilder gathers the cells of the branches of one level.
+// branchBuilder buffers the cells for the new branch pages of one level.
 type branchBuilder struct {
 	cells []branchCell
 	bytes int
@@ -122,18 +122,18 @@ func (b *branchBuilder) dropFirst(n int) {
 	b.cells = b.cells[:left]
 }
 
-// treeBuilder writes a tree from its leaves upward, in the order of the keys.
+// treeBuilder writes a tree bottom-up from entries and subtrees that are added in key order.
 type treeBuilder struct {
 	w           *writer
 	leaf        leafBuilder
-	branches    []branchBuilder // [k] writes pages of level k+1
+	branches    []branchBuilder // branches[k] builds the pages of level k+1
 	scratch     []byte
-	cacheLeaves bool        // put written leaves into the cache
-	blob        *blobWriter // not nil while the blob of a new entry is being written
-	digest      Digest      // of the new entry
+	cacheLeaves bool        // whether to add written leaves to the cache
+	blob        *blobWriter // non-nil while the blob of a new entry is being written
+	digest      Digest      // digest of the entry that is being added
 }
 
-// underfull reports whether flush(level) would write a page with less than minFill bytes.
+// underfull reports whether flush(level) would write a page with fewer than minFill bytes.
 func (b *treeBuilder) underfull(level int) bool {
 	if n := b.leaf.size(); n > 0 && n < minFill {
 		return true
@@ -146,8 +146,8 @@ func (b *treeBuilder) underfull(level int) bool {
 	return false
 }
 
-// addChild adds a pointer to a page of a level, which may be an untouched one: all
-// that comes before it is written first.
+// addChild adds a pointer to an existing subtree whose root is at the given level. It first flushes
+// the buffered cells that precede the subtree.
 func (b *treeBuilder) addChild(level int, c branchCell) error {
 	if err := b.flush(level); err != nil {
 		return err
@@ -155,7 +155,8 @@ func (b *treeBuilder) addChild(level int, c branchCell) error {
 	return b.link(level, c)
 }
 
-// link adds a pointer to a page of a level to the level above.
+// link adds c, which points to a page at the given level, to the parent level. It writes a branch
+// page if more than two pages of cells are buffered.
 func (b *treeBuilder) link(level int, c branchCell) error {
 	for len(b.branches) <= level {
 		b.branches = append(b.branches, branchBuilder{})
@@ -168,7 +169,7 @@ func (b *treeBuilder) link(level int, c branchCell) error {
 	return nil
 }
 
-// flush writes what is gathered for the levels up to that one.
+// flush writes the buffered cells of all levels up to and including level.
 func (b *treeBuilder) flush(level int) error {
 	if err := b.flushLeaf(false); err != nil {
 		return err
@@ -183,8 +184,8 @@ func (b *treeBuilder) flush(level int) error {
 	return nil
 }
 
-// flushLeaf writes the leaves that are gathered, about as full as each other, or, at
-// the end of the tree, where keys are appended, full from the left.
+// flushLeaf writes the buffered leaf cells, spread evenly over the pages. If last is set, it fills
+// the pages from left to right instead, because new keys are often appended at the end of the tree.
 func (b *treeBuilder) flushLeaf(last bool) error {
 	for len(b.leaf.cells) > 0 {
 		target := pageCapacity
@@ -198,12 +199,13 @@ func (b *treeBuilder) flushLeaf(last bool) error {
 	return nil
 }
 
-// endLeaf says that an old leaf, maybe the last one, is used up. Pages that end
-// where old ones did need no hashing.
+// endLeaf is called when an old leaf has been consumed, with last set for the rightmost leaf. It
+// flushes the buffered cells if they fill at least half a page. Keeping the old page boundaries
+// avoids rehashing unchanged entries.
 func (b *treeBuilder) endLeaf(last bool) error {
 	switch size := b.leaf.size(); {
 	case size == 0 && b.leaf.sum != Digest{}:
-		return fmt.Errorf("%w: the pointer to a leaf has another content digest than its entries", ErrDamaged)
+		return fmt.Errorf("%w: the content digest in a leaf pointer does not match the entries of the leaf", ErrDamaged)
 	case size >= halfFill:
 		return b.flushLeaf(last)
 	}
@@ -216,7 +218,7 @@ func evenFill(size int) int {
 	return (size + pages - 1) / pages
 }
 
-// writeLeaf writes the first n cells.
+// writeLeaf writes the first n buffered cells to a new leaf page.
 func (b *treeBuilder) writeLeaf(n int) error {
 	l := &b.leaf
 	page := b.w.allocate()
@@ -252,8 +254,8 @@ func (b *treeBuilder) writeLeaf(n int) error {
 	return b.link(0, cell)
 }
 
-// sumOf returns the digest of the first n cells. It hashes only cells without a digest, and
-// nothing if n covers all cells.
+// sumOf returns the combined digest of the first n buffered cells. It hashes only the cells whose
+// digest is not known, and does no hashing if n covers all cells.
 func (b *treeBuilder) sumOf(n int) Digest {
 	if n == len(b.leaf.cells) {
 		return b.leaf.sum
@@ -271,7 +273,8 @@ func (b *treeBuilder) sumOf(n int) Digest {
 	return sum
 }
 
-// separate makes the separator of two neighbours.
+// separate returns the shortest separator between two adjacent keys, writing a blob for it if
+// necessary.
 func (b *treeBuilder) separate(left, right []byte) (separator, error) {
 	s := separator{key: append([]byte(nil), shortestSeparator(left, right)...)}
 	if len(s.key) <= maxInlineKey {
@@ -293,7 +296,7 @@ func (b *treeBuilder) writeBlob(key string, value []byte) (blobRef, error) {
 	return blob.ref, nil
 }
 
-// writeBranch writes the first n cells of level k+1.
+// writeBranch writes the first n buffered cells of level k+1 to a new branch page.
 func (b *treeBuilder) writeBranch(k, n int) error {
 	cells := b.branches[k].cells[:n]
 	page := b.w.allocate()
@@ -319,15 +322,14 @@ func (b *treeBuilder) writeBranch(k, n int) error {
 	return b.link(k+1, cell)
 }
 
-// cache offers a written page, which a reader may want next.
+// cache adds a newly written page to the page cache, because it is likely to be read soon.
 func (b *treeBuilder) cache(r ref, buf []byte) {
 	if b.w.f.cache != nil {
 		b.w.f.cache.offer(b.w.f.tree, r, buf)
 	}
 }
 
-// finish writes all that is left, and returns the pointer to the root and how many
-// levels there are.
+// finish writes all buffered cells and returns the pointer to the root and the height of the tree.
 func (b *treeBuilder) finish() (branchCell, int, error) {
 	if err := b.flushLeaf(true); err != nil {
 		return branchCell{}, 0, err
@@ -341,13 +343,13 @@ func (b *treeBuilder) finish() (branchCell, int, error) {
 			if err := b.writeBranch(k, up.cellsFitting(pageCapacity)); err != nil {
 				return branchCell{}, 0, err
 			}
-			up = &b.branches[k] // they may have moved
+			up = &b.branches[k] // writeBranch may have reallocated b.branches
 		}
 	}
 	return branchCell{}, 0, nil
 }
 
-// empty reports whether nothing is gathered in branches[k] and above.
+// empty reports whether no cells are buffered in branches[k:].
 func (b *treeBuilder) empty(k int) bool {
 	for ; k < len(b.branches); k++ {
 		if len(b.branches[k].cells) > 0 {
@@ -357,7 +359,7 @@ func (b *treeBuilder) empty(k int) bool {
 	return true
 }
 
-// addEntry adds an entry.
+// addEntry adds an entry and writes its entire blob, if it has one.
 func (b *treeBuilder) addEntry(key string, value []byte) error {
 	b.beginEntry(key, value)
 	for {
@@ -367,10 +369,10 @@ func (b *treeBuilder) addEntry(key string, value []byte) error {
 	}
 }
 
-// beginEntry starts to add an entry. The caller then calls continueEntry until it returns true.
+// beginEntry starts adding an entry. The caller must then call continueEntry until it returns true.
 func (b *treeBuilder) beginEntry(key string, value []byte) {
 	if len(key)+len(value) > maxEntry {
-		assertf("an entry of %d bytes", len(key)+len(value))
+		assertf("entry of %d bytes exceeds the maximum size", len(key)+len(value))
 	}
 	b.digest, b.scratch = entryDigest(b.scratch, key, value)
 	if !isInline(key, value) {
@@ -378,8 +380,9 @@ func (b *treeBuilder) beginEntry(key string, value []byte) {
 	}
 }
 
-// continueEntry writes at most one run of the entry's blob, so that a slice can end within a
-// large value. It reports whether the entry is complete.
+// continueEntry continues adding an entry and reports whether the entry is complete. Each call
+// writes at most one run of the entry's blob, so that a checkpoint can pause in the middle of a
+// large value.
 func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
 	l := &b.leaf
 	c := leafCell{hasDigest: true, digest: b.digest}
@@ -402,7 +405,7 @@ func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
 	return true, b.spill()
 }
 
-// spill writes a page when two are gathered.
+// spill writes a leaf page if more than two pages of cells are buffered.
 func (b *treeBuilder) spill() error {
 	if b.leaf.size() > 2*pageCapacity {
 		return b.writeLeaf(b.leaf.cellsFitting(pageCapacity))

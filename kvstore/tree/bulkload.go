@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Builder makes a store file from ascending entries, with full pages and in
-// bounded memory, for the installation of a snapshot.
+// Builder creates a store file from entries in ascending key order, for example to install a
+// snapshot. It fills pages completely and uses a bounded amount of memory.
 type Builder struct {
 	d           disk.Disk
 	path        string
@@ -20,18 +20,19 @@ type Builder struct {
 	builder     treeBuilder
 	lastKey     string
 	hasLast     bool
-	meta        metaPage // has the tops of the trees that are complete
+	meta        metaPage // holds the roots of the completed trees
 	inSecond    bool
-	totals      Totals // of the tree that is being built
-	firstTotals Totals // once the second is begun
+	totals      Totals // totals of the tree that is being built
+	firstTotals Totals // totals of the first tree, once it is complete
 	closed      bool
 	scratch     []byte
 }
 
-// partSuffix marks a file that is being built.
+// partSuffix is appended to the name of a file while it is being built.
 const partSuffix = ".part"
 
-// Build starts in path + ".part"; an older one is replaced.
+// Build returns a Builder that writes to the temporary file path + ".part", replacing any existing
+// file of that name.
 func Build(d disk.Disk, path string) (*Builder, error) {
 	file, err := d.Create(path + partSuffix)
 	if err != nil {
@@ -43,11 +44,11 @@ func Build(d disk.Disk, path string) (*Builder, error) {
 	return b, nil
 }
 
-// Add appends an entry, whose key must be above the last one's: an error if not.
-// After any error only Abort is of use.
+// Add appends an entry. It returns an error if key is not greater than the previous key. After any
+// error, the caller must call Abort.
 func (b *Builder) Add(key string, value []byte) error {
 	if b.hasLast && key <= b.lastKey {
-		return fmt.Errorf("tree: key %q follows %q", key, b.lastKey)
+		return fmt.Errorf("tree: key %q is not greater than the previous key %q", key, b.lastKey)
 	}
 	if err := b.builder.addEntry(key, value); err != nil {
 		return err
@@ -58,13 +59,16 @@ func (b *Builder) Add(key string, value []byte) error {
 	b.lastKey = key
 	b.hasLast = true
 	if b.w.unsynced >= 4*slicePages {
-		return b.w.sync() // in small portions, so that nobody's sync waits for a large one
+		// Sync in small increments, because one large fsync would delay other fsyncs on the same
+		// disk.
+		return b.w.sync()
 	}
 	return nil
 }
 
-// TurnToSecond ends the first tree, unless that was done: what is added from now on goes into the second.
-func (b *Builder) TurnToSecond() error {
+// BeginSecondTree completes the first tree, so that subsequent entries are added to the second
+// tree. Repeated calls have no effect.
+func (b *Builder) BeginSecondTree() error {
 	if b.inSecond {
 		return nil
 	}
@@ -82,25 +86,26 @@ func (b *Builder) TurnToSecond() error {
 
 func (b *Builder) endTree() error {
 	root, height, err := b.builder.finish()
-	*b.meta.topOf(b.inSecond) = top{root.ptr, height}
+	*b.meta.rootOf(b.inSecond) = rootInfo{root.ptr, height}
 	return err
 }
 
-// Position returns the last key added; false if there is none.
+// Position returns the last key added to the current tree, or false if no key has been added.
 func (b *Builder) Position() (key string, ok bool) { return b.lastKey, b.hasLast }
 
-// Finish compares key count and content digest with what was announced, and only
-// then makes the file the one at path, durably. Open it then.
+// Finish verifies that the added entries have the expected key count and content digest, and then
+// durably renames the file to its final path, where it can be opened with Open. It returns
+// core.ErrSnapshot if the verification fails.
 func (b *Builder) Finish(m Meta, wantKeys uint64, wantSum Digest) error {
 	return b.FinishBoth(m, Totals{wantKeys, wantSum}, Totals{})
 }
 
-// FinishBoth is Finish for a file that may have a second tree.
+// FinishBoth is like Finish, but verifies the totals of both trees.
 func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
 	if !m.TwoTrees && second.Keys > 0 {
-		assertf("a file would lose the second tree")
+		assertf("file without Meta.TwoTrees would drop the second tree")
 	}
-	if err := b.TurnToSecond(); err != nil {
+	if err := b.BeginSecondTree(); err != nil {
 		return err
 	}
 	if err := cmp.Or(b.firstTotals.mismatch(first), b.totals.mismatch(second)); err != nil {
@@ -118,16 +123,18 @@ func (t Totals) mismatch(want Totals) error {
 	if t == want {
 		return nil
 	}
-	return fmt.Errorf("%w: %d entries with digest %v, announced were %d with %v", core.ErrSnapshot, t.Keys, t.Sum, want.Keys, want.Sum)
+	return fmt.Errorf("%w: got %d entries with digest %v, expected %d entries with digest %v", core.ErrSnapshot, t.Keys, t.Sum, want.Keys, want.Sum)
 }
 
-// commit writes the head of the file, and puts the file in place.
+// commit writes the file header, syncs the file and renames it to its final path.
 func (b *Builder) commit(meta *metaPage) error {
 	if err := meta.writeStateBlob(&b.w); err != nil {
 		return err
 	}
 	meta.pages = b.allocator.end
-	buf, err := b.w.buffer(0, firstPage) // the sync marker may precede the sync: the file is renamed only after it
+	// It is safe to write the sync marker before the fsync, because the file is renamed only after
+	// the fsync.
+	buf, err := b.w.buffer(0, firstPage)
 	if err != nil {
 		return err
 	}
@@ -144,12 +151,12 @@ func (b *Builder) commit(meta *metaPage) error {
 	return renameDurably(b.d, b.path+partSuffix, b.path)
 }
 
-// end writes what is left, and makes all of it durable.
+// end flushes the buffered pages and syncs the file.
 func (b *Builder) end() error {
 	return b.w.sync()
 }
 
-// Abort gives up and removes the partial file.
+// Abort closes and removes the partial file.
 func (b *Builder) Abort() error {
 	var err error
 	if !b.closed {

@@ -2,34 +2,34 @@ package tree
 
 import "sync/atomic"
 
-// Cache holds pages in memory. Trees may share one; many goroutines may use it.
+// Cache is a page cache. It is safe for concurrent use and can be shared by several trees.
 //
-// It is one arena without pointers, so the collector never looks at it, and one
-// word per page that says what is in it: 8 neighbours form a set, a page may lie in
-// any of the set that its number hashes to. A reader pins a page by a
-// compare-and-swap on its word; only a page without pins is replaced, after a
-// second chance (CLOCK) if it was used since the hand came by. Nobody ever waits:
-// a reader that finds no free slot reads into memory of its own.
+// Pages are stored in a single pointer-free arena, which the garbage collector does not scan. The
+// cache is 8-way set-associative, and the state of each slot is a single atomic word. A reader pins
+// a page with a compare-and-swap on that word. Unpinned pages are evicted using the CLOCK (second
+// chance) algorithm. Operations never block: if no slot is available, the reader uses a private
+// buffer.
 type Cache struct {
 	arena []byte
 	words []atomic.Uint64
-	// ckpts and crcs identify the version of the page in each slot. They are written with the slot
-	// locked, and read with it pinned.
+	// ckpts and crcs identify the version of the page in each slot. They are written only while the
+	// slot is locked, and read only while it is pinned.
 	ckpts  []uint64
 	crcs   []uint32
-	hands  []atomic.Uint32 // one per set
+	hands  []atomic.Uint32 // CLOCK hand of each set
 	trees  atomic.Uint32
 	counts [16]cacheCounter
 }
 
-// cacheCounter has a cache line of its own.
+// cacheCounter counts hits and misses. It is padded to a CPU cache line to avoid false sharing.
 type cacheCounter struct {
 	hits, misses atomic.Uint64
 	_            [48]byte
 }
 
-// A word, from its lowest bit: 16 pins, 32 page number (0: empty), 14 tree, used,
-// locked.
+// The state word of a cache slot contains, starting at the least significant bit: the pin count (16
+// bits), the page number (32 bits, 0 if the slot is empty), the tree ID (14 bits), the used flag
+// and the locked flag.
 const (
 	cacheWays   = 8
 	pinMask     = 1<<16 - 1
@@ -40,13 +40,14 @@ const (
 	defaultSize = 4 << 20
 )
 
-// CacheStats counts what a Cache did since it was made.
+// CacheStats holds the cumulative statistics of a Cache.
 type CacheStats struct {
 	Hits, Misses uint64
-	Bytes        int64 // size of the arena
+	Bytes        int64 // capacity of the cache
 }
 
-// NewCache returns a cache whose arena has about that many bytes, at least 32 KiB.
+// NewCache returns a cache with a capacity of approximately the given number of bytes. The minimum
+// capacity is 32 KiB.
 func NewCache(bytes int64) *Cache {
 	sets := max(bytes/(cacheWays*PageSize), 1)
 	slots := sets * cacheWays
@@ -56,7 +57,7 @@ func NewCache(bytes int64) *Cache {
 	}
 }
 
-// Stats returns what the cache did so far. Any goroutine may ask.
+// Stats returns the cumulative statistics of the cache. It is safe for concurrent use.
 func (c *Cache) Stats() CacheStats {
 	s := CacheStats{Bytes: int64(len(c.arena))}
 	for i := range c.counts {
@@ -66,13 +67,14 @@ func (c *Cache) Stats() CacheStats {
 	return s
 }
 
-// newTree returns an id that tells the pages of one tree from those of others.
+// newTree returns an ID that distinguishes the pages of one Tree from those of other trees that
+// share the cache.
 func (c *Cache) newTree() uint64 { return uint64(c.trees.Add(1)) % treeIDs }
 
-// pin is a page that stays where it is until unpin.
+// pin is a reference to a page that cannot be evicted until unpin is called.
 type pin struct {
 	buf  []byte
-	slot int // negative: memory of its own
+	slot int // cache slot, or -1 if buf is a private buffer
 }
 
 func tagOf(tree uint64, page uint32) uint64 { return (tree<<32 | uint64(page)) << 16 }
@@ -84,7 +86,7 @@ func (c *Cache) setOf(tag uint64) int {
 
 func (c *Cache) slotBytes(i int) []byte { return c.arena[i*PageSize : (i+1)*PageSize : (i+1)*PageSize] }
 
-// get pins the page, if it is there.
+// get pins and returns the page that r refers to, if it is cached.
 func (c *Cache) get(tree uint64, r ref) (pin, bool) {
 	tag := tagOf(tree, r.page)
 	set := c.setOf(tag)
@@ -94,14 +96,14 @@ func (c *Cache) get(tree uint64, r ref) (pin, bool) {
 				c.counts[set&15].hits.Add(1)
 				return pin{c.slotBytes(i), i}, true
 			}
-			c.words[i].Add(^uint64(0)) // an older page of that number
+			c.words[i].Add(^uint64(0)) // unpin, because the slot holds another version of the page
 		}
 	}
 	c.counts[set&15].misses.Add(1)
 	return pin{}, false
 }
 
-// tryPin pins slot i if it holds the page with that tag.
+// tryPin pins slot i if it holds the page with the given tag.
 func (c *Cache) tryPin(i int, tag uint64) bool {
 	for {
 		w := c.words[i].Load()
@@ -114,15 +116,15 @@ func (c *Cache) tryPin(i int, tag uint64) bool {
 	}
 }
 
-// unpin lets go of a page.
 func (c *Cache) unpin(p pin) {
 	if p.slot >= 0 {
 		c.words[p.slot].Add(^uint64(0))
 	}
 }
 
-// lock takes a slot for the page out of use and returns it; negative if all are
-// pinned. A slot with an older page of the same number is the first choice.
+// lock evicts a page to make space for the page that r refers to, and returns the locked slot. It
+// returns -1 if no slot can be evicted. It prefers a slot that holds another version of the same
+// page.
 func (c *Cache) lock(tree uint64, r ref) int {
 	tag := tagOf(tree, r.page)
 	set := c.setOf(tag)
@@ -146,16 +148,17 @@ func (c *Cache) lock(tree uint64, r ref) int {
 	return -1
 }
 
-// publish makes a locked slot's page available, pinned that many times.
+// publish unlocks slot i and makes its page visible to readers, with the given initial pin count.
 func (c *Cache) publish(i int, tree uint64, r ref, pins uint64) {
-	c.ckpts[i], c.crcs[i] = r.ckpt, r.crc
+	c.ckpts[i] = r.ckpt
+	c.crcs[i] = r.crc
 	c.words[i].Store(tagOf(tree, r.page) | pins)
 }
 
-// drop gives a locked slot back empty.
+// drop unlocks slot i and marks it as empty.
 func (c *Cache) drop(i int) { c.words[i].Store(0) }
 
-// offer copies a page that was just written into the cache, if a slot can be had.
+// offer copies a newly written page into the cache, if a slot is available.
 func (c *Cache) offer(tree uint64, r ref, buf []byte) {
 	if i := c.lock(tree, r); i >= 0 {
 		copy(c.slotBytes(i), buf)

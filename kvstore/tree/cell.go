@@ -1,23 +1,23 @@
 package tree
 
-// A leaf cell is one entry. Small ones are stored in the leaf:
+// A leaf cell holds one entry. A small entry is stored inline:
 //
 //	+0 form u8 = 0 | +1 key length u16 | +3 value length u16 | key | value
 //
-// Large values (form 1) are stored in a blob, and so does what long keys (form 2) have
-// behind their first 512 bytes, followed by the value. The digest is the entry's,
-// so that it can be subtracted without a read.
+// A large value (form 1) is stored in a blob. For a long key (form 2), the blob holds the key bytes
+// after the first 512, followed by the value. The cell contains the digest of the entry, so that
+// deleting the entry can update the tree's digest without reading the blob.
 //
-//	+0 form u8 | +1 key bytes here u16 | +3 key length u32 | +7 value length u32
+//	+0 form u8 | +1 inline key length u16 | +3 key length u32 | +7 value length u32
 //	+11 digest 16 | +27 blob 20 | +47 key bytes
 //
-// A branch cell is a child: the pointer to it, and a separator, which is not above
-// any key in it and above all keys before it. The first cell of a branch has an
-// empty one: the separator is stored in the cell that points to the branch. A
-// separator over 512 bytes has its rest in a blob (form 2).
+// A branch cell holds a pointer to a child and a separator key. The separator is less than or equal
+// to every key in the child, and greater than every key in the preceding children. The first cell
+// of a branch has an empty separator, because that separator is stored in the parent. If a
+// separator is longer than 512 bytes, the remainder is stored in a blob (form 2).
 //
-//	+0 form u8 = 0 | +1 key bytes here u16 | +3 pointer 40 | +43 separator
-//	+0 form u8 = 2 | +1 key bytes here u16 | +3 pointer 40 | +43 key length u32 | +47 blob 20 | +67 key bytes
+//	+0 form u8 = 0 | +1 inline key length u16 | +3 pointer 40 | +43 separator
+//	+0 form u8 = 2 | +1 inline key length u16 | +3 pointer 40 | +43 key length u32 | +47 blob 20 | +67 key bytes
 const (
 	formInline = 0
 	formValue  = 1
@@ -28,28 +28,28 @@ const (
 	branchHead     = 43
 	branchLongHead = 67
 
-	// maxInlineKey is how much of a key a page holds, in bytes.
+	// maxInlineKey is the maximum number of bytes of a key that are stored in a leaf or branch.
 	maxInlineKey = 512
-	// maxInlineEntry is the longest key and value that are stored in a leaf together, in
-	// bytes. Three such entries fit.
+	// maxInlineEntry is the maximum combined size of a key and value that are stored inline, in
+	// bytes. Three entries of this size fit in a leaf.
 	maxInlineEntry = 1280
-	// maxEntry bounds key and value together, in bytes.
+	// maxEntry is the maximum combined size of a key and value, in bytes.
 	maxEntry = 1<<31 - 1
 )
 
-// entry is a leaf cell. Its slices lie in the page.
+// entry is a decoded leaf cell. Its slices alias the page buffer.
 type entry struct {
 	form     byte
-	key      []byte // all of it, or the first maxInlineKey bytes (formLong)
-	value    []byte // formInline only
+	key      []byte // only the first maxInlineKey bytes if form is formLong
+	value    []byte // set only if form is formInline
 	keyLen   int
 	valueLen int
-	digest   Digest  // not formInline
-	blob     blobRef // not formInline
+	digest   Digest  // zero if form is formInline
+	blob     blobRef // zero if form is formInline
 }
 
-// leafCellLen returns the length of the cell at the start of b, negative if it
-// isn't one. b may be as short as it likes.
+// leafCellLen returns the length of the leaf cell at the start of b, or -1 if the cell is
+// malformed. It accepts a slice of any length.
 func leafCellLen(b []byte) int {
 	if len(b) < inlineHead {
 		return -1
@@ -89,7 +89,7 @@ func leafEntry(page []byte, i int) entry {
 		blob: getBlobRef(b[27:])}
 }
 
-// appendInline appends the cell of an entry that is stored in the leaf.
+// appendInline appends a leaf cell that contains the whole key and value.
 func appendInline(b []byte, key string, value []byte) []byte {
 	b = append(b, formInline)
 	b = le.AppendUint16(b, uint16(len(key)))
@@ -97,7 +97,7 @@ func appendInline(b []byte, key string, value []byte) []byte {
 	return append(append(b, key...), value...)
 }
 
-// appendLarge appends the cell of an entry with a blob.
+// appendLarge appends a leaf cell for an entry whose value is stored in a blob.
 func appendLarge(b []byte, key string, valueLen int, digest Digest, blob blobRef) []byte {
 	form := byte(formValue)
 	inline := key
@@ -115,27 +115,29 @@ func appendLarge(b []byte, key string, valueLen int, digest Digest, blob blobRef
 	return append(b, inline...)
 }
 
-// isInline reports whether an entry is stored in the leaf as a whole.
+// isInline reports whether an entry is small enough to be stored entirely in a leaf.
 func isInline(key string, value []byte) bool {
 	return len(key) <= maxInlineKey && len(key)+len(value) <= maxInlineEntry
 }
 
-// NeedsBlob reports whether an entry takes pages of its own beside its place in a leaf.
+// NeedsBlob reports whether an entry is too large to be stored inline in a leaf and therefore needs
+// additional pages.
 func NeedsBlob(key string, value []byte) bool { return !isInline(key, value) }
 
-// separator divides two neighbours. Two are the same only if they share the blob.
+// separator is a key that divides two adjacent children of a branch. A long separator owns its
+// blob, so two separators with equal keys are not interchangeable.
 type separator struct {
-	key  []byte  // all of it
-	blob blobRef // has what is behind maxInlineKey bytes, if there is any
+	key  []byte  // the complete key
+	blob blobRef // holds the key bytes after the first maxInlineKey, if any
 }
 
-// branchCell is a child of a branch.
+// branchCell is an entry of a branch page that is being built.
 type branchCell struct {
 	ptr pointer
 	sep separator
 }
 
-// size is how much of a page the cell takes, its offset included.
+// size returns the number of bytes that the cell and its offset occupy in a page.
 func (c *branchCell) size() int {
 	if len(c.sep.key) > maxInlineKey {
 		return 2 + branchLongHead + maxInlineKey
@@ -143,8 +145,8 @@ func (c *branchCell) size() int {
 	return 2 + branchHead + len(c.sep.key)
 }
 
-// branchCellLen returns the length of the cell at the start of b, negative if it
-// isn't one.
+// branchCellLen returns the length of the branch cell at the start of b, or -1 if the cell is
+// malformed.
 func branchCellLen(b []byte) int {
 	if len(b) < branchHead || le.Uint32(b[3:]) == 0 {
 		return -1
@@ -164,10 +166,10 @@ func branchCellLen(b []byte) int {
 	}
 }
 
-// child is a branch cell as it is stored in the page.
+// child is a branch cell decoded from a page.
 type child struct {
 	ptr    pointer
-	key    []byte // the separator, or the first maxInlineKey bytes of it
+	key    []byte // separator, truncated to maxInlineKey bytes
 	keyLen int
 	blob   blobRef
 }
@@ -180,12 +182,15 @@ func branchChild(page []byte, i int) child {
 	if b[0] == formInline {
 		c.key = b[branchHead : branchHead+inline]
 	} else {
-		c.key, c.keyLen, c.blob = b[branchLongHead:branchLongHead+inline], int(le.Uint32(b[43:])), getBlobRef(b[47:])
+		c.key = b[branchLongHead : branchLongHead+inline]
+		c.keyLen = int(le.Uint32(b[43:]))
+		c.blob = getBlobRef(b[47:])
 	}
 	return c
 }
 
-// appendBranch appends a cell; the first one of a page leaves its separator out.
+// appendBranch appends the encoding of c to b. The separator is omitted for the first cell of a
+// page.
 func appendBranch(b []byte, c *branchCell, first bool) []byte {
 	var p [pointerSize]byte
 	c.ptr.put(p[:])
@@ -206,8 +211,8 @@ func appendBranch(b []byte, c *branchCell, first bool) []byte {
 	return append(b, key[:maxInlineKey]...)
 }
 
-// shortestSeparator returns the shortest separator of two keys, a < b: above a, not above b.
-// It is a slice of b.
+// shortestSeparator returns the shortest key s such that a < s <= b. It requires a < b. The result
+// is a prefix of b and shares its memory.
 func shortestSeparator(a, b []byte) []byte {
 	n := min(len(a), len(b))
 	for i := range n {

@@ -1,19 +1,19 @@
 package tree
 
-// Bound is the upper end of a range: everything below Key, or, without Some, no
-// end at all.
+// Bound is the exclusive upper bound of a key range. If Some is false, the range is unbounded and
+// Key is ignored.
 type Bound struct {
 	Key  string
 	Some bool
 }
 
-// Below returns the bound that ends just before key.
+// Below returns the exclusive upper bound key.
 func Below(key string) Bound { return Bound{Key: key, Some: true} }
 
-// admits reports whether key lies below the bound.
-func (b Bound) admits(key string) bool { return !b.Some || key < b.Key }
+// contains reports whether key is below the bound.
+func (b Bound) contains(key string) bool { return !b.Some || key < b.Key }
 
-// Range holds the keys from Lo on that lie below Hi.
+// Range is the half-open key range [Lo, Hi).
 type Range struct {
 	Lo string
 	Hi Bound
@@ -21,27 +21,28 @@ type Range struct {
 
 // Edit sets or deletes one key.
 type Edit struct {
-	Key     string
-	Value   []byte
-	Deleted bool // Value is ignored; deleting an absent key changes nothing
+	Key   string
+	Value []byte
+	// Deleted indicates that the key is deleted, in which case Value is ignored. Deleting a missing
+	// key has no effect.
+	Deleted bool
 }
 
-// Edits gives edits in strictly ascending order of their keys.
+// Edits iterates over edits in strictly ascending key order.
 type Edits interface {
-	// Next returns the next edit, false at the end. It is called from one
-	// goroutine at a time, but not always from the same one.
+	// Next returns the next edit, or false if there are no more. Calls are never concurrent, but
+	// may come from different goroutines.
 	Next() (Edit, bool)
 }
 
-// Changes is what a checkpoint changes. It must not change while the checkpoint
-// runs. What the edits hold (keys, values) is not copied and must not change
-// either.
+// Changes is the set of modifications that a checkpoint applies. Keys and values are not copied, so
+// neither they nor the set itself may be modified while the checkpoint is in progress.
 type Changes interface {
-	// Cleared returns disjoint, ascending ranges, whose keys are removed before the
-	// edits are made.
+	// Cleared returns the key ranges to delete before the edits are applied. The ranges must be
+	// disjoint and sorted.
 	Cleared() []Range
-	// Edits starts from the first edit. A checkpoint calls it once.
+	// Edits returns an iterator that starts at the first edit. A checkpoint calls it once.
 	Edits() Edits
-	// Len is the number of edits, for progress only.
+	// Len returns the number of edits. It is used only for progress reporting.
 	Len() int
 }

@@ -6,41 +6,42 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Finding is one thing that Check found wrong.
+// Finding describes a problem found by Check.
 type Finding struct {
-	Page uint64 // 0 if it isn't about one page
+	Page uint64 // 0 if the problem is not specific to one page
 	Text string
 }
 
-// Report is what Check saw.
+// Report is the result of Check.
 type Report struct {
 	Meta      Meta
 	Keys      uint64
 	Sum       Digest
-	Second    Totals // of the second tree
+	Second    Totals // totals of the second tree
 	Pages     uint64
 	FreePages uint64
-	Findings  []Finding // at most maxFindings
-	More      int       // findings beyond those
-	// Notes describe what may be damage or merely the trace of a power loss: one meta slot is
-	// unreadable, or its sync is not known to have returned. The other slot is used.
+	Findings  []Finding // limited to 100 entries
+	More      int       // number of findings omitted from Findings
+	// Notes lists anomalies that can be caused by either corruption or an ordinary power loss: a
+	// meta slot is invalid, or its fsync is not known to have completed. In both cases the other
+	// slot is used.
 	Notes []string
 }
 
 const maxFindings = 100
 
-// Clean reports whether nothing was found wrong.
+// Clean reports whether Check found no problems.
 func (r Report) Clean() bool { return len(r.Findings) == 0 }
 
-// checker walks over a whole file.
+// checker holds the state of a call to Check.
 type checker struct {
 	f        *pageReader
 	m        *metaPage
 	report   Report
-	seen     []uint64 // a bit per page
+	seen     []uint64 // bitmap of the pages that are accounted for
 	done     uint64
 	progress func(done, total uint64)
-	lastKey  []byte // key
+	lastKey  []byte // previous key, used to verify the key order
 	hasLast  bool
 	scratch  []byte
 }
@@ -53,11 +54,13 @@ func (c *checker) addFinding(page uint32, format string, args ...any) {
 	c.report.Findings = append(c.report.Findings, Finding{Page: uint64(page), Text: fmt.Sprintf(format, args...)})
 }
 
-// Check verifies every page of a store file that nobody has open for writing:
-// checksums against pointers, order, counts and sums recomputed from the entries,
-// every page reachable or free exactly once. It gives an error only if it can't
-// even start; everything else is a finding. progress may be nil; it is called now
-// and then with pages seen and pages in all.
+// Check verifies every page of a store file, which must not be open for writing. It verifies the
+// checksums and the key order, recomputes key counts and digests from the entries, and checks that
+// every page is either reachable or free, exactly once.
+//
+// Check returns an error only if it cannot open the file or read its header. All other problems are
+// reported as findings. If progress is non-nil, it is called periodically with the number of pages
+// checked and the total number of pages.
 func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report, error) {
 	file, err := d.Open(path)
 	if err != nil {
@@ -76,26 +79,29 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 	c.report.Meta = c.m.Meta
 	c.report.Pages = uint64(c.m.pages)
 	if other := ms.bad[1-newest]; other != nil {
-		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d can't be used: %v", 1-newest, other))
+		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d is invalid: %v", 1-newest, other))
 	}
 	if ms.newestUnsynced {
-		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d does not count: its sync was never seen to return", ms.highest))
+		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d is ignored because its fsync is not known to have completed", ms.highest))
 	}
-	first := c.tree(c.m.top)
-	c.report.Keys, c.report.Sum, c.report.Second = first.Keys, first.Sum, c.tree(c.m.second)
+	first := c.tree(c.m.rootInfo)
+	c.report.Keys = first.Keys
+	c.report.Sum = first.Sum
+	c.report.Second = c.tree(c.m.second)
 	c.free()
 	return c.report, nil
 }
 
-// claim records that pages are used as role says. A page that is claimed twice is a finding.
+// claim marks the pages of e as accounted for. It reports a finding if a page is out of range or
+// was already claimed, using role to describe the page.
 func (c *checker) claim(e extent, role string) {
 	for p := e.page; p < e.page+e.n; p++ {
 		if p >= c.m.pages {
-			c.addFinding(p, "%s lies behind the end of the file", role)
+			c.addFinding(p, "%s is past the end of the file", role)
 			return
 		}
 		if c.seen[p/64]&(1<<(p%64)) != 0 {
-			c.addFinding(p, "%s is in use or free elsewhere too", role)
+			c.addFinding(p, "%s is referenced more than once", role)
 			continue
 		}
 		c.seen[p/64] |= 1 << (p % 64)
@@ -106,7 +112,7 @@ func (c *checker) claim(e extent, role string) {
 	}
 }
 
-// state reads the blob that holds the state, if there is one.
+// state verifies the blob that holds Meta.State and Meta.Extra, if there is one.
 func (c *checker) state() {
 	if !c.m.blob.valid() {
 		return
@@ -117,8 +123,8 @@ func (c *checker) state() {
 	}
 }
 
-// tree walks over everything that is reachable from a top.
-func (c *checker) tree(t top) Totals {
+// tree verifies all pages reachable from t and returns the recomputed totals.
+func (c *checker) tree(t rootInfo) Totals {
 	if t.height == 0 {
 		return Totals{}
 	}
@@ -126,7 +132,8 @@ func (c *checker) tree(t top) Totals {
 	return c.page(t.root, t.height-1, nil, Bound{}).totals()
 }
 
-// page verifies a page and all below it, and returns what its pointer should say.
+// page verifies the subtree at ptr and returns a pointer with the recomputed key count, digest and
+// overflow flag.
 func (c *checker) page(ptr pointer, level int, lo []byte, hi Bound) pointer {
 	got := pointer{ref: ptr.ref}
 	c.claim(extent{ptr.page, 1}, "a "+nodeKind(level).String())
@@ -141,7 +148,7 @@ func (c *checker) page(ptr pointer, level int, lo []byte, hi Bound) pointer {
 		c.branch(buf, level, &got, lo, hi)
 	}
 	if got.keys != ptr.keys || got.sum != ptr.sum || got.overflow != ptr.overflow {
-		c.addFinding(ptr.page, "%v: %d keys with digest %v, the pointer says %d with %v", nodeKind(level), got.keys, got.sum, ptr.keys, ptr.sum)
+		c.addFinding(ptr.page, "%v has %d keys with digest %v, but its pointer records %d keys with digest %v", nodeKind(level), got.keys, got.sum, ptr.keys, ptr.sum)
 	}
 	return got
 }
@@ -186,9 +193,9 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 		}
 		switch {
 		case c.hasLast && string(c.lastKey) >= string(key):
-			c.addFinding(got.page, "key %.40q follows %.40q", key, c.lastKey)
-		case string(key) < string(lo) || !hi.admits(string(key)):
-			c.addFinding(got.page, "key %.40q lies outside of what the branch says", key)
+			c.addFinding(got.page, "key %.40q is not greater than the previous key %.40q", key, c.lastKey)
+		case string(key) < string(lo) || !hi.contains(string(key)):
+			c.addFinding(got.page, "key %.40q is outside the key range of its leaf", key)
 		}
 		c.lastKey = append(c.lastKey[:0], key...)
 		c.hasLast = true
@@ -204,7 +211,7 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 		var digest Digest
 		digest, c.scratch = EntryDigest(c.scratch, string(key), value)
 		if e.form != formInline && digest != e.digest {
-			c.addFinding(got.page, "key %.40q: the value has another digest than its cell says", key)
+			c.addFinding(got.page, "key %.40q: the value does not match the digest in its cell", key)
 		}
 		got.keys++
 		got.sum = got.sum.Add(digest)
@@ -212,13 +219,13 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 }
 
 func (c *checker) blob(r blobRef) {
-	err := c.f.runsOf(r, func(page uint32, n int) { c.claim(extent{page, uint32(n)}, "a run") })
+	err := c.f.runsOf(r, func(page uint32, n int) { c.claim(extent{page, uint32(n)}, "a blob page") })
 	if err != nil {
 		c.addFinding(r.page, "%v", err)
 	}
 }
 
-// free claims the pages of the free list, and reports pages that nothing has claimed.
+// free verifies the free list, and then reports the pages that are neither in use nor free.
 func (c *checker) free() {
 	l, err := c.f.readFreeList(c.m)
 	if err != nil {
@@ -226,7 +233,7 @@ func (c *checker) free() {
 		return
 	}
 	for _, r := range l.chain {
-		c.claim(extent{r.page, 1}, "a page of the lists")
+		c.claim(extent{r.page, 1}, "a free list page")
 	}
 	for p := uint32(0); p < uint32(len(l.allocator.avail)*64); p++ {
 		if l.allocator.isAvailable(p) {
@@ -245,7 +252,7 @@ func (c *checker) free() {
 		if c.seen[p/64]&(1<<(p%64)) == 0 {
 			lost++
 			if lost <= 3 {
-				c.addFinding(p, "neither in use nor free")
+				c.addFinding(p, "the page is neither in use nor free")
 			}
 		}
 	}
@@ -254,7 +261,7 @@ func (c *checker) free() {
 	}
 }
 
-// unlinked walks over a subtree that waits to be freed.
+// unlinked verifies a subtree that is waiting to be freed, and claims its pages.
 func (c *checker) unlinked(t subtree) {
 	c.claim(extent{t.page, 1}, "a page to be freed")
 	buf := make([]byte, PageSize)

@@ -7,53 +7,59 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// A slice writes about slicePages pages (1 MiB) by default, then syncs. The other constants bound
-// its remaining work, per page that it may write.
+// A checkpoint is written in slices. By default, a slice writes about slicePages pages (1 MiB) and
+// then syncs. The other constants limit the other work in a slice, as multiples of the number of
+// pages that it may write.
 const (
-	slicePages = 256
-	pageVisits = 16  // pages read
-	pageSteps  = 256 // edits, and subtrees that were looked at
-	pageCuts   = 64  // pages cut off the file
+	slicePages      = 256
+	pageVisits      = 16  // limits the number of pages read
+	pageSteps       = 256 // limits the number of edits applied and subtrees visited
+	pageTruncations = 64  // limits the number of pages truncated from the file
 )
 
-// Checkpoint is a checkpoint that is being written. Its phases follow each other,
-// and a slice can end anywhere in them but in the last.
+// Checkpoint is a checkpoint in progress. It passes through a sequence of phases, and each call to
+// Run performs a bounded slice of the work. Only the last phase, which writes the meta page, cannot
+// be split across calls.
 type Checkpoint struct {
-	t               *Tree
-	meta            metaPage
-	slot            int      // the meta slot that it will overwrite
-	freeList        freeList // a copy of the tree's, so that an aborted checkpoint changes nothing
+	t    *Tree
+	meta metaPage
+	slot int // index of the meta slot to overwrite
+	// freeList is a copy of the tree's free list, so that an aborted checkpoint has no effect.
+	freeList        freeList
 	w               writer
 	merge           merge
-	secondChanges   Changes // nil: none
+	secondChanges   Changes // changes to the second tree, or nil
 	group           freeListWriter
 	phase           phase
 	totalEdits      uint64
-	freedPages      int    // pages of unlinked subtrees
+	freedPages      int    // extents freed so far from unlinked subtrees
 	reusableThrough uint64 // pages freed by checkpoints up to this number may be reused
 	trimmedPages    uint32
-	size            int64 // of the file, once done
-	spaceLow        bool  // becomes Tree.spaceLow
-	hasChanges      bool  // false for a checkpoint of upkeep
+	size            int64 // file size in bytes, valid once done is set
+	spaceLow        bool  // copied to the Tree by Finish
+	hasChanges      bool  // false for a maintenance checkpoint
 	done            bool
 	err             error
 }
 
-// phase is what the next step goes on with.
+// phase is a stage of a checkpoint.
 type phase uint8
 
 const (
-	phasePrepare  phase = iota // copy the free list
-	phaseMerge                 // make the changes
-	phaseRoot                  // write what is left of the new tree; then the second tree's merge, or Meta.Extra
-	phaseFree                  // walk over unlinked subtrees
-	phaseCompose               // decide what the free list says
-	phaseFreeList              // write the free list
-	phaseMeta                  // make it all durable
+	phasePrepare phase = iota // copy the free list
+	phaseMerge                // apply the changes to the tree
+	// phaseRoot writes the remaining pages of the new tree. It then returns to phaseMerge for the
+	// second tree, or writes the state blob.
+	phaseRoot
+	phaseFree     // free the pages of unlinked subtrees
+	phaseCompose  // encode the free list
+	phaseFreeList // write the free list
+	phaseMeta     // write and sync the meta page
 )
 
-// Run writes one slice: at most about Options.SlicePages, synced. The last slices
-// write branch pages, free list and meta. After an error call Finish.
+// Run performs one slice of the checkpoint: it writes up to about Options.SlicePages pages and
+// syncs them. The last slices write the remaining branch pages, the free list and the meta page. If
+// Run returns an error, the caller must call Tree.Finish.
 func (c *Checkpoint) Run() error {
 	if c.err == nil && !c.done {
 		c.err = c.run()
@@ -83,7 +89,8 @@ func (c *Checkpoint) run() error {
 	return nil
 }
 
-// step does a little of the phase. It reports true at the end of the phase.
+// step performs a bounded amount of work in the current phase and reports whether the phase is
+// complete.
 func (c *Checkpoint) step() (bool, error) {
 	switch c.phase {
 	case phasePrepare:
@@ -95,7 +102,7 @@ func (c *Checkpoint) step() (bool, error) {
 			return false, err
 		}
 		if c.meta.TwoTrees && !c.merge.inSecond {
-			c.turnToSecond()
+			c.beginSecondTree()
 			c.phase = phaseMerge
 			return false, nil
 		}
@@ -116,22 +123,22 @@ func (c *Checkpoint) step() (bool, error) {
 		return false, c.writeGroupPage()
 	case phaseMeta:
 	}
-	panic(fmt.Sprintf("tree: no step in phase %d", c.phase))
+	panic(fmt.Sprintf("tree: step called in invalid checkpoint phase %d", c.phase))
 }
 
-// prepare copies the free list, which the owner doesn't change while a checkpoint runs, and
-// releases the pages that have become reusable.
+// prepare copies the tree's free list and releases the pages that have become reusable. No lock is
+// needed, because the tree does not modify its free list while a checkpoint is in progress.
 func (c *Checkpoint) prepare() error {
 	c.freeList = c.t.freeList.clone()
 	if !c.freeList.allocator.releasePending(c.reusableThrough) {
-		return fmt.Errorf("%w: the lists say that a page is free twice", ErrDamaged)
+		return fmt.Errorf("%w: the free list contains a page twice", ErrDamaged)
 	}
 	return nil
 }
 
 func (c *Checkpoint) mergeStep() (bool, error) {
 	if !c.merge.started {
-		old := c.t.newest().topOf(c.merge.inSecond)
+		old := c.t.newest().rootOf(c.merge.inSecond)
 		return false, c.merge.begin(old.root, old.height)
 	}
 	if uint64(c.freeList.allocator.end) > maxPages {
@@ -141,17 +148,18 @@ func (c *Checkpoint) mergeStep() (bool, error) {
 	return !more, err
 }
 
-// maxPages is where the file stops to grow. A step needs less than what is left
-// below 2^32.
+// maxPages is the maximum size of the file, in pages. It leaves enough headroom that a single merge
+// step cannot overflow the 32-bit page numbers.
 const maxPages = 1<<32 - 1<<22
 
-// writeRoot writes what is left of the new tree.
+// writeRoot writes the remaining pages of the new tree and records its root in the checkpoint's
+// metadata.
 func (c *Checkpoint) writeRoot() error {
 	root, height, err := c.merge.builder.finish()
 	if err != nil {
 		return err
 	}
-	*c.meta.topOf(c.merge.inSecond) = top{root.ptr, height}
+	*c.meta.rootOf(c.merge.inSecond) = rootInfo{root.ptr, height}
 	if err := c.merge.dropSep(root.sep); err != nil {
 		return err
 	}
@@ -167,7 +175,7 @@ func (c *Checkpoint) freeStep() (bool, error) {
 	return false, err
 }
 
-// finish makes the checkpoint durable, and shortens the file if it may be.
+// finish makes the checkpoint durable and truncates the file if possible.
 func (c *Checkpoint) finish() error {
 	c.meta.pages = c.freeList.allocator.end
 	if err := c.writeMeta(); err != nil {
@@ -177,7 +185,7 @@ func (c *Checkpoint) finish() error {
 		c.freeList.allocator.free(e, c.meta.ckpt)
 	}
 	if err := c.shorten(); err != nil {
-		return fmt.Errorf("tree: the store file can't be cut: %w", syncError{err})
+		return fmt.Errorf("tree: cannot truncate the store file: %w", syncError{err})
 	}
 	free, err := c.t.d.Free()
 	c.spaceLow = err == nil && free < uint64(c.size)/lowSpaceDivisor
@@ -188,20 +196,23 @@ func (c *Checkpoint) finish() error {
 func (c *Checkpoint) writeMeta() error {
 	c.w.written++
 	if _, err := c.t.file.WriteAt(c.meta.encode(), int64(c.slot)*PageSize); err != nil {
-		return fmt.Errorf("tree: the meta page can't be written: %w", syncError{err})
+		return fmt.Errorf("tree: cannot write the meta page: %w", syncError{err})
 	}
-	for range 2 { // some file systems report a failed sync only at the next one
+	// Sync twice, because some file systems report a failed fsync only on the next call.
+	for range 2 {
 		if err := c.w.sync(); err != nil {
 			return err
 		}
 	}
-	// A write that fails here costs no more than a longer replay.
+	// Ignore errors when writing the sync marker. Without the marker, the next startup only has to
+	// replay more of the log.
 	_, _ = c.t.file.WriteAt(encodeSyncMarker(c.meta.ckpt), 2*PageSize)
 	return nil
 }
 
-// shorten truncates the file, by a bounded amount, towards the larger of the two metas' ends.
-// Neither meta refers to those pages, so the truncation needs no sync.
+// shorten truncates the file, by a bounded amount, towards the larger of the page counts in the two
+// meta pages. The truncation does not need to be synced, because neither checkpoint refers to the
+// removed pages.
 func (c *Checkpoint) shorten() (err error) {
 	if c.size, err = c.t.file.Size(); err != nil {
 		return err
@@ -210,20 +221,20 @@ func (c *Checkpoint) shorten() (err error) {
 	if c.size <= end {
 		return nil
 	}
-	c.size = max(end, c.size-int64(pageCuts*c.t.slicePages)*PageSize)
+	c.size = max(end, c.size-int64(pageTruncations*c.t.slicePages)*PageSize)
 	return c.t.file.Truncate(c.size)
 }
 
-// Done reports whether the meta page is durable, so that Finish may take it.
+// Done reports whether the checkpoint is durable and can be passed to Tree.Finish.
 func (c *Checkpoint) Done() bool { return c.done }
 
-// Progress returns how many edits have been made, of how many.
+// Progress returns the number of edits applied so far and the total number of edits.
 func (c *Checkpoint) Progress() (done, total uint64) {
 	return min(c.merge.editsDone, c.totalEdits), c.totalEdits
 }
 
-// PagesWritten is the number of pages written so far, the meta page included.
+// PagesWritten returns the number of pages written so far, including the meta page.
 func (c *Checkpoint) PagesWritten() int { return c.w.written }
 
-// isFull reports whether nothing but a full disk ended the checkpoint.
+// isFull reports whether the checkpoint failed because the disk is full.
 func (c *Checkpoint) isFull() bool { return errors.Is(c.err, disk.ErrFull) }

@@ -1,35 +1,35 @@
 package tree
 
-// Cursor walks over the entries in both directions. All moves report whether the
-// cursor is at an entry then; if not, Err says whether that is the end (nil)
-// or an error.
+// Cursor iterates over the entries of a Root in either direction. Every positioning method reports
+// whether the cursor is at an entry afterwards. If it is not, Err returns the error that occurred,
+// or nil if there are no more entries.
 //
-// It keeps a copy of each page on its path, so it holds nothing that would have to
-// be given back.
+// A Cursor copies the pages on its path instead of pinning them in the cache, so it does not need
+// to be closed.
 type Cursor struct {
 	r           *Root
-	path        []pathElement // path[level]; level 0 is the leaf
+	path        []pathElement // indexed by level, with the leaf at index 0
 	valid       bool
 	err         error
 	key         []byte
 	value       []byte
-	valueLoaded bool // value belongs to the current entry
+	valueLoaded bool // whether value holds the current entry's value
 }
 
-// pathElement is a page on the path and the place in it.
+// pathElement is a page on the cursor's path and the index of the current cell in that page.
 type pathElement struct {
 	buf []byte
 	ref ref
 	i   int
 }
 
-// Cursor returns a cursor that is unpositioned. It needs the root retained while it
-// is used, belongs to one goroutine, and needs no closing.
+// Cursor returns a new, unpositioned cursor. The root must stay retained while the cursor is in
+// use. The cursor is not safe for concurrent use and does not need to be closed.
 func (r *Root) Cursor() *Cursor {
 	return &Cursor{r: r, path: make([]pathElement, r.meta.height)}
 }
 
-// open copies the page that ref points to into the path, unless it is there already.
+// open loads the page that ref points to into c.path[level], unless it is already loaded.
 func (c *Cursor) open(ref ref, level int) bool {
 	f := &c.path[level]
 	if f.ref == ref && f.buf != nil {
@@ -47,7 +47,8 @@ func (c *Cursor) open(ref ref, level int) bool {
 	return true
 }
 
-// descend opens the pages below level, at the first or the last place of each.
+// descend follows the path from level down to a leaf. It selects the first cell of each page, or
+// the last cell if last is set.
 func (c *Cursor) descend(level int, last bool) bool {
 	for ; level > 0; level-- {
 		ptr := branchChild(c.path[level].buf, c.path[level].i).ptr
@@ -63,7 +64,8 @@ func (c *Cursor) descend(level int, last bool) bool {
 	return c.loadEntry()
 }
 
-// loadEntry decodes the entry at the cursor's position. It leaves a large value unread.
+// loadEntry decodes the entry at the cursor's position. It does not read a value that is stored in
+// a blob.
 func (c *Cursor) loadEntry() bool {
 	f := &c.path[0]
 	b := f.buf[le.Uint16(f.buf[headerSize+2*f.i:]):]
@@ -87,7 +89,8 @@ func (c *Cursor) loadEntry() bool {
 	return true
 }
 
-// begin opens the root page.
+// begin resets the cursor and loads the root page. It returns false if the tree is empty or the
+// read fails.
 func (c *Cursor) begin() bool {
 	c.valid = false
 	c.err = nil
@@ -97,7 +100,7 @@ func (c *Cursor) begin() bool {
 	return c.open(c.r.meta.root.ref, len(c.path)-1)
 }
 
-// First moves to the lowest key.
+// First moves the cursor to the smallest key.
 func (c *Cursor) First() bool {
 	if !c.begin() {
 		return false
@@ -106,7 +109,7 @@ func (c *Cursor) First() bool {
 	return c.descend(len(c.path)-1, false)
 }
 
-// Last moves to the highest key.
+// Last moves the cursor to the largest key.
 func (c *Cursor) Last() bool {
 	if !c.begin() {
 		return false
@@ -116,7 +119,8 @@ func (c *Cursor) Last() bool {
 	return c.descend(len(c.path)-1, true)
 }
 
-// seek opens the path to the leaf where key belongs, and returns the place in it.
+// seek loads the path to the leaf that would contain key, and returns the index of the first entry
+// in that leaf that is greater than or equal to key.
 func (c *Cursor) seek(key string) (i int, ok bool) {
 	if !c.begin() {
 		return 0, false
@@ -135,7 +139,7 @@ func (c *Cursor) seek(key string) (i int, ok bool) {
 	return i, c.err == nil
 }
 
-// SeekGE moves to the lowest key that isn't below key.
+// SeekGE moves the cursor to the smallest key that is greater than or equal to key.
 func (c *Cursor) SeekGE(key string) bool {
 	i, ok := c.seek(key)
 	if !ok {
@@ -145,7 +149,7 @@ func (c *Cursor) SeekGE(key string) bool {
 	return c.stepForward()
 }
 
-// SeekLT moves to the highest key below key.
+// SeekLT moves the cursor to the largest key that is less than key.
 func (c *Cursor) SeekLT(key string) bool {
 	i, ok := c.seek(key)
 	if !ok {
@@ -155,10 +159,10 @@ func (c *Cursor) SeekLT(key string) bool {
 	return c.stepBack()
 }
 
-// Next moves to the next higher key.
+// Next moves the cursor to the next key.
 func (c *Cursor) Next() bool { return c.valid && c.stepForward() }
 
-// Prev moves to the next lower key.
+// Prev moves the cursor to the previous key.
 func (c *Cursor) Prev() bool { return c.valid && c.stepBack() }
 
 func (c *Cursor) stepForward() bool {
@@ -189,14 +193,16 @@ func (c *Cursor) stepBack() bool {
 // Valid reports whether the cursor is at an entry.
 func (c *Cursor) Valid() bool { return c.valid }
 
-// Err returns the error that ended the walk.
+// Err returns the error that stopped the iteration, if any.
 func (c *Cursor) Err() error { return c.err }
 
-// Key returns the key, which is valid until the cursor moves. Only while Valid.
+// Key returns the current key. The cursor must be at an entry. The result is valid until the cursor
+// moves.
 func (c *Cursor) Key() []byte { return c.key }
 
-// Value returns the value, which is valid until the cursor moves; a large one is read
-// now. nil after an error, which Err gives then too. Only while Valid.
+// Value returns the current value, reading it from the file if necessary. The cursor must be at an
+// entry. The result is valid until the cursor moves. If the read fails, Value returns nil and Err
+// returns the error.
 func (c *Cursor) Value() []byte {
 	if c.valueLoaded || !c.valid {
 		return c.value
@@ -214,8 +220,8 @@ func (c *Cursor) Value() []byte {
 	return c.value
 }
 
-// Find returns the value without reading a large one. What lies in the page is valid until the
-// cursor moves. Only while Valid.
+// Find returns a handle to the current value without reading a large value from the file. The
+// cursor must be at an entry. The bytes of a small value are valid until the cursor moves.
 func (c *Cursor) Find() Value {
 	if c.valueLoaded {
 		return ValueOf(c.value)
@@ -224,5 +230,5 @@ func (c *Cursor) Find() Value {
 	return c.r.f.lazyValue(&e)
 }
 
-// ValueLen is the length of the value in bytes; it reads nothing.
+// ValueLen returns the length of the current value in bytes, without reading the file.
 func (c *Cursor) ValueLen() int { return leafEntry(c.path[0].buf, c.path[0].i).valueLen }

@@ -48,7 +48,7 @@ func damageEachPage(t *testing.T, in inTree) {
 	require.NotZero(t, served)
 }
 
-// spare says that the byte means nothing: the word of the last sync has a page.
+// spare reports whether the byte is unused. The sync marker occupies a whole page.
 func spare(p uint64, off int64) bool { return p == 2 && off%PageSize >= 20 }
 
 func freePages(t *testing.T, d disk.Disk) func(p uint64) bool {
@@ -98,8 +98,8 @@ func readsRight(t *testing.T, d disk.Disk, in inTree, m model, p uint64) int {
 	return n
 }
 
-// A damaged page costs what stands in it, not what stands behind it.
-func TestRescue_GoesOnBehindDamage(t *testing.T) {
+// Rescue loses only the entries of a damaged page, not the entries after it.
+func TestRescue_ContinuesAfterDamage(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
 	require.NoError(t, err)
@@ -135,7 +135,7 @@ func TestRescue_GoesOnBehindDamage(t *testing.T) {
 }
 
 // A value that can't be read costs itself, and is named; a long key that can't, the same.
-func TestRescue_GoesOnBehindDamagedValues(t *testing.T) {
+func TestRescue_ContinuesAfterDamagedValues(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
 	require.NoError(t, err)

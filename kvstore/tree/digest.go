@@ -7,9 +7,9 @@ import (
 	"math/bits"
 )
 
-// Digest is a content digest: the sum, modulo 2^128, of a hash per entry. It does
-// not depend on the order or on the history of the entries. No entries have the
-// zero Digest.
+// Digest is a checksum of a set of entries: the sum of their hashes, modulo 2^128. It does not
+// depend on the order in which the entries were added or removed. The empty set has the zero
+// Digest.
 type Digest struct{ Hi, Lo uint64 }
 
 // Add returns the digest of the union of two disjoint sets of entries.
@@ -19,19 +19,20 @@ func (d Digest) Add(e Digest) Digest {
 	return Digest{Hi: hi, Lo: lo}
 }
 
-// Sub returns the digest of a set of entries without those of a subset.
+// Sub returns the digest that results from removing the subset with digest e from the set with
+// digest d.
 func (d Digest) Sub(e Digest) Digest {
 	lo, borrow := bits.Sub64(d.Lo, e.Lo, 0)
 	hi, _ := bits.Sub64(d.Hi, e.Hi, borrow)
 	return Digest{Hi: hi, Lo: lo}
 }
 
-// String prints 32 hex digits.
+// String returns the digest as 32 hexadecimal digits.
 func (d Digest) String() string { return fmt.Sprintf("%016x%016x", d.Hi, d.Lo) }
 
-// EntryDigest hashes one entry: SHA-256 of the key's length (u64), key and value,
-// the first half of it. The length keeps (ab, c) apart from (a, bc). scratch is
-// overwritten and returned, for the next call; it may be nil.
+// EntryDigest returns the hash of one entry: the first 16 bytes of the SHA-256 of the key length
+// (u64), the key and the value. Including the length distinguishes (ab, c) from (a, bc). The
+// scratch buffer may be nil. It is overwritten, and returned for reuse in the next call.
 func EntryDigest(scratch []byte, key string, value []byte) (Digest, []byte) {
 	return entryDigest(scratch, key, value)
 }
@@ -46,5 +47,5 @@ func entryDigest[K string | []byte](scratch []byte, key K, value []byte) (Digest
 	return Digest{Hi: binary.LittleEndian.Uint64(sum[8:]), Lo: binary.LittleEndian.Uint64(sum[:])}, scratch
 }
 
-// maxScratch is the largest buffer that is kept between uses, in bytes.
+// maxScratch is the maximum size of a scratch buffer that is kept for reuse, in bytes.
 const maxScratch = 64 << 10

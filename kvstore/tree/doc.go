@@ -1,35 +1,38 @@
-// Package tree is the store file: a copy-on-write B+tree on a Disk, which changes
-// by whole checkpoints only.
+// Package tree implements the store file: a copy-on-write B+tree on a [disk.Disk] that is modified
+// only by atomic checkpoints.
 //
-// # Picture
+// # Overview
 //
 //	meta 0, meta 1 ──> root ──> branches ──> leaves ──> blobs (large values, long keys)
-//	       ├─────────> the root of a second tree, if there is one
+//	       ├─────────> root of the optional second tree
 //	       ├─────────> free list (free pages, subtrees to be freed)
-//	       └─────────> state that doesn't fit the meta page, if there is any
+//	       └─────────> optional blob for state that does not fit in the meta page
 //
 //	Changes + old tree ──> merge ──> treeBuilder ──> writer (allocator) ──> file
 //	file ──> pageReader (Cache) ──> Root, Cursor
 //
-// A checkpoint writes new pages beside the old ones, syncs, and then one of the two
-// metas, and syncs. Until that meta is whole the file is what it was before. So a
-// reader may keep a Root for as long as it likes, and a power loss at any moment
-// leaves one of the two last checkpoints.
+// A checkpoint never overwrites a page that is in use. It writes and syncs new pages, and then
+// writes and syncs one of the two meta pages. The file keeps its previous contents until the new
+// meta page is complete. A reader can therefore retain a [Root] indefinitely, and a power loss at
+// any point leaves one of the last two checkpoints intact. A checkpoint is written in slices:
+// bounded units of work that each end with an fsync.
 //
-// Every pointer carries number, checkpoint and checksum of the page that it points to,
-// with the number of keys and the content digest of all below it. A page that
-// doesn't match its pointer is damaged, and nothing of it is served: a page's own
-// checksum could not tell that an older one is there.
+// Every pointer contains the page number, checkpoint number and checksum of its target, as well as
+// the key count and content digest of the subtree. A page that does not match its pointer is
+// treated as corrupt, and none of its data is returned. The checksum is stored in the pointer
+// because a checksum inside the page could not detect a lost write that left an older, valid page
+// in place.
 //
 // # Reading order
 //
-//   - The API: tree.go, changes.go, errors.go, digest.go, second.go.
-//   - Formats: page.go, cell.go, blob.go, meta.go, extra.go.
-//   - Reading: root.go, value.go, cursor.go, pagereader.go, cache.go.
-//   - A checkpoint: checkpoint.go (phases and slices), merge.go (the walk along the changes),
-//     readahead.go, builder.go (new pages from the leaves upward), writer.go.
-//   - Free pages: allocator.go (in memory), freelist.go (on disk), vacuum.go (shrinking the file).
-//   - Whole files: bulkload.go (from a snapshot), check.go, dump.go.
+//   - API: tree.go, changes.go, errors.go, digest.go, second.go.
+//   - File format: page.go, cell.go, blob.go, meta.go, extra.go.
+//   - Reads: root.go, value.go, cursor.go, pagereader.go, cache.go.
+//   - Checkpoints: checkpoint.go (phases and slices), merge.go (applying changes to the old tree),
+//     readahead.go, builder.go (building new pages bottom-up), writer.go.
+//   - Free space: allocator.go (in memory), freelist.go (on disk), vacuum.go (shrinking the file).
+//   - Whole-file operations: bulkload.go (loading a snapshot), check.go, dump.go.
 //
-// Package treetest lets the power fail at every operation. DESIGN.md has the reasons.
+// Package treetest simulates a power loss at every disk operation. DESIGN.md explains the design
+// decisions.
 package tree

@@ -9,40 +9,42 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// SlotStat is one of the two meta slots.
+// SlotStat describes one of the two meta slots.
 type SlotStat struct {
-	Checkpoint uint64 // its number
-	Meta       Meta   // without State and Extra if it has an Extra or two trees
+	Checkpoint uint64 // checkpoint number
+	Meta       Meta   // State and Extra are omitted if they are stored in a blob
 	Newest     bool
-	Bad        string // why it can't be used; empty: it can
+	Bad        string // reason why the slot is invalid, or empty if it is valid
 }
 
-// FileStat is what Stat saw.
+// FileStat holds the statistics returned by Stat.
 type FileStat struct {
-	FileBytes     int64
-	Pages         uint64
-	Height        int
-	Keys          uint64
-	Sum           Digest
-	Second        Totals // of the second tree; the three before are of the first, the pages of both
+	FileBytes int64
+	Pages     uint64
+	Height    int
+	Keys      uint64
+	Sum       Digest
+	// Second describes the second tree. Height, Keys and Sum describe the first tree, and the page
+	// counts cover both.
+	Second        Totals
 	LeafPages     uint64
 	BranchPages   uint64
 	OverflowPages uint64
 	FreePages     uint64
-	FreeListPages uint64 // pages of the free list and the list of what is to be freed
-	ToFree        uint64 // unlinked subtrees
-	LeafFill      int    // average use of leaf pages in percent
+	FreeListPages uint64 // pages that store the free list
+	ToFree        uint64 // number of unlinked subtrees waiting to be freed
+	LeafFill      int    // average utilization of leaf pages, in percent
 	Slots         [2]SlotStat
 }
 
-// inspection is a store file that is open for Stat, Rescue or Dump.
+// inspection is a store file opened by Stat, Rescue or Dump.
 type inspection struct {
 	metas
 	file disk.File
 	f    *pageReader
 	m    *metaPage
-	// damaged receives the errors of unreadable pages, which walk then skips. If it is nil, walk
-	// stops at the first one.
+	// damaged, if non-nil, is called with the error for each unreadable page, which walk then
+	// skips. If it is nil, walk stops at the first error.
 	damaged func(error)
 }
 
@@ -60,7 +62,7 @@ func inspect(d disk.Disk, path string) (*inspection, error) {
 	return o, nil
 }
 
-// Stat walks over a store file and counts.
+// Stat scans the store file at path and returns statistics about its pages and keys.
 func Stat(d disk.Disk, path string) (FileStat, error) {
 	o, err := inspect(d, path)
 	if err != nil {
@@ -109,7 +111,7 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 	return st, err
 }
 
-// walk calls fn with every page from the root on, each before those below it.
+// walk calls fn for every page of the subtree at r, in pre-order.
 func (o *inspection) walk(r ref, level int, fn func(page []byte, level int) error) error {
 	if level < 0 {
 		return nil
@@ -133,9 +135,9 @@ func (o *inspection) walk(r ref, level int, fn func(page []byte, level int) erro
 	return nil
 }
 
-// Rescue calls begin with the meta of a store file, then fn with every entry of the first tree that can be
-// read, in order, and damaged with what can't: what stands behind a damaged page is still
-// there to be saved. fn may be nil.
+// Rescue salvages the readable entries of a damaged store file. It calls begin with the file's
+// metadata, and then calls fn, unless it is nil, for every readable entry of the first tree in key
+// order. For each unreadable page or entry, it calls damaged with the error and continues.
 func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byte) error, damaged func(error)) error {
 	o, err := inspect(d, path)
 	if err != nil {
@@ -146,10 +148,10 @@ func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byt
 	if fn == nil {
 		return nil
 	}
-	return o.rescue(o.m.top, fn, damaged)
+	return o.rescue(o.m.rootInfo, fn, damaged)
 }
 
-// RescueSecond is Rescue for the second tree.
+// RescueSecond is like Rescue, but reads the second tree.
 func RescueSecond(d disk.Disk, path string, fn func(key, value []byte) error, damaged func(error)) error {
 	o, err := inspect(d, path)
 	if err != nil {
@@ -159,7 +161,7 @@ func RescueSecond(d disk.Disk, path string, fn func(key, value []byte) error, da
 	return o.rescue(o.m.second, fn, damaged)
 }
 
-func (o *inspection) rescue(t top, fn func(key, value []byte) error, damaged func(error)) error {
+func (o *inspection) rescue(t rootInfo, fn func(key, value []byte) error, damaged func(error)) error {
 	o.damaged = damaged
 	return o.walk(t.root.ref, t.height-1, func(page []byte, level int) error {
 		for i := 0; level == 0 && i < pageCount(page); i++ {
@@ -171,7 +173,7 @@ func (o *inspection) rescue(t top, fn func(key, value []byte) error, damaged fun
 			}
 			value, err := o.f.value(&e)
 			if err != nil {
-				damaged(fmt.Errorf("value of %.40q: %w", key, err))
+				damaged(fmt.Errorf("cannot read the value of key %.40q: %w", key, err))
 				continue
 			}
 			if err := fn(key, value); err != nil {
@@ -182,8 +184,8 @@ func (o *inspection) rescue(t top, fn func(key, value []byte) error, damaged fun
 	})
 }
 
-// Dump prints a store file: metas, pages, entries; values only if asked for. Of Meta.Extra,
-// which may be secret, it prints the length.
+// Dump writes a text description of the meta slots, pages and keys of a store file to w. Values are
+// included only if values is set. Meta.Extra may contain secrets, so only its length is printed.
 func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 	o, err := inspect(d, path)
 	if err != nil {
@@ -204,9 +206,9 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 		fmt.Fprintf(out, "state page=%d pages=%d extra=%d bytes\n", b.page, b.pages, b.extraBytes)
 	}
 	if l, err := o.f.readFreeList(o.m); err != nil {
-		fmt.Fprintf(out, "lists: %v\n", err)
+		fmt.Fprintf(out, "free list: %v\n", err)
 	} else {
-		fmt.Fprintf(out, "lists pages=%d free=%d waiting=%d to_free=%d\n", len(l.chain), l.allocator.availPages, l.allocator.pendingPages, len(l.toFree))
+		fmt.Fprintf(out, "free list pages=%d free=%d waiting=%d to_free=%d\n", len(l.chain), l.allocator.availPages, l.allocator.pendingPages, len(l.toFree))
 	}
 	dump := func(page []byte, level int) error { return o.dumpPage(out, page, level, values) }
 	err = o.walk(o.m.root.ref, o.m.height-1, dump)

@@ -5,16 +5,17 @@ import (
 	"fmt"
 )
 
-// What callers branch on; test with errors.Is. A file that is absent gives
-// disk.ErrNotExist, a full disk disk.ErrFull.
+// Errors that callers can test for with errors.Is. In addition, a missing file is reported as
+// disk.ErrNotExist and a full disk as disk.ErrFull.
 var (
-	// ErrDamaged is given for a page that isn't what the pointer to it says, and for
-	// a file whose meta pages are both bad. Nothing of a damaged page is served.
+	// ErrDamaged is returned if a page does not match the pointer to it, or if both meta pages are
+	// invalid. Data from a damaged page is never returned.
 	ErrDamaged = errors.New("tree: the store file is damaged")
-	// ErrForeign is given for a file that isn't one of ours.
+	// ErrForeign is returned if the file is not a store file.
 	ErrForeign = errors.New("tree: this is not a store file")
-	// ErrOCaml is the ErrForeign of a Tokyo Cabinet file.
-	ErrOCaml = fmt.Errorf("%w of this software, but one of the OCaml Arakoon: arakoon import takes its data over, into a cluster with directories of its own", ErrForeign)
-	// ErrNewer is given for a file of a format that this program doesn't know.
-	ErrNewer = errors.New("tree: the store file is of a newer format")
+	// ErrOCaml is returned for a Tokyo Cabinet file, the store format of the OCaml Arakoon. It
+	// wraps ErrForeign.
+	ErrOCaml = fmt.Errorf("%w of this implementation, but a database of the OCaml Arakoon: use arakoon import to migrate its data into a cluster with separate directories", ErrForeign)
+	// ErrNewer is returned if the file has a format version that this binary does not support.
+	ErrNewer = errors.New("tree: the store file has a newer format")
 )

@@ -1,33 +1,35 @@
 package tree
 
-// A checkpoint with a Meta.Extra keeps that, behind its State, in a blob. So does one with two
-// trees, whose meta page has no space for a long State. Each checkpoint writes
-// the blob anew and frees the one before, so vacuum never has to move it.
+// If Meta.Extra is not empty, a checkpoint stores Meta.State followed by Meta.Extra in a blob. A
+// checkpoint with two trees does the same, because its meta page has no space for a long State.
+// Every checkpoint writes a new blob and frees the previous one, so vacuum never has to move the
+// blob.
 
-// MaxExtra is the longest Meta.Extra, in bytes.
+// MaxExtra is the maximum length of Meta.Extra, in bytes.
 const MaxExtra = 128 << 10
 
-// stateBlob is what a meta page says of that blob. It is zero if there is none.
+// stateBlob refers to the blob that holds Meta.State and Meta.Extra. It is zero if the checkpoint
+// has no such blob.
 type stateBlob struct {
 	blobRef
 	stateBytes, extraBytes int
 }
 
-// writeStateBlob writes the blob of m, if it needs one.
+// writeStateBlob writes State and Extra to a blob, unless they can be stored in the meta page.
 func (m *metaPage) writeStateBlob(w *writer) error {
 	if len(m.Extra) == 0 && (!m.TwoTrees || len(m.State) == 0) {
 		return nil
 	}
 	if len(m.Extra) > MaxExtra {
-		assertf("extra state of %d bytes", len(m.Extra))
+		assertf("Meta.Extra has %d bytes, which exceeds MaxExtra", len(m.Extra))
 	}
 	b := blobWriter{head: m.State, body: m.Extra, left: len(m.State) + len(m.Extra)}
-	err := b.next(w) // one run holds it
+	err := b.next(w) // the blob always fits in a single run
 	m.blob = stateBlob{b.ref, len(m.State), len(m.Extra)}
 	return err
 }
 
-// readStateBlob fills in State and Extra of a decoded meta page that has a blob.
+// readStateBlob loads State and Extra from the state blob, if the meta page refers to one.
 func (m *metaPage) readStateBlob(f *pageReader) error {
 	if !m.blob.valid() {
 		return nil
@@ -41,7 +43,7 @@ func (m *metaPage) readStateBlob(f *pageReader) error {
 	return err
 }
 
-// replaceStateBlob writes the checkpoint's blob, and frees that of the checkpoint before.
+// replaceStateBlob frees the state blob of the previous checkpoint and writes the new one.
 func (c *Checkpoint) replaceStateBlob() error {
 	if old := c.t.newest().blob; old.valid() {
 		c.w.free(old.page, old.pages)

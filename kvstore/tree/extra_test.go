@@ -16,7 +16,7 @@ func withExtra(i, size int) Meta {
 	return m
 }
 
-// Builds that know version 1 only read a file without an Extra, and refuse one that has it.
+// Binaries that support only version 1 read a file without an Extra, and refuse one that has it.
 func TestExtra_OnlyItChangesTheVersion(t *testing.T) {
 	for size, version := range []uint32{1, 2} {
 		tr, err := Create(simdisk.NewMem(0), file, withExtra(1, size), Options{})
@@ -31,8 +31,8 @@ func TestExtra_DoesNotKeepTheFileLong(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, finish(tr, tr.Begin(withExtra(1, MaxExtra), &changes{edits: ascending(4000, 1000)})))
 	require.NoError(t, finish(tr, tr.Begin(withExtra(2, MaxExtra), &changes{cleared: []Range{{}}})))
-	for n := 0; tr.Stats().Upkeep; n++ {
-		require.Less(t, n, 100, "upkeep ends")
+	for n := 0; tr.Stats().NeedsMaintenance; n++ {
+		require.Less(t, n, 100, "maintenance ends")
 		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}
 	require.Less(t, tr.Stats().FileBytes, int64(6*MaxExtra))

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A chain of lists whose checksums hold but whose words can't be is refused with the
+// A free list with valid checksums but invalid words is rejected with the
 // reason, and never makes a page free that is in use.
 func TestFreeList_InvalidWordsAreRefused(t *testing.T) {
 	const end = 100
@@ -15,19 +15,19 @@ func TestFreeList_InvalidWordsAreRefused(t *testing.T) {
 		want  string
 		words []uint64
 	}{
-		"a meta page is free":        {"pages that can't be", []uint64{ext(wordFreed, 1, 1)}},
-		"no pages":                   {"pages that can't be", []uint64{ext(wordFreed, 5, 0)}},
-		"beyond the end":             {"pages that can't be", []uint64{ext(wordFreed, 99, 2)}},
-		"taken, but in use":          {"taken pages that were not free", []uint64{ext(wordAllocated, 5, 1)}},
-		"partly free":                {"taken pages that were not free", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 1), ext(wordAllocated, 5, 2)}},
-		"free twice at once":         {"a page is free twice", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
-		"free twice when ripe":       {"a page is free twice", []uint64{word(wordFreedBy, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordReusable, 3)}},
-		"fewer bits than said":       {"free pages that can't be", []uint64{word(wordBits, 2), 1 << 5}},
-		"more bits than pages":       {"free pages that can't be", []uint64{word(wordBits, 3), 0, 0, 0}},
-		"a bit behind the end":       {"free pages that can't be", []uint64{word(wordBits, 2), 0, 1 << (end - 64)}},
-		"a bit of a meta page":       {"free pages that can't be", []uint64{word(wordBits, 1), 1 << 1}},
-		"half a subtree":             {"cut off", []uint64{word(wordToFree, 1), 5}},
-		"a kind of no version so fa": {"a word of an unknown kind", []uint64{word(7, 0)}},
+		"a meta page is free":        {"page range out of bounds", []uint64{ext(wordFreed, 1, 1)}},
+		"no pages":                   {"page range out of bounds", []uint64{ext(wordFreed, 5, 0)}},
+		"beyond the end":             {"page range out of bounds", []uint64{ext(wordFreed, 99, 2)}},
+		"taken, but in use":          {"allocated pages were not free", []uint64{ext(wordAllocated, 5, 1)}},
+		"partly free":                {"allocated pages were not free", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 1), ext(wordAllocated, 5, 2)}},
+		"free twice at once":         {"page freed twice", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
+		"free twice when ripe":       {"page freed twice", []uint64{word(wordFreedBy, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordReusable, 3)}},
+		"fewer bits than said":       {"invalid free page bitmap", []uint64{word(wordBits, 2), 1 << 5}},
+		"more bits than pages":       {"invalid free page bitmap", []uint64{word(wordBits, 3), 0, 0, 0}},
+		"a bit past the end":         {"invalid free page bitmap", []uint64{word(wordBits, 2), 0, 1 << (end - 64)}},
+		"a bit of a meta page":       {"invalid free page bitmap", []uint64{word(wordBits, 1), 1 << 1}},
+		"half a subtree":             {"truncated subtree record", []uint64{word(wordToFree, 1), 5}},
+		"a kind of no version so fa": {"unknown record type", []uint64{word(7, 0)}},
 	} {
 		l := freeList{allocator: allocator{end: end}}
 		require.Equal(t, c.want, l.replay(group{ckpt: 4, words: c.words}, true), name)
@@ -48,7 +48,7 @@ func TestFreeList_SubtreesToFreeRoundTrip(t *testing.T) {
 	}
 }
 
-// Cells are judged before anything in them is believed.
+// Cells are validated before their contents are used.
 func TestCells_MalformedOnesAreRefused(t *testing.T) {
 	blob := blobRef{ref: ref{page: 9, ckpt: 1}, pages: 1}
 	leaf := func(form byte, inline uint16, keyLen, valueLen uint32, r blobRef) []byte {
@@ -107,12 +107,12 @@ func TestPages_MalformedOnesAreRefused(t *testing.T) {
 		le.PutUint16(b[2:], uint16(cells))
 		return b
 	}
-	require.Equal(t, "0 cells", layout(page(0), kindLeaf))
-	require.Equal(t, "2100 cells", layout(page(2100), kindBranch))
-	require.Equal(t, "cell 0 is not where it must be", layout(page(1), kindLeaf))
-	require.Equal(t, "510 words", layout(page(510), kindFree))
-	require.Empty(t, layout(page(chainWords), kindFree))
-	require.Equal(t, "unknown kind", layout(page(1), kind(99)))
+	require.Equal(t, "invalid cell count 0", checkLayout(page(0), kindLeaf))
+	require.Equal(t, "invalid cell count 2100", checkLayout(page(2100), kindBranch))
+	require.Equal(t, "cell 0 has an invalid offset", checkLayout(page(1), kindLeaf))
+	require.Equal(t, "invalid word count 510", checkLayout(page(510), kindFree))
+	require.Empty(t, checkLayout(page(chainWords), kindFree))
+	require.Equal(t, "unknown page kind", checkLayout(page(1), kind(99)))
 }
 
 func TestMeta_InvalidPagesAreDamaged(t *testing.T) {
@@ -128,7 +128,7 @@ func TestMeta_InvalidPagesAreDamaged(t *testing.T) {
 		spoil(&m)
 		_, err := decodeMeta(m.encode())
 		require.ErrorIs(t, err, ErrDamaged, name)
-		require.ErrorContains(t, err, "can't be", name)
+		require.ErrorContains(t, err, "meta page has invalid fields", name)
 	}
 	_, err := decodeMeta(good.encode())
 	require.NoError(t, err)

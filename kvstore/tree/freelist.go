@@ -5,24 +5,25 @@ import (
 	"math/bits"
 )
 
-// The free list says which pages are free, and which subtrees wait to be walked. A
-// checkpoint writes a group of pages: either all there is to say (full), or what
-// changed since the group before it. The first page of a group is the one that the
-// meta points to; each page points to the next one, the last one of a group to the
-// first of the group before; a full group ends the chain. Every cut of the file's end
-// comes with a full group, so a chain never names pages behind the end.
+// The free list records the free pages and the unlinked subtrees whose pages are still to be freed.
+// On disk, it is a linked list of pages that contain 64-bit words. Each checkpoint prepends a group
+// of pages that holds either the complete state (a full group) or the changes since the previous
+// group (an incremental group). The meta page points to the newest group, and a full group ends the
+// list. A checkpoint that shrinks the file always writes a full group, so the list never refers to
+// pages past the end of the file.
 //
-//	+0 header (count: words here) | +16 next ref 16 | +32 flags u8 (1: full) | +40 words u64
+//	+0 header (count = number of words) | +16 next ref 16 | +32 flags u8 (1: full) | +40 words u64
 //
-// The highest byte of a word says what it is:
+// The most significant byte of a word is its tag:
 //
-//	1  freed by this checkpoint, or by that of a word 4 before: page 32, count 24
-//	2  allocated: page 32, count 24
-//	3  followed by as many raw words: a bit per page that may be used (full groups only)
-//	4  the checkpoint that freed what follows (full groups only); 0: it may be used
-//	5  a subtree to be freed: bits 8.. overflow, 0..7 level; two words follow, page and
-//	   checksum, checkpoint. Every group has the whole list of these.
-//	6  what checkpoints through that one freed became available, before the words 2
+//	1  Freed extent (page 32, count 24). It was freed by the group's checkpoint, unless
+//	   a word with tag 4 precedes it.
+//	2  Allocated extent (page 32, count 24).
+//	3  Number of raw words that follow and hold the bitmap of reusable pages (full groups only).
+//	4  Checkpoint that freed the following extents, or 0 if they are reusable (full groups only).
+//	5  Subtree to be freed (bit 8: overflow, bits 0-7: level). The next two words hold its page
+//	   number and checksum, and its checkpoint. Every group lists all such subtrees.
+//	6  Checkpoint up to which freed pages became reusable. It precedes the words with tag 2.
 const (
 	listHead   = 40
 	chainWords = (PageSize - listHead) / 8
@@ -36,18 +37,18 @@ const (
 	wordReusable  = 6
 )
 
-// subtree is an unlinked page with all below it.
+// subtree is the root of an unlinked subtree whose pages have not been freed yet.
 type subtree struct {
 	ref
 	level    int
-	overflow bool // blobs hang below it
+	overflow bool // set if the subtree references a blob
 }
 
-// freeList is the free list in memory: the result of replaying its groups.
+// freeList is the in-memory form of the free list. It is built by replaying the on-disk records.
 type freeList struct {
 	allocator allocator
 	toFree    []subtree
-	chain     []ref // pages of the groups, newest first
+	chain     []ref // pages that store the free list, newest first
 }
 
 func (l *freeList) clone() freeList {
@@ -69,14 +70,15 @@ func extentWords(words []uint64, tag uint64, all []extent) []uint64 {
 	return words
 }
 
-// changeWords encodes an incremental group: the pages that a checkpoint allocated and freed,
-// after those freed up to checkpoint reusable had become available.
+// changeWords encodes an incremental free list update. The update records that the pages freed up
+// to checkpoint reusable became available, followed by the extents that were allocated and freed.
 func (l *freeList) changeWords(reusable uint64, allocated, freed []extent) []uint64 {
 	words := extentWords([]uint64{word(wordReusable, reusable)}, wordAllocated, allocated)
 	return l.toFreeWords(extentWords(words, wordFreed, freed))
 }
 
-// fullWords encodes a full group; freed are the pages that checkpoint ckpt freed.
+// fullWords encodes the complete state of the free list, including the extents in freed, which were
+// freed by checkpoint ckpt.
 func (l *freeList) fullWords(ckpt uint64, freed []extent) []uint64 {
 	var words []uint64
 	if runs, few := l.allocator.runs(len(l.allocator.avail)); few {
@@ -106,7 +108,7 @@ func (l *freeList) toFreeWords(words []uint64) []uint64 {
 	return words
 }
 
-// readFreeList follows the chain from the newest group.
+// readFreeList reads the free list that m points to and replays its records from oldest to newest.
 func (f *pageReader) readFreeList(m *metaPage) (*freeList, error) {
 	l := &freeList{allocator: allocator{end: m.pages}}
 	groups, err := f.readGroups(m, l)
@@ -115,13 +117,13 @@ func (f *pageReader) readFreeList(m *metaPage) (*freeList, error) {
 	}
 	for k := len(groups) - 1; k >= 0; k-- {
 		if reason := l.replay(groups[k], k == 0); reason != "" {
-			return nil, fmt.Errorf("%w: lists of checkpoint %d: %s", ErrDamaged, groups[k].ckpt, reason)
+			return nil, fmt.Errorf("%w: free list of checkpoint %d: %s", ErrDamaged, groups[k].ckpt, reason)
 		}
 	}
 	return l, nil
 }
 
-// group is the words that one checkpoint wrote.
+// group holds the free list words that were written by one checkpoint.
 type group struct {
 	ckpt  uint64
 	words []uint64
@@ -132,7 +134,7 @@ func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 	buf := make([]byte, PageSize)
 	for r := m.freeList; r.page != 0; {
 		if len(l.chain) >= int(m.pages) {
-			return nil, fmt.Errorf("%w: the chain of lists is endless", ErrDamaged)
+			return nil, fmt.Errorf("%w: the free list contains a cycle", ErrDamaged)
 		}
 		if err := f.read(buf, r, kindFree, 0); err != nil {
 			return nil, err
@@ -146,7 +148,8 @@ func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 			g.words = append(g.words, le.Uint64(buf[listHead+8*i:]))
 		}
 		next := getRef(buf[16:])
-		if buf[32]&fullFlag != 0 && next.ckpt != r.ckpt { // the last page of a full group
+		// Stop after the last page of a full group, because it supersedes all older groups.
+		if buf[32]&fullFlag != 0 && next.ckpt != r.ckpt {
 			break
 		}
 		r = next
@@ -154,8 +157,8 @@ func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 	return groups, nil
 }
 
-// replay applies a group. Only the newest group's subtrees are kept. It returns the reason why
-// the group is invalid, or "".
+// replay applies g to the free list. Subtrees to be freed are taken only from the newest group. It
+// returns a description of the problem if g is invalid, and "" otherwise.
 func (l *freeList) replay(g group, newest bool) string {
 	freedBy := g.ckpt
 	for k := 0; k < len(g.words); k++ {
@@ -168,18 +171,18 @@ func (l *freeList) replay(g group, newest bool) string {
 		case wordBits:
 			n := wordValue(w)
 			if n > uint64(left) || !l.allocator.load(g.words[k+1:k+1+int(n)]) {
-				return "free pages that can't be"
+				return "invalid free page bitmap"
 			}
 			k += int(n)
 		case wordReusable:
 			if !l.allocator.releasePending(wordValue(w)) {
-				return "a page is free twice"
+				return "page freed twice"
 			}
 		case wordFreedBy:
 			freedBy = wordValue(w)
 		case wordToFree:
 			if left < 2 {
-				return "cut off"
+				return "truncated subtree record"
 			}
 			if newest {
 				l.toFree = append(l.toFree, subtree{ref: ref{page: uint32(g.words[k+1]), crc: uint32(g.words[k+1] >> 32),
@@ -187,35 +190,36 @@ func (l *freeList) replay(g group, newest bool) string {
 			}
 			k += 2
 		default:
-			return "a word of an unknown kind"
+			return "unknown record type"
 		}
 	}
 	return ""
 }
 
-// replayExtent applies a word about neighbouring pages.
+// replayExtent applies a word that records a freed or allocated extent. It returns a description of
+// the problem if the word is invalid, and "" otherwise.
 func (l *freeList) replayExtent(w, freedBy uint64) string {
 	e := wordExtent(w)
 	switch {
 	case e.page < firstPage || e.n == 0 || uint64(e.page)+uint64(e.n) > uint64(l.allocator.end):
-		return "pages that can't be"
+		return "page range out of bounds"
 	case w>>56 == wordAllocated && !l.allocator.markUsed(e):
-		return "taken pages that were not free"
+		return "allocated pages were not free"
 	case w>>56 == wordAllocated:
 	case freedBy > 0:
 		l.allocator.free(e, freedBy)
 	default:
 		for p := e.page; p < e.page+e.n; p++ {
 			if !l.allocator.add(p) {
-				return "a page is free twice"
+				return "page freed twice"
 			}
 		}
 	}
 	return ""
 }
 
-// load sets the bitmap of available pages from a full group. It returns false if the bitmap is
-// invalid.
+// load replaces the bitmap of available pages with words. It returns false if the bitmap marks a
+// meta page or a page past the end of the file as available.
 func (s *allocator) load(words []uint64) bool {
 	if len(words) > int(s.end/64)+1 {
 		return false
@@ -234,18 +238,19 @@ func (s *allocator) load(words []uint64) bool {
 	return !s.isAvailable(0) && !s.isAvailable(1)
 }
 
-// freeListWriter writes a group, a page at a time, from the last page: each points to
-// the next one.
+// freeListWriter holds the state for writing the free list pages of one checkpoint. The pages are
+// written in reverse order, because each page contains the checksum of its successor.
 type freeListWriter struct {
 	pages []uint32
 	words []uint64
 	full  bool
 	next  ref
-	chain []ref // written pages, last first
+	chain []ref // pages written so far, in reverse list order
 }
 
-// composeFreeList chooses between a full and an incremental group, and encodes it. The group
-// must record the allocation of its own pages, so those are allocated first, by an upper bound.
+// composeFreeList decides whether to write the full free list or an incremental update, and encodes
+// it. The encoding must record the allocation of its own pages, so those pages are allocated first,
+// using an upper bound on the size.
 func (c *Checkpoint) composeFreeList() {
 	w := &c.w
 	l := &c.freeList
@@ -283,12 +288,12 @@ func (c *Checkpoint) composeFreeList() {
 		out.words = l.changeWords(c.reusableThrough, w.allocated, freed)
 	}
 	if len(out.words) > len(out.pages)*chainWords {
-		assertf("%d words of lists on %d pages", len(out.words), len(out.pages))
+		assertf("%d free list words do not fit in %d pages", len(out.words), len(out.pages))
 	}
 }
 
-// mustMoveFreeList reports whether a page of the free list lies in the tail that vacuum is
-// emptying.
+// mustMoveFreeList reports whether the free list occupies a page in the part of the file that
+// vacuum is trying to truncate.
 func (c *Checkpoint) mustMoveFreeList() bool {
 	for _, r := range c.freeList.chain {
 		if c.merge.mover != nil && r.page >= c.merge.mover.tailStart {
@@ -298,11 +303,11 @@ func (c *Checkpoint) mustMoveFreeList() bool {
 	return false
 }
 
-// listPages returns how many pages hold that many words, plus a word for each page's own
-// allocation.
+// listPages returns the number of pages needed for the given number of free list words, allowing
+// one extra word per page to record the allocation of that page.
 func listPages(words int) int { return 1 + (words+2)/(chainWords-1) }
 
-// writeGroupPage writes the last page of the group that isn't written yet.
+// writeGroupPage writes the last of the checkpoint's free list pages that is still unwritten.
 func (c *Checkpoint) writeGroupPage() error {
 	g := &c.group
 	i := len(g.pages) - 1

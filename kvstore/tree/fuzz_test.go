@@ -77,7 +77,7 @@ func FuzzPage(f *testing.F) {
 			return
 		}
 		b = b[:PageSize]
-		if k := kind(b[0]); layout(b, k) != "" {
+		if k := kind(b[0]); checkLayout(b, k) != "" {
 			return
 		}
 		// What has passed can be read to its last cell without further checks.
@@ -109,7 +109,7 @@ func FuzzFile(f *testing.F) {
 		b := bytes.Clone(whole)
 		off := int(page)%pages*PageSize + int(at)%PageSize
 		b[off] ^= mask
-		mend(b, off/PageSize, old, 0)
+		repairChecksums(b, off/PageSize, old, 0)
 		readAll(opens(t, b))
 	})
 }
@@ -137,7 +137,7 @@ func readAll(d disk.Disk) {
 }
 
 // mend puts the new checksum of a page wherever the old one stands, and so on up.
-func mend(b []byte, page int, old []uint32, depth int) {
+func repairChecksums(b []byte, page int, old []uint32, depth int) {
 	if page < 2 {
 		le.PutUint32(b[page*PageSize+metaCRC:], checksum(b[page*PageSize:page*PageSize+metaCRC]))
 		return
@@ -146,7 +146,7 @@ func mend(b []byte, page int, old []uint32, depth int) {
 	for at := 0; at+4 <= len(b) && depth < 8; at++ {
 		if at/PageSize != page && le.Uint32(b[at:]) == old[page] && now != old[page] {
 			le.PutUint32(b[at:], now)
-			mend(b, at/PageSize, old, depth+1)
+			repairChecksums(b, at/PageSize, old, depth+1)
 		}
 	}
 }
@@ -164,7 +164,7 @@ func TestFile_SpoiltBytes(t *testing.T) {
 		b := bytes.Clone(whole)
 		off := rng.IntN(pages)*PageSize + rng.IntN(1+rng.IntN(PageSize))
 		b[off] ^= byte(1 + rng.IntN(255))
-		mend(b, off/PageSize, old, 0)
+		repairChecksums(b, off/PageSize, old, 0)
 		readAll(opens(t, b))
 	}
 }

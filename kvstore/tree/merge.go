@@ -1,14 +1,14 @@
 package tree
 
-// merge walks the old tree in key order and applies the changes. It reuses untouched subtrees by
-// their pointers and rewrites the rest. Its state between two steps is one path, so a slice can
-// end after any step.
+// merge traverses the old tree in key order and applies the changes of a checkpoint. It reuses
+// unchanged subtrees by copying their pointers, and rewrites all other pages. Between steps it
+// keeps only one root-to-leaf path, so a checkpoint can pause after any step.
 type merge struct {
 	f        *pageReader
 	w        *writer
 	builder  treeBuilder
 	freeList *freeList
-	stack    []oldBranch // branches on the way, the root first
+	stack    []oldBranch // branches on the current path, root first
 	leaf     oldLeaf
 
 	cleared   []Range
@@ -17,12 +17,12 @@ type merge struct {
 	hasEdit   bool // edit is valid and not yet applied
 	editsDone uint64
 	started   bool
-	inSecond  bool // it walks the second tree
-	pagesRead int  // pages read in this slice
+	inSecond  bool // set while merging the second tree
+	pagesRead int  // pages read in the current call to Checkpoint.Run
 
 	page   []byte // buffer for one page
 	leaves readAhead
-	mover  *mover // nil unless the checkpoint vacuums
+	mover  *mover // nil unless the checkpoint performs a vacuum
 }
 
 // oldBranch is a branch page whose children are being visited.
@@ -30,20 +30,22 @@ type oldBranch struct {
 	buf   []byte
 	level int
 	i     int
-	lo    separator // of the page
-	hi    Bound     // where the next page begins
+	lo    separator // inclusive lower bound of the page's keys
+	hi    Bound     // exclusive upper bound of the page's keys
 }
 
-// oldLeaf is a leaf that is being merged, or the place where an unlinked subtree
-// was.
+// oldLeaf is the leaf that is being merged. It can also represent an empty key range, such as the
+// range of an unlinked subtree.
 type oldLeaf struct {
-	merging   bool // false between two leaves
-	ptr       pointer
-	buf       []byte
-	n, i      int       // entries, and the next one to be looked at
-	sep       separator // handed to the builder when rewriting begins
-	hi        Bound
-	rewriting bool // the old page is freed, and its entries go to the builder
+	merging bool // true while a leaf is being merged
+	ptr     pointer
+	buf     []byte
+	n, i    int       // number of entries, and index of the next entry
+	sep     separator // passed to the builder when rewriting begins
+	hi      Bound
+	// rewriting is set once the old page has been freed and its entries are being copied to the
+	// builder.
+	rewriting bool
 }
 
 func (c *Checkpoint) newMerge() merge {
@@ -51,24 +53,25 @@ func (c *Checkpoint) newMerge() merge {
 	return merge{f: f, w: &c.w, builder: treeBuilder{w: &c.w}, freeList: &c.freeList, page: make([]byte, PageSize), leaves: readAhead{f: f, window: 1}}
 }
 
-// setChanges says what to apply; nil: nothing.
+// setChanges sets the changes to apply, which may be nil.
 func (m *merge) setChanges(changes Changes) {
 	if changes != nil {
-		m.cleared, m.edits = changes.Cleared(), changes.Edits()
+		m.cleared = changes.Cleared()
+		m.edits = changes.Edits()
 	}
 }
 
-// nextEdit advances to the next edit.
 func (m *merge) nextEdit() {
 	last := m.edit.Key
 	m.edit, m.hasEdit = m.edits.Next()
 	m.editsDone++
 	if m.hasEdit && m.edit.Key <= last {
-		assertf("edits don't ascend: %q, then %q", last, m.edit.Key)
+		assertf("edits are not in ascending key order: %q is followed by %q", last, m.edit.Key)
 	}
 }
 
-// begin visits the root; a tree without one is all inserts.
+// begin starts the merge at the root of the old tree. If the old tree is empty, all edits are
+// inserted into new leaves.
 func (m *merge) begin(root pointer, height int) error {
 	m.started = true
 	if m.edits != nil {
@@ -81,14 +84,14 @@ func (m *merge) begin(root pointer, height int) error {
 	return m.visit(root, height-1, separator{}, Bound{})
 }
 
-// step goes on a little; false when there is nothing left to do.
+// step performs a bounded amount of work. It returns false when the merge is complete.
 func (m *merge) step() (bool, error) {
 	switch {
 	case m.leaf.merging:
 		return true, m.stepLeaf()
 	case len(m.stack) == 0:
 		if m.hasEdit {
-			assertf("edits from %q on are left over", m.edit.Key)
+			assertf("merge finished with unapplied edits, starting at key %q", m.edit.Key)
 		}
 		return false, nil
 	}
@@ -121,13 +124,14 @@ func (m *merge) step() (bool, error) {
 	return true, m.visit(c.ptr, s.level-1, sep, hi)
 }
 
-// visit decides what becomes of a subtree with the keys from sep to below hi.
+// visit decides whether to unlink, rewrite or reuse the subtree that covers the key range [sep,
+// hi).
 func (m *merge) visit(ptr pointer, level int, sep separator, hi Bound) error {
 	for len(m.cleared) > 0 && m.cleared[0].Hi.Some && m.cleared[0].Hi.Key <= string(sep.key) {
 		m.cleared = m.cleared[1:]
 	}
-	edited := m.hasEdit && hi.admits(m.edit.Key)
-	cleared := len(m.cleared) > 0 && hi.admits(m.cleared[0].Lo)
+	edited := m.hasEdit && hi.contains(m.edit.Key)
+	cleared := len(m.cleared) > 0 && hi.contains(m.cleared[0].Lo)
 	switch {
 	case cleared && m.cleared[0].Lo <= string(sep.key) && covers(m.cleared[0].Hi, hi):
 		m.unlink(ptr, level)
@@ -142,17 +146,17 @@ func (m *merge) visit(ptr pointer, level int, sep separator, hi Bound) error {
 	}
 }
 
-// covers reports whether everything below hi is below end.
+// covers reports whether the upper bound end is greater than or equal to hi.
 func covers(end, hi Bound) bool { return !end.Some || hi.Some && hi.Key <= end.Key }
 
-// open goes into a page. A branch is written anew; a leaf only if it must be, or if
-// something in it changes.
+// open descends into a page. A branch is always rewritten. A leaf is rewritten only if must is set
+// or one of its entries changes.
 func (m *merge) open(ptr pointer, level int, sep separator, hi Bound, must bool) error {
 	m.pagesRead++
 	if level == 0 {
 		return m.openLeaf(ptr, sep, hi, must)
 	}
-	buf := make([]byte, PageSize) // separators lie in it
+	buf := make([]byte, PageSize) // not reused, because separators alias this buffer
 	if _, err := m.f.copyTo(buf, ptr.ref, kindBranch, level); err != nil {
 		return err
 	}
@@ -166,7 +170,7 @@ func (m *merge) openLeaf(ptr pointer, sep separator, hi Bound, must bool) error 
 	if err != nil {
 		return err
 	}
-	m.builder.cacheLeaves = cached // its successor is as likely to be read
+	m.builder.cacheLeaves = cached // cache the new leaf only if the old one was cached
 	m.leaf = oldLeaf{merging: true, ptr: ptr, buf: m.page, n: pageCount(m.page), sep: sep, hi: hi}
 	if must {
 		return m.beginLeaf()
@@ -174,12 +178,14 @@ func (m *merge) openLeaf(ptr pointer, sep separator, hi Bound, must bool) error 
 	return nil
 }
 
-// insertHere begins an empty leaf for the edits below hi, in a range without old entries.
+// insertHere starts an empty leaf that receives the edits for the key range [sep, hi), which has no
+// existing entries.
 func (m *merge) insertHere(sep separator, hi Bound) {
 	m.leaf = oldLeaf{merging: true, sep: sep, hi: hi}
 }
 
-// beginLeaf hands the leaf over to the output, entry by entry.
+// beginLeaf starts rewriting the current leaf and frees its old page. It does nothing if the
+// rewrite has already started.
 func (m *merge) beginLeaf() error {
 	l := &m.leaf
 	if l.rewriting {
@@ -190,7 +196,8 @@ func (m *merge) beginLeaf() error {
 		m.w.free(l.ptr.page, 1)
 		m.builder.leaf.sum = m.builder.leaf.sum.Add(l.ptr.sum)
 	}
-	// The separator is used if nothing was gathered before, else it is not needed.
+	// Keep the old leaf's separator only if the builder is empty. Otherwise the entries are
+	// appended to the buffered ones, and the separator is no longer needed.
 	drop := l.sep
 	if len(m.builder.leaf.cells) == 0 {
 		drop = m.builder.leaf.sep
@@ -199,13 +206,14 @@ func (m *merge) beginLeaf() error {
 	return m.dropSep(drop)
 }
 
-// stepLeaf makes the next edit of the leaf, or a part of it.
+// stepLeaf applies the next edit to the current leaf. An edit with a large value takes several
+// calls.
 func (m *merge) stepLeaf() error {
 	l := &m.leaf
 	if m.builder.blob != nil {
 		return m.finishEdit()
 	}
-	if !m.hasEdit || !l.hi.admits(m.edit.Key) {
+	if !m.hasEdit || !l.hi.contains(m.edit.Key) {
 		return m.endLeaf()
 	}
 	to := l.i
@@ -217,7 +225,7 @@ func (m *merge) stepLeaf() error {
 		}
 	}
 	if m.edit.Deleted && !equal {
-		m.nextEdit() // nothing to delete
+		m.nextEdit() // the key to delete does not exist
 		return nil
 	}
 	if err := m.clearTo(to); err != nil {
@@ -242,7 +250,8 @@ func (m *merge) stepLeaf() error {
 	return m.finishEdit()
 }
 
-// finishEdit writes what is left of a new entry, one run at most.
+// finishEdit writes the next part of a new entry, and advances to the next edit once the entry is
+// complete.
 func (m *merge) finishEdit() error {
 	done, err := m.builder.continueEntry(m.edit.Key, m.edit.Value)
 	if err == nil && done {
@@ -251,7 +260,7 @@ func (m *merge) finishEdit() error {
 	return err
 }
 
-// endLeaf ends the leaf. One in which nothing changed stays as it is.
+// endLeaf finishes the current leaf. If none of its entries changed, the old page is reused.
 func (m *merge) endLeaf() error {
 	l := &m.leaf
 	if err := m.clearTo(l.n); err != nil {
@@ -270,11 +279,11 @@ func (m *merge) endLeaf() error {
 	return m.dropSep(l.sep)
 }
 
-// clearTo drops the entries before index to that a cleared range holds, and takes
-// over those before them.
+// clearTo removes the entries before index to that are in a cleared range. Entries that precede a
+// removed entry are copied to the builder.
 func (m *merge) clearTo(to int) error {
 	l := &m.leaf
-	if l.i == to || len(m.cleared) == 0 || !l.hi.admits(m.cleared[0].Lo) {
+	if l.i == to || len(m.cleared) == 0 || !l.hi.contains(m.cleared[0].Lo) {
 		return nil
 	}
 	for i := l.i; i < to; i++ {
@@ -304,7 +313,7 @@ func (m *merge) clears(key []byte) bool {
 	return len(m.cleared) > 0 && m.cleared[0].Lo <= string(key)
 }
 
-// remove drops the next entry of the leaf.
+// remove deletes the next entry of the current leaf and frees its blob, if it has one.
 func (m *merge) remove() error {
 	if err := m.beginLeaf(); err != nil {
 		return err
@@ -343,7 +352,8 @@ func (m *merge) copyEntries(to int) error {
 	return m.builder.spill()
 }
 
-// copyEntry copies one entry into the builder. Vacuum may move its blob.
+// copyEntry copies one entry to the builder. During a vacuum, it may also relocate the entry's
+// blob.
 func (m *merge) copyEntry() error {
 	page := m.leaf.buf
 	i := m.leaf.i
@@ -370,7 +380,7 @@ func (m *merge) copyEntry() error {
 	return m.builder.spill()
 }
 
-// dropSep frees what a separator has outside of its page.
+// dropSep frees the blob of a separator, if it has one.
 func (m *merge) dropSep(s separator) error {
 	if !s.blob.valid() {
 		return nil

@@ -10,20 +10,23 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// The first two pages are the meta slots, and the third is the sync marker. Checkpoints alternate
-// between the slots; readMetas decides which one is used.
+// The first two pages of the file are the meta slots, and the third is the sync marker. Checkpoints
+// alternate between the two slots, and readMetas selects the slot to use at startup. A version 1
+// meta page has this layout:
 //
 //	+0  magic 8 | +8 version u32 | +12 flags u32 (1: installed) | +16 checkpoint u64 | +24 applied u64
-//	+32 root pointer 40 | +72 height u32 | +76 pages u32 | +80 lists ref 16
-//	+96 state length u32 | +100 state | … | +4092 CRC32C of all before
+//	+32 root pointer 40 | +72 height u32 | +76 pages u32 | +80 free list ref 16
+//	+96 state length u32 | +100 state | … | +4092 CRC32C of the preceding bytes
 //
-// A checkpoint with a Meta.Extra has version 2, and in place of the state (extra.go)
+// Version 2 is used if Meta.Extra is not empty. It replaces the inline state with a reference to a
+// blob (see extra.go):
 //
 //	+100 blob 20 | +120 length of Extra u32
 //
-// One with Meta.TwoTrees has version 3: the same, also without an Extra, and then (second.go)
+// Version 3 is used if Meta.TwoTrees is set. It always has the fields of version 2, followed by the
+// root of the second tree (see second.go):
 //
-//	+124 root pointer of the second tree 40 | +164 its height u32
+//	+124 root pointer of the second tree 40 | +164 height of the second tree u32
 const (
 	metaVersion     = 1
 	blobVersion     = 2
@@ -32,48 +35,54 @@ const (
 	metaSecond      = 124
 	metaCRC         = PageSize - 4
 
-	// MaxState is the longest Meta.State, in bytes.
+	// MaxState is the maximum length of Meta.State, in bytes.
 	MaxState = metaCRC - metaState
 )
 
 var metaMagic = []byte("ARKTREE\n")
 
-// HasMagic reports whether b is how a store's file begins.
+// HasMagic reports whether b starts with the magic bytes of a store file.
 func HasMagic(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
 
-// Meta describes the state that a checkpoint holds.
+// Meta is the metadata that is stored with a checkpoint.
 type Meta struct {
-	Applied   core.Instance // the instance after which this is the state
-	Installed bool          // it came by a snapshot, not from the own log
-	State     []byte        // the store's own bytes, at most MaxState
-	Extra     []byte        // more of them, at most MaxExtra; they cost pages in every checkpoint
-	// TwoTrees says that the file has a second tree, which may be empty. Builds that know only one
-	// refuse such a file. Once set, it is set in every later checkpoint.
+	Applied core.Instance // last log instance included in the checkpoint
+	// Installed is set if the state was installed from a snapshot instead of being built from the
+	// local log.
+	Installed bool
+	State     []byte // opaque caller data, at most MaxState bytes
+	// Extra holds up to MaxExtra additional bytes of caller data. Every checkpoint rewrites them to
+	// separate pages.
+	Extra []byte
+	// TwoTrees indicates that the file has a second tree, which may be empty. Versions that support
+	// only one tree refuse to open such a file. Once set, TwoTrees must be set in every later
+	// checkpoint.
 	TwoTrees bool
 }
 
-// top is where a tree begins. That of an empty tree is zero.
-type top struct {
+// rootInfo holds the root pointer and height of a tree. The zero value represents an empty tree.
+type rootInfo struct {
 	root   pointer
 	height int
 }
 
-func (t top) put(b []byte) {
+func (t rootInfo) put(b []byte) {
 	t.root.put(b)
 	le.PutUint32(b[40:], uint32(t.height))
 }
 
-func getTop(b []byte) top { return top{getPointer(b), int(le.Uint32(b[40:]))} }
+func getRootInfo(b []byte) rootInfo { return rootInfo{getPointer(b), int(le.Uint32(b[40:]))} }
 
-// possible reports whether height and root fit each other.
-func (t top) possible() bool { return t.height <= maxHeight && (t.height == 0) == (t.root.page == 0) }
+// valid reports whether the height is in range and consistent with the root pointer.
+func (t rootInfo) valid() bool { return t.height <= maxHeight && (t.height == 0) == (t.root.page == 0) }
 
-// metaPage is a decoded meta slot. If it has a blob, State and Extra are empty until that is read.
+// metaPage is a decoded meta slot. If the state is stored in a blob, State and Extra are empty
+// until readStateBlob is called.
 type metaPage struct {
 	Meta
-	ckpt     uint64 // 0: the slot is bad
-	top             // of the first tree
-	second   top
+	ckpt     uint64 // checkpoint number, or 0 if the slot is invalid
+	rootInfo        // root of the first tree
+	second   rootInfo
 	pages    uint32
 	freeList ref
 	blob     stateBlob
@@ -81,7 +90,7 @@ type metaPage struct {
 
 func (m *metaPage) encode() []byte {
 	if len(m.State) > MaxState {
-		assertf("state of %d bytes", len(m.State))
+		assertf("Meta.State has %d bytes, which exceeds MaxState", len(m.State))
 	}
 	b := make([]byte, PageSize)
 	copy(b, metaMagic)
@@ -90,7 +99,7 @@ func (m *metaPage) encode() []byte {
 	}
 	le.PutUint64(b[16:], m.ckpt)
 	le.PutUint64(b[24:], uint64(m.Applied))
-	m.top.put(b[32:])
+	m.rootInfo.put(b[32:])
 	le.PutUint32(b[76:], m.pages)
 	m.freeList.put(b[80:])
 	m.putState(b)
@@ -98,7 +107,8 @@ func (m *metaPage) encode() []byte {
 	return b
 }
 
-// putState writes the state, or where it is, the second tree's top, and the version that says which.
+// putState encodes the version-dependent part of the meta page: the format version, the state or
+// its blob reference, and the root of the second tree.
 func (m *metaPage) putState(b []byte) {
 	if !m.blob.valid() && !m.TwoTrees {
 		le.PutUint32(b[8:], metaVersion)
@@ -115,7 +125,8 @@ func (m *metaPage) putState(b []byte) {
 	}
 }
 
-// getState reads what putState wrote. It returns false for lengths or a blob that can't be.
+// getState decodes the fields written by putState. It returns false if a length or the blob
+// reference is invalid.
 func (m *metaPage) getState(b []byte) bool {
 	n := le.Uint32(b[96:])
 	if n > MaxState {
@@ -129,64 +140,68 @@ func (m *metaPage) getState(b []byte) bool {
 	m.blob = stateBlob{getBlobRef(b[metaState:]), int(n), int(extra)}
 	m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion
 	if m.TwoTrees {
-		m.second = getTop(b[metaSecond:])
+		m.second = getRootInfo(b[metaSecond:])
 	}
 	return (m.TwoTrees || extra > 0) && extra <= MaxExtra && m.blob.valid() == (n+extra > 0) && !m.blob.more
 }
 
-// decodeMeta reads a slot. Foreign bytes give an error, never a panic.
+// decodeMeta decodes a meta slot. It returns an error for invalid input and never panics.
 func decodeMeta(b []byte) (metaPage, error) {
 	if bytes.HasPrefix(b, []byte("ToKyO CaBiNeT")) {
 		return metaPage{}, ErrOCaml
 	}
 	if len(b) < PageSize {
-		return metaPage{}, fmt.Errorf("%w: a meta page of %d bytes", ErrDamaged, len(b))
+		return metaPage{}, fmt.Errorf("%w: meta page is truncated to %d bytes", ErrDamaged, len(b))
 	}
 	b = b[:PageSize]
 	switch {
 	case !bytes.Equal(b[:8], metaMagic):
-		return metaPage{}, fmt.Errorf("%w: it does not begin like one", ErrForeign)
+		return metaPage{}, fmt.Errorf("%w: the magic number does not match", ErrForeign)
 	case le.Uint32(b[metaCRC:]) != checksum(b[:metaCRC]):
-		return metaPage{}, fmt.Errorf("%w: checksum of a meta page", ErrDamaged)
+		return metaPage{}, fmt.Errorf("%w: meta page checksum mismatch", ErrDamaged)
 	case le.Uint32(b[8:]) < metaVersion || le.Uint32(b[8:]) > twoTreesVersion:
-		return metaPage{}, fmt.Errorf("%w: version %d, this program reads up to %d; start the newer program", ErrNewer, le.Uint32(b[8:]), twoTreesVersion)
+		return metaPage{}, fmt.Errorf("%w: found version %d, but this binary supports only up to version %d. Next: start a newer version of arakoon", ErrNewer, le.Uint32(b[8:]), twoTreesVersion)
 	}
-	m := metaPage{ckpt: le.Uint64(b[16:]), top: getTop(b[32:]), pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
-	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || !m.top.possible() || !m.second.possible() {
-		return metaPage{}, fmt.Errorf("%w: a meta page that can't be", ErrDamaged)
+	m := metaPage{ckpt: le.Uint64(b[16:]), rootInfo: getRootInfo(b[32:]), pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
+	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || !m.rootInfo.valid() || !m.second.valid() {
+		return metaPage{}, fmt.Errorf("%w: meta page has invalid fields", ErrDamaged)
 	}
-	m.Applied, m.Installed = core.Instance(le.Uint64(b[24:])), le.Uint32(b[12:])&1 != 0
+	m.Applied = core.Instance(le.Uint64(b[24:]))
+	m.Installed = le.Uint32(b[12:])&1 != 0
 	return m, nil
 }
 
-// metas is the decoded head of the file: both meta slots, checked against the sync marker.
+// metas holds the decoded file header: both meta slots, validated against the sync marker.
 type metas struct {
 	slots [2]metaPage
 	bad   [2]error
-	size  int64 // of the file
-	// readErrs has an error for each head page that the drive can't read.
+	size  int64 // file size in bytes
+	// readErrs holds the I/O error for each header page that could not be read.
 	readErrs [firstPage]error
-	// highest is the highest checkpoint number in any slot, even in a rejected one.
-	highest        uint64
-	newestUnsynced bool // the newest slot was rejected because the sync marker doesn't name it
-	// rejected flags the head pages that are unreadable or hold a meta that isn't used.
+	// highest is the highest checkpoint number in either slot, including a rejected slot.
+	highest uint64
+	// newestUnsynced is set if the newest slot was rejected because the sync marker does not
+	// confirm that it was synced.
+	newestUnsynced bool
+	// rejected marks the header pages that are unreadable or contain a rejected meta page.
 	rejected [firstPage]bool
 }
 
-// readMetas reads both slots and the file's size. If neither slot is usable it returns the more
-// telling error.
+// readMetas reads both meta slots and the file size. If neither slot is usable, it returns the more
+// informative of the two errors.
 //
-// A read may come from the operating system's cache, and a failed sync may have dropped pages
-// that the newest meta refers to. So that meta is used only if the sync marker names it.
-// Otherwise the older one is used; the log reaches back to it.
+// The newest meta page may be visible in the operating system's page cache even though a failed
+// fsync has lost pages that it refers to. It is therefore used only if the sync marker contains its
+// checkpoint number, or if the other slot is invalid. Otherwise the older checkpoint is used, and
+// the caller replays the log from there.
 func readMetas(f disk.File) (m metas, err error) {
 	if m.size, err = f.Size(); err != nil {
-		return m, fmt.Errorf("tree: the file's size can't be read: %w", err)
+		return m, fmt.Errorf("tree: cannot determine the size of the store file: %w", err)
 	}
 	var front [firstPage][]byte
 	for k := range front {
 		if front[k], err = m.readStable(f, k); err != nil {
-			return m, fmt.Errorf("tree: the meta pages can't be read: %w", err)
+			return m, fmt.Errorf("tree: cannot read the meta pages: %w", err)
 		}
 	}
 	for k := range m.slots {
@@ -206,11 +221,12 @@ func readMetas(f disk.File) (m metas, err error) {
 	return m, nil
 }
 
-// maxMetaRereads bounds the attempts of readStable.
+// maxMetaRereads is the maximum number of times that readStable rereads a page.
 const maxMetaRereads = 4
 
-// readStable reads head page k until two reads agree: a single misdirected read must not decide
-// which checkpoint is used. A page that the drive can't read is treated as a corrupt one.
+// readStable reads header page k until two consecutive reads return the same data, so that a single
+// misdirected read cannot determine which checkpoint is used. A page that fails with an I/O error
+// is treated as corrupt.
 func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	read := func() ([]byte, error) {
 		page := make([]byte, PageSize)
@@ -228,7 +244,7 @@ func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	}
 	switch {
 	case errors.Is(err, disk.ErrIO):
-		m.readErrs[k] = fmt.Errorf("%w: the drive can't read it: %w", ErrDamaged, err)
+		m.readErrs[k] = fmt.Errorf("%w: cannot read a header page: %w", ErrDamaged, err)
 		return nil, nil
 	case errors.Is(err, io.EOF):
 		return page, nil
@@ -236,12 +252,12 @@ func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	return page, err
 }
 
-// zeroRejected durably zeroes the rejected head pages. If one was rejected only because of a bad
-// read, the next start would otherwise accept a checkpoint whose pages have since been
-// overwritten.
+// zeroRejected overwrites the rejected header pages with zeros and syncs them. Otherwise a slot
+// that was rejected because of a transient read error could be accepted at the next startup, after
+// the pages of its checkpoint have been overwritten.
 func (m *metas) zeroRejected(f disk.File) error {
-	for k, passed := range m.rejected {
-		if !passed {
+	for k, rejected := range m.rejected {
+		if !rejected {
 			continue
 		}
 		_, err := f.WriteAt(make([]byte, PageSize), int64(k)*PageSize)
@@ -249,7 +265,7 @@ func (m *metas) zeroRejected(f disk.File) error {
 			err = f.Sync()
 		}
 		if err != nil {
-			return fmt.Errorf("tree: meta page %d doesn't count, and can't be written: %w", k, errors.Join(err, m.readErrs[k]))
+			return fmt.Errorf("tree: cannot overwrite rejected meta page %d: %w", k, errors.Join(err, m.readErrs[k]))
 		}
 	}
 	return nil
@@ -261,7 +277,7 @@ func (m *metas) decodeSlot(k int, page []byte) {
 		err = m.readErrs[k]
 	}
 	if err == nil && int64(s.pages)*PageSize > m.size {
-		err = fmt.Errorf("%w: %d pages, the file has %d", ErrDamaged, s.pages, m.size/PageSize)
+		err = fmt.Errorf("%w: meta page records %d pages, but the file has only %d", ErrDamaged, s.pages, m.size/PageSize)
 	}
 	m.highest = max(m.highest, s.ckpt)
 	m.bad[k] = err
@@ -270,7 +286,8 @@ func (m *metas) decodeSlot(k int, page []byte) {
 	}
 }
 
-// unusable says why neither slot can be used, nil if one can.
+// unusable returns the reason why the file cannot be opened: either slot has a newer format, or
+// both slots are invalid. Otherwise it returns nil.
 func (m *metas) unusable() error {
 	for _, err := range m.bad {
 		if errors.Is(err, ErrNewer) {
@@ -287,15 +304,16 @@ func (m *metas) unusable() error {
 	case errors.Is(err, ErrOCaml):
 		return err
 	case errors.Is(err, ErrForeign):
-		return fmt.Errorf("%w; check which file the configuration names, and move this one away", err)
+		return fmt.Errorf("%w. Next: check the path in the configuration file, and move this file away", err)
 	default:
-		return fmt.Errorf("%w, in both slots", err)
+		return fmt.Errorf("%w (both meta slots are invalid)", err)
 	}
 }
 
-// syncMarkerMagic begins the sync marker, the page after the meta slots: magic, the number of
-// the last checkpoint whose sync returned, CRC32C. The marker needs no sync of its own: it is
-// written after that sync, so it is true whenever it can be read.
+// syncMarkerMagic identifies the sync marker, which is the page after the meta slots. The marker
+// contains the magic, the number of the last checkpoint that was synced successfully, and a CRC32C.
+// The marker itself does not need to be synced. It is written after the checkpoint's fsync has
+// returned, so it is correct whenever it is readable.
 var syncMarkerMagic = []byte("ARKSYNC\n")
 
 func encodeSyncMarker(ckpt uint64) []byte {

@@ -6,30 +6,30 @@ import (
 	"hash/crc32"
 )
 
-// PageSize is the unit of the file, in bytes.
+// PageSize is the size of a page in the store file, in bytes.
 const PageSize = 4096
 
-// Every page but the two metas begins with the same header. Numbers are little
-// endian. The checksum of a page is stored in the pointer to it, not in the page: a
-// page's own checksum can't see that an older, once valid page is there instead.
+// headerSize is the size of the header that starts every tree, blob and free list page. Integers
+// are little-endian. A page's checksum is stored in the pointer to the page, because a checksum
+// inside the page could not detect that an older, once valid page was read instead.
 //
 //	+0  kind u8 | +1 level u8 | +2 count u16 | +4 page number u32 | +8 checkpoint u64
 //
-// A leaf (level 0) and a branch (level 1 and up) go on with
+// In a leaf (level 0) or a branch (level 1 and above), the header is followed by:
 //
-//	+16 count offsets u16, ascending | cells, in the order of their keys, without gaps
+//	+16 count offsets u16, ascending | cells, contiguous and in key order
 //
-// blob.go describes runs, and freelist.go the pages of the free list.
+// See blob.go for the format of blob pages and freelist.go for the format of free list pages.
 const headerSize = 16
 
-// kind is what a page is.
+// kind is the type of a page.
 type kind uint8
 
 const (
 	kindLeaf   kind = 1 + iota
-	kindBranch      // pointers to pages one level below
-	kindRun         // the first page of a run of a blob
-	kindFree        // a page of the lists of what is free and what is to be freed
+	kindBranch      // contains pointers to pages one level below
+	kindRun         // first page of a run (contiguous pages of a blob)
+	kindFree        // page of the free list
 )
 
 func (k kind) String() string {
@@ -41,17 +41,17 @@ func (k kind) String() string {
 	case kindRun:
 		return "run"
 	case kindFree:
-		return "lists"
+		return "free list"
 	default:
 		return fmt.Sprintf("kind %d", uint8(k))
 	}
 }
 
-// pageCapacity is what cells and their offsets share in a leaf or branch, in bytes.
+// pageCapacity is the number of bytes available for cells and their offsets in a leaf or branch.
 const pageCapacity = PageSize - headerSize
 
-// maxHeight bounds the levels. A branch holds at least seven children, so 2^32
-// pages need no more than twelve.
+// maxHeight is the maximum number of levels in a tree. A full branch holds at least seven children,
+// so 2^32 pages need at most twelve levels.
 const maxHeight = 16
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -60,9 +60,9 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 var le = binary.LittleEndian
 
-// ref says where a page is and what it must look like.
+// ref identifies a specific version of a page by its page number, checksum and checkpoint number.
 type ref struct {
-	page uint32 // 0: none
+	page uint32 // page number, or 0 for a nil reference
 	crc  uint32
 	ckpt uint64
 }
@@ -80,8 +80,8 @@ func getRef(b []byte) ref {
 // pointer is a ref to a leaf or branch, with a summary of its subtree.
 type pointer struct {
 	ref
-	keys     uint64 // less than 2^56
-	overflow bool   // a leaf below refers to a blob
+	keys     uint64 // number of keys in the subtree, less than 2^56
+	overflow bool   // set if the subtree references a blob
 	sum      Digest
 }
 
@@ -104,9 +104,9 @@ func getPointer(b []byte) pointer {
 		sum: Digest{Hi: le.Uint64(b[24:]), Lo: le.Uint64(b[32:])}}
 }
 
-// setHeader writes the header of a new page.
 func setHeader(b []byte, k kind, level, count int, page uint32, ckpt uint64) {
-	b[0], b[1] = byte(k), byte(level)
+	b[0] = byte(k)
+	b[1] = byte(level)
 	le.PutUint16(b[2:], uint16(count))
 	le.PutUint32(b[4:], page)
 	le.PutUint64(b[8:], ckpt)
@@ -118,59 +118,60 @@ func pageCount(b []byte) int { return int(le.Uint16(b[2:])) }
 // formed. A verified page can be searched without further checks.
 func verifyPage(b []byte, r ref, k kind, level int) error {
 	if checksum(b) != r.crc {
-		return fmt.Errorf("%w: page %d (%v): checksum differs from that in the pointer to it", ErrDamaged, r.page, k)
+		return fmt.Errorf("%w: page %d (%v): checksum mismatch", ErrDamaged, r.page, k)
 	}
 	if kind(b[0]) != k || int(b[1]) != level || le.Uint32(b[4:]) != r.page || le.Uint64(b[8:]) != r.ckpt {
-		return fmt.Errorf("%w: page %d is %v of level %d, says it is page %d of checkpoint %d, expected %v of level %d, checkpoint %d",
+		return fmt.Errorf("%w: page %d has an unexpected header: found %v, level %d, page %d, checkpoint %d, but expected %v, level %d, checkpoint %d",
 			ErrDamaged, r.page, kind(b[0]), b[1], le.Uint32(b[4:]), le.Uint64(b[8:]), k, level, r.ckpt)
 	}
-	if reason := layout(b, k); reason != "" {
+	if reason := checkLayout(b, k); reason != "" {
 		return fmt.Errorf("%w: page %d (%v): %s", ErrDamaged, r.page, k, reason)
 	}
 	return nil
 }
 
-// layout returns what is wrong with the inside of a page, empty if nothing.
-func layout(b []byte, k kind) string {
+// checkLayout validates the body of a page. It returns a description of the first problem, or "" if
+// the page is well formed.
+func checkLayout(b []byte, k kind) string {
 	switch k {
 	case kindLeaf:
-		return layoutCells(b, leafCellLen)
+		return checkCellLayout(b, leafCellLen)
 	case kindBranch:
-		return layoutCells(b, branchCellLen)
+		return checkCellLayout(b, branchCellLen)
 	case kindRun:
-		return layoutRun(b)
+		return checkRunLayout(b)
 	case kindFree:
 		if pageCount(b) > chainWords {
-			return fmt.Sprintf("%d words", pageCount(b))
+			return fmt.Sprintf("invalid word count %d", pageCount(b))
 		}
 		return ""
 	default:
-		return "unknown kind"
+		return "unknown page kind"
 	}
 }
 
-// layoutCells checks that cells follow each other without gaps and end in the page.
-func layoutCells(b []byte, length func([]byte) int) string {
+// checkCellLayout checks that the cells of a page are contiguous and do not extend past its end.
+func checkCellLayout(b []byte, length func([]byte) int) string {
 	n := pageCount(b)
 	at := headerSize + 2*n
 	if n == 0 || at > PageSize {
-		return fmt.Sprintf("%d cells", n)
+		return fmt.Sprintf("invalid cell count %d", n)
 	}
 	for i := range n {
 		if int(le.Uint16(b[headerSize+2*i:])) != at {
-			return fmt.Sprintf("cell %d is not where it must be", i)
+			return fmt.Sprintf("cell %d has an invalid offset", i)
 		}
 		size := length(b[at:])
 		if size < 0 || at+size > PageSize {
-			return fmt.Sprintf("cell %d is cut off, or of an unknown form", i)
+			return fmt.Sprintf("cell %d is truncated or malformed", i)
 		}
 		at += size
 	}
 	return ""
 }
 
-// cellOffset is where cell i begins; i may be the count, then it is where the
-// cells end.
+// cellOffset returns the byte offset of cell i in page b. If i equals the number of cells, it
+// returns the offset just after the last cell.
 func cellOffset(b []byte, i int) int {
 	n := pageCount(b)
 	if i < n {

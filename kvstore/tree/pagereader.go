@@ -8,18 +8,19 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// pageReader reads the pages of one file, and checks each against the pointer to it
-// when it comes from disk. Any goroutine may use it.
+// pageReader reads the pages of one file. It verifies every page that it reads from disk against
+// the pointer to that page. It is safe for concurrent use.
 type pageReader struct {
-	file  disk.File
-	cache *Cache // nil: every page is read from disk, by copyTo only
+	file disk.File
+	// cache is nil if caching is disabled. The load and cached methods require a cache.
+	cache *Cache
 	tree  uint64
 
-	cacheOnly   bool        // what would be read from disk is ErrNotCached
-	withoutDisk *pageReader // the same with cacheOnly; only that of a Tree has it
+	cacheOnly   bool        // if set, reads from disk fail with ErrNotCached
+	withoutDisk *pageReader // copy with cacheOnly set, or nil if there is no cache
 }
 
-// ErrNotCached is the error of Root.FindCached where it would have to read from disk.
+// ErrNotCached is returned by Root.FindCached if the lookup would have to read from disk.
 var ErrNotCached = errors.New("tree: the page is not in the cache")
 
 func newCachingReader(file disk.File, cache *Cache) *pageReader {
@@ -27,7 +28,7 @@ func newCachingReader(file disk.File, cache *Cache) *pageReader {
 	return &pageReader{file: file, cache: cache, tree: tree, withoutDisk: &pageReader{cache: cache, tree: tree, cacheOnly: true}}
 }
 
-// readAt fills buf with what lies in the file from a page on.
+// readAt fills buf with data from the file, starting at the given page.
 func (f *pageReader) readAt(buf []byte, page uint32) error {
 	if f.cacheOnly {
 		return ErrNotCached
@@ -37,13 +38,13 @@ func (f *pageReader) readAt(buf []byte, page uint32) error {
 		return nil
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		return fmt.Errorf("%w: page %d lies behind the end of the file", ErrDamaged, page)
+		return fmt.Errorf("%w: page %d is past the end of the file", ErrDamaged, page)
 	}
-	return fmt.Errorf("tree: page %d can't be read: %w", page, err)
+	return fmt.Errorf("tree: cannot read page %d: %w", page, err)
 }
 
-// load returns the page that r points to, from the cache or from disk into it. The
-// caller unpins it.
+// load returns the page that r points to, reading it into the cache if necessary. The caller must
+// unpin the page.
 func (f *pageReader) load(r ref, k kind, level int) (pin, error) {
 	if p, ok := f.cached(r, k, level); ok {
 		return p, nil
@@ -65,8 +66,9 @@ func (f *pageReader) load(r ref, k kind, level int) (pin, error) {
 	return pin{buf, slot}, nil
 }
 
-// cached pins the page if the cache has it. Kind and level are compared again: two
-// pointers of a file that isn't ours may disagree about what a page is.
+// cached pins and returns the page if it is in the cache. It checks the kind and level again,
+// because a malformed file could contain two pointers that refer to the same page with different
+// types.
 func (f *pageReader) cached(r ref, k kind, level int) (pin, bool) {
 	p, ok := f.cache.get(f.tree, r)
 	if ok && (kind(p.buf[0]) != k || int(p.buf[1]) != level) {
@@ -78,13 +80,13 @@ func (f *pageReader) cached(r ref, k kind, level int) (pin, bool) {
 
 func (f *pageReader) unpin(p pin) { f.cache.unpin(p) }
 
-// read fills buf with the page that r points to, from disk.
+// read reads the page that r points to from disk into buf and verifies it.
 func (f *pageReader) read(buf []byte, r ref, k kind, level int) error {
 	return f.readVerified(buf, r.page, func() error { return verifyPage(buf, r, k, level) })
 }
 
-// readVerified reads and verifies, and tries once more after ErrDamaged: a single misdirected
-// read must not make a sound store look damaged.
+// readVerified reads into buf and calls verify. It retries once after ErrDamaged, so that a single
+// misdirected read does not make an intact file appear corrupt.
 func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) (err error) {
 	for range 2 {
 		if err = f.readAt(buf, page); err == nil {
@@ -97,8 +99,8 @@ func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) 
 	return err
 }
 
-// copyTo fills buf with the page, leaving the cache as it is: for callers that
-// read everything once. It reports whether the cache had it.
+// copyTo copies a page into buf without adding it to the cache, which suits callers that read each
+// page only once. It reports whether the page was cached.
 func (f *pageReader) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
 	if f.copyCached(buf, r, k, level) {
 		return true, nil
@@ -106,7 +108,7 @@ func (f *pageReader) copyTo(buf []byte, r ref, k kind, level int) (cached bool, 
 	return false, f.read(buf, r, k, level)
 }
 
-// copyCached fills buf with the page if the cache has it.
+// copyCached copies a page from the cache into buf and reports whether the page was cached.
 func (f *pageReader) copyCached(buf []byte, r ref, k kind, level int) bool {
 	if f.cache == nil {
 		return false

@@ -1,24 +1,25 @@
 package tree
 
-// maxReadAhead is how many pages are read at once at most.
+// maxReadAhead is the maximum number of pages in one read.
 const maxReadAhead = 64
 
-// maxReadAheadGap is how many pages may lie between two that are asked for in a row: those
-// were free, or in the cache.
+// maxReadAheadGap is the maximum number of pages between two consecutive reads that still count as
+// sequential. Such gaps are caused by free or cached pages.
 const maxReadAheadGap = 16
 
-// readAhead reads the leaves of a walk in key order. Checkpoints write neighbours side by side,
-// so the next leaf usually follows the last one in the file. While it does, the window doubles.
+// readAhead prefetches leaves during a traversal in key order. Checkpoints write adjacent leaves to
+// adjacent pages, so the reads are usually sequential. The read-ahead window doubles for as long as
+// they are.
 type readAhead struct {
 	f        *pageReader
 	buf      []byte
 	first    uint32 // number of the first page in buf
-	buffered uint32 // how many pages buf holds
-	next     uint32 // the page after the last one requested
-	window   uint32 // pages to be read at once
+	buffered uint32 // number of pages in buf
+	next     uint32 // page that follows the last requested page
+	window   uint32 // number of pages to fetch per read
 }
 
-// copyTo is pageReader.copyTo with read-ahead.
+// copyTo is like pageReader.copyTo, but uses read-ahead.
 func (a *readAhead) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
 	cached = a.f.copyCached(buf, r, k, level)
 	if cached {
@@ -37,8 +38,9 @@ func (a *readAhead) copyTo(buf []byte, r ref, k kind, level int) (cached bool, e
 	return false, a.f.read(buf, r, k, level)
 }
 
-// fetch fills the buffer from page on, if the reads have been sequential. It ignores errors: the
-// bad page may never be needed, and if it is, copyTo reads it again.
+// fetch fills the buffer starting at page, if recent reads have been sequential. It ignores read
+// errors, because the failing page may never be needed. If it is needed, copyTo reads it again and
+// reports the error.
 func (a *readAhead) fetch(page uint32) {
 	a.buffered = 0
 	if page-a.next > maxReadAheadGap {

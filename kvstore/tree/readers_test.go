@@ -43,7 +43,7 @@ func TestRoot_ReadersBesideCheckpoints(t *testing.T) {
 	}
 	for i := 2; i < 40; i++ {
 		require.NoError(t, finish(tr, tr.Begin(metaAt(i), all(i))))
-		for tr.Stats().Upkeep && i%4 == 0 {
+		for tr.Stats().NeedsMaintenance && i%4 == 0 {
 			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 	}
@@ -79,7 +79,7 @@ func readRoot(tr *Tree, rng *rand.Rand) error {
 	return nil
 }
 
-// fullSync is a disk on which a sync may find that there is no room.
+// fullSync is a disk on which a sync may find that there is no free space.
 type fullSync struct {
 	disk.Disk
 	full bool
@@ -102,7 +102,7 @@ func (f *fullSyncFile) Sync() error {
 	return f.File.Sync()
 }
 
-// A sync that fails for lack of room is a failed sync: nobody knows what is durable.
+// A sync that fails for lack of space is fatal, because the durable state is unknown.
 func TestFinish_FullDiskInSync(t *testing.T) {
 	d := &fullSync{Disk: simdisk.NewMem(0)}
 	tr, err := Create(d, file, metaAt(0), Options{})

@@ -42,7 +42,7 @@ func (m model) apply(c *changes) model {
 	out := maps.Clone(m)
 	for k := range out {
 		for _, r := range c.cleared {
-			if k >= r.Lo && r.Hi.admits(k) {
+			if k >= r.Lo && r.Hi.contains(k) {
 				delete(out, k)
 			}
 		}

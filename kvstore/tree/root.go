@@ -5,19 +5,19 @@ import (
 	"sync/atomic"
 )
 
-// Root is the immutable content of one checkpoint. Many goroutines may read it
-// while it is retained; its pages are not used again before it is released.
+// Root is an immutable, reference-counted view of one checkpoint. It is safe for concurrent use
+// while it is retained. Its pages are not reused until the last reference is released.
 type Root struct {
 	f      *pageReader
 	meta   metaPage
 	refs   *atomic.Int64
-	second *Root // nil in the second itself
+	second *Root // root of the second tree, or nil if this is the second tree
 }
 
 func newRoot(f *pageReader, m metaPage) *Root {
 	r := &Root{f: f, meta: m, refs: new(atomic.Int64)}
 	r.refs.Store(1)
-	m.top = m.second
+	m.rootInfo = m.second
 	r.second = &Root{f: f, meta: m, refs: r.refs}
 	return r
 }
@@ -39,24 +39,24 @@ func (r *Root) Retain() bool {
 // Release drops a reference.
 func (r *Root) Release() {
 	if r.refs.Add(-1) < 0 {
-		assertf("a root was released once too often")
+		assertf("Root released more often than it was retained")
 	}
 }
 
-// Meta returns the description of the checkpoint.
+// Meta returns the metadata of the checkpoint.
 func (r *Root) Meta() Meta { return r.meta.Meta }
 
-// Keys is the number of entries.
+// Keys returns the number of entries.
 func (r *Root) Keys() uint64 { return r.meta.root.keys }
 
-// FileBytes is how long the file is, free pages included.
+// FileBytes returns the size of the file as of this checkpoint, including free pages.
 func (r *Root) FileBytes() int64 { return int64(r.meta.pages) * PageSize }
 
-// Sum is the content digest.
+// Sum returns the content digest of all entries.
 func (r *Root) Sum() Digest { return r.meta.root.sum }
 
-// compare compares key with a stored key of keyLen bytes, which begins with have and may
-// continue in blob.
+// compare compares key with a stored key of length keyLen. The stored key consists of the inline
+// prefix have and, if it is longer than maxInlineKey, a suffix in blob.
 func (f *pageReader) compare(key string, have []byte, keyLen int, blob blobRef) (int, error) {
 	if keyLen <= maxInlineKey || len(key) < maxInlineKey {
 		return compareBytes(key, have), nil
@@ -64,14 +64,15 @@ func (f *pageReader) compare(key string, have []byte, keyLen int, blob blobRef) 
 	if c := compareBytes(key[:maxInlineKey], have); c != 0 {
 		return c, nil
 	}
-	tail, err := f.readBlobPrefix(blob, min(keyLen, len(key)+1)-maxInlineKey) // one more than key has tells them apart
+	// One byte beyond the length of key is enough to determine the order.
+	tail, err := f.readBlobPrefix(blob, min(keyLen, len(key)+1)-maxInlineKey)
 	if err != nil {
 		return 0, err
 	}
 	return compareBytes(key[maxInlineKey:], tail), nil
 }
 
-// compareBytes is bytes.Compare without making a copy of the string.
+// compareBytes is like bytes.Compare, but avoids copying the string.
 func compareBytes(a string, b []byte) int {
 	switch {
 	case a < string(b):
@@ -83,9 +84,10 @@ func compareBytes(a string, b []byte) int {
 	}
 }
 
-// childAt returns the last child of a branch whose separator is not above key.
+// childAt returns the index of the last child of a branch whose separator is less than or equal to
+// key.
 func (f *pageReader) childAt(page []byte, key string) (int, error) {
-	lo, hi := 0, pageCount(page)-1 // the child is in lo..hi
+	lo, hi := 0, pageCount(page)-1 // the result is always in [lo, hi]
 	for lo < hi {
 		mid := (lo + hi + 1) / 2
 		b := page[le.Uint16(page[headerSize+2*mid:]):]
@@ -109,13 +111,14 @@ func (f *pageReader) childAt(page []byte, key string) (int, error) {
 	return lo, nil
 }
 
-// entryAt returns the first entry of a leaf that is not below key, and whether it
-// is key.
+// entryAt returns the index of the first entry of a leaf that is greater than or equal to key, and
+// reports whether it is equal.
 func (f *pageReader) entryAt(page []byte, key string) (i int, found bool, err error) {
 	return f.entryFrom(page, 0, key)
 }
 
-// entryFrom is entryAt for a key that is above all entries before index from.
+// entryFrom is like entryAt, but starts the search at index from. All earlier entries must be less
+// than key.
 func (f *pageReader) entryFrom(page []byte, from int, key string) (i int, found bool, err error) {
 	lo, hi := from, pageCount(page)
 	for lo < hi {
@@ -142,7 +145,7 @@ func (f *pageReader) entryFrom(page []byte, from int, key string) (i int, found 
 	return lo, false, nil
 }
 
-// leaf pins the leaf in which key belongs. The tree must not be empty.
+// leaf pins and returns the leaf that would contain key. The tree must not be empty.
 func (r *Root) leaf(key string) (pin, error) {
 	ref := r.meta.root.ref
 	for level := r.meta.height - 1; ; level-- {
@@ -161,7 +164,7 @@ func (r *Root) leaf(key string) (pin, error) {
 	}
 }
 
-// Get returns the value of key, a fresh copy. ErrDamaged if a page on the way is.
+// Get returns a copy of the value of key. It returns ErrDamaged if it reads a corrupt page.
 func (r *Root) Get(key string) (value []byte, found bool, err error) {
 	v, found, err := r.Find(key)
 	if !found || err != nil {
@@ -171,8 +174,8 @@ func (r *Root) Get(key string) (value []byte, found bool, err error) {
 	return value, err == nil, err
 }
 
-// Find returns the value of key without reading a large one. ErrDamaged if a page on
-// the way is.
+// Find returns a handle to the value of key, without reading a large value from the file. It
+// returns ErrDamaged if it reads a corrupt page.
 func (r *Root) Find(key string) (v Value, found bool, err error) {
 	if r.meta.height == 0 {
 		return Value{}, false, nil
@@ -190,18 +193,19 @@ func (r *Root) Find(key string) (v Value, found bool, err error) {
 	return v, found && err == nil, err
 }
 
-// FindCached is Find for a caller that must not wait for the disk: it returns ErrNotCached instead, also
-// for a large value.
+// FindCached is like Find, but never reads from disk. It returns ErrNotCached if a required page is
+// not in the cache, or if the value is stored in a blob.
 func (r *Root) FindCached(key string) (v Value, found bool, err error) {
 	cached := *r
 	cached.f = r.f.withoutDisk
-	if v, found, err = cached.Find(key); v.InFile() {
+	v, found, err = cached.Find(key)
+	if v.InFile() {
 		return Value{}, false, ErrNotCached
 	}
 	return v, found, err
 }
 
-// Has reports whether key has a value, without reading a large one.
+// Has reports whether key exists, without reading its value.
 func (r *Root) Has(key string) (bool, error) {
 	if r.meta.height == 0 {
 		return false, nil
@@ -215,7 +219,8 @@ func (r *Root) Has(key string) (bool, error) {
 	return found, err
 }
 
-// fullKey returns the whole key of an entry; it may lie in the page.
+// fullKey returns a complete key, given its inline prefix have and the blob that holds the
+// remainder. The result may alias have.
 func (f *pageReader) fullKey(have []byte, keyLen int, blob blobRef) ([]byte, error) {
 	if keyLen <= maxInlineKey {
 		return have, nil
@@ -227,7 +232,7 @@ func (f *pageReader) fullKey(have []byte, keyLen int, blob blobRef) ([]byte, err
 	return append(bytes.Clone(have), tail...), nil
 }
 
-// rank returns the number of keys below key.
+// rank returns the number of keys that are less than key.
 func (r *Root) rank(key string) (uint64, error) {
 	if r.meta.height == 0 {
 		return 0, nil
@@ -257,8 +262,7 @@ func (r *Root) rank(key string) (uint64, error) {
 	}
 }
 
-// Count returns the number of keys from lo on that lie below hi. It reads pages
-// along two paths only.
+// Count returns the number of keys in [lo, hi). It reads at most two root-to-leaf paths.
 func (r *Root) Count(lo string, hi Bound) (keys uint64, err error) {
 	if hi.Some && hi.Key <= lo {
 		return 0, nil

@@ -1,9 +1,9 @@
 package tree
 
-// A file may hold a second tree: an ordered map with keys of its own. Both trees share pages, free
-// list and meta page, so one checkpoint holds the changes of both or of neither.
+// A store file can contain a second tree with an independent key space. The two trees share the
+// pages, the free list and the meta page, so a checkpoint updates both atomically.
 
-// Totals are the number and the content digest of a tree's entries.
+// Totals holds the key count and content digest of a tree.
 type Totals struct {
 	Keys uint64
 	Sum  Digest
@@ -11,17 +11,18 @@ type Totals struct {
 
 func (p pointer) totals() Totals { return Totals{p.keys, p.sum} }
 
-// Totals returns Keys and Sum.
+// Totals returns the key count and content digest of the tree.
 func (r *Root) Totals() Totals { return r.meta.root.totals() }
 
-// Second returns the second tree of the same checkpoint; an empty one without Meta.TwoTrees. Both
-// share one count of references: retaining either retains both.
+// Second returns the second tree of the same checkpoint, which is empty unless Meta.TwoTrees is
+// set. The two roots share a reference count, so retaining either one retains both.
 func (r *Root) Second() *Root { return r.second }
 
-// BeginBoth is Begin with changes for each tree. Those of the second need Meta.TwoTrees.
+// BeginBoth is like Begin, but accepts changes for both trees. It panics if m.TwoTrees is false and
+// either second is non-nil or the file already has a second tree.
 func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 	if !m.TwoTrees && (second != nil || t.Meta().TwoTrees) {
-		assertf("a checkpoint would lose the second tree")
+		assertf("checkpoint without Meta.TwoTrees would drop the second tree")
 	}
 	c := t.begin(m)
 	c.hasChanges = true
@@ -35,9 +36,9 @@ func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 	return c
 }
 
-// turnToSecond lets the merge begin anew, on the second tree. Vacuum goes on there with what is left
-// of its budget.
-func (c *Checkpoint) turnToSecond() {
+// beginSecondTree restarts the merge on the second tree. A vacuum in progress continues there with
+// its remaining budget.
+func (c *Checkpoint) beginSecondTree() {
 	first := c.merge
 	c.merge = c.newMerge()
 	c.merge.inSecond = true
@@ -47,10 +48,10 @@ func (c *Checkpoint) turnToSecond() {
 	c.merge.setChanges(c.secondChanges)
 }
 
-// topOf returns the top of one of the trees.
-func (m *metaPage) topOf(second bool) *top {
+// rootOf returns the root of the second tree if second is set, and of the first tree otherwise.
+func (m *metaPage) rootOf(second bool) *rootInfo {
 	if second {
 		return &m.second
 	}
-	return &m.top
+	return &m.rootInfo
 }

@@ -64,7 +64,7 @@ func TestVacuum_GoesOnFromOneTreeToTheOther(t *testing.T) {
 	require.NoError(t, finish(tr, tr.Begin(metaAt(1), manyEdits("a", 3*keys))))
 	require.NoError(t, finish(tr, tr.BeginBoth(twoTreesAt(2), manyEdits("z", keys), manyEdits("b", keys))))
 	require.NoError(t, finish(tr, tr.Begin(twoTreesAt(3), &changes{cleared: []Range{{Hi: Below("z")}}})))
-	for rounds := 0; tr.Stats().Upkeep; rounds++ {
+	for rounds := 0; tr.Stats().NeedsMaintenance; rounds++ {
 		require.Less(t, rounds, 50, "it ends")
 		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}
@@ -73,7 +73,7 @@ func TestVacuum_GoesOnFromOneTreeToTheOther(t *testing.T) {
 	require.EqualValues(t, []uint64{keys, keys}, []uint64{report.Keys, report.Second.Keys})
 }
 
-func TestSecond_IsNeverDroppedAndOlderBuildsRefuseIt(t *testing.T) {
+func TestSecond_IsNeverDroppedAndOlderVersionsRefuseIt(t *testing.T) {
 	for _, state := range []int{0, MaxState} {
 		m := Meta{State: make([]byte, state), TwoTrees: true}
 		tr, err := Create(simdisk.NewMem(0), file, m, Options{})
@@ -101,7 +101,7 @@ func TestBuilder_BuildsBothTreesAndComparesEach(t *testing.T) {
 			for _, e := range c.edits {
 				require.NoError(t, b.Add(e.Key, e.Value))
 			}
-			require.NoError(t, b.TurnToSecond())
+			require.NoError(t, b.BeginSecondTree())
 		}
 		return b.FinishBoth(twoTreesAt(1), first, second)
 	}

@@ -115,8 +115,8 @@ func TestFinish_FullDisk(t *testing.T) {
 	require.EqualValues(t, 3000, clean(t, d, file).Keys)
 }
 
-// What cut the file short took room along that isn't there when the disk is full: nothing
-// makes the file longer again, and the tree lives on until somebody reads what is missing.
+// If the file was truncated externally and the disk is full, the tree does not extend the
+// file again, and it stays usable until a missing page is read.
 func TestFinish_FullDiskAndAFileCutShort(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})

@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// What counts after a start: the table in DESIGN.md, all rows. Checkpoint 3 is the
+// Choosing a checkpoint at startup: the table in DESIGN.md, all rows. Checkpoint 3 is the
 // newest, 2 the other.
 func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 	for _, c := range []struct {
@@ -181,7 +181,7 @@ func TestFinish_SyncFailureReportedLate(t *testing.T) {
 			continue
 		}
 		d.FailSync(0)
-		d.PowerLoss(simdisk.KeepAll) // the word that a checkpoint is durable, too
+		d.PowerLoss(simdisk.KeepAll) // also keeps the sync marker
 		tr, err = Open(d, file, Options{})
 		require.NoError(t, err)
 		require.Equal(t, metaAt(2), tr.Meta(), "sync %d", n)

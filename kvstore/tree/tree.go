@@ -11,46 +11,55 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Options are fixed for the life of a Tree.
+// Options configures a Tree. The options cannot be changed once the tree is open.
 type Options struct {
-	Cache *Cache // nil: a cache of 4 MiB of its own
-	// VacuumPages is the threshold for shrinking the file: more than this many pages, and more than
-	// a quarter of the file, must be free; 0: DefaultVacuumPages.
+	// Cache is the page cache. If it is nil, the tree allocates a private 4 MiB cache.
+	Cache *Cache
+	// VacuumPages is the threshold for shrinking the file. Vacuum starts when more than this many
+	// pages, and more than a quarter of the file, are free. If it is zero, DefaultVacuumPages is
+	// used.
 	VacuumPages int
-	// SlicePages is how many pages a slice writes before it syncs them, about; 0: 256.
+	// SlicePages is the approximate number of pages that Checkpoint.Run writes and syncs per call.
+	// The default is 256.
 	SlicePages int
 }
 
-// Tree is an open store file. One goroutine at a time, its owner, uses it, except
-// for Root.
+// Tree is an open store file. Except for Root, its methods must be called by one goroutine at a
+// time, which is called the owner.
 type Tree struct {
 	d        disk.Disk
 	file     disk.File
 	f        *pageReader
 	slots    [2]metaPage
 	freeList *freeList
-	// highest is the number of the newest checkpoint that was ever begun.
+	// highest is the highest checkpoint number assigned so far, including unfinished checkpoints.
 	highest     uint64
-	size        int64 // of the file
+	size        int64 // file size in bytes
 	vacuumPages uint64
-	spaceLow    bool // the disk is nearly full, so vacuum begins earlier
-	shrinking   bool // see Shrink
-	slicePages  int  // pages written by one slice
+	// spaceLow is set if the disk is nearly full, which lowers the vacuum threshold.
+	spaceLow bool
+	// shrinking is set by Shrink and cleared by the next checkpoint that has changes.
+	shrinking  bool
+	slicePages int // pages written per checkpoint slice
 
 	current  atomic.Pointer[Root]
-	roots    []*Root // all roots that may still be retained
+	roots    []*Root // roots that readers may still retain
 	running  *Checkpoint
-	fatalErr error // once set, no checkpoint may begin
+	fatalErr error // if non-nil, no further checkpoint may begin
 
-	vacuumResumeAt vacuumPlace // where the next vacuum continues
-	vacuumPasses   int         // complete passes over the trees since the file last shrank
-	idleUpkeeps    int         // consecutive checkpoints of upkeep without progress
-	// shortest is the file's minimum length since the last checkpoint with changes.
+	// vacuumResumeAt is the position at which the next checkpoint resumes the vacuum.
+	vacuumResumeAt vacuumPosition
+	// vacuumPasses counts the complete vacuum passes since the file last shrank.
+	vacuumPasses int
+	// idleCheckpoints counts consecutive maintenance checkpoints that made no progress.
+	idleCheckpoints int
+	// shortest is the minimum length of the file since the last checkpoint that had changes.
 	shortest fileLength
 }
 
-// Open opens the store file. It gives disk.ErrNotExist if there is none, and
-// refuses damaged, foreign and newer files: ErrDamaged, ErrForeign, ErrNewer.
+// Open opens the store file at path p. It returns disk.ErrNotExist if the file does not exist,
+// ErrDamaged if it is corrupt, ErrForeign if it is not a store file, and ErrNewer if its format is
+// not supported.
 func Open(d disk.Disk, p string, o Options) (*Tree, error) {
 	file, err := d.Open(p)
 	if err != nil {
@@ -60,8 +69,9 @@ func Open(d disk.Disk, p string, o Options) (*Tree, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", p, err), file.Close())
 	}
-	// The process that put the file in place may have ended between the rename and
-	// the sync of the directory: what rests on the file must not outlive its name.
+	// The process that created the file may have crashed between renaming it and syncing the
+	// directory. Sync the directory now, because otherwise a power loss could remove the file after
+	// other durable state has come to depend on it.
 	if err := d.SyncDir(path.Dir(p)); err != nil {
 		return nil, errors.Join(fmt.Errorf("tree: %s: %w", p, syncError{err}), file.Close())
 	}
@@ -94,8 +104,7 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	return t, nil
 }
 
-// Create makes an empty store file, durably, and opens it. An existing one is
-// replaced.
+// Create durably creates an empty store file and opens it. It replaces any existing file.
 func Create(d disk.Disk, p string, m Meta, o Options) (*Tree, error) {
 	b, err := Build(d, p)
 	if err != nil {
@@ -107,7 +116,7 @@ func Create(d disk.Disk, p string, m Meta, o Options) (*Tree, error) {
 	return Open(d, p, o)
 }
 
-// renameDurably makes a finished file the one at p, durably.
+// renameDurably renames temp to p and syncs the directory.
 func renameDurably(d disk.Disk, temp, p string) error {
 	if err := d.Rename(temp, p); err != nil {
 		return fmt.Errorf("tree: %s: %w", p, err)
@@ -120,7 +129,7 @@ func renameDurably(d disk.Disk, temp, p string) error {
 
 func (t *Tree) newest() *metaPage { return &t.slots[newestOf(&t.slots)] }
 
-// publishRoot publishes the newest meta as the current root.
+// publishRoot makes the newest checkpoint visible to readers and releases the previous root.
 func (t *Tree) publishRoot() {
 	old := t.current.Load()
 	r := newRoot(t.f, *t.newest())
@@ -131,25 +140,25 @@ func (t *Tree) publishRoot() {
 	}
 }
 
-// Meta returns the description of the newest checkpoint.
+// Meta returns the metadata of the newest checkpoint.
 func (t *Tree) Meta() Meta { return t.newest().Meta }
 
-// OlderApplied returns the instance of the checkpoint in the other meta slot, 0 if
-// that slot is bad. After a power loss the next Open may find that one, so the log
-// is kept back to it.
+// OlderApplied returns the applied instance of the checkpoint in the older meta slot, or 0 if that
+// slot is invalid. After a power loss, Open may fall back to the older checkpoint, so the caller
+// must keep the log entries after this instance.
 func (t *Tree) OlderApplied() core.Instance { return t.slots[1-newestOf(&t.slots)].Applied }
 
-// Settle makes sure that no later Open falls back to the older checkpoint after a power loss,
-// for a log that doesn't reach back to it.
-func (t *Tree) Settle() error {
+// Sync syncs the file, which guarantees that Open will not fall back to the older checkpoint after
+// a power loss. Call it if the log does not extend back to the older checkpoint.
+func (t *Tree) Sync() error {
 	if err := t.file.Sync(); err != nil {
-		return fmt.Errorf("tree: the store file can't be synced: %w", syncError{err})
+		return fmt.Errorf("tree: cannot sync the store file: %w", syncError{err})
 	}
 	return nil
 }
 
-// Root returns the newest checkpoint's content, retained once for the caller, which
-// releases it. Any goroutine may ask.
+// Root returns a read-only view of the newest checkpoint. The caller must call Release on it. Root
+// is safe for concurrent use.
 func (t *Tree) Root() *Root {
 	for {
 		if r := t.current.Load(); r.Retain() {
@@ -158,8 +167,9 @@ func (t *Tree) Root() *Root {
 	}
 }
 
-// reusableThrough returns the oldest checkpoint that a meta slot or a retained root holds. Pages
-// freed by it or by earlier ones may be reused: neither a restart nor a reader can reach them.
+// reusableThrough returns the number of the oldest checkpoint that a meta slot or a retained root
+// refers to. Pages freed by that checkpoint or an earlier one can be reused, because neither a
+// restart nor a reader can reach them.
 func (t *Tree) reusableThrough() uint64 {
 	at := min(t.slots[0].ckpt, t.slots[1].ckpt)
 	live := t.roots[:0]
@@ -174,14 +184,14 @@ func (t *Tree) reusableThrough() uint64 {
 	return at
 }
 
-// Begin starts a checkpoint of the newest one with changes on top; nil changes
-// nothing. The owner then lets its slices run (Checkpoint.Run) until Done, on any
-// goroutine, and takes it with Finish. One at a time: a second one panics.
+// Begin starts a checkpoint that applies changes, which may be nil, to the newest checkpoint. The
+// caller then calls Checkpoint.Run, from any goroutine, until Done returns true, and passes the
+// checkpoint to Finish. Begin panics if another checkpoint is in progress or the tree has failed.
 func (t *Tree) Begin(m Meta, changes Changes) *Checkpoint { return t.BeginBoth(m, changes, nil) }
 
 func (t *Tree) begin(m Meta) *Checkpoint {
 	if t.running != nil || t.fatalErr != nil {
-		assertf("a checkpoint is begun beside another, or in a tree that is void: %v", t.fatalErr)
+		assertf("cannot begin a checkpoint while another is in progress or after a fatal error: %v", t.fatalErr)
 	}
 	c := &Checkpoint{t: t, slot: 1 - newestOf(&t.slots), reusableThrough: t.reusableThrough()}
 	c.meta = metaPage{Meta: m, ckpt: t.highest + 1}
@@ -192,8 +202,8 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 	return c
 }
 
-// BeginMaintenance starts a checkpoint of the same state without changes, which only
-// frees and moves pages. It is worth it while Stats().Upkeep.
+// BeginMaintenance starts a checkpoint that only frees and moves pages, without changing any
+// entries. It is useful while Stats().NeedsMaintenance is true.
 func (t *Tree) BeginMaintenance() *Checkpoint {
 	c := t.begin(t.Meta())
 	if t.needsVacuum() {
@@ -207,21 +217,23 @@ func (t *Tree) BeginMaintenance() *Checkpoint {
 	return c
 }
 
-// lowSpaceDivisor defines low disk space: less is free than the file's size divided by it.
-// Vacuum then begins when that fraction of the file is free, instead of a quarter.
+// lowSpaceDivisor defines low disk space: the disk has less free space than the file size divided
+// by lowSpaceDivisor. Vacuum then starts when this fraction of the file is free, instead of a
+// quarter.
 const lowSpaceDivisor = 8
 
-// After Shrink a vacuum goes on while more than shrinkPages, and more than the file's size divided
-// by shrinkDivisor, are free.
+// After a call to Shrink, vacuum continues while the number of free pages exceeds both shrinkPages
+// and the total number of pages divided by shrinkDivisor.
 const (
 	shrinkPages   = 8
 	shrinkDivisor = 32
 )
 
-// Shrink lowers the threshold of vacuum until the next checkpoint with changes has finished. Owner only.
+// Shrink lowers the vacuum threshold until the next checkpoint that has changes is finished. It
+// must be called by the goroutine that owns the tree.
 func (t *Tree) Shrink() {
 	t.shrinking = true
-	t.idleUpkeeps = 0
+	t.idleCheckpoints = 0
 	t.vacuumPasses = 0
 }
 
@@ -238,26 +250,29 @@ func (t *Tree) needsVacuum() bool {
 	return free > t.vacuumPages && free > uint64(t.freeList.allocator.end)/part
 }
 
-// Finish ends a checkpoint that is Done, which becomes the newest root, or one whose Run failed,
-// whose error it returns. After disk.ErrFull the tree is as before Begin, which may be called
-// again. After any other error the file's content is unknown, and the caller must stop.
+// Finish completes a checkpoint. If the checkpoint is done, it becomes the current root. If its Run
+// method failed, Finish returns that error. After disk.ErrFull, the tree is unchanged and Begin may
+// be called again. After any other error, the contents of the file are unknown and the caller must
+// stop using the tree.
 func (t *Tree) Finish(c *Checkpoint) error {
 	if t.running != c || c.err == nil && !c.done {
-		assertf("a checkpoint comes back that isn't out, or isn't done")
+		assertf("Finish called with a checkpoint that is not the current one or is not done")
 	}
 	if c.err != nil {
 		return t.abort(c)
 	}
 	t.running = nil
 	t.freeList = &c.freeList
-	t.slots[c.slot], t.size, t.spaceLow = c.meta, c.size, c.spaceLow
+	t.slots[c.slot] = c.meta
+	t.size = c.size
+	t.spaceLow = c.spaceLow
 	t.trackVacuumProgress(c)
 	t.publishRoot()
 	return nil
 }
 
-// abort drops a checkpoint after an error. After a full disk the pages that were
-// written behind the end are given back.
+// abort discards a failed checkpoint. If the disk was full, it truncates the pages that the
+// checkpoint appended to the file. Any other failure is fatal for the tree.
 func (t *Tree) abort(c *Checkpoint) error {
 	t.running = nil
 	if c.isFull() {
@@ -265,14 +280,15 @@ func (t *Tree) abort(c *Checkpoint) error {
 		if err == nil {
 			return c.err
 		}
-		c.err = fmt.Errorf("tree: the store file can't be cut: %w", syncError{err})
+		c.err = fmt.Errorf("tree: cannot truncate the store file: %w", syncError{err})
 	}
 	t.fatalErr = c.err
 	return c.err
 }
 
-// truncateUnused truncates the file to the larger of the two metas' ends. It never extends a
-// file that is too short: that would need space and repair nothing.
+// truncateUnused truncates the file to the larger of the page counts in the two meta pages. It
+// never extends a file that is too short, because that would use disk space without restoring any
+// data.
 func (t *Tree) truncateUnused() (err error) {
 	if t.size, err = t.file.Size(); err != nil {
 		return err
@@ -285,14 +301,15 @@ func (t *Tree) truncateUnused() (err error) {
 	return t.file.Truncate(end)
 }
 
-// trackVacuumProgress counts the checkpoints of upkeep that made no progress. Without the count
-// a vacuum might never end: the pages that one checkpoint cuts off, the next may allocate again
-// for its free list. Each kind of progress can happen only finitely often:
+// trackVacuumProgress counts the maintenance checkpoints that made no progress. Without this count,
+// a vacuum might never terminate, because the pages that one checkpoint truncates can be allocated
+// again by the next for its free list. Each of the following counts as progress and can happen only
+// a finite number of times:
 //
-//   - the file is shorter than at any time since the last changes;
-//   - pages of an unlinked subtree were freed;
-//   - a blob moved to lower pages;
-//   - pages moved and the pass advanced, but only in the first maxIdle passes.
+//   - The file is shorter than at any time since the last checkpoint that had changes.
+//   - Pages of an unlinked subtree were freed.
+//   - A blob was moved to lower pages.
+//   - Pages were moved and the pass advanced, during the first maxIdle passes.
 func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	further := false
 	if v := c.merge.mover; v != nil {
@@ -308,21 +325,21 @@ func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	t.shortest = fileLength{min(t.shortest.pages, now.pages), min(t.shortest.bytes, now.bytes)}
 	switch {
 	case c.hasChanges:
-		t.idleUpkeeps = 0
+		t.idleCheckpoints = 0
 		t.vacuumPasses = 0
 		t.shortest = now
 		t.shrinking = false
 	case shorter:
-		t.idleUpkeeps = 0
+		t.idleCheckpoints = 0
 		t.vacuumPasses = 0
 	case c.freedPages > 0 || further:
-		t.idleUpkeeps = 0
+		t.idleCheckpoints = 0
 	default:
-		t.idleUpkeeps++
+		t.idleCheckpoints++
 	}
 }
 
-// fileLength is how long a file is: by its newest meta page, and on disk.
+// fileLength is the length of the file, both as recorded in the newest meta page and on disk.
 type fileLength struct {
 	pages uint32
 	bytes int64
@@ -330,34 +347,39 @@ type fileLength struct {
 
 func lengthOf(c *Checkpoint) fileLength { return fileLength{c.meta.pages, c.size} }
 
-// Abandon drops a checkpoint that isn't Done, with no slice running. The tree is
-// as it was before Begin.
+// Abandon discards an unfinished checkpoint and leaves the tree as it was before Begin. It must not
+// be called concurrently with Checkpoint.Run.
 func (t *Tree) Abandon(c *Checkpoint) {
 	if t.running != c || c.done {
-		assertf("a checkpoint is abandoned that isn't out, or is done")
+		assertf("Abandon called with a checkpoint that is not the current one or is already done")
 	}
 	t.running = nil
 }
 
-// Stats describes an open tree.
+// Stats holds statistics about an open tree.
 type Stats struct {
-	FileBytes   int64  // as long as the file is now
-	Pages       uint64 // of the newest checkpoint, free ones included
-	FreePages   uint64 // free, whether they may be used again yet or not
-	ToFree      uint64 // unlinked subtrees that wait to be walked
-	VacuumPages uint64 // by how much a running vacuum wants to shrink the file; 0: none
-	Height      int    // levels, 0 for an empty tree
-	Keys        uint64 // like Height, of the first tree
+	FileBytes int64  // current size of the file
+	Pages     uint64 // pages in the newest checkpoint, including free pages
+	FreePages uint64 // includes pages that cannot be reused yet
+	ToFree    uint64 // number of unlinked subtrees waiting to be freed
+	// VacuumPages is the number of pages that vacuum is trying to reclaim, or 0 if no vacuum is
+	// needed.
+	VacuumPages uint64
+	Height      int    // levels in the first tree, or 0 if it is empty
+	Keys        uint64 // number of keys in the first tree
 	Checkpoint  uint64 // number of the newest checkpoint
-	Upkeep      bool   // a checkpoint without changes would free or move pages
+	// NeedsMaintenance reports whether a maintenance checkpoint would free or move pages.
+	NeedsMaintenance bool
 }
 
-// maxIdle is after how many checkpoints without progress upkeep stops. It must outlast the
-// delays of a healthy vacuum: freed pages become available after two checkpoints, then the tail
-// moves into them, and the tail can be cut off after two more.
+// maxIdle is the number of consecutive checkpoints without progress after which maintenance stops.
+// It must exceed the delays in a normal vacuum: freed pages become reusable after two checkpoints,
+// the pages at the end of the file are then moved into them, and the file can be truncated after
+// two more checkpoints.
 const maxIdle = 5
 
-// Stats returns the figures of the newest checkpoint. Owner only.
+// Stats returns statistics for the newest checkpoint. It must be called by the goroutine that owns
+// the tree.
 func (t *Tree) Stats() Stats {
 	m := t.newest()
 	s := &t.freeList.allocator
@@ -366,15 +388,16 @@ func (t *Tree) Stats() Stats {
 	if t.needsVacuum() {
 		st.VacuumPages = st.FreePages
 	}
-	st.Upkeep = st.ToFree > 0 || (st.VacuumPages > 0 || t.size > int64(m.pages)*PageSize) && t.idleUpkeeps < maxIdle && !t.oldRootRetained()
+	st.NeedsMaintenance = st.ToFree > 0 || (st.VacuumPages > 0 || t.size > int64(m.pages)*PageSize) && t.idleCheckpoints < maxIdle && !t.oldRootRetained()
 	return st
 }
 
-// oldRootRetained reports whether a reader retains a root that is older than both meta slots.
-// Pages freed since then can't be reused, so a vacuum would only make the file longer.
+// oldRootRetained reports whether a reader retains a root that is older than both meta slots. Pages
+// freed since that root cannot be reused, so a vacuum would only grow the file.
 func (t *Tree) oldRootRetained() bool {
 	return t.reusableThrough() < min(t.slots[0].ckpt, t.slots[1].ckpt)
 }
 
-// Close closes the file. No slice may be running; roots can't be read any more.
+// Close closes the file. It must not be called concurrently with Checkpoint.Run. Roots must not be
+// read afterwards.
 func (t *Tree) Close() error { return t.file.Close() }

@@ -30,7 +30,7 @@ func TestTree_AgreesWithAModel(t *testing.T) {
 }
 
 // history makes random checkpoints, with readers that keep old roots, restarts and
-// upkeep between.
+// maintenance in between.
 func history(t *testing.T, s shape, seed uint64, steps int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	d := simdisk.NewMem(0)
@@ -56,7 +56,7 @@ func history(t *testing.T, s shape, seed uint64, steps int) {
 		agrees(t, root, m, rng)
 		root.Release()
 		require.Equal(t, metaAt(i), tr.Meta())
-		for k := 0; k < rng.IntN(4) && tr.Stats().Upkeep; k++ {
+		for k := 0; k < rng.IntN(4) && tr.Stats().NeedsMaintenance; k++ {
 			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 		rep := clean(t, d, file)
@@ -120,7 +120,7 @@ func TestTree_TheFileShrinksByItself(t *testing.T) {
 	before := tr.Stats().FileBytes
 	c := tr.Begin(metaAt(5), &changes{cleared: []Range{{Lo: "key05", Hi: Below("key29")}}})
 	require.NoError(t, finish(tr, c))
-	for n := 0; tr.Stats().Upkeep; n++ {
+	for n := 0; tr.Stats().NeedsMaintenance; n++ {
 		require.Less(t, n, 200, "%+v", tr.Stats())
 		require.NoError(t, finish(tr, tr.BeginMaintenance()))
 	}

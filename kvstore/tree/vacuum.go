@@ -1,43 +1,46 @@
 package tree
 
-// DefaultVacuumPages is Options.VacuumPages where it isn't set.
+// DefaultVacuumPages is the default value of Options.VacuumPages.
 const DefaultVacuumPages = 1024
 
-// Limits of what one checkpoint does beside its changes, in pages.
+// Limits on the number of pages that one checkpoint moves for vacuum and frees from unlinked
+// subtrees.
 const (
 	moveBudget = 2048
 	freeBudget = 16384
 )
 
-// minTrimDivisor sets the smallest trim of the file: Options.VacuumPages divided by it, 16 pages
-// by default.
+// minTrimDivisor determines the minimum number of pages by which the file is truncated:
+// Options.VacuumPages / minTrimDivisor, which is 16 by default.
 const minTrimDivisor = 64
 
-// mover is the state of vacuum within one checkpoint. Vacuum moves pages from the tail of the
-// file to lower free pages, so that the tail can be cut off.
+// mover holds the vacuum state of one checkpoint. Vacuum moves pages from the tail of the file to
+// free pages with lower numbers, so that the file can be truncated.
 type mover struct {
-	tailStart uint32      // pages from here on are moved
-	budget    int         // how many more pages may be moved
-	startAt   vacuumPlace // earlier checkpoints have visited what lies before it
-	resumeAt  vacuumPlace // the next checkpoint's startAt; zero after a complete pass
+	tailStart uint32         // pages at or after this number are moved
+	budget    int            // remaining number of pages that may be moved
+	startAt   vacuumPosition // position at which the previous checkpoint stopped
+	resumeAt  vacuumPosition // position for the next checkpoint, or zero after a complete pass
 	ended     bool
-	movedBlob bool // a blob lies further down now
+	movedBlob bool // set if a blob was moved to lower pages
 }
 
-// vacuumPlace is a place in a pass of vacuum, which walks the first tree and then the second.
-type vacuumPlace struct {
+// vacuumPosition is a position in a vacuum pass, which traverses the first tree and then the
+// second.
+type vacuumPosition struct {
 	inSecond bool
 	key      string
 }
 
-func (p vacuumPlace) before(q vacuumPlace) bool {
+func (p vacuumPosition) before(q vacuumPosition) bool {
 	if p.inSecond != q.inSecond {
 		return q.inSecond
 	}
 	return p.key < q.key
 }
 
-// visited reports whether earlier checkpoints of this pass have seen all keys of a tree below hi.
+// visited reports whether earlier checkpoints of the current vacuum pass have already covered all
+// keys below hi in the given tree.
 func (v *mover) visited(inSecond bool, hi Bound) bool {
 	if inSecond != v.startAt.inSecond {
 		return v.startAt.inSecond
@@ -45,16 +48,16 @@ func (v *mover) visited(inSecond bool, hi Bound) bool {
 	return hi.Some && hi.Key <= v.startAt.key
 }
 
-// mustMove reports whether vacuum needs the subtree to be rewritten. It ends this checkpoint's
-// vacuum when the budget is spent, or when no page before the tail is available, since moving on
-// would make the file longer.
+// mustMove reports whether vacuum needs the subtree to be rewritten. It stops the vacuum for this
+// checkpoint when the budget is exhausted, or when no page before the tail of the file is
+// available, because moving more pages would grow the file.
 func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 	v := m.mover
 	if v == nil || v.ended || v.visited(m.inSecond, hi) {
 		return false
 	}
 	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) {
-		v.resumeAt = vacuumPlace{m.inSecond, string(sep.key)}
+		v.resumeAt = vacuumPosition{m.inSecond, string(sep.key)}
 		v.ended = true
 		return false
 	}
@@ -62,13 +65,14 @@ func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 		v.budget--
 		return true
 	}
-	// Branches two levels up are few: it is not worth reading them twice.
+	// Always rewrite branches at level 2 and above. There are so few of them that it is not worth
+	// reading them twice to check whether they need to move.
 	return level >= 2 || (level == 1 || ptr.overflow) && m.refersToTail(ptr, level)
 }
 
-// refersToTail reports whether a leaf, or a branch just above the leaves, refers to a page in
-// the tail. It returns true after a read error, so that the merge opens the page and reports the
-// error.
+// refersToTail reports whether a leaf or a level 1 branch refers to a page in the tail of the file,
+// which vacuum is emptying. It returns true after a read error, so that the merge opens the page
+// and reports the error.
 func (m *merge) refersToTail(ptr pointer, level int) bool {
 	m.pagesRead++
 	p, err := m.f.load(ptr.ref, nodeKind(level), level)
@@ -96,7 +100,7 @@ func (m *merge) refersToTail(ptr pointer, level int) bool {
 	return false
 }
 
-// lastRun returns the part of a blob that lies highest.
+// lastRun returns the extent of a blob that has the highest page number.
 func (m *merge) lastRun(r blobRef) (last extent, err error) {
 	err = m.f.runsOf(r, func(page uint32, n int) {
 		if page > last.page {
@@ -106,14 +110,15 @@ func (m *merge) lastRun(r blobRef) (last extent, err error) {
 	return last, err
 }
 
-// inTail reports whether a part of a blob lies in the tail.
+// inTail reports whether any part of a blob is in the tail of the file, which vacuum is emptying.
 func (m *merge) inTail(r blobRef) (bool, error) {
 	last, err := m.lastRun(r)
 	return last.page+last.n > m.mover.tailStart, err
 }
 
-// moveBlob rewrites an entry's blob that reaches into the tail, and adds the entry. It does so
-// only if the whole blob fits before its present last run, so that no blob is moved for ever.
+// moveBlob relocates an entry's blob if it extends into the tail of the file, and then adds the
+// entry to the builder. The blob is moved only if all of it fits before its current highest extent,
+// which prevents it from being moved repeatedly without progress.
 func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
 	if m.mover == nil {
 		return false, nil
@@ -144,7 +149,8 @@ func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
 	return true, m.builder.spill()
 }
 
-// moveSep rewrites a separator's blob that reaches into the tail, regardless of the budget.
+// moveSep relocates a separator's blob if it extends into the tail of the file. The move is not
+// charged to the vacuum budget.
 func (m *merge) moveSep(s separator) (separator, error) {
 	if m.mover == nil || !s.blob.valid() {
 		return s, nil
@@ -160,8 +166,8 @@ func (m *merge) moveSep(s separator) (separator, error) {
 	return separator{key: s.key, blob: ref}, m.freeBlob(s.blob)
 }
 
-// unlink takes a subtree out of the tree. It is walked later, unless freeing it
-// needs no reading.
+// unlink removes a subtree from the tree. A leaf without blobs is freed immediately. Any other
+// subtree must be read to find its pages, so it is queued to be freed later.
 func (m *merge) unlink(ptr pointer, level int) {
 	if level == 0 && !ptr.overflow {
 		m.w.free(ptr.page, 1)
@@ -170,8 +176,8 @@ func (m *merge) unlink(ptr pointer, level int) {
 	m.freeList.toFree = append(m.freeList.toFree, subtree{ref: ptr.ref, level: level, overflow: ptr.overflow})
 }
 
-// freeNext frees the root of the last unlinked subtree and puts what hangs below it
-// on the list. It returns how many pages that were.
+// freeNext frees the root page and blobs of the most recently unlinked subtree, and unlinks its
+// children. It returns the number of extents freed.
 func (m *merge) freeNext() (int, error) {
 	l := m.freeList
 	t := l.toFree[len(l.toFree)-1]

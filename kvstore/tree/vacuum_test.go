@@ -25,7 +25,7 @@ func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
 				continue
 			}
 			tr := busyTree(t, in, rand.New(rand.NewPCG(seed, 1)), c.vacuum, c.longest)
-			for rounds := 0; tr.Stats().Upkeep; rounds++ {
+			for rounds := 0; tr.Stats().NeedsMaintenance; rounds++ {
 				require.Less(t, rounds, 50, "it ends")
 				require.NoError(t, finish(tr, tr.BeginMaintenance()))
 			}
@@ -36,7 +36,7 @@ func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
 	}
 }
 
-// busyTree returns a tree with some checkpoints behind it, and some upkeep between them.
+// busyTree returns a tree after some checkpoints, with maintenance between them.
 func busyTree(t *testing.T, in inTree, rng *rand.Rand, vacuum, longest int) *Tree {
 	tr, err := Create(simdisk.NewMem(0), "store", metaAt(0), Options{Cache: NewCache(1 << 20), VacuumPages: vacuum})
 	require.NoError(t, err)
@@ -48,7 +48,7 @@ func busyTree(t *testing.T, in inTree, rng *rand.Rand, vacuum, longest int) *Tre
 			}
 		}
 		require.NoError(t, finish(tr, in.begin(tr, n+1, c)))
-		for k := rng.IntN(4); k > 0 && tr.Stats().Upkeep; k-- {
+		for k := rng.IntN(4); k > 0 && tr.Stats().NeedsMaintenance; k-- {
 			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}
 	}
@@ -84,7 +84,7 @@ func TestVacuum_OfASmallFileEnds(t *testing.T) {
 			c.edits = append(c.edits, Edit{Key: fmt.Sprintf("p%04d", v.key), Value: make([]byte, v.size)})
 		}
 		require.NoError(t, finish(tr, tr.Begin(metaAt(n+1), c)))
-		for rounds := 0; tr.Stats().Upkeep; rounds++ {
+		for rounds := 0; tr.Stats().NeedsMaintenance; rounds++ {
 			require.Less(t, rounds, 50, "it ends")
 			require.NoError(t, finish(tr, tr.BeginMaintenance()))
 		}

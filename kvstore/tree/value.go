@@ -1,19 +1,20 @@
 package tree
 
-// Value is a value that was found. A large one lies in the file until somebody reads it:
-// then its root must still be retained.
+// Value is a handle to the value of an entry. A large value is not loaded from the file until Read
+// is called, so the Root that it came from must be retained until then.
 type Value struct {
-	bytes  []byte // all of it, if f is nil
+	bytes  []byte // the complete value, if f is nil
 	f      *pageReader
 	blob   blobRef
-	skip   int // bytes of the key that the blob begins with
+	skip   int // number of key bytes that precede the value in the blob
 	length int
 }
 
-// ValueOf returns the value that b holds.
+// ValueOf returns an in-memory Value that refers to b.
 func ValueOf(b []byte) Value { return Value{bytes: b, length: len(b)} }
 
-// lazyValue returns an entry's value: a copy if it is in the page, else a reference to its blob.
+// lazyValue returns a copy of the entry's value if it is stored inline, and a reference to its blob
+// otherwise.
 func (f *pageReader) lazyValue(e *entry) Value {
 	if e.form == formInline {
 		return ValueOf(append(make([]byte, 0, len(e.value)), e.value...))
@@ -21,13 +22,14 @@ func (f *pageReader) lazyValue(e *entry) Value {
 	return Value{f: f, blob: e.blob, skip: max(e.keyLen-maxInlineKey, 0), length: e.valueLen}
 }
 
-// Len is the length in bytes; it reads nothing.
+// Len returns the length of the value in bytes, without reading the file.
 func (v *Value) Len() int { return v.length }
 
 // InFile reports whether the value must be read from the file.
 func (v *Value) InFile() bool { return v.f != nil }
 
-// Read returns the value; what lies in the file is a fresh copy. ErrDamaged if a page is.
+// Read returns the bytes of the value. A value that is stored in the file is read into a new
+// buffer. Read returns ErrDamaged if a page is corrupt.
 func (v *Value) Read() ([]byte, error) {
 	if v.f == nil {
 		return v.bytes, nil

@@ -7,29 +7,28 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// firstPage is the first page after the head of the file: two meta slots and the sync marker.
+// firstPage is the first page after the file header, which consists of two meta slots and the sync
+// marker.
 const firstPage = 3
 
-// gatherPages is how many neighbouring pages are written at once at most, unless
-// they are one run.
-const gatherPages = 64
+// maxWritePages is the maximum number of contiguous pages that are combined into one write.
+const maxWritePages = 64
 
-// writer writes the pages of one checkpoint. Its allocations and frees take effect only if the
-// checkpoint finishes.
+// writer writes the pages of one checkpoint. Its allocations and deallocations take effect only if
+// the checkpoint finishes.
 type writer struct {
 	f         *pageReader
 	ckpt      uint64
 	allocator *allocator
-	allocated []extent // reused pages; those that extend the file are not listed
+	allocated []extent // reused pages only, not pages that extend the file
 	freed     []extent
 
-	buf      []byte // pages from first on, not written yet
+	buf      []byte // buffered pages, starting at page number first
 	first    uint32
-	written  int // pages, in all
+	written  int // total number of pages written
 	unsynced int // pages written since the last sync
 }
 
-// allocate returns a page to be written.
 func (w *writer) allocate() uint32 {
 	page, fresh := w.allocator.allocate()
 	if !fresh {
@@ -38,7 +37,7 @@ func (w *writer) allocate() uint32 {
 	return page
 }
 
-// allocateRun returns neighbouring pages to be written.
+// allocateRun allocates n contiguous pages and returns the first page number.
 func (w *writer) allocateRun(n int) uint32 {
 	e, fresh := w.allocator.allocateRun(uint32(n))
 	if !fresh {
@@ -47,16 +46,16 @@ func (w *writer) allocateRun(n int) uint32 {
 	return e.page
 }
 
-// free lets go of pages of an earlier checkpoint.
+// free records that n pages of an earlier checkpoint, starting at page, are no longer used.
 func (w *writer) free(page uint32, n int) {
 	w.freed = append(w.freed, extent{page, uint32(n)})
 }
 
-// buffer returns the zeroed bytes of n neighbouring pages, to be filled before the
-// next call.
+// buffer returns a zeroed buffer for n contiguous pages, starting at page. The caller must fill it
+// before the next call.
 func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	have := len(w.buf) / PageSize
-	if have > 0 && (page != w.first+uint32(have) || have+n > gatherPages) {
+	if have > 0 && (page != w.first+uint32(have) || have+n > maxWritePages) {
 		if err := w.flush(); err != nil {
 			return nil, err
 		}
@@ -67,7 +66,7 @@ func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	at := len(w.buf)
 	size := n * PageSize
 	if cap(w.buf) < at+size {
-		w.buf = append(make([]byte, 0, max(min(2*cap(w.buf), gatherPages*PageSize), at+size)), w.buf...)
+		w.buf = append(make([]byte, 0, max(min(2*cap(w.buf), maxWritePages*PageSize), at+size)), w.buf...)
 	}
 	w.buf = w.buf[:at+size]
 	clear(w.buf[at:])
@@ -76,7 +75,7 @@ func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	return w.buf[at:], nil
 }
 
-// flush writes what was gathered.
+// flush writes the buffered pages to the file.
 func (w *writer) flush() error {
 	if len(w.buf) == 0 {
 		return nil
@@ -86,21 +85,22 @@ func (w *writer) flush() error {
 	return writeError(err)
 }
 
-// sync makes the written pages durable. Some file systems report a full disk only here; the
-// file's content is unknown then, as after any failed sync.
+// sync flushes the buffered pages and syncs the file. Some file systems report a full disk only
+// during fsync. That error is fatal like any other fsync failure, because the contents of the file
+// are then unknown.
 func (w *writer) sync() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
 	w.unsynced = 0
 	if err := w.f.file.Sync(); err != nil {
-		return fmt.Errorf("tree: the store file can't be made durable: %w", syncError{err})
+		return fmt.Errorf("tree: cannot sync the store file: %w", syncError{err})
 	}
 	return nil
 }
 
-// syncError wraps an error that is fatal for the tree. It never matches disk.ErrFull, after
-// which callers would try again.
+// syncError wraps an error that is fatal for the tree. It never matches disk.ErrFull, because
+// callers retry after that error.
 type syncError struct{ err error }
 
 func (e syncError) Error() string { return e.err.Error() }
@@ -114,12 +114,12 @@ func writeError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, disk.ErrFull):
-		return fmt.Errorf("tree: the store file can't grow: %w", disk.ErrFull)
+		return fmt.Errorf("tree: cannot extend the store file: %w", disk.ErrFull)
 	default:
-		return fmt.Errorf("tree: the store file can't be written: %w", err)
+		return fmt.Errorf("tree: cannot write to the store file: %w", err)
 	}
 }
 
 func assertf(format string, args ...any) {
-	panic("tree: own state is broken: " + fmt.Sprintf(format, args...))
+	panic("tree: invariant violated: " + fmt.Sprintf(format, args...))
 }

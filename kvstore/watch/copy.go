@@ -5,18 +5,21 @@ import (
 	"strings"
 )
 
-// Copy holds what a prefix holds, kept up to date by the batches of a watch. The zero Copy is ready. It is
-// not safe for concurrent use.
+// Copy is a local replica of the keys under a watched prefix. It is kept up to date by applying the
+// batches of a watch. The zero Copy is ready to use. A Copy is not safe for concurrent use.
 type Copy struct {
-	// Entries is exactly what the prefix held at Place; nil until the first content is complete. While
-	// content arrives anew, both stay as they were.
+	// Entries holds the exact contents of the prefix as of the resume token Place. It is nil until
+	// the initial contents have been received completely. While the contents are being sent again,
+	// Entries and Place keep their previous values.
 	Entries map[string][]byte
-	Place   ResumeToken
+	// Place is the resume token that corresponds to Entries. A watch that starts from it continues
+	// with the next change.
+	Place ResumeToken
 
-	arriving map[string][]byte // content that is not complete yet
+	arriving map[string][]byte // contents that have not been received completely yet
 }
 
-// Apply takes in the next batch, and reports whether Entries has been changed or replaced.
+// Apply applies the next batch of the watch, and reports whether Entries was modified or replaced.
 func (c *Copy) Apply(b Batch) (changed bool) {
 	if b.Reset || c.Entries == nil && c.arriving == nil {
 		c.arriving = map[string][]byte{}

@@ -1,14 +1,14 @@
-// Package watch is what a node and a client that follows a prefix have in common: places, changes, the
-// bytes that carry them, and the client's rules. It needs the standard library only. The node's side is
-// package changefeed.
+// Package watch defines the parts of a prefix watch that nodes and clients share: resume tokens,
+// changes, their wire encoding, and the client-side logic. It depends only on the standard library.
+// The server side is in package changefeed.
 //
 //	node: changefeed.Watcher --messages of parts--> Receiver --Batch--> the application, or its Copy
 //
 // # Reading order
 //
-//	place.go      how far a client has been told
-//	change.go     a set, a delete or a delete-prefix, and its encoding
-//	part.go       what a message is made of
-//	receiver.go   from parts to batches, across nodes
-//	copy.go       a map that follows the batches
+//	token.go      resume tokens
+//	change.go     sets, deletes and prefix deletions, and their encoding
+//	part.go       the framing of messages
+//	receiver.go   assembling parts into batches, across reconnects
+//	copy.go       a local map that is kept up to date by batches
 package watch

@@ -2,14 +2,17 @@ package watch
 
 import "encoding/binary"
 
-// Part is a Batch on its way, or a stretch of one. A message is any number of parts, each
+// Part is the wire form of a Batch, or of a fragment of a large Batch. A message consists of any
+// number of parts, each encoded as
 //
 //	flags u8, instance u64, length u32, the cluster's 16 bytes if Reset is set, changes
 type Part struct {
-	Place          ResumeToken
-	Reset, Content bool   // as in Batch
-	More           bool   // the batch goes on in the next part, unless that has Reset set
-	Changes        []byte // encoded; with More it may end within a change
+	Token          ResumeToken
+	Reset, Content bool // same meaning as in Batch
+	// More indicates that the batch continues in the next part, unless that part has Reset set.
+	More bool
+	// Changes holds the encoded changes. If More is set, it may end in the middle of a change.
+	Changes []byte
 }
 
 const (
@@ -29,29 +32,33 @@ func flagIf(set bool, flag byte) byte {
 	return 0
 }
 
-// AppendPart appends a part to a message.
+// AppendPart appends the encoding of p to the message b.
 func AppendPart(b []byte, p Part) []byte {
-	b = append(b, flagIf(p.Reset, flagReset)|flagIf(p.Content, flagContent)|flagIf(p.Place.Partial, flagPartial)|flagIf(p.More, flagMore))
-	b = binary.LittleEndian.AppendUint64(b, p.Place.Instance)
+	b = append(b, flagIf(p.Reset, flagReset)|flagIf(p.Content, flagContent)|flagIf(p.Token.Partial, flagPartial)|flagIf(p.More, flagMore))
+	b = binary.LittleEndian.AppendUint64(b, p.Token.Instance)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(p.Changes)))
 	if p.Reset {
-		b = append(b, p.Place.Cluster[:]...)
+		b = append(b, p.Token.Cluster[:]...)
 	}
 	return append(b, p.Changes...)
 }
 
-// cutPart reads the first part of a message. cluster is that of the parts before it.
+// cutPart decodes the first part of the message b and returns the remaining bytes. Only a part with
+// Reset set carries the cluster's ID, so other parts inherit it from the cluster argument.
 func cutPart(b []byte, cluster [16]byte) (p Part, rest []byte, err error) {
 	if len(b) < partHeadBytes || b[0] >= flagsEnd {
 		return p, nil, ErrMalformed
 	}
-	flags, instance, size, rest := b[0], binary.LittleEndian.Uint64(b[1:]), binary.LittleEndian.Uint32(b[9:]), b[partHeadBytes:]
-	p = Part{Place: ResumeToken{cluster, instance, flags&flagPartial != 0}, Reset: flags&flagReset != 0, Content: flags&flagContent != 0, More: flags&flagMore != 0}
+	flags := b[0]
+	instance := binary.LittleEndian.Uint64(b[1:])
+	size := binary.LittleEndian.Uint32(b[9:])
+	rest = b[partHeadBytes:]
+	p = Part{Token: ResumeToken{cluster, instance, flags&flagPartial != 0}, Reset: flags&flagReset != 0, Content: flags&flagContent != 0, More: flags&flagMore != 0}
 	if p.Reset {
 		if len(rest) < len(cluster) {
 			return p, nil, ErrMalformed
 		}
-		rest = rest[copy(p.Place.Cluster[:], rest):]
+		rest = rest[copy(p.Token.Cluster[:], rest):]
 	}
 	if uint64(size) > uint64(len(rest)) {
 		return p, nil, ErrMalformed

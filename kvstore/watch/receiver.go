@@ -1,49 +1,56 @@
 package watch
 
-// Batch is what a watch delivers at a time: the changes of one instance, a piece of the content, or just
-// a place. Applied in their order, the batches give exactly what the prefix held at Place; while
-// Place.Partial is set, up to the last key that content has brought.
+// Batch is the unit of delivery of a watch. It contains the changes of one log instance, a page of
+// the prefix's contents, or only a new resume token.
+//
+// Applying all batches in order yields the exact contents of the prefix as of the resume token
+// Place. While Place.Partial is set, this holds only up to the last key of the contents received so
+// far.
 type Batch struct {
-	Place ResumeToken // from which a watch goes on behind this batch
-	// Reset says that the content begins anew: forget everything, then apply this batch. The first batch
-	// of a watch has it, unless the watch could go on from its place.
+	// Place is the resume token from which a new watch continues after this batch.
+	Place ResumeToken
+	// Reset indicates that the contents of the prefix are being sent from the start. The receiver
+	// must discard its state before applying this batch. Reset is set on the first batch of a
+	// watch, unless the watch was able to resume from its token.
 	Reset bool
-	// Content says that Changes are entries that the prefix holds, in the order of their keys, and not
-	// what the instance did.
+	// Content indicates that Changes lists existing entries under the prefix, in key order, rather
+	// than the changes made by an instance.
 	Content bool
 	Changes []Change // in the order in which they took effect
 }
 
-// maxBatchBytes bounds what a client gathers for one batch. No node keeps an instance of that size.
+// maxBatchBytes limits the memory that a client uses to reassemble one batch. No node retains the
+// changes of an instance that large.
 const maxBatchBytes = 256 << 20
 
-// Receiver is the client's side of one watch, on whichever nodes it runs. It makes batches of messages,
-// and knows from where to go on.
+// Receiver holds the client-side state of one watch, across reconnects to different nodes. It
+// assembles messages into batches and tracks the resume token. It is not safe for concurrent use.
 type Receiver struct {
-	place    ResumeToken
-	gathered []byte // of a batch whose last part has not arrived
+	token    ResumeToken
+	gathered []byte // encoded changes of a batch whose last part has not arrived yet
 }
 
-// NewReceiver returns a Receiver that has been told everything up to from.
-func NewReceiver(from ResumeToken) *Receiver { return &Receiver{place: from} }
+// NewReceiver returns a Receiver for a watch that starts at the resume token from.
+func NewReceiver(from ResumeToken) *Receiver { return &Receiver{token: from} }
 
-// Resume returns the place to ask the next node for. That node tells an unfinished batch from its
-// beginning, so what has arrived of it is thrown away.
+// Resume returns the resume token to send when reconnecting. It discards any partially received
+// batch, because the next node sends that batch again from the start.
 func (r *Receiver) Resume() ResumeToken {
 	r.gathered = nil
-	return r.place
+	return r.token
 }
 
-// Distrust makes the next node send the content anew. It is for when a node says that its state is in
-// doubt: what it has told may be wrong.
-func (r *Receiver) Distrust() { r.place.Partial = true }
+// Invalidate marks the resume token as partial, so that the next node sends the full contents
+// again. It is called when a node reports that its state may have diverged, because the changes
+// received from that node may be wrong.
+func (r *Receiver) Invalidate() { r.token.Partial = true }
 
-// Receive returns the batches that a message completes. After ErrMalformed the batches before the flaw
-// count, and the connection is of no more use.
+// Receive decodes a message and returns the batches that it completes. If it returns ErrMalformed,
+// the returned batches are still valid, but the connection must be closed.
 func (r *Receiver) Receive(message []byte) (batches []Batch, err error) {
 	for len(message) > 0 {
 		var p Part
-		if p, message, err = cutPart(message, r.place.Cluster); err != nil {
+		if p, message, err = cutPart(message, r.token.Cluster); err != nil {
 			return batches, err
 		}
 		encoded, err := r.gather(p)
@@ -57,14 +64,15 @@ func (r *Receiver) Receive(message []byte) (batches []Batch, err error) {
 		if err != nil {
 			return batches, err
 		}
-		r.place = p.Place
+		r.token = p.Token
 		r.gathered = nil
-		batches = append(batches, Batch{Place: p.Place, Reset: p.Reset, Content: p.Content, Changes: changes})
+		batches = append(batches, Batch{Place: p.Token, Reset: p.Reset, Content: p.Content, Changes: changes})
 	}
 	return batches, nil
 }
 
-// gather returns the changes of a part, behind those of the earlier parts of its batch.
+// gather returns the encoded changes of p, appended to those of the earlier parts of the same
+// batch.
 func (r *Receiver) gather(p Part) ([]byte, error) {
 	if p.Reset {
 		r.gathered = nil

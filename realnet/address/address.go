@@ -1,11 +1,12 @@
-// Package address defines how the replicated log says where a node is: one line of text,
-// which package core carries without reading it.
+// Package address defines the format of node addresses in the replicated log. An address is a
+// single line of text, which package core treats as opaque:
 //
 //	10.0.0.1,10.1.0.1 client=4000 messaging=4010 admin=4020 admin_ip=10.0.0.1
 //
-// What is zero is left out. A field of an unknown name is skipped, so that a later build may add one.
+// Fields with zero values are omitted. Unknown fields are ignored, so that future versions can add
+// new ones.
 //
-// A host may be a name; Resolver finds its addresses.
+// A host may be an IP address or a host name. Resolver resolves host names.
 package address
 
 import (
@@ -16,19 +17,20 @@ import (
 	"strings"
 )
 
-// MaxBytes is the length of the longest text.
+// MaxBytes is the maximum length of a formatted address.
 const MaxBytes = 255
 
-// Address is where a node listens, in the terms of its section of the configuration file.
+// Address holds the hosts and ports on which a node listens. The fields correspond to the options
+// in the node's section of the configuration file.
 type Address struct {
-	IPs           []string // or host names
+	IPs           []string // IP addresses or host names
 	ClientPort    int
 	MessagingPort int
-	AdminPort     int    // 0: no admin listener
-	AdminIP       string // empty: 127.0.0.1
+	AdminPort     int    // 0 if the node has no admin port
+	AdminIP       string // defaults to 127.0.0.1
 }
 
-// String returns the text that Parse reads; "" if there is no IP.
+// String formats the address in the form accepted by Parse. It returns "" if IPs is empty.
 func (a Address) String() string {
 	if len(a.IPs) == 0 {
 		return ""
@@ -47,13 +49,14 @@ func field(name string, port int) string {
 	return fmt.Sprintf(" %s=%d", name, port)
 }
 
-// Parse reads what String wrote. The empty text is the zero Address, which it also returns with an error.
+// Parse parses an address produced by String. It returns the zero Address if text is empty or if
+// there is an error.
 func Parse(text string) (Address, error) {
 	if text == "" {
 		return Address{}, nil
 	}
 	if len(text) > MaxBytes {
-		return Address{}, fmt.Errorf("an address of %d bytes: at most %d are allowed, so list fewer or shorter names in ip", len(text), MaxBytes)
+		return Address{}, fmt.Errorf("address is %d bytes long, but at most %d are allowed: list fewer or shorter names in the ip option", len(text), MaxBytes)
 	}
 	var a Address
 	if err := a.read(strings.Split(text, " ")); err != nil {
@@ -86,7 +89,8 @@ func (a *Address) set(field string) (err error) {
 	case "admin":
 		a.AdminPort, err = port(value)
 	case "admin_ip":
-		a.AdminIP, err = value, checkHost(value)
+		a.AdminIP = value
+		err = checkHost(value)
 	}
 	return err
 }
@@ -94,12 +98,13 @@ func (a *Address) set(field string) (err error) {
 func port(text string) (int, error) {
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no port", text)
+		return 0, fmt.Errorf("%q is not a valid port", text)
 	}
 	return int(n), nil
 }
 
-// checkHost keeps out what would be more than a host in a log line or a configuration file.
+// checkHost rejects empty hosts and characters that could inject text into a log line or a
+// configuration file.
 func checkHost(host string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_%"
 	if host == "" || strings.Trim(host, allowed) != "" {
@@ -108,10 +113,11 @@ func checkHost(host string) error {
 	return nil
 }
 
-// Client lists the client port on every IP, as host:port.
+// Client returns the host:port address of the client port for each host, or nil if the port is 0.
 func (a Address) Client() []string { return a.withPort(a.ClientPort) }
 
-// Messaging lists the messaging port on every IP, as host:port.
+// Messaging returns the host:port address of the messaging port for each host, or nil if the port
+// is 0.
 func (a Address) Messaging() []string { return a.withPort(a.MessagingPort) }
 
 func (a Address) withPort(port int) (all []string) {
@@ -124,10 +130,11 @@ func (a Address) withPort(port int) (all []string) {
 	return all
 }
 
-// Wildcard reports whether ip is 0.0.0.0 or ::, which other machines can't dial.
+// Wildcard reports whether ip is 0.0.0.0 or ::, which other machines cannot dial.
 func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
 
-// SeenFrom replaces the IPs by the host of remote if one of them is a wildcard.
+// SeenFrom returns a copy of a in which IPs is replaced by the host of remote if IPs contains a
+// wildcard address.
 func (a Address) SeenFrom(remote net.Addr) Address {
 	if host, _, err := net.SplitHostPort(remote.String()); err == nil && slices.ContainsFunc(a.IPs, Wildcard) {
 		a.IPs = []string{host}

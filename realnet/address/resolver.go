@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// refreshWait is how long a caller waits for a new answer while there is an earlier one.
+// refreshWait is how long Lookup waits for a fresh DNS result before it returns a cached one.
 const refreshWait = 250 * time.Millisecond
 
-// Resolver looks a host name up at each use. A lookup outlasts the caller that began it, and the last
-// answer stands in for one that is late or fails: otherwise a slow or dead DNS server would keep apart
-// machines whose addresses haven't changed. It is safe for concurrent use.
+// Resolver resolves host names on every use and falls back to the previous result if a lookup is
+// slow or fails. This prevents a DNS outage from disconnecting machines whose addresses have not
+// changed. A lookup continues in the background after its caller stops waiting. A Resolver is safe
+// for concurrent use.
 type Resolver struct {
 	ctx    context.Context
 	lookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -24,22 +25,24 @@ type Resolver struct {
 	names map[string]*name
 }
 
-// name is what is known of a host name.
+// name is the cache entry for one host name.
 type name struct {
-	addresses []netip.Addr  // the last answer
-	err       error         // of the last lookup
-	done      chan struct{} // closed when the lookup under way ends; nil: there is none
+	addresses []netip.Addr  // most recent result
+	err       error         // error from the most recent lookup
+	done      chan struct{} // closed when the running lookup finishes, nil if none is running
 }
 
-// maxNames bounds the names that are remembered, for strangers may announce any.
+// maxNames limits the number of cached names, because unauthenticated clients can announce
+// arbitrary names.
 const maxNames = 1024
 
-// NewResolver returns a Resolver whose lookups end with ctx.
+// NewResolver returns a Resolver whose lookups are cancelled when ctx is done.
 func NewResolver(ctx context.Context) *Resolver {
 	return &Resolver{ctx: ctx, lookUp: net.DefaultResolver.LookupNetIP, names: map[string]*name{}}
 }
 
-// Lookup returns the addresses of a host: at least one, or an error.
+// Lookup returns the IP addresses of host. It returns at least one address unless there is an
+// error.
 func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	n, done, known := r.begin(host)
 	var late <-chan time.Time
@@ -50,7 +53,7 @@ func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error
 	case <-done:
 	case <-late:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("lookup %s: no answer from the DNS server yet: %w", host, ctx.Err())
+		return nil, fmt.Errorf("lookup %s: no response from the DNS server yet: %w", host, ctx.Err())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,7 +63,8 @@ func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error
 	return n.addresses, nil
 }
 
-// begin starts a lookup unless one is under way.
+// begin starts a lookup of host unless one is already running. known reports whether a cached
+// result exists.
 func (r *Resolver) begin(host string) (n *name, done <-chan struct{}, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,7 +83,8 @@ func (r *Resolver) begin(host string) (n *name, done <-chan struct{}, known bool
 	return n, n.done, len(n.addresses) > 0
 }
 
-// refresh asks the system's resolver. Only an answer replaces the last one; "no such host" is one.
+// refresh queries the system resolver and updates n. The cached addresses are replaced if the
+// lookup succeeds or the host does not exist, and are kept after any other error.
 func (r *Resolver) refresh(host string, n *name) {
 	addresses, err := r.lookUp(r.ctx, "ip", host)
 	for i, a := range addresses {
@@ -95,7 +100,7 @@ func (r *Resolver) refresh(host string, n *name) {
 	n.done = nil
 }
 
-// Dial returns d.DialContext with this Resolver's answers.
+// Dial returns a function that is like d.DialContext but resolves host names using r.
 func (r *Resolver) Dial(d net.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, port, err := net.SplitHostPort(address)
@@ -110,7 +115,8 @@ func (r *Resolver) Dial(d net.Dialer) func(ctx context.Context, network, address
 	}
 }
 
-// dialInTurn gives each address but the last half of the time that is left.
+// dialInTurn dials the addresses in order until one succeeds. If ctx has a deadline, each attempt
+// except the last may use half of the remaining time.
 func dialInTurn(ctx context.Context, d net.Dialer, network string, addresses []netip.Addr, port string) (net.Conn, error) {
 	first := d
 	if end, ok := ctx.Deadline(); ok && len(addresses) > 1 {
@@ -123,7 +129,7 @@ func dialInTurn(ctx context.Context, d net.Dialer, network string, addresses []n
 	return dialInTurn(ctx, d, network, addresses[1:], port)
 }
 
-// IsName reports whether a host is a name, not an IP address.
+// IsName reports whether host is a host name rather than an IP address.
 func IsName(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err != nil && host != ""

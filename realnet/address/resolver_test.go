@@ -37,7 +37,7 @@ func TestResolver_ALateAnswerServesTheNextCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewResolver(t.Context())
 		answering(r, 5*time.Second, nil, "10.0.0.1")
-		require.Contains(t, firstAnswer(r), "lookup db: no answer from the DNS server yet")
+		require.Contains(t, firstAnswer(r), "lookup db: no response from the DNS server yet")
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		answering(r, 5*time.Second, nil, "10.0.0.2")

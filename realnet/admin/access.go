@@ -16,30 +16,33 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// Rules say for what a caller needs an identity: a certificate or a token. Once the cluster has users,
-// orders need the role admin on all keys in any case, and the pages of an encrypted port an identity.
+// Rules specifies which requests require the caller to authenticate with a certificate or a token.
+// Once the cluster has users, two further rules always apply: admin requests require the admin role
+// on all keys, and the pages of an encrypted port require authentication.
 type Rules struct {
-	Encrypted          bool // the port speaks TLS only
+	Encrypted          bool // true if the port accepts only TLS
 	PagesNeedIdentity  bool
-	OrdersNeedIdentity bool
-	KeysNeedIdentity   bool // the client port requires a certificate
+	AdminNeedsIdentity bool
+	// KeysNeedIdentity is set if the client port requires a certificate, so that the admin port
+	// cannot be used to read keys without authentication.
+	KeysNeedIdentity bool
 }
 
-// TLSRefusal is what an admin port that speaks TLS answers to clear text.
+// TLSRefusal returns the raw HTTP response that a TLS-only admin port sends to a plaintext request.
 func TLSRefusal() []byte {
 	const text = "this port speaks TLS only: use https://\n"
 	return fmt.Appendf(nil, "HTTP/1.1 %d %s\r\nUpgrade: TLS/1.2\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
 		http.StatusUpgradeRequired, http.StatusText(http.StatusUpgradeRequired), len(text), text)
 }
 
-// Why a caller has no identity. No error quotes a token.
+// Authentication errors. Their messages never include the token.
 var (
-	errNoIdentity   = errors.New("this needs an identity: a certificate of the cluster's CA, or a token. Next: arakoon tls issue NAME, or arakoon user token NAME")
-	errUnknownToken = errors.New("the token is no user's. Next: arakoon user token NAME")
+	errNoIdentity   = errors.New("authentication required: use a certificate signed by the cluster's CA, or a token. Next: arakoon tls issue NAME, or arakoon user token NAME")
+	errUnknownToken = errors.New("the token does not belong to any user. Next: arakoon user token NAME")
 )
 
-// identify returns the caller's name: the token's user if it has sent one, else the name of its
-// certificate. After an error the name is command.Anonymous.
+// identify returns the caller's user name. A token takes precedence over the client certificate. If
+// authentication fails, identify returns command.Anonymous and an error.
 func (s *Server) identify(r *http.Request) (string, error) {
 	if token, sent := tokenOf(r); sent {
 		if user, ok := s.backend.Policy().UserOfToken(sha256.Sum256([]byte(token))); ok {
@@ -57,7 +60,8 @@ func (s *Server) identify(r *http.Request) (string, error) {
 	}
 }
 
-// tokenOf finds a token as a bearer token, or as the password that a browser has asked for.
+// tokenOf extracts the token from a request. The token is either a bearer token or, for browsers,
+// the password of HTTP basic authentication.
 func tokenOf(r *http.Request) (token string, sent bool) {
 	if _, password, ok := r.BasicAuth(); ok {
 		return password, true
@@ -66,8 +70,8 @@ func tokenOf(r *http.Request) (token string, sent bool) {
 	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
 }
 
-// mayLook says why the caller may not see the pages; nil if it may.
-func (s *Server) mayLook(r *http.Request) error {
+// authorizePages returns an error if the caller is not allowed to view the status pages.
+func (s *Server) authorizePages(r *http.Request) error {
 	rules := &s.cfg.Rules
 	if !rules.PagesNeedIdentity && (!rules.Encrypted || !s.backend.PolicyPending() && s.backend.Policy().Open()) {
 		return nil
@@ -76,10 +80,10 @@ func (s *Server) mayLook(r *http.Request) error {
 	return err
 }
 
-// page serves a page to those that may look.
+// page wraps a handler so that it serves only callers that may view the status pages.
 func (s *Server) page(do http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.mayLook(r); err != nil {
+		if err := s.authorizePages(r); err != nil {
 			deny(w, err)
 			return
 		}
@@ -87,9 +91,9 @@ func (s *Server) page(do http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// mayRead returns the name in which the caller reads keys, or why it could not at the client port. Its
-// roles are checked with each query.
-func (s *Server) mayRead(r *http.Request) (user string, err error) {
+// authorizeRead returns the user as whom the caller reads keys. It returns an error if the client
+// port would also reject the caller. The user's roles are checked separately for each query.
+func (s *Server) authorizeRead(r *http.Request) (user string, err error) {
 	if err := s.checkSite(r); err != nil {
 		return command.Anonymous, err
 	}
@@ -103,43 +107,48 @@ func (s *Server) mayRead(r *http.Request) (user string, err error) {
 	return user, err
 }
 
-// maySeeDigests reports whether the caller is a node, or may read all keys. Digests have no secret key: from
-// the difference between two, anybody could check guesses at a value that was written between them.
+// maySeeDigests reports whether the caller is a node or may read all keys. Digests are restricted
+// because they are not keyed hashes: an attacker could use the difference between two digests to
+// test guesses of a value that was written between them.
 func (s *Server) maySeeDigests(r *http.Request) bool {
 	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
 		return true
 	}
-	user, err := s.mayRead(r)
+	user, err := s.authorizeRead(r)
 	return err == nil && !s.backend.PolicyPending() && s.backend.Policy().Require(user, command.Grant{Role: command.RoleRead}) == nil
 }
 
-// mayOrder returns the caller's name, and why it may give no orders; nil if it may.
-func (s *Server) mayOrder(r *http.Request) (user string, err error) {
+// authorizeAdmin returns the caller's user name, and an error if the caller is not allowed to make
+// admin requests.
+func (s *Server) authorizeAdmin(r *http.Request) (user string, err error) {
 	policy := s.backend.Policy()
-	if user, err = s.identify(r); err != nil && (s.cfg.Rules.OrdersNeedIdentity || !policy.Open()) {
+	user, err = s.identify(r)
+	if err != nil && (s.cfg.Rules.AdminNeedsIdentity || !policy.Open()) {
 		return user, err
 	}
 	return user, policy.Require(user, command.Grant{Role: command.RoleAdmin})
 }
 
-// orderHandler serves an order, and completes and records its line of the audit.
-type orderHandler func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry)
+// An adminHandler serves an authorized admin request. It is responsible for completing the audit
+// entry o and recording it.
+type adminHandler func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry)
 
-// privileged lets a request pass if its caller may give orders, and no web page has forged it. A denial
-// is a line of the audit.
-func (s *Server) privileged(verb string, do orderHandler) http.HandlerFunc {
+// privileged wraps an admin handler with authorization and protection against cross-site request
+// forgery. Denied requests are recorded in the audit log.
+func (s *Server) privileged(action string, do adminHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if s.backend.PolicyPending() {
 			http.Error(w, native.MsgReplaying, http.StatusServiceUnavailable)
 			return
 		}
-		user, err := s.mayOrder(r)
+		user, err := s.authorizeAdmin(r)
 		if err == nil {
 			err = s.checkSite(r)
 		}
-		o := guard.AuditEntry{Verb: verb, User: user, Remote: connectionOf(r).RemoteAddr()}
+		o := guard.AuditEntry{Action: action, User: user, Remote: connectionOf(r).RemoteAddr()}
 		if err != nil {
-			o.Outcome, o.Reason = guard.Denied, err.Error()
+			o.Outcome = guard.Denied
+			o.Reason = err.Error()
 			s.cfg.Audit.Record(o)
 			deny(w, err)
 			return
@@ -148,14 +157,17 @@ func (s *Server) privileged(verb string, do orderHandler) http.HandlerFunc {
 	}
 }
 
-// errForeignSite is in the error of a request that a web page may have made through an operator's browser.
-var errForeignSite = errors.New("the request may come from a foreign web page")
+// errCrossSite is wrapped by the error for a request that a third-party web page may have sent
+// through an operator's browser.
+var errCrossSite = errors.New("possible cross-site request")
 
-// checkSite refuses a request from another origin, and one for a host name that is not this node's: a
-// page whose own name has been pointed at this machine is of the same origin (DNS rebinding).
+// checkSite rejects cross-origin requests and requests for a host name that does not belong to this
+// node. The second check prevents DNS rebinding, in which an attacker points a host name at this
+// machine so that the attacker's page appears to have the same origin.
 func (s *Server) checkSite(r *http.Request) error {
-	if new(http.CrossOriginProtection).Check(&http.Request{Method: http.MethodPost, Host: r.Host, URL: r.URL, Header: r.Header}) != nil { // it passes every GET
-		return fmt.Errorf("%w: its Origin is not this port", errForeignSite)
+	// CrossOriginProtection allows all GET requests, so check the request as if it were a POST.
+	if new(http.CrossOriginProtection).Check(&http.Request{Method: http.MethodPost, Host: r.Host, URL: r.URL, Header: r.Header}) != nil {
+		return fmt.Errorf("%w: the Origin header does not match this port", errCrossSite)
 	}
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
@@ -164,17 +176,18 @@ func (s *Server) checkSite(r *http.Request) error {
 	n := s.cfg.Nodes.Find(s.cfg.Name)
 	own := slices.Concat([]string{"localhost", n.Name, n.AdminIP}, n.IPs)
 	if net.ParseIP(host) == nil && (host == "" || !slices.ContainsFunc(own, func(name string) bool { return strings.EqualFold(name, host) })) {
-		return fmt.Errorf("%w: its Host is neither an address nor a name that the configuration gives this node", errForeignSite)
+		return fmt.Errorf("%w: the Host header is neither an IP address nor a configured name of this node", errCrossSite)
 	}
 	return nil
 }
 
-// deny answers 403 to a caller that may not, and 401 to one that has shown no identity.
+// deny responds with status 403 if the caller lacks a role or the request is cross-site, and with
+// status 401 if the caller is not authenticated.
 func deny(w http.ResponseWriter, err error) {
 	w.Header().Set(ReasonHeader, ReasonDenied)
 	if e, lacksRole := errors.AsType[*command.Error](err); lacksRole {
 		http.Error(w, e.Message, http.StatusForbidden)
-	} else if errors.Is(err, errForeignSite) {
+	} else if errors.Is(err, errCrossSite) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 	} else {
 		askForToken(w)
@@ -182,7 +195,7 @@ func deny(w http.ResponseWriter, err error) {
 	}
 }
 
-// askForToken makes a browser that gets a 401 ask for a password.
+// askForToken sets the header that makes a browser prompt for a password on status 401.
 func askForToken(w http.ResponseWriter) {
-	w.Header().Set("WWW-Authenticate", `Basic realm="the password is a token"`)
+	w.Header().Set("WWW-Authenticate", `Basic realm="enter a token as the password"`)
 }

@@ -12,46 +12,59 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// Backend is the node as the admin port sees it. Any goroutine may call its methods.
+// Backend is the interface through which the admin port accesses the node. Its methods must be safe
+// for concurrent use.
 type Backend interface {
-	// Status returns the newest published status of the Replica.
+	// Status returns the status that the replica published most recently.
 	Status() replica.Status
-	// Vitals returns the newest figures of the host.
+	// Vitals returns the latest measurements of the node's event loop, store and background jobs.
 	Vitals() Vitals
-	// Policy returns the users and roles that the node has applied last.
+	// Policy returns the users and roles as of the last log entry that the node applied.
 	Policy() *auth.Policy
-	// PolicyPending reports whether those are too old to judge an order by.
+	// PolicyPending reports whether the node is still catching up after a start, in which case
+	// Policy may be too stale to authorize requests.
 	PolicyPending() bool
-	// Protection describes the node's TLS, and how far it is open.
+	// Protection describes the node's TLS and access control settings, including any gaps in them.
 	Protection() client.Protection
-	// Leased reports whether the node is master and holds a lease at this moment.
+	// Leased reports whether the node is master and currently holds a lease.
 	Leased() bool
-	// LocalView returns the newest view, which the caller releases, or nil. It may wait for the loop.
+	// LocalView returns the latest view of the local state machine and the instance that it
+	// reflects. The view is nil if none is available, and otherwise the caller must release it.
+	// LocalView may block on the event loop.
 	LocalView() (*kvstore.View, core.Instance)
 
 	Controller
 }
 
-// Controller carries out the orders of operators. Each order calls done once, with nil on success.
+// Controller executes admin requests. Each method that takes a done callback calls it exactly once,
+// with nil on success.
 type Controller interface {
-	// HandOver transfers mastership to the named node, or to the best one if to is empty.
+	// HandOver transfers leadership to the named node, or to the most suitable node if to is empty.
 	HandOver(to string, done func(error))
-	// Waive takes a datacentre out of the locality rule, or back in.
+	// Waive exempts a datacentre from the locality rule, or ends the exemption if waived is false.
 	Waive(datacentre string, waived bool, done func(error))
-	// ChangeMembers starts a change of members, or reports its progress as a *replica.Pending.
+	// ChangeMembers starts or continues a membership change. While the change is in progress, done
+	// receives a *replica.Pending error that describes its state.
 	ChangeMembers(o core.MemberRequest, done func(error))
-	// Await gives an order and waits until it ends, ctx ends or the node stops.
+	// Await calls give to submit a request, and blocks until the request completes, ctx is done or
+	// the node stops.
 	Await(ctx context.Context, give func(done func(error))) error
 }
 
-// Vitals is what the host knows of a node beyond the Replica's status. Readers must not change it.
+// Vitals holds measurements of a node that are not part of the replica's status. Callers must not
+// modify the data that it refers to.
 type Vitals struct {
-	SinceLastTurn time.Duration // of the loop
-	Behind        bool          // the node needs seconds to apply what it knows to be chosen
-	Store         *kvstore.Stats
-	Jobs          []JobPage // background work in progress
-	JobTimes      *[replica.JobKinds]metrics.Stopwatch
-	Hanging       []HangPage
-	DiskSize      uint64 // bytes of the log's or the store's disk, whichever has less space; 0: unknown
-	LostFile      string // a sentence about a file that was removed from under the node; "": none
+	SinceLastIteration time.Duration // time since the last event loop iteration
+	// Behind is true if the node needs seconds to apply the entries that are known to be chosen.
+	Behind   bool
+	Store    *kvstore.Stats
+	Jobs     []JobPage // background work in progress
+	JobTimes *[replica.JobKinds]metrics.Stopwatch
+	Hanging  []HangPage
+	// DiskSize is the size in bytes of the disk that holds the log or the store, whichever has less
+	// free space. It is 0 if unknown.
+	DiskSize uint64
+	// LostFile describes a data file that was removed while the node was running. It is empty if no
+	// file was lost.
+	LostFile string
 }

@@ -7,15 +7,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// card is what the status page shows of one node.
+// A card is the panel that describes one node on the status page.
 type card struct {
 	diagnosis.Report
-	Health   *client.Health // nil: it hasn't answered, or its build doesn't tell
-	Local    bool           // it is the node that serves the page
+	Health   *client.Health // nil if the node did not respond or is too old to report its health
+	Local    bool           // true for the node that serves the page
 	Severity diagnosis.Severity
 }
 
-// cardsOf gives each node the severity of the worst finding about it.
+// cardsOf returns a card for each node, marked with the highest severity among the findings that
+// concern the node.
 func cardsOf(c *diagnosis.Cluster, findings []diagnosis.Finding) (cards []card) {
 	for _, r := range c.Nodes {
 		k := card{Report: r, Health: r.Health(), Local: r.Name == c.Local.Source}
@@ -29,14 +30,14 @@ func cardsOf(c *diagnosis.Cluster, findings []diagnosis.Finding) (cards []card) 
 	return cards
 }
 
-// Role is the word in the card's corner.
+// Role returns the node's role, which is displayed in the corner of the card.
 func (k card) Role() string {
 	switch {
-	case k.Answer == nil:
-		return "no answer"
+	case k.Response == nil:
+		return "no response"
 	case k.Health != nil:
 		return k.Health.Role
-	case k.Answer.Serving:
+	case k.Response.Serving:
 		return "master"
 	case k.Voter:
 		return "follower"
@@ -44,7 +45,8 @@ func (k card) Role() string {
 	return "learner"
 }
 
-// DiskPercent is how much of the node's disk is in use. The size must be known.
+// DiskPercent returns the percentage of the node's disk that is in use. k.Health must be non-nil
+// and have a nonzero DiskSize.
 func (k card) DiskPercent() uint64 {
 	return 100 - min(100*k.Health.DiskFree/k.Health.DiskSize, 100)
 }

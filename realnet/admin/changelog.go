@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// LogChanges logs what an operator should know of the difference between two statuses. was is nil for
-// the first.
+// LogChanges logs the changes between the previous status (was) and the current status (is) that
+// matter to an operator. The previous status is nil on the first call.
 func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}
@@ -22,14 +22,15 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	logMembers(log, was, is)
 	switch {
 	case is.DiskLow && !was.DiskLow:
-		log.Warn("the disk is nearly full (df shows it, or df -i): updates that need room are refused", "node", is.Name, "free_mib", is.DiskFree>>20)
+		log.Warn("the disk is nearly full (check df and df -i): updates that need space are refused", "node", is.Name, "free_mib", is.DiskFree>>20)
 	case was.DiskLow && !is.DiskLow:
-		log.Warn("there is room on the disk again: updates are accepted", "node", is.Name, "free_mib", is.DiskFree>>20)
+		log.Warn("the disk has free space again: updates are accepted", "node", is.Name, "free_mib", is.DiskFree>>20)
 	}
 	switch {
 	case is.Serving && !was.Serving:
-		log.Info("this node is master and serves", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
-	case native.AwaitsReelection(is): // its clients notice nothing
+		log.Info("this node is master and serves requests", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
+	case native.AwaitsReelection(is):
+		// Log nothing, because clients do not notice that the master is being re-elected.
 	case (was.Serving || native.AwaitsReelection(was)) && !is.Serving:
 		log.Warn("this node no longer serves as master", "node", is.Name, "role", is.Role.String(), "commit", is.Commit)
 	case is.Master != was.Master && is.Master != is.Name:
@@ -37,7 +38,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	}
 }
 
-// logVotes logs what a change of votes means.
+// logVotes warns when a voter loses its vote, and when too few votes remain for a majority.
 func logVotes(log *slog.Logger, was, is *replica.Status) {
 	before := map[string]core.Vote{}
 	for _, w := range was.Votes {
@@ -49,11 +50,11 @@ func logVotes(log *slog.Logger, was, is *replica.Status) {
 		}
 	}
 	if v := countVotes(is, allConnected); v.Left < v.Needed && countVotes(was, allConnected).Left >= countVotes(was, allConnected).Needed {
-		log.Warn("the majority has no vote: there are no updates any more", "node", is.Name, "reason", v.String())
+		log.Warn("too few voters can vote to form a majority: updates have stopped", "node", is.Name, "reason", v.String())
 	}
 }
 
-// logMembers logs how the members differ from those before.
+// logMembers logs the membership changes between two statuses.
 func logMembers(log *slog.Logger, was, is *replica.Status) {
 	old, m := &was.Members, &is.Members
 	if len(old.Voters) == 0 || old.Instance == m.Instance && old.Epoch == m.Epoch {
@@ -67,13 +68,13 @@ func logMembers(log *slog.Logger, was, is *replica.Status) {
 		switch {
 		case m.Find(v.Name) != nil:
 		case v.Name == is.Name:
-			log.Warn("this node was removed from the cluster", "next", "switch it off once arakoon member has said that it is done")
+			log.Warn("this node was removed from the cluster", "next", "shut it down once arakoon member reports that the change is complete")
 		default:
 			log.Info("a member was removed", "member", v.Name)
 		}
 	}
 	if m.Joining != "" && m.Joining != old.Joining {
-		log.Info("a learner gets a vote when it has caught up", "member", m.Joining, "replaces", m.Replaces)
+		log.Info("a learner will become a voter once it has caught up", "member", m.Joining, "replaces", m.Replaces)
 	}
 }
 
@@ -86,12 +87,13 @@ func logMember(log *slog.Logger, was *core.Member, is core.Member) {
 	case is.ID == 0 && was.ID != 0:
 		log.Info("a voter has become a learner")
 	case was.ID != is.ID:
-		log.Info("a voter votes again", "member_id", is.ID, "disk", is.Incarnation.String(), "old_member_id", was.ID, "old_disk", was.Incarnation.String())
+		log.Info("a voter has regained its vote", "member_id", is.ID, "disk", is.Incarnation.String(), "old_member_id", was.ID, "old_disk", was.Incarnation.String())
 	}
 	if was != nil && was.Address != "" && was.Address != is.Address {
-		log.Info("a member has another address", "address", is.Address, "old_address", was.Address)
+		log.Info("a member's address has changed", "address", is.Address, "old_address", was.Address)
 	}
 }
 
-// allConnected ignores connections when votes are counted for the log: package peer logs their loss.
+// allConnected treats every peer as reachable. It is used when counting votes for log messages,
+// because package peer already logs lost connections.
 func allConnected(string) bool { return true }

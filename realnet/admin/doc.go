@@ -1,30 +1,33 @@
-// Package admin is what operators see of a node, and how they give it orders: the HTTP admin port,
-// the types of its answers, and the log lines about changes of status.
+// Package admin implements the HTTP admin port of a node, which serves status pages, health checks
+// and metrics, and accepts admin requests. It also defines the JSON response types and logs changes
+// of the node's status.
 //
 //	Backend: Status, Vitals --+
 //	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
-//	native.Server ----------+
+//	native.Server ------------+
 //	Controller <------------------ Server <-- POST /handover, /locality, /members
 //
-// Pages are built from what the node has published, so they work while its loop hangs. Only the full
-// /statusz and /keys may wait for the loop, to get a view of the state.
+// Pages are built from the state that the node last published, so they remain available if its
+// event loop hangs. Only the full /statusz and /keys may wait for the event loop, because they need
+// a view of the state machine.
 //
-// The page for people shows the whole cluster. Other nodes' admin ports may be open to their own machines
-// only, so it asks their client ports for the members, and each answer has that node's health. It has no
-// scripts: package diagnosis says what is wrong, package chart draws the last half hour, and package
-// keylist reads keys.
+// The HTML status page shows the whole cluster. The admin ports of other nodes may be bound to
+// loopback, so the page sends a membership query to their client ports instead. Each response
+// includes the health of the responding node. The page is rendered without scripts: package
+// diagnosis identifies problems, package chart plots the last half hour, and package keylist reads
+// keys for the key browser.
 //
 // # Reading order
 //
-//	backend, server, listener   the node, the routes, the connections
-//	access                      which callers may see pages, read keys and give orders
-//	orders                      the POST requests
-//	watch                       a prefix followed as JSON lines
-//	statuspage, status          the JSON types; how they are filled
-//	members, votes              the members, and how many more failures the cluster tolerates
-//	health, metrics             /livez and /readyz; /metrics
-//	etcd                        what both /statusz and /metrics say of etcd's clients
-//	report, survey              what this node tells others of its health; asking them for theirs
-//	index, cards, keys, html    the pages for people, and their templates (folder pages)
-//	changelog                   log lines about masters, votes and members
+//	backend, server, listener   the interface to the node, routes, and connections
+//	access                      authorization for pages, keys and admin requests
+//	requests                    admin requests (POST)
+//	watch                       streaming the changes under a prefix as JSON lines
+//	statuspage, status          the JSON types of /statusz, and the code that fills them
+//	members, votes              the membership, and how many more failures the cluster tolerates
+//	health, metrics             /livez, /readyz and /metrics
+//	etcd                        the etcd sections of /statusz and /metrics
+//	report, survey              reporting this node's health, and querying that of other nodes
+//	index, cards, keys, html    the HTML pages, whose templates are in the directory pages
+//	changelog                   logging changes of master, votes and membership
 package admin

@@ -7,18 +7,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// EtcdPage is the part of a StatusPage about etcd's clients: their key space as this node has it, and its port for them.
+// EtcdPage is the section of a StatusPage that describes this node's copy of the etcd key space and
+// its etcd port.
 type EtcdPage struct {
-	Revision     int64          `json:"revision"` // 0: the feature revisions is off
+	Revision     int64          `json:"revision"` // 0 if the "revisions" feature is disabled
 	Compacted    int64          `json:"compacted_revision"`
 	Keys         int64          `json:"keys"`
 	Leases       int64          `json:"leases"`
 	HistoryBytes int64          `json:"history_bytes"`
 	Restoring    bool           `json:"restoring"`
-	Port         *backend.Stats `json:"port,omitempty"` // nil: the node has no etcd_port
+	Port         *backend.Stats `json:"port,omitempty"` // nil if the node has no etcd_port
 }
 
-// etcdPage returns nil if the node has neither the key space nor the port.
+// etcdPage builds the etcd section of the status. It returns nil if the etcd key space is disabled
+// and the node has no etcd port.
 func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
 	n := &store.MVCC
 	p := &EtcdPage{Revision: n.Revision, Compacted: n.Compacted, Keys: n.Keys, Leases: n.Leases, HistoryBytes: n.HistoryBytes, Restoring: n.Restoring}
@@ -30,14 +32,14 @@ func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
 	return p
 }
 
-// String sums the page up for an operator.
+// String returns a one-line summary for operators.
 func (p *EtcdPage) String() string {
 	keys := fmt.Sprintf("etcd: revision %d, %d keys, %d leases", p.Revision, p.Keys, p.Leases)
 	switch {
 	case p.Revision == 0:
-		return "etcd's clients are refused. Next: arakoon feature enable revisions"
+		return "etcd clients are refused. Next: arakoon feature enable revisions"
 	case p.Restoring:
-		return "etcd's clients are refused until arakoon load has finished; run it again if it has ended"
+		return "etcd clients are refused until arakoon load has finished (run it again if it was interrupted)"
 	case p.Port == nil:
 		return keys + ", no etcd_port"
 	default:
@@ -45,25 +47,26 @@ func (p *EtcdPage) String() string {
 	}
 }
 
-// The metrics of a node that has the key space of etcd's clients, and of one that has their port.
+// Metrics of the etcd key space (first group) and the etcd port (second group). Each group is
+// exported only if the node has the corresponding feature.
 var (
-	mRevision     = gauge("etcd_revision", "Newest revision that this node has applied.")
-	mCompacted    = gauge("etcd_compacted_revision", "Oldest revision that can be read; 0 before the first compaction.")
-	mEtcdKeys     = gauge("etcd_keys", "Keys of etcd's clients.")
-	mEtcdLeases   = gauge("etcd_leases", "Leases of etcd's clients.")
-	mHistoryBytes = gauge("etcd_history_bytes", "Bytes of old versions and events in the store.")
-	mRestoring    = gauge("etcd_restoring", "1 while etcd's clients are refused because a restore has not finished.")
+	mRevision     = gauge("etcd_revision", "Latest revision that this node has applied.")
+	mCompacted    = gauge("etcd_compacted_revision", "Oldest revision that can be read, or 0 before the first compaction.")
+	mEtcdKeys     = gauge("etcd_keys", "Number of keys in the etcd key space.")
+	mEtcdLeases   = gauge("etcd_leases", "Number of etcd leases.")
+	mHistoryBytes = gauge("etcd_history_bytes", "Size of the old versions and events in the etcd key space.")
+	mRestoring    = gauge("etcd_restoring", "1 while etcd clients are refused because a restore has not finished.")
 
-	mEtcdCalls    = counter("etcd_calls", "Calls and streams on etcd_port that have ended, by gRPC's code; those passed on count where the client is.", "method", "code")
-	mEtcdUnderWay = gauge("etcd_calls_under_way", "Calls that are not answered yet, and open streams.", "method")
-	mEtcdDuration = histogram("etcd_call_duration_seconds", "From the beginning of a call to its answer; not for streams.", "method")
-	mEtcdOpen     = gauge("etcd_connections", "Open connections to etcd_port; they count among those of the client port.")
-	mEtcdWatchers = gauge("etcd_watchers", "Watchers on all streams of etcd_port.")
-	mEtcdBuffered = gauge("etcd_buffered_bytes", "Bytes of requests and of answers that are held, beyond 64 KiB for each connection.", "kind")
-	mEtcdEvicted  = counter("etcd_connections_evicted", "Connections that were ended because they held memory that others waited for.")
+	mEtcdCalls    = counter("etcd_calls", "Number of completed calls and streams on etcd_port, by gRPC status code. Forwarded calls are counted on the node that the client is connected to.", "method", "code")
+	mEtcdInFlight = gauge("etcd_calls_under_way", "Number of in-flight calls and open streams on etcd_port.", "method")
+	mEtcdDuration = histogram("etcd_call_duration_seconds", "Time from the start of a unary call to its response.", "method")
+	mEtcdOpen     = gauge("etcd_connections", "Number of open connections to etcd_port. They count towards the connection limit of the client port.")
+	mEtcdWatchers = gauge("etcd_watchers", "Number of watchers across all streams on etcd_port.")
+	mEtcdBuffered = gauge("etcd_buffered_bytes", "Size of buffered requests and responses, excluding the first 64 KiB of each connection.", "kind")
+	mEtcdEvicted  = counter("etcd_connections_evicted", "Number of connections closed because they held memory that other connections were waiting for.")
 )
 
-// etcd reports a page, which may be nil.
+// etcd emits the etcd metrics. It does nothing if p is nil.
 func (c scrape) etcd(p *EtcdPage) {
 	if p != nil && p.Revision > 0 {
 		c.value(mRevision, float64(p.Revision))
@@ -82,11 +85,11 @@ func (c scrape) etcdPort(st *backend.Stats) {
 	c.value(mEtcdOpen, float64(st.Connections))
 	c.value(mEtcdWatchers, float64(st.Watchers))
 	c.value(mEtcdBuffered, float64(st.RequestBytes), "requests")
-	c.value(mEtcdBuffered, float64(st.AnswerBytes), "answers")
+	c.value(mEtcdBuffered, float64(st.ResponseBytes), "answers")
 	c.value(mEtcdEvicted, float64(st.Evicted))
 	for _, m := range st.Methods {
-		c.value(mEtcdUnderWay, float64(m.UnderWay), m.Name)
-		for code, n := range m.Ended { // any order
+		c.value(mEtcdInFlight, float64(m.InFlight), m.Name)
+		for code, n := range m.Ended {
 			c.value(mEtcdCalls, float64(n), m.Name, code)
 		}
 		if m.Durations != nil {

@@ -12,20 +12,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// maxReadyLag is how many instances a node may lack and still call itself ready:
-// as many as are under way, and as many again as a busy cluster makes in a moment.
+// maxReadyLag is the number of instances by which a node may lag and still be ready. It allows for
+// the instances in flight, and for the instances that a busy cluster commits in a short time.
 const maxReadyLag core.Instance = 10_000
 
-// check is one condition of /readyz.
+// A check is one of the conditions that /readyz evaluates.
 type check struct {
 	name  string
-	local bool // counts for ?level=local too
-	// failing says why the node isn't ready, "" if it is.
+	local bool // true if the check also applies to ?level=local
+	// failing returns the reason why the check fails, or "" if it passes.
 	failing func(s *Server, st *replica.Status) string
 }
 
-// checks are the conditions of /readyz. They rest on what the loop publishes: asking
-// costs it nothing.
+// checks lists the conditions of /readyz. They read only state that the event loop has already
+// published, so probes add no load to the loop.
 var checks = []check{
 	{"local_store", true, storeFailing},
 	{"digest", true, digestFailing},
@@ -37,11 +37,11 @@ var checks = []check{
 	{"disk", false, diskFailing},
 }
 
-// storeFailing fails while the node has no complete state: it is blank, rebuilding, or its store is
-// damaged.
+// storeFailing fails while the node lacks a complete state, because it has not joined a cluster, is
+// being rebuilt from a snapshot, or has a corrupt store.
 func storeFailing(s *Server, st *replica.Status) string {
 	if st.Role == core.RoleBlank {
-		return "the cluster has not been founded, or this node has not heard of it: " + st.Waiting
+		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + st.Waiting
 	}
 	if st.Rebuilding {
 		return "the state is being rebuilt from a snapshot"
@@ -52,14 +52,14 @@ func storeFailing(s *Server, st *replica.Status) string {
 	return ""
 }
 
-// digestFailing fails if the node's state differs from the others', or if no majority agrees on a
-// digest.
+// digestFailing fails if the node's state has diverged from that of the other nodes, or if the
+// digests differ and no majority agrees on one.
 func digestFailing(_ *Server, st *replica.Status) string {
 	switch st.Verdict {
 	case core.VerdictNone:
 		return ""
 	case core.VerdictDiverged:
-		return "the state differs from the others'"
+		return "the state differs from that of the other nodes"
 	case core.VerdictUnverified:
 		return "the nodes' states differ, and no majority agrees"
 	default:
@@ -67,7 +67,8 @@ func digestFailing(_ *Server, st *replica.Status) string {
 	}
 }
 
-// versionFailing fails if the cluster has moved to a version that this build doesn't speak.
+// versionFailing fails if the cluster has moved to a protocol version that this binary does not
+// support.
 func versionFailing(s *Server, _ *replica.Status) string {
 	for _, p := range s.peers.Peers() {
 		if why := p.Outdated(); why != "" && p.Expected() && !p.Connected() {
@@ -83,24 +84,25 @@ func lagFailing(s *Server, st *replica.Status) string {
 		return fmt.Sprintf("%d instances behind, more than %d", n, maxReadyLag)
 	}
 	if st.Master != "" && s.backend.Vitals().Behind {
-		return fmt.Sprintf("it catches up, and lacks %d instances", n)
+		return fmt.Sprintf("catching up, %d instances behind", n)
 	}
 	return ""
 }
 
-// votes counts the cluster's votes as this node knows them now.
+// votes counts the voters that can currently vote, from this node's point of view.
 func (s *Server) votes(st *replica.Status) votes {
 	return countVotes(st, s.peers.Connected)
 }
 
-// voteFailing fails if the node should vote and doesn't: it adds nothing to the next majority, however
-// well it follows. A rolling replacement of nodes must wait for this check.
+// voteFailing fails if the node is meant to vote but cannot. Such a node does not count towards a
+// majority even if it is fully caught up, so a rolling replacement must wait for this check to pass
+// before moving to the next node.
 func voteFailing(s *Server, st *replica.Status) string {
 	if why := s.whyExcluded(st); why != "" {
 		return why
 	}
 	if st.Role == core.RoleBlank && !s.cfg.Nodes.Find(st.Name).Learner {
-		return "this node belongs to no cluster yet"
+		return "this node has not joined a cluster yet"
 	}
 	if !st.Vote.Lost() {
 		return ""
@@ -116,9 +118,9 @@ func voteFailing(s *Server, st *replica.Status) string {
 	return why
 }
 
-// whyExcluded explains why peers refuse this node, or why it is no voter although its file says so; ""
-// if neither applies. A refusal counts only while no master is known, because the refusing peer may be
-// the one that is behind.
+// whyExcluded explains why peers refuse this node, or why it is not a voter although its
+// configuration file lists it as one. It returns "" if neither applies. A refusal is reported only
+// while no master is known, because the refusing peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {
 	for _, p := range s.peers.Peers() {
 		if r := p.LastRefusal(); r != nil && st.Master == "" && !r.Temporary() {
@@ -131,8 +133,8 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 	return whyNoVoter(st)
 }
 
-// readFailing fails if a consistent read can be neither served nor redirected to a master. Read-only
-// nodes and learners serve their own state, and always pass.
+// readFailing fails if a consistent read can be neither served nor redirected to a master.
+// Read-only nodes and learners always pass, because they serve reads from their local state.
 func readFailing(s *Server, st *replica.Status) string {
 	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || native.AwaitsReelection(st) || s.backend.Leased() {
 		return ""
@@ -140,26 +142,28 @@ func readFailing(s *Server, st *replica.Status) string {
 	return "there is no master"
 }
 
-// refusedLately is how long a node isn't ready after it had no slot for a client.
-const refusedLately = 10 * time.Second
+// unreadyAfterRefusal is how long a node reports that it is not ready after refusing a client for
+// lack of a connection slot.
+const unreadyAfterRefusal = 10 * time.Second
 
-// clientsFailing fails if a client was refused lately. A full port passes as long as idle connections
-// can be evicted.
+// clientsFailing fails if a client connection was refused recently. A port at its connection limit
+// still passes as long as it has idle connections to evict.
 func clientsFailing(s *Server, _ *replica.Status) string {
-	if !s.clients.Slots().RefusedWithin(refusedLately) {
+	if !s.clients.Slots().RefusedWithin(unreadyAfterRefusal) {
 		return ""
 	}
 	p := s.clients.Slots().Stats()
-	return fmt.Sprintf("clients are refused: %d connections have requests under way, %d of them from %s", p.Open, p.TopOriginOpen, p.TopOrigin)
+	return fmt.Sprintf("clients are refused: %d connections have requests in flight, %d of them from %s", p.Open, p.TopOriginOpen, p.TopOrigin)
 }
 
 // CheckResult is the outcome of one readiness check.
 type CheckResult struct {
 	Name    string
-	Failing string // why the check fails; "": it passes
+	Failing string // reason for the failure, or "" if the check passed
 }
 
-// ready runs the checks of a level, without the excluded ones; ok if none fails.
+// Ready runs the readiness checks, except those named in exclude, and reports whether they all
+// passed. If local is true, it runs only the checks that are needed to serve local reads.
 func (s *Server) Ready(local bool, exclude []string) (all []CheckResult, ok bool) {
 	st := s.backend.Status()
 	ok = true
@@ -174,37 +178,37 @@ func (s *Server) Ready(local bool, exclude []string) (all []CheckResult, ok bool
 	return all, ok
 }
 
-// livez says whether the loop turns, and nothing else: a node without a master
-// is alive.
+// livez handles the liveness probe. It checks only that the event loop is running, so a node
+// without a master is still live.
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) {
-	idle := s.backend.Vitals().SinceLastTurn
+	idle := s.backend.Vitals().SinceLastIteration
 	if idle > s.cfg.LiveWithin {
-		http.Error(w, fmt.Sprintf("the loop has not turned for %v", idle), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("the event loop has been stalled for %v", idle), http.StatusServiceUnavailable)
 		return
 	}
 	_, _ = fmt.Fprintln(w, "ok")
 }
 
-// readyz says whether this node can serve: ?level=local asks for reads of its own
-// state only, ?exclude=NAME leaves a check out, ?verbose lists them.
+// readyz handles the readiness probe. The query parameter level=local restricts it to the checks
+// needed for local reads, exclude=NAME skips a check, and verbose also lists the checks that pass.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	level := q.Get("level")
 	if level != "" && level != "local" {
-		http.Error(w, "level is local, or left out", http.StatusBadRequest)
+		http.Error(w, "level must be local or omitted", http.StatusBadRequest)
 		return
 	}
 	for _, name := range q["exclude"] {
 		if !slices.ContainsFunc(checks, func(c check) bool { return c.name == name }) {
-			http.Error(w, "there is no check "+name, http.StatusBadRequest)
+			http.Error(w, "unknown check "+name, http.StatusBadRequest)
 			return
 		}
 	}
 	all, ok := s.Ready(level == "local", q["exclude"])
 	var b strings.Builder
-	if err := s.mayLook(r); err != nil {
+	if err := s.authorizePages(r); err != nil {
 		all = nil
-		if q.Has("verbose") { // a probe gets the verdict, and no reasons
+		if q.Has("verbose") { // unauthorized callers get only the overall result
 			fmt.Fprintf(&b, "the checks are not shown: %v\n", err)
 		}
 	}
@@ -223,11 +227,12 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintln(w, b.String()+"ok")
 }
 
-// unreadyAfter is how long a job may hang before the node stops being ready.
+// unreadyAfter is how long a job may hang before the node reports that it is not ready.
 const unreadyAfter = 3 * time.Second
 
-// diskFailing fails if a job hangs or a file is lost. The node then can't vote, or will forget its
-// promises when it stops, so the cluster tolerates one failure less.
+// diskFailing fails if a disk job hangs or a data file was removed. In the first case the node
+// cannot vote, and in the second it will lose its promises when it stops. Either way, the cluster
+// tolerates one fewer failure.
 func diskFailing(s *Server, _ *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()

@@ -16,7 +16,8 @@ import (
 //go:embed pages
 var pageFiles embed.FS
 
-// templates are the pages for people. Each is complete in itself: it loads nothing, and has no script.
+// templates holds the HTML pages. Each page is self-contained and uses no external resources or
+// scripts.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"words":     func(s string) string { return strings.ReplaceAll(s, "_", " ") },
 	"duration":  diagnosis.Duration,
@@ -29,7 +30,8 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 
 const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"
 
-// render executes a template. An error is a mistake in the template, and ends the page.
+// render executes the named template. An error indicates a bug in the template, and is appended to
+// the partial output.
 func render(name string, data any) []byte {
 	var b bytes.Buffer
 	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
@@ -43,5 +45,5 @@ func writePage(w http.ResponseWriter, code int, page []byte) {
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(code)
-	_, _ = w.Write(page) // an error means that nobody reads it
+	_, _ = w.Write(page) // fails only if the client has disconnected
 }

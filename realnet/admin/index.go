@@ -10,34 +10,37 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 )
 
-// indexData is what the status page shows.
+// indexData is the input of the status page template.
 type indexData struct {
 	StatusPage
-	Made     time.Time
-	Findings []diagnosis.Finding // the worst first; at least one
-	Cost     string              // of the next failure
-	Cards    []card
-	Charts   []chart.Chart
-	Checks   []CheckResult
-	Ready    bool
+	Generated time.Time
+	Findings  []diagnosis.Finding // most severe first, never empty
+	Cost      string              // describes the impact of one more voter failure
+	Cards     []card
+	Charts    []chart.Chart
+	Checks    []CheckResult
+	Ready     bool
 }
 
-// index shows the status page.
+// index serves the HTML status page.
 func (s *Server) index(w http.ResponseWriter, r *http.Request) {
-	connectionOf(r).slot.SetIdle() // while it waits for other nodes, a probe may have its slot
+	// Mark the connection as idle, so that a health probe can take its slot while this request
+	// waits for other nodes.
+	connectionOf(r).slot.SetIdle()
 	writePage(w, http.StatusOK, s.indexPage.get(s.renderIndex))
 }
 
 func (s *Server) renderIndex() []byte {
-	d := indexData{StatusPage: s.BriefPage(), Made: time.Now().UTC(), Charts: s.history.Charts()}
+	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.history.Charts()}
 	d.Checks, d.Ready = s.Ready(false, nil)
 	cluster := s.survey(&d.Membership)
-	d.Findings, d.Cost = cluster.Findings(), cluster.NextFailure()
+	d.Findings = cluster.Findings()
+	d.Cost = cluster.NextFailure()
 	d.Cards = cardsOf(cluster, d.Findings)
 	return render("status.html", &d)
 }
 
-// sample reads the counters that the curves are drawn from.
+// sample reads the counters that the status page's charts are based on.
 func (s *Server) sample() chart.Sample {
 	now := chart.Sample{Time: time.Now()}
 	now.Updates, now.Reads = s.clients.Totals()
@@ -46,17 +49,18 @@ func (s *Server) sample() chart.Sample {
 	return now
 }
 
-// pageLifetime is how long a status page is served again after it was made.
+// pageLifetime is how long a rendered status page is cached.
 const pageLifetime = time.Second
 
-// pageCache lets all requests share one page, so that no rate of requests becomes a load for other nodes.
+// pageCache shares one rendered status page among all requests. Rendering queries every other node,
+// so without the cache a high request rate would load the whole cluster.
 type pageCache struct {
 	mu      sync.Mutex
 	page    []byte
 	expires time.Time
 }
 
-// get returns the page, and first makes a new one if it has expired.
+// get returns the cached page, calling renew to replace it if it has expired.
 func (c *pageCache) get(renew func() []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()

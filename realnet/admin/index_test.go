@@ -45,9 +45,9 @@ func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
 	c := s.survey(&client.Membership{Members: []client.Member{
 		{Name: "n1", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(silent)},
 		{Name: "n2", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(closed)}}})
-	require.Equal(t, "no answer within 500ms", c.Nodes[0].Failure)
-	require.Nil(t, c.Nodes[1].Answer)
-	require.NotNil(t, c.Nodes[2].Answer, "a node that is no member has a card on its own page")
+	require.Equal(t, "no response within 500ms", c.Nodes[0].Failure)
+	require.Nil(t, c.Nodes[1].Response)
+	require.NotNil(t, c.Nodes[2].Response, "a node that is no member has a card on its own page")
 }
 
 func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
@@ -61,10 +61,10 @@ func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
 func TestCards_ShowWhatIsKnown(t *testing.T) {
 	health := &client.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, Speaks: 4}
 	for want, r := range map[string]diagnosis.Report{
-		`no answer.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
-		`no answer.*still connected`:                        {Connected: true},
-		`master.*yes.*an older one`:                         {Member: client.Member{Votes: true}, Answer: &client.Membership{Serving: true}},
-		`learner.*no: new disk.*95%.*50 MiB free.*speaks 4`: {Answer: &client.Membership{Health: health}},
+		`no response.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
+		`no response.*still connected`:                        {Connected: true},
+		`master.*yes.*too old to report`:                      {Member: client.Member{Votes: true}, Response: &client.Membership{Serving: true}},
+		`learner.*no: new disk.*95%.*50 MiB free.*supports 4`: {Response: &client.Membership{Health: health}},
 	} {
 		require.Regexp(t, "(?s)"+want+".*</section>$", string(render("card", &card{Report: r, Health: r.Health()})))
 	}

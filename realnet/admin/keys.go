@@ -10,27 +10,28 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// listingWait is how long a page of keys waits for the one before it.
+// listingWait is how long a key browser request waits for a concurrent one to finish.
 const listingWait = time.Second
 
-// keysData is what the page of keys shows.
+// keysData is the input of the key browser template.
 type keysData struct {
 	keylist.Page
 	Name, ClusterID string
-	Refusal         string // why there are no keys to see; "": there are
-	NeedsToken      bool   // the page says how to get one
+	Refusal         string // error shown instead of the keys, if not empty
+	NeedsToken      bool   // whether to show instructions for obtaining a token
 	HasUsers        bool
 }
 
-// keys shows keys and values of this node's state to a caller that could read them at the client port.
+// keys serves the key browser, which shows keys and values from this node's local state. The caller
+// needs the same permissions as on the client port.
 func (s *Server) keys(w http.ResponseWriter, r *http.Request) {
 	if s.backend.PolicyPending() {
 		http.Error(w, native.MsgReplaying, http.StatusServiceUnavailable)
 		return
 	}
 	d := keysData{Name: s.cfg.Name, ClusterID: s.cfg.ClusterID, HasUsers: !s.backend.Policy().Open()}
-	switch user, err := s.mayRead(r); {
-	case errors.Is(err, errForeignSite):
+	switch user, err := s.authorizeRead(r); {
+	case errors.Is(err, errCrossSite):
 		deny(w, err)
 	case err != nil:
 		explainToken(w, &d, err)
@@ -40,24 +41,29 @@ func (s *Server) keys(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// explainToken answers a caller without an identity. A browser asks for a token only where one can exist.
+// explainToken shows an unauthenticated caller how to obtain a token. It makes the browser prompt
+// for a token only if the cluster has users, because no token can exist otherwise.
 func explainToken(w http.ResponseWriter, d *keysData, why error) {
 	code := http.StatusForbidden
 	if d.HasUsers {
 		code = http.StatusUnauthorized
 		askForToken(w)
 	}
-	d.NeedsToken, d.Refusal = true, why.Error()
+	d.NeedsToken = true
+	d.Refusal = why.Error()
 	writePage(w, code, render("keys.html", d))
 }
 
-// listKeys fills in the keys or the refusal, and returns the status of the answer.
+// listKeys stores the requested page of keys, or an error message, in d. It returns the HTTP status
+// code of the response.
 func (s *Server) listKeys(d *keysData, q keylist.Request) int {
 	var err error
-	if d.Page, err = s.readKeys(q); err == nil {
+	d.Page, err = s.readKeys(q)
+	if err == nil {
 		return http.StatusOK
 	}
-	d.Prefix, d.Refusal = q.Prefix, err.Error()
+	d.Prefix = q.Prefix
+	d.Refusal = err.Error()
 	if e, ok := errors.AsType[*command.Error](err); ok && e.Code == command.CodeDenied {
 		d.Refusal = e.Message
 		return http.StatusForbidden
@@ -65,20 +71,20 @@ func (s *Server) listKeys(d *keysData, q keylist.Request) int {
 	return http.StatusServiceUnavailable
 }
 
-// readKeys reads a page from the node's newest view, for one request at a time.
+// readKeys reads a page of keys from the node's latest view. Only one page is read at a time.
 func (s *Server) readKeys(q keylist.Request) (keylist.Page, error) {
 	if s.cfg.Nodes.Find(s.cfg.Name).Witness {
-		return keylist.Page{}, errors.New("a witness serves no keys: ask another node")
+		return keylist.Page{}, errors.New("a witness does not serve keys: use another node")
 	}
 	select {
 	case s.listing <- struct{}{}:
 		defer func() { <-s.listing }()
 	case <-time.After(listingWait):
-		return keylist.Page{}, errors.New("this node is busy with other pages of keys: try again")
+		return keylist.Page{}, errors.New("this node is busy with other key browser requests: try again")
 	}
 	view, _ := s.backend.LocalView()
 	if view == nil {
-		return keylist.Page{}, errors.New("this node has no state to read from at the moment: ask another node")
+		return keylist.Page{}, errors.New("this node has no state to read from at the moment: use another node")
 	}
 	defer view.Release()
 	return keylist.Read(view, q)

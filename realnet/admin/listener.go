@@ -11,23 +11,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// maxConnections is how many connections the admin port has at a time.
+// maxConnections is the maximum number of concurrent connections to the admin port.
 const maxConnections = 64
 
-// listener admits connections to the admin port.
+// listener wraps a net.Listener to enforce the connection limit of the admin port.
 type listener struct {
 	net.Listener
 	slots    *guard.Admission
-	stall    time.Duration // a client that takes nothing of its answer for so long is given up
+	stall    time.Duration // write timeout for clients that stop reading
 	warnings *guard.Warnings
 }
 
-// connection is an admitted connection, with its slot.
+// connection is an accepted connection that holds one of the port's slots.
 type connection struct {
 	net.Conn
 	slot     guard.Slot
 	stall    time.Duration
-	warnings *guard.Warnings // set until the first bytes have been read
+	warnings *guard.Warnings // set to nil after the first successful read
 }
 
 // Accept implements net.Listener.
@@ -46,14 +46,14 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Read implements net.Conn. It refuses a TLS handshake, in which the HTTP server would wait for the end of
-// a line.
+// Read implements net.Conn. It rejects a connection that starts with a TLS handshake, because the
+// HTTP server would otherwise keep waiting for the end of a request line.
 func (c *connection) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if c.warnings != nil && n > 0 {
 		if certs.BeginsTLS(b[0]) {
-			c.warnings.Warn("refused a connection to the admin port: "+guard.Cause(certs.SpeaksTLS.String()), "remote", c.RemoteAddr().String(), "next", certs.SpeaksTLS.Next())
-			_, _ = c.Write([]byte(certs.ClearTextAnswer)) // an error means that the caller is gone
+			c.warnings.Warn("refused a connection to the admin port: "+guard.Cause(certs.PeerUsesTLS.String()), "remote", c.RemoteAddr().String(), "next", certs.PeerUsesTLS.Next())
+			_, _ = c.Write([]byte(certs.PlaintextResponse)) // fails only if the client has disconnected
 			return 0, io.EOF
 		}
 		c.warnings = nil
@@ -61,14 +61,16 @@ func (c *connection) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn. From here on the node waits for the client.
+// Write implements net.Conn. It marks the connection as idle, because progress now depends on the
+// client reading the response.
 func (c *connection) Write(b []byte) (int, error) {
 	c.slot.SetIdle()
-	_ = c.SetWriteDeadline(time.Now().Add(c.stall)) // an error shows at the write
+	_ = c.SetWriteDeadline(time.Now().Add(c.stall)) // any error also makes the write fail
 	return c.Conn.Write(b)
 }
 
-// CloseWrite is what the HTTP server calls so that a client gets its last answer.
+// CloseWrite half-closes the connection. The HTTP server calls it before Close so that the client
+// receives the final response.
 func (c *connection) CloseWrite() error {
 	if h, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return h.CloseWrite()
@@ -82,7 +84,7 @@ func (c *connection) Close() error {
 	return c.Conn.Close()
 }
 
-// connectionKey is the key of a request's connection in its context.
+// connectionKey is the context key under which a request's connection is stored.
 type connectionKey struct{}
 
 func withConnection(ctx context.Context, c net.Conn) context.Context {
@@ -93,14 +95,14 @@ func connectionOf(r *http.Request) *connection {
 	return r.Context().Value(connectionKey{}).(*connection)
 }
 
-// trackBusy marks a connection as busy once a request's headers have arrived. No handler reads a body;
-// a client that announces one must send it within the timeout.
+// trackBusy marks a connection as busy once the request headers have arrived. No handler reads the
+// body, so a client that announces one must send it within timeout.
 func trackBusy(next http.Handler, timeout time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connectionOf(r)
 		c.slot.SetBusy()
 		if r.Body != http.NoBody {
-			_ = c.SetReadDeadline(time.Now().Add(timeout)) // an error shows at the read
+			_ = c.SetReadDeadline(time.Now().Add(timeout)) // any error also makes the read fail
 		}
 		next.ServeHTTP(w, r)
 	})

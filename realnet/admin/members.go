@@ -11,7 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Membership describes the members as this node knows them now.
+// Membership returns this node's current view of the cluster membership, together with its own
+// health and security settings.
 func (s *Server) Membership() client.Membership {
 	st := s.backend.Status()
 	return s.membership(&st)
@@ -19,7 +20,8 @@ func (s *Server) Membership() client.Membership {
 
 func (s *Server) membership(st *replica.Status) client.Membership {
 	m := describeMembers(&s.cfg, st, s.peers.Connected)
-	m.Protection, m.Health = s.backend.Protection(), s.health(st)
+	m.Protection = s.backend.Protection()
+	m.Health = s.health(st)
 	for _, p := range s.peers.Peers() {
 		if trouble := p.TLSTrouble(); trouble != "" {
 			m.Protection.Warnings = append(m.Protection.Warnings, trouble)
@@ -28,14 +30,18 @@ func (s *Server) membership(st *replica.Status) client.Membership {
 	return m
 }
 
-// describeMembers is the membership of a status as clients and commands get it.
+// describeMembers converts the membership in a replica status to the form that is returned to
+// clients.
 func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) client.Membership {
 	ms := &st.Members
 	d := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []client.Member{}, File: describeFile(cfg, ms)}
 	if len(ms.Voters) == 0 {
 		return d
 	}
-	d.Cluster, d.Rule, d.Instance, d.Epoch = ms.Cluster.String(), st.Protocol.Rule.String(), uint64(ms.Instance), uint64(ms.Epoch)
+	d.Cluster = ms.Cluster.String()
+	d.Rule = st.Protocol.Rule.String()
+	d.Instance = uint64(ms.Instance)
+	d.Epoch = uint64(ms.Epoch)
 	d.Voters = len(ms.Voters)
 	d.Needed = len(ms.Voters)/2 + 1
 	d.Changing = ms.Joining != "" || ms.Change.From != 0
@@ -46,15 +52,16 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 	for i := range all {
 		m := describeMember(cfg, ms, &all[i])
 		without := withoutVote(st, &m, connected)
-		m.Votes, m.Note = without == "", memberNote(st, &m, without)
+		m.Note = memberNote(st, &m, without)
+		m.Votes = without == ""
 		d.Members = append(d.Members, m)
 	}
 	return d
 }
 
-// describeFile describes the node's configuration file. Its voters found a new cluster if all of them
-// start empty. MayFound warns that the existing cluster could go on without them, so that there would
-// be two.
+// describeFile summarizes the node's configuration file. The voters listed in the file bootstrap a
+// new cluster if they all start with empty disks. MayFound is set if the existing cluster could
+// keep running without those voters, which would result in two clusters.
 func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
 	self := cfg.Nodes.Find(cfg.Name)
 	others := len(ms.Voters)
@@ -74,12 +81,14 @@ func describeMember(cfg *Config, ms *core.Membership, m *core.Member) client.Mem
 	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
 	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Removed)
 	if d.Voter {
-		d.ID, d.Disk = uint64(m.ID), m.Incarnation.String()
+		d.ID = uint64(m.ID)
+		d.Disk = m.Incarnation.String()
 	}
 	return d
 }
 
-// addressOfMember returns a member's address from the log, or else from the file.
+// addressOfMember returns the address recorded for a member in the log, falling back to the
+// configuration file.
 func addressOfMember(cfg *Config, m *core.Member) address.Address {
 	if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 {
 		return a
@@ -92,21 +101,22 @@ func addressOfMember(cfg *Config, m *core.Member) address.Address {
 	return address.Address{IPs: []string{}}
 }
 
-// withoutVote says why a member doesn't vote; "" if it does.
+// withoutVote returns the reason why a member cannot vote, or "" if it can.
 func withoutVote(st *replica.Status, m *client.Member, connected func(name string) bool) string {
 	i := slices.IndexFunc(st.Votes, func(v replica.VoterStatus) bool { return v.Name == m.Name })
 	switch {
 	case !m.Voter:
 		return "learner"
 	case m.Name != st.Name && !connected(m.Name):
-		return "out of reach"
+		return "unreachable"
 	case i >= 0 && st.Votes[i].Vote.Lost():
 		return st.Votes[i].Vote.String()
 	}
 	return ""
 }
 
-// memberNote says what is special about a member.
+// memberNote returns the remarks shown next to a member in listings, such as a missing vote or a
+// pending membership change.
 func memberNote(st *replica.Status, m *client.Member, without string) string {
 	notes := []string{without}
 	switch ms := &st.Members; m.Name {

@@ -12,23 +12,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-func TestParseOrder(t *testing.T) {
+func TestParseMemberRequest(t *testing.T) {
 	want := core.MemberRequest{Op: core.MemberOpReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
-	u, err := url.Parse(OrderPath(&want))
+	u, err := url.Parse(MemberRequestPath(&want))
 	require.NoError(t, err)
-	got, err := parseOrder(u.Query())
+	got, err := parseMemberRequest(u.Query())
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	for _, bad := range [][2]string{{"verb", ""}, {"node", ""}, {"node", "global"}, {"node", "b]"}, {"old", "\n"},
 		{"datacentre", "west\nhome = /"}, {"address", strings.Repeat("a", 256)}} {
 		q := u.Query()
 		q.Set(bad[0], bad[1])
-		_, err := parseOrder(q)
+		_, err := parseMemberRequest(q)
 		require.Error(t, err, "%q", bad)
 	}
 }
 
-func TestDescribeFile_WhichFilesCouldFoundASecondCluster(t *testing.T) {
+func TestDescribeFile_WhichFilesCouldBootstrapASecondCluster(t *testing.T) {
 	ms := &core.Membership{Voters: []core.Member{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	for file, want := range map[string]bool{"abc": false, "abx": false, "axy": true, "a": true} {
 		cfg := &Config{Name: "a"}
@@ -48,5 +48,5 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false })
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
-	require.Regexp(t, `(?s)out of reach; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
+	require.Regexp(t, `(?s)unreachable; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// collector is a node's own registry: two nodes in one process don't meet in it.
-// Everything is read from memory when a scraper asks; nothing is kept for it.
+// collector exports the Prometheus metrics of one node. It has its own registry, so that several
+// nodes can run in one process. All values are read from memory at scrape time.
 type collector struct {
 	s        *Server
 	registry *prometheus.Registry
 	started  time.Time
-	version  [3]string // version, commit, Go
+	version  [3]string // release version, VCS commit and Go version
 }
 
 func newCollector(s *Server) *collector {
@@ -33,7 +33,7 @@ func newCollector(s *Server) *collector {
 	return m
 }
 
-// buildLabels tells the versions of the binary.
+// buildLabels returns the label values of the arakoon_build_info metric.
 func buildLabels(version string) [3]string {
 	commit := "unknown"
 	if b, ok := debug.ReadBuildInfo(); ok {
@@ -46,7 +46,7 @@ func buildLabels(version string) [3]string {
 	return [3]string{version, commit, runtime.Version()}
 }
 
-// metric is a description with the type of its values.
+// A metric is a Prometheus descriptor together with its value type.
 type metric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
@@ -64,77 +64,78 @@ func histogram(name, help string, labels ...string) metric {
 	return metric{prometheus.NewDesc("arakoon_"+name, help, labels, nil), prometheus.UntypedValue}
 }
 
-// The metrics of a node. Base units; counters since the start of the process. No label is called job,
-// instance, cluster or node: Prometheus gives those to the targets.
+// The metrics of a node. They use base units, and counters start at zero when the process starts.
+// The label names job, instance, cluster and node must not be used, because the scrape
+// configuration attaches them to each target.
 var (
-	mBuild      = gauge("build_info", "1, with the versions of the binary.", "version", "commit", "go_version")
-	mUpSince    = gauge("up_since_timestamp_seconds", "When the process started, in Unix time.")
-	mIsMaster   = gauge("is_master", "1 if this node is master and serves under a lease.")
-	mVersion    = gauge("protocol_version", "What the cluster speaks, and the newest that this node speaks.", "of")
-	mHasMaster  = gauge("has_master", "1 if this node knows a master; left out by one that has no vote and hears of none.")
-	mVotes      = gauge("votes", "1 if this node votes: a voter may have lost its vote.")
-	mVotesLeft  = gauge("votes_left", "Voters that vote and can be reached, as this node knows; the least of all nodes' counts.")
-	mVotesNeed  = gauge("votes_needed", "Votes without which there is no master, and no update.")
-	mMembers    = gauge("members", "Nodes that the log names, by kind: voter, learner.", "kind")
-	mEpoch      = gauge("membership_epoch", "First instance that the present voters decide; 0: they are the founders.")
-	mChanging   = gauge("membership_changing", "1 while a learner waits for its vote, or a chosen change isn't in force yet.")
-	mElections  = counter("master_changes", "How often this node became master.")
-	mBallot     = gauge("ballot", "Round of the promised ballot.")
-	mLease      = gauge("lease_remaining_seconds", "How long this node may serve consistent reads from its present lease.")
-	mInFlight   = gauge("proposals_in_flight", "Instances proposed and not yet chosen.")
-	mQueued     = gauge("updates_queued", "Updates that wait for room in the pipeline.")
-	mBatches    = counter("batches", "Instances proposed for clients' updates.")
-	mUpdates    = counter("updates", "Clients' updates in them.")
-	mIndex      = gauge("index", "Instance up to which the log goes: accepted, committed, applied.", "kind")
-	mSync       = histogram("log_fsync_duration_seconds", "How long it takes to append to the log and sync it.")
-	mSyncMax    = gauge("log_fsync_max_seconds", "The longest of these within the last minute or two.")
-	mApply      = histogram("apply_duration_seconds", "How long it takes to apply a run of instances.")
-	mJob        = histogram("job_duration_seconds", "How long jobs take, by kind.", "kind")
-	mJobAge     = gauge("job_age_seconds", "How long the job that is under way has taken so far; 0: none is.", "kind")
-	mRequest    = histogram("request_duration_seconds", "From the receipt of a request to its answer.", "op")
-	mRequests   = counter("requests", "Requests answered, by Arakoon's code of the answer.", "op", "code")
-	mLogBytes   = gauge("log_bytes", "Bytes of the log's files.")
-	mLogFiles   = gauge("log_segments", "Files of the log, by kind.", "kind")
-	mStoreFile  = gauge("store_file_bytes", "Bytes of the store's file.")
-	mStoreLive  = gauge("store_live_bytes", "Bytes of its pages in use.")
-	mStoreFree  = gauge("store_fragmentation_ratio", "Part of the store's file that is free and not given back yet, 0 to 1.")
-	mStoreKeys  = gauge("store_keys", "Keys of the newest checkpoint.")
-	mCheckpoint = gauge("checkpoint_index", "Instance of the newest checkpoint.")
-	mPages      = counter("checkpoint_pages_written", "Pages that checkpoints wrote.")
-	mCheckDone  = counter("checkpoints", "Checkpoints written.")
-	mCache      = counter("store_cache_lookups", "Lookups in the page cache.", "result")
-	mDamaged    = counter("store_failed_reads", "Reads that met a damaged page.")
-	mDiskFree   = gauge("disk_free_bytes", "Bytes left on the disk of the log or of the store, whichever has less.")
-	mDiskSize   = gauge("disk_size_bytes", "Size of that disk.")
-	mDigests    = counter("digest_checks", "Digests of other nodes held against own ones.", "of")
-	mDiverged   = counter("diverged", "How often this node's state was found to differ from the others'.")
-	mSnapshots  = counter("snapshots_installed", "Snapshots of other nodes installed here.")
-	mChunks     = counter("snapshot_chunks_sent", "Chunks of snapshots sent to other nodes.")
-	mAlarm      = gauge("alarms", "1 while something needs attention.", "name")
-	mProgress   = gauge("job_progress_ratio", "How far background work is, 0 to 1.", "kind")
-	mSessions   = gauge("client_connections", "Open connections of clients.")
-	mWatchers   = gauge("watchers", "Clients that follow a prefix at this node.")
-	mWatchLimit = gauge("watchers_max", "How many there may be at a time on the client port.")
-	mWatchLag   = gauge("watcher_behind_instances", "Instances that the slowest watcher has not been sent.")
-	mWatchWait  = gauge("watcher_behind_seconds", "How long it has had something to take.")
-	mWatchKept  = gauge("watch_history_instances", "Instances whose changes are kept, for watchers that come back.")
-	mWatchStall = counter("watchers_stalled", "Watchers that were ended because they didn't read.")
-	mOpen       = gauge("port_connections", "Open connections to a port.", "port")
-	mSlots      = gauge("port_connections_max", "How many there may be at a time.", "port")
-	mDisplaced  = counter("port_connections_displaced", "Connections that were ended because others needed their places.", "port")
-	mNoSlot     = counter("port_connections_refused", "Connections that found no place.", "port")
-	mRefused    = counter("refused_input", "Foreign input that was refused.", "reason")
-	mTransport  = counter("peer_transport", "What went between the nodes: frames, messages, bytes, and what was wrong with them.", "kind")
-	mRoundTrip  = gauge("peer_round_trip_seconds", "How long a packet to the peer and its confirmation take, as the kernel sees it, smoothed.", "peer")
-	mDaysLeft   = gauge("certificate_days_left", "Days until this node's certificate or its CA expires; left out in clear text.")
-	mHasUsers   = gauge("has_users", "1 if roles say who may do what; 0: whoever connects may do everything.")
-	mBadTLS     = counter("tls_handshakes_failed", "Connections that were refused before or in their TLS handshake.", "port")
-	mClearText  = gauge("tls_clear_text_connections", "Open connections in clear text to a port that speaks TLS too.", "port")
-	mConnected  = gauge("peer_connected", "1 if messages can be sent to the peer.", "peer")
+	mBuild      = gauge("build_info", "Always 1. The labels give the version of the binary.", "version", "commit", "go_version")
+	mUpSince    = gauge("up_since_timestamp_seconds", "Start time of the process in Unix seconds.")
+	mIsMaster   = gauge("is_master", "1 if this node is master and is serving requests under a lease.")
+	mVersion    = gauge("protocol_version", "Protocol version of the cluster (of=cluster) and highest version that this node supports (of=node).", "of")
+	mHasMaster  = gauge("has_master", "1 if a master is known to this node. Absent on a node that cannot vote and has no known master.")
+	mVotes      = gauge("votes", "1 if this node can vote. It is 0 for learners and for voters that have lost their vote.")
+	mVotesLeft  = gauge("votes_left", "Number of voters that are reachable from this node and able to vote. Use the minimum across nodes.")
+	mVotesNeed  = gauge("votes_needed", "Number of votes needed to elect a master and to commit updates.")
+	mMembers    = gauge("members", "Number of cluster members, by kind (voter or learner).", "kind")
+	mEpoch      = gauge("membership_epoch", "First instance decided by the current set of voters, or 0 if the voters have not changed since bootstrap.")
+	mChanging   = gauge("membership_changing", "1 while a learner is waiting to become a voter or a chosen membership change has not taken effect yet.")
+	mElections  = counter("master_changes", "Number of times that this node became master.")
+	mBallot     = gauge("ballot", "Round number of the ballot that this node has promised.")
+	mLease      = gauge("lease_remaining_seconds", "Time for which this node may still serve consistent reads under its current lease.")
+	mInFlight   = gauge("proposals_in_flight", "Number of instances that are proposed but not yet chosen.")
+	mQueued     = gauge("updates_queued", "Number of updates waiting for capacity in the proposal pipeline.")
+	mBatches    = counter("batches", "Number of instances proposed for client updates.")
+	mUpdates    = counter("updates", "Number of client updates proposed.")
+	mIndex      = gauge("index", "Highest log instance, by kind (accepted, committed or applied).", "kind")
+	mSync       = histogram("log_fsync_duration_seconds", "Time taken to append to the log and fsync it.")
+	mSyncMax    = gauge("log_fsync_max_seconds", "Duration of the slowest log append and fsync in the last one to two minutes.")
+	mApply      = histogram("apply_duration_seconds", "Time taken to apply a batch of instances to the state machine.")
+	mJob        = histogram("job_duration_seconds", "Duration of background jobs, by kind.", "kind")
+	mJobAge     = gauge("job_age_seconds", "Elapsed time of the running job of each kind, or 0 if none is running.", "kind")
+	mRequest    = histogram("request_duration_seconds", "Time from receiving a client request to responding.", "op")
+	mRequests   = counter("requests", "Number of completed client requests, by operation and Arakoon response code.", "op", "code")
+	mLogBytes   = gauge("log_bytes", "Total size of the log files.")
+	mLogFiles   = gauge("log_segments", "Number of log files, by kind (plain or compressed).", "kind")
+	mStoreFile  = gauge("store_file_bytes", "Size of the store file.")
+	mStoreLive  = gauge("store_live_bytes", "Total size of the pages in use in the store file.")
+	mStoreFree  = gauge("store_fragmentation_ratio", "Fraction of the store file that is unused and not yet returned to the file system, from 0 to 1.")
+	mStoreKeys  = gauge("store_keys", "Number of keys in the latest checkpoint.")
+	mCheckpoint = gauge("checkpoint_index", "Instance of the latest checkpoint.")
+	mPages      = counter("checkpoint_pages_written", "Number of pages written by checkpoints.")
+	mCheckDone  = counter("checkpoints", "Number of checkpoints written.")
+	mCache      = counter("store_cache_lookups", "Number of page cache lookups, by result (hit or miss).", "result")
+	mDamaged    = counter("store_failed_reads", "Number of reads that encountered a corrupt page.")
+	mDiskFree   = gauge("disk_free_bytes", "Free space on the disk of the log or the store, whichever has less.")
+	mDiskSize   = gauge("disk_size_bytes", "Size of the disk of the log or the store, whichever has less free space.")
+	mDigests    = counter("digest_checks", "Number of digests from other nodes that were compared with this node's digests.", "of")
+	mDiverged   = counter("diverged", "Number of times that this node's state was found to differ from that of the other nodes.")
+	mSnapshots  = counter("snapshots_installed", "Number of snapshots received from other nodes and installed.")
+	mChunks     = counter("snapshot_chunks_sent", "Number of snapshot chunks sent to other nodes.")
+	mAlarm      = gauge("alarms", "1 while the named alarm is active.", "name")
+	mProgress   = gauge("job_progress_ratio", "Progress of a background job, from 0 to 1.", "kind")
+	mSessions   = gauge("client_connections", "Number of open client connections.")
+	mWatchers   = gauge("watchers", "Number of clients watching a prefix on this node.")
+	mWatchLimit = gauge("watchers_max", "Maximum number of concurrent watchers on the client port.")
+	mWatchLag   = gauge("watcher_behind_instances", "Number of instances not yet sent to the slowest watcher.")
+	mWatchWait  = gauge("watcher_behind_seconds", "Time for which the slowest watcher has had undelivered changes.")
+	mWatchKept  = gauge("watch_history_instances", "Number of instances whose changes are retained so that watchers can resume.")
+	mWatchStall = counter("watchers_stalled", "Number of watchers disconnected because they stopped reading.")
+	mOpen       = gauge("port_connections", "Number of open connections, by port.", "port")
+	mSlots      = gauge("port_connections_max", "Maximum number of concurrent connections, by port.", "port")
+	mDisplaced  = counter("port_connections_displaced", "Number of connections evicted to admit new ones at the connection limit.", "port")
+	mNoSlot     = counter("port_connections_refused", "Number of connections refused at the connection limit.", "port")
+	mRefused    = counter("refused_input", "Number of inputs from other nodes that were rejected, by reason.", "reason")
+	mTransport  = counter("peer_transport", "Peer traffic counters (frames, messages, bytes and errors), by kind.", "kind")
+	mRoundTrip  = gauge("peer_round_trip_seconds", "Smoothed TCP round-trip time to the peer, as measured by the kernel.", "peer")
+	mDaysLeft   = gauge("certificate_days_left", "Days until this node's certificate or its CA expires. Absent if TLS is disabled.")
+	mHasUsers   = gauge("has_users", "1 if access control is enabled, or 0 if every client has full access.")
+	mBadTLS     = counter("tls_handshakes_failed", "Number of connections refused before or during the TLS handshake.", "port")
+	mPlaintext  = gauge("tls_clear_text_connections", "Number of open plaintext connections to a port that also accepts TLS.", "port")
+	mConnected  = gauge("peer_connected", "1 if this node is connected to the peer.", "peer")
 )
 
-// Describe sends nothing: some labels come and go, so the registry must not
-// compare.
+// Describe implements prometheus.Collector. It sends no descriptors, which makes the collector
+// unchecked, because the set of exported series changes at run time.
 func (m *collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
@@ -155,7 +156,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	m.protection(c, &st)
 }
 
-// scrape collects the metrics for one request.
+// scrape emits the metrics for a single scrape request.
 type scrape struct{ metrics chan<- prometheus.Metric }
 
 func (c scrape) value(m metric, v float64, labels ...string) {
@@ -175,7 +176,7 @@ func (c scrape) histogram(m metric, b *metrics.Histogram, labels ...string) {
 	c.metrics <- prometheus.MustNewConstHistogram(m.desc, count, b.Sum.Seconds(), below, labels...)
 }
 
-// replica reports the Replica's status.
+// replica emits the metrics for leadership, votes and replication progress.
 func (m *collector) replica(c scrape, st *replica.Status) {
 	c.flag(mIsMaster, st.Serving)
 	if st.Master != "" || st.Vote == core.VoteCounts {
@@ -194,12 +195,12 @@ func (m *collector) replica(c scrape, st *replica.Status) {
 	c.value(mQueued, float64(st.Queued))
 	c.value(mBatches, float64(st.Batches))
 	c.value(mUpdates, float64(st.Updates))
-	for kind, i := range map[string]core.Instance{"accepted": st.Last, "committed": st.Commit, "applied": st.Applied} { // any order
+	for kind, i := range map[string]core.Instance{"accepted": st.Last, "committed": st.Commit, "applied": st.Applied} {
 		c.value(mIndex, float64(i), kind)
 	}
 }
 
-// watchers reports the clients that follow a prefix.
+// watchers emits the metrics for prefix watches.
 func (m *collector) watchers(c scrape) {
 	st := m.s.clients.WatchStats()
 	c.value(mWatchers, float64(st.Watchers))
@@ -210,7 +211,7 @@ func (m *collector) watchers(c scrape) {
 	c.value(mWatchStall, float64(st.Stalled))
 }
 
-// files reports log, store and disk.
+// files emits the metrics for the log, the store and the disk, and most of the alarms.
 func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.value(mLogBytes, float64(st.Log.Bytes))
 	c.value(mLogFiles, float64(st.Log.Compressed), "compressed")
@@ -251,7 +252,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	}
 }
 
-// jobs reports the durations of the workers' jobs.
+// jobs emits the durations of the jobs that run on worker goroutines.
 func (m *collector) jobs(c scrape, vitals *Vitals) {
 	now := time.Now()
 	c.flag(mAlarm, len(vitals.Hanging) > 0, "hanging")
@@ -270,28 +271,28 @@ func (m *collector) jobs(c scrape, vitals *Vitals) {
 	}
 }
 
-// clients reports connections and requests.
+// clients emits the metrics for connections and client requests.
 func (m *collector) clients(c scrape) {
 	stats := m.s.clients.Stats()
 	c.value(mSessions, float64(stats.Sessions))
-	for port, p := range m.s.ports() { // any order
+	for port, p := range m.s.ports() {
 		c.value(mOpen, float64(p.Open), port)
 		c.value(mSlots, float64(p.Slots), port)
 		c.value(mDisplaced, float64(p.Displaced), port)
 		c.value(mNoSlot, float64(p.Refused), port)
 	}
-	for op, durations := range stats.Durations { // any order
+	for op, durations := range stats.Durations {
 		c.histogram(mRequest, &durations, op.String())
 	}
-	for outcome, n := range stats.Requests { // any order
+	for outcome, n := range stats.Requests {
 		c.value(mRequests, float64(n), outcome.Op.String(), codeLabel(outcome.Code))
 	}
 }
 
-// codeLabel is the name of a code as a label: not_found.
+// codeLabel converts a response code to a label value, for example "not_found".
 func codeLabel(c command.Code) string { return strings.ReplaceAll(c.String(), " ", "_") }
 
-// members reports the membership.
+// members emits the metrics for the cluster membership.
 func (c scrape) members(m *core.Membership) {
 	c.value(mMembers, float64(len(m.Voters)), "voter")
 	c.value(mMembers, float64(len(m.Learners)), "learner")
@@ -299,9 +300,9 @@ func (c scrape) members(m *core.Membership) {
 	c.flag(mChanging, m.Joining != "" || m.Change.From != 0)
 }
 
-// peers reports the traffic between nodes.
+// peers emits the metrics for the traffic between nodes.
 func (m *collector) peers(c scrape, st *replica.Status) {
-	for reason, n := range st.Refused { // any order
+	for reason, n := range st.Refused {
 		c.value(mRefused, float64(n), reason)
 	}
 	stats := m.s.peers.Counters()
@@ -309,7 +310,7 @@ func (m *collector) peers(c scrape, st *replica.Status) {
 		c.value(mTransport, float64(stats[kind]), kind)
 	}
 	for _, p := range m.s.peers.Peers() {
-		if p.Expected() { // no alarm for a node that was removed
+		if p.Expected() { // skip removed nodes, so that they do not trigger alerts
 			c.flag(mConnected, p.Connected(), p.Name())
 			if d, ok := p.RoundTrip(); ok {
 				c.value(mRoundTrip, d.Seconds(), p.Name())
@@ -318,17 +319,17 @@ func (m *collector) peers(c scrape, st *replica.Status) {
 	}
 }
 
-// protection reports certificate, handshakes and users.
+// protection emits the metrics for certificates, TLS handshakes and access control.
 func (m *collector) protection(c scrape, st *replica.Status) {
-	p := m.s.membership(st).Protection // with the peers' refusals
+	p := m.s.membership(st).Protection // includes warnings about TLS failures with peers
 	c.flag(mHasUsers, p.HasUsers)
 	c.flag(mAlarm, len(p.Warnings) > 0, "certificate")
 	if p.Certificate != nil {
 		c.value(mDaysLeft, time.Until(p.Certificate.Expires).Hours()/24)
 	}
-	for name, port := range m.s.cfg.TLSPorts { // any order
+	for name, port := range m.s.cfg.TLSPorts {
 		stats := port.Stats()
 		c.value(mBadTLS, float64(stats.Failed), name)
-		c.value(mClearText, float64(stats.ClearOpen), name)
+		c.value(mPlaintext, float64(stats.PlaintextOpen), name)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// health is what this node says of itself. Each client asks every second, so it reads published figures only.
+// health returns the health summary that this node includes in membership responses. It reads only
+// published state, because every client requests it once per second.
 func (s *Server) health(st *replica.Status) *client.Health {
 	vitals := s.backend.Vitals()
 	return &client.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
@@ -23,15 +24,16 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived}
 }
 
-// hanging describes work that should have ended by now; "" if there is none.
+// hanging describes a job or an event loop iteration that is taking too long. It returns "" if
+// there is none.
 func (s *Server) hanging(vitals *Vitals) string {
 	for _, h := range vitals.Hanging {
 		if h.Seconds >= unreadyAfter.Seconds() {
 			return h.String()
 		}
 	}
-	if vitals.SinceLastTurn > s.cfg.LiveWithin {
-		return fmt.Sprintf("its loop has not turned for %.1f s", vitals.SinceLastTurn.Seconds())
+	if vitals.SinceLastIteration > s.cfg.LiveWithin {
+		return fmt.Sprintf("the event loop has been stalled for %.1f s", vitals.SinceLastIteration.Seconds())
 	}
 	return ""
 }

@@ -24,51 +24,53 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Config is what the admin port needs of the node's configuration.
+// Config holds the settings of a Server.
 type Config struct {
 	ClusterID          string
-	ClusterIncarnation string // as the file has it; may be empty
-	Name               string // of this node; one of Nodes
-	Release            string // version number of the program
+	ClusterIncarnation string // from the configuration file, may be empty
+	Name               string // name of this node, which must be in Nodes
+	Release            string // version number of the binary
 	Nodes              peer.Nodes
 	ReadOnly           bool
-	LiveWithin         time.Duration // /livez fails if the loop has not turned for so long
+	LiveWithin         time.Duration // /livez fails if the event loop stalls for longer than this
 	LeasePeriod        time.Duration
-	Dialer             certs.Dialer // for the client ports of the other nodes
-	Limits             guard.Limits // with the defaults filled in
+	Dialer             certs.Dialer // used to connect to the client ports of other nodes
+	Limits             guard.Limits // must have its defaults applied
 	Rules              Rules
-	TLSPorts           map[string]*tlslistener.Port // of the node, by name; for the metrics
-	EtcdStats          func() backend.Stats         // nil: the node has no port for etcd's clients
+	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
+	EtcdStats          func() backend.Stats         // nil if the node has no etcd port
 	Log                *slog.Logger
 	Audit              *guard.Audit
 }
 
-// Server describes one node. After Start it does so over HTTP, and accepts orders there.
+// Server reports the status of one node. After Start, it also serves the status over HTTP and
+// accepts admin requests.
 type Server struct {
 	cfg     Config
 	backend Backend
 	peers   *peer.Transport
 	clients *native.Server
 	started time.Time
-	scans   singleflight.Group // concurrent status requests share one scan of the state
+	scans   singleflight.Group // lets concurrent status requests share one scan of the store
 
-	// Set by Start.
+	// The following fields are set by Start.
 	addr     net.Addr
 	slots    *guard.Admission
 	warnings *guard.Warnings
 	http     http.Server
 	wg       sync.WaitGroup
-	stop     context.CancelFunc // ends the sampling
+	stop     context.CancelFunc // stops the goroutine that samples the counters for charts
 
-	history   chart.History
-	indexPage pageCache
-	listing   chan struct{} // capacity 1: full while keys are read for a page
-	watchers  atomic.Int32  // requests for /watch that are under way
-	underWay  atomic.Pointer[underWay]
-	profiling sync.Mutex // locked while a profile is taken
+	history     chart.History
+	indexPage   pageCache
+	listing     chan struct{} // semaphore that allows one key browser read at a time
+	watchers    atomic.Int32  // number of active /watch requests
+	lastPending atomic.Pointer[pendingRequest]
+	profiling   sync.Mutex // held while a profile is being collected
 }
 
-// New returns a Server that doesn't listen yet. It only reads from peers and clients.
+// New returns a Server that does not listen until Start is called. The Server queries peers and
+// clients but does not start or close them.
 func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Server) *Server {
 	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now(), listing: make(chan struct{}, 1)}
 }
@@ -76,13 +78,13 @@ func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Ser
 // Addr returns the address of the admin port, or nil before Start.
 func (s *Server) Addr() net.Addr { return s.addr }
 
-// What a request to the admin port may cost.
+// Limits on a request to the admin port.
 const (
-	maxHeaderBytes = 16 << 10        // bytes
-	maxProfile     = 2 * time.Minute // how long a profile may take
+	maxHeaderBytes = 16 << 10
+	maxProfile     = 2 * time.Minute // maximum duration of a profile
 )
 
-// Start serves the admin port on l, and returns at once.
+// Start begins serving the admin port on l in the background.
 func (s *Server) Start(l net.Listener) {
 	s.addr = l.Addr()
 	s.slots = guard.NewAdmission("admin", maxConnections, s.cfg.Log)
@@ -97,7 +99,8 @@ func (s *Server) Start(l net.Listener) {
 	s.wg.Go(func() { s.history.Record(ctx, s.sample) })
 }
 
-// routes says what there is, and for which callers. Probes need no identity.
+// routes returns the handlers of the admin port, each wrapped in its access check. The health
+// probes require no authentication.
 func (s *Server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", s.livez)
@@ -115,14 +118,16 @@ func (s *Server) routes() *http.ServeMux {
 	return mux
 }
 
-// Write implements io.Writer for what the HTTP server logs.
+// Write implements io.Writer. It receives the HTTP server's error log and emits it as rate-limited
+// warnings.
 func (s *Server) Write(line []byte) (int, error) {
-	s.warnings.Warn("the admin port has trouble", "reason", string(bytes.TrimSpace(line)))
+	s.warnings.Warn("HTTP server error on the admin port", "reason", string(bytes.TrimSpace(line)))
 	return len(line), nil
 }
 
-// profile lets one profile be taken at a time: each slows the node down.
-func (s *Server) profile(take http.HandlerFunc) orderHandler {
+// profile wraps a pprof handler so that only one profile is collected at a time, because profiling
+// slows down the node.
+func (s *Server) profile(take http.HandlerFunc) adminHandler {
 	return func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 		if !s.profiling.TryLock() {
 			http.Error(w, "another profile is being taken: try again when it is done", http.StatusServiceUnavailable)
@@ -138,7 +143,8 @@ func (s *Server) profile(take http.HandlerFunc) orderHandler {
 	}
 }
 
-// Close closes the port and its connections. It may be called without Start.
+// Close closes the listener and all connections. It is safe to call Close even if Start was never
+// called.
 func (s *Server) Close() {
 	_ = s.http.Close()
 	if s.stop != nil {

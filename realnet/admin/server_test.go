@@ -79,7 +79,7 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 }
 
 // Limit: connections to the admin port
-func TestAdmin_ReadyzAnswersOnAFullPort(t *testing.T) {
+func TestAdmin_ReadyzRespondsOnAFullPort(t *testing.T) {
 	s := adminOf(t, int(time.Hour.Milliseconds())) // so that no timeout closes a connection
 	var silent []net.Conn
 	for range maxConnections + 5 {
@@ -87,7 +87,7 @@ func TestAdmin_ReadyzAnswersOnAFullPort(t *testing.T) {
 	}
 	code, body := nettest.HTTPGet(t, s.Addr(), "/readyz")
 	require.Equal(t, http.StatusOK, code, body)
-	nettest.RequireClosed(t, silent[0], "the idlest connection makes way")
+	nettest.RequireClosed(t, silent[0], "the idlest connection is evicted")
 }
 
 func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
@@ -145,7 +145,7 @@ func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 	}
 }
 
-// unchanged is as much of a node as the figures of its client port need.
+// unchanged is as much of a node as the statistics of its client port need.
 type unchanged struct{ native.Backend }
 
 func (unchanged) History() *changefeed.History { return &changefeed.History{} }

@@ -15,23 +15,25 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// How many keys are read for the content digest of a status page that doesn't ask for
-// it, and how many bytes. What checkpoints know of it costs nothing (StorePage).
+// Limits on the number of keys and bytes that are scanned to compute the content digest when a
+// status request does not explicitly ask for it. The digest of the last checkpoint needs no scan
+// and is available in StorePage.
 const (
 	maxScan      = 100_000
 	maxScanBytes = 64 << 20
 )
 
-// cheapToScan says whether a store may be read for a status page.
+// cheapToScan reports whether the store is small enough to be scanned for every status request.
 func cheapToScan(keys uint64, s *kvstore.Stats) bool {
 	return keys <= maxScan && s.Bytes() <= maxScanBytes
 }
 
-// StatusPage is BriefPage plus the state machine's instance, key count and apply chain. It also
-// computes the content digest if the store is small or content is set.
+// StatusPage returns the result of BriefPage, extended with the state machine's applied instance,
+// key count and apply chain digest. It also scans the store to compute the content digest if the
+// store is small or content is true.
 func (s *Server) StatusPage(content bool) StatusPage {
 	p := s.BriefPage()
-	// Concurrent requests share one read of the state, because their rate is not limited.
+	// Status requests are not rate-limited, so concurrent requests share a single scan.
 	shown, _, _ := s.scans.Do(strconv.FormatBool(content), func() (any, error) {
 		var state StatusPage
 		s.readState(&state, content)
@@ -45,28 +47,30 @@ func (s *Server) StatusPage(content bool) StatusPage {
 	return p
 }
 
-// readState fills in what p tells of the state machine.
+// readState fills in the fields of p that describe the state machine.
 func (s *Server) readState(p *StatusPage, content bool) {
 	v, at := s.backend.LocalView()
 	if v == nil {
 		return
 	}
 	defer v.Release()
-	p.Instance, p.Chain = uint64(at), v.Chain().String()
+	p.Instance = uint64(at)
+	p.Chain = v.Chain().String()
 	keys, err := v.KeyCount()
 	if err != nil {
-		return // Store.FailedReads tells of it
+		return // the error is counted in Store.FailedReads
 	}
 	p.KeyCount = uint64(keys)
 	if content || cheapToScan(p.KeyCount, s.backend.Vitals().Store) {
-		if _, digest, err := v.Scan(); err == nil { // else Store.FailedReads tells of it
+		if _, digest, err := v.Scan(); err == nil { // errors are counted in Store.FailedReads
 			p.ContentDigest = digest.String()
 		}
 	}
 }
 
-// BriefPage leaves the state machine out: to show it costs the node a view, and
-// every update after that a copy of what it touches.
+// BriefPage returns the node's status without the fields that describe the state machine. It is
+// cheaper than StatusPage, which takes a view of the state machine and thereby forces later updates
+// to copy the data that they modify.
 func (s *Server) BriefPage() StatusPage {
 	st := s.backend.Status()
 	vitals := s.backend.Vitals()
@@ -81,7 +85,7 @@ func (s *Server) BriefPage() StatusPage {
 		ClientsPage: ClientsPage{s.ports(), s.clients.WatchStats(), s.etcdPage(vitals.Store)},
 		Counters: map[string]uint64{"elections": st.Elections, "batches": st.Batches, "syncs": st.Syncs,
 			"updates": st.Updates, "checkpoint_slices": st.Slices},
-		UpSeconds: int64(time.Since(s.started).Seconds()), Longest: longest.Seconds(), Jobs: orEmpty(vitals.Jobs),
+		UpSeconds: int64(time.Since(s.started).Seconds()), LongestSync: longest.Seconds(), Jobs: orEmpty(vitals.Jobs),
 		Hanging:      orEmpty(vitals.Hanging),
 		ReplayedFrom: uint64(st.ReplayFrom), ReplayedThrough: uint64(st.ReplayThrough), Diverged: st.Diverged,
 		Log: logPage(&st), Store: storePage(&st, vitals.Store),
@@ -92,7 +96,10 @@ func (s *Server) BriefPage() StatusPage {
 		p.Snapshots.Installing = fmt.Sprintf("instance %d from %s", st.Install.Instance, st.Install.From)
 	}
 	v := s.votes(&st)
-	p.Vote, p.VotesLeft, p.VotesNeeded, p.Votes = st.Vote.String(), v.Left, v.Needed, v.String()
+	p.Vote = st.Vote.String()
+	p.VotesLeft = v.Left
+	p.VotesNeeded = v.Needed
+	p.Votes = v.String()
 	p.protocol(&st.Protocol)
 	p.Membership = s.membership(&st)
 	for _, peer := range s.peers.Peers() {
@@ -104,7 +111,7 @@ func (s *Server) BriefPage() StatusPage {
 	return p
 }
 
-// ports describes the connections to each port.
+// ports returns the connection statistics of each port, keyed by port name.
 func (s *Server) ports() map[string]guard.PortStats {
 	ports := map[string]guard.PortStats{"client": s.clients.Slots().Stats(), "messaging": s.peers.PortStats()}
 	if s.slots != nil {
@@ -126,10 +133,12 @@ func (s *Server) peerTrouble(st *replica.ProtocolStatus) []string {
 	return trouble
 }
 
-// lag is how many instances this node has not applied that it or anybody else knows chosen.
+// lag returns the number of instances that are known to be chosen, locally or from a peer's report,
+// but that this node has not applied yet.
 func lag(st *replica.Status) core.Instance { return st.HeardCommit - min(st.Applied, st.HeardCommit) }
 
-// orEmpty is a list that JSON shows as one also if it is empty.
+// orEmpty replaces a nil slice with an empty one, so that it is encoded in JSON as [] instead of
+// null.
 func orEmpty[T any](list []T) []T {
 	if list == nil {
 		return []T{}
@@ -141,8 +150,10 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 	p.QuorumRule = st.Rule.String()
 	p.Version = st.Version
 	p.Since = uint64(st.Since)
-	p.Speaks = st.Speaks
-	p.Datacentres, p.Waived, p.Differences = orEmpty(st.Datacentres), orEmpty(st.Setting.Waived), orEmpty(st.Differences)
+	p.MaxVersion = st.Speaks
+	p.Datacentres = orEmpty(st.Datacentres)
+	p.Waived = orEmpty(st.Setting.Waived)
+	p.Differences = orEmpty(st.Differences)
 	p.ChainsCompared = st.ChainsCompared
 	p.DigestsCompared = st.DigestsCompared
 	p.Divergence = st.Divergence
@@ -151,7 +162,7 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 func logPage(st *replica.Status) LogPage {
 	l := &st.Log
 	return LogPage{Files: l.Segments, Compressed: l.Compressed, SizeBytes: l.Bytes, First: uint64(l.First), NeededFrom: uint64(st.LogNeededFrom),
-		Reserve: l.Reserve, UpkeepError: st.UpkeepError, Damage: orEmpty(l.Damage), DurableBatches: l.DurableBatches}
+		Reserve: l.Reserve, MaintenanceError: st.UpkeepError, Damage: orEmpty(l.Damage), DurableBatches: l.DurableBatches}
 }
 
 func storePage(st *replica.Status, s *kvstore.Stats) StorePage {
@@ -161,11 +172,12 @@ func storePage(st *replica.Status, s *kvstore.Stats) StorePage {
 		FileBytes: s.Tree.FileBytes, FreeBytes: s.Tree.FreePages * tree.PageSize, Height: s.Tree.Height,
 		CacheBytes: s.Cache.Bytes, CacheHits: s.Cache.Hits, CacheMisses: s.Cache.Misses,
 		MemoryEntries: s.MutableEntries + s.ImmutableEntries, MemoryBytes: s.MutableBytes + s.ImmutableBytes,
-		Checkpoints: s.Checkpoints, PagesWritten: s.PagesWritten, FailedReads: s.FailedReads, Waits: st.Full, Upkeep: s.Tree.Upkeep}
+		Checkpoints: s.Checkpoints, PagesWritten: s.PagesWritten, FailedReads: s.FailedReads, Waits: st.Full, Maintenance: s.Tree.NeedsMaintenance}
 }
 
-// statusz shows everything, with ?brief all but the state, with ?content also the
-// content digest of a large store.
+// statusz serves the node's status as JSON. The query parameter "brief" omits the state machine's
+// fields, and "content" computes the content digest even for a large store. Callers that may not
+// see digests get the brief form without any digest.
 func (s *Server) statusz(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	e := json.NewEncoder(w)
@@ -173,12 +185,12 @@ func (s *Server) statusz(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	digests := s.maySeeDigests(r)
 	if digests && !q.Has("brief") {
-		_ = e.Encode(s.StatusPage(q.Has("content"))) // an error means that nobody reads it
+		_ = e.Encode(s.StatusPage(q.Has("content"))) // fails only if the client has disconnected
 		return
 	}
 	p := s.BriefPage()
 	if !digests {
 		p.Store.ContentDigest = ""
 	}
-	_ = e.Encode(p) // as above
+	_ = e.Encode(p) // fails only if the client has disconnected
 }

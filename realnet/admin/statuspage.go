@@ -9,73 +9,82 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// APIVersion stands in every answer of the admin port; it changes when a field
-// does.
+// APIVersion is the version of the admin port's JSON format, and is included in its JSON responses.
+// It is incremented when an existing field changes.
 const APIVersion = 1
 
-// StatusPage is what /statusz answers, as JSON. Instances and keys are counts;
-// everything else has its unit in its name.
+// StatusPage is the JSON response of /statusz. Durations and sizes have their unit in the JSON
+// field name. Other numbers are counts or instance numbers (log indexes).
 type StatusPage struct {
-	APIVersion  int      `json:"api_version"`
-	Name        string   `json:"name"`
-	ClusterID   string   `json:"cluster_id"`
-	Role        string   `json:"role"`
-	Serving     bool     `json:"serving"`          // master, past its barrier, lease held
-	Master      string   `json:"master,omitempty"` // as far as known
-	Ballot      string   `json:"ballot"`
-	Promised    string   `json:"promised"`
-	Commit      uint64   `json:"commit"`
-	Applied     uint64   `json:"applied"`
-	Last        uint64   `json:"last"` // last accepted instance
-	InFlight    int      `json:"in_flight"`
-	Queued      int      `json:"queued"`
-	LeaseLeftMS int64    `json:"lease_left_ms"`
-	Waiting     string   `json:"waiting,omitempty"` // what it waits for, if anything
-	Voter       bool     `json:"voter"`
-	Vote        string   `json:"vote"`         // "votes", or why it doesn't
-	VotesLeft   int      `json:"votes_left"`   // voters that vote and can be reached, as this node knows
-	VotesNeeded int      `json:"votes_needed"` // for a master, and for updates
-	Votes       string   `json:"votes"`        // what the next failure costs; "" while all vote
+	APIVersion int    `json:"api_version"`
+	Name       string `json:"name"`
+	ClusterID  string `json:"cluster_id"`
+	Role       string `json:"role"`
+	// Serving is true if this node is master, has applied its first log entry as master, and holds
+	// a lease.
+	Serving     bool   `json:"serving"`
+	Master      string `json:"master,omitempty"` // empty if no master is known
+	Ballot      string `json:"ballot"`
+	Promised    string `json:"promised"`
+	Commit      uint64 `json:"commit"`
+	Applied     uint64 `json:"applied"`
+	Last        uint64 `json:"last"` // last accepted instance
+	InFlight    int    `json:"in_flight"`
+	Queued      int    `json:"queued"`
+	LeaseLeftMS int64  `json:"lease_left_ms"`
+	Waiting     string `json:"waiting,omitempty"` // why the node cannot participate fully, if applicable
+	Voter       bool   `json:"voter"`
+	Vote        string `json:"vote"`         // "votes", or the reason why this node cannot vote
+	VotesLeft   int    `json:"votes_left"`   // number of voters that are reachable and able to vote
+	VotesNeeded int    `json:"votes_needed"` // size of a majority
+	// Votes describes how many more failures the cluster tolerates. It is empty while all voters
+	// can vote.
+	Votes       string   `json:"votes"`
 	Incarnation string   `json:"incarnation"`
 	Cluster     string   `json:"cluster_incarnation"`
-	Connected   []string `json:"connected"` // peers that messages can be sent to
-	// PeerTrouble is what this node hears from its peers' side and shouldn't, one sentence each.
+	Connected   []string `json:"connected"` // names of the connected peers
+	// PeerTrouble lists anomalies observed in the traffic from peers, such as two processes that
+	// use the same node name. Each element is one sentence.
 	PeerTrouble []string `json:"peer_trouble"`
-	Lag         uint64   `json:"lag"` // instances known chosen and not applied here
+	Lag         uint64   `json:"lag"` // number of chosen instances not yet applied on this node
 	ReadOnly    bool     `json:"read_only"`
-	// Version is what the cluster speaks, since an instance (0: it began so); Speaks is the
-	// newest that this node speaks. The cluster goes on once every node speaks more.
+	// Version is the cluster's protocol version. It has been in effect since instance Since, which
+	// is 0 if the cluster was bootstrapped with that version. MaxVersion is the highest version
+	// that this node supports. The cluster upgrades once every node supports a higher version.
 	Version     byte     `json:"cluster_version"`
 	Since       uint64   `json:"cluster_version_since"`
-	Speaks      byte     `json:"speaks"`
-	QuorumRule  string   `json:"quorum_rule"` // majority or locality, as the cluster was made
-	Datacentres []string `json:"datacentres"` // of the voters
-	Waived      []string `json:"waived"`      // datacentres that don't count, on an operator's order
+	MaxVersion  byte     `json:"speaks"`
+	QuorumRule  string   `json:"quorum_rule"` // "majority" or "locality", fixed at bootstrap
+	Datacentres []string `json:"datacentres"` // datacentres that have voters
+	Waived      []string `json:"waived"`      // datacentres that an operator has exempted from the locality rule
 	Witness     bool     `json:"witness"`
 	UpSeconds   int64    `json:"up_seconds"`
-	// Longest is how long the longest sync of the log took within the last minute or
-	// two.
-	Longest float64   `json:"log_fsync_max_seconds"`
-	Jobs    []JobPage `json:"jobs"` // background work that goes on
-	// Hanging has the work that should have ended by now: as a rule it waits for a disk.
+	// LongestSync is the duration in seconds of the slowest log fsync in the last one to two
+	// minutes.
+	LongestSync float64   `json:"log_fsync_max_seconds"`
+	Jobs        []JobPage `json:"jobs"` // background work in progress
+	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
 
 	Log       LogPage      `json:"log"`
 	Store     StorePage    `json:"store"`
 	Disk      DiskPage     `json:"disk"`
 	Snapshots SnapshotPage `json:"snapshots"`
-	// What this start had to execute again: from the checkpoint on.
+	// ReplayedFrom and ReplayedThrough give the range of instances after the checkpoint that were
+	// replayed at startup.
 	ReplayedFrom    uint64 `json:"replayed_from"`
 	ReplayedThrough uint64 `json:"replayed_through"`
-	// Digests of other nodes that were held against own ones, of the apply chain and
-	// of the contents; what was found wrong, "" if nothing ever was; how often.
+	// ChainsCompared and DigestsCompared count the apply chain digests and content digests from
+	// other nodes that were compared with this node's. Divergence describes a mismatch, or is empty
+	// if there has never been one. Diverged counts how often this node was found to have diverged.
 	ChainsCompared  uint64 `json:"chains_compared"`
 	DigestsCompared uint64 `json:"digests_compared"`
 	Divergence      string `json:"divergence,omitempty"`
 	Diverged        uint64 `json:"diverged"`
 	MembersPage
 
-	// The state machine, after Instance: equal on two nodes where that is equal.
+	// The following fields describe the state machine after applying Instance. They must be
+	// identical on any two nodes that report the same Instance.
 	Instance      uint64 `json:"at"`
 	KeyCount      uint64 `json:"key_count"`
 	ContentDigest string `json:"content_digest"`
@@ -83,108 +92,118 @@ type StatusPage struct {
 
 	ClientsPage
 
-	Counters map[string]uint64 `json:"counters"` // since the start
-	Refused  map[string]uint64 `json:"refused"`  // foreign input by reason
+	Counters map[string]uint64 `json:"counters"` // totals since the process started
+	Refused  map[string]uint64 `json:"refused"`  // number of rejected inputs, by reason
 	Peers    map[string]uint64 `json:"peer_transport"`
 }
 
-// MembersPage tells of the members.
+// MembersPage is the section of a StatusPage that describes the cluster membership.
 type MembersPage struct {
 	Membership client.Membership `json:"membership"`
-	// Differences between the configuration file and what the cluster goes by.
+	// Differences lists the settings in which the configuration file disagrees with the
+	// configuration that the cluster is using.
 	Differences []string `json:"differences"`
 }
 
 // LogPage describes the transaction log.
 type LogPage struct {
-	Files          int      `json:"files"`
-	Compressed     int      `json:"compressed_files"`
-	SizeBytes      int64    `json:"size_bytes"`
-	First          uint64   `json:"first"`       // instance held; 0: none
-	NeededFrom     uint64   `json:"needed_from"` // what is below may go
-	Reserve        bool     `json:"reserve"`     // the file that a full disk gives up is there
-	UpkeepError    string   `json:"upkeep_error,omitempty"`
-	Damage         []string `json:"damage"`
-	DurableBatches uint64   `json:"durable_batches"`
+	Files      int    `json:"files"`
+	Compressed int    `json:"compressed_files"`
+	SizeBytes  int64  `json:"size_bytes"`
+	First      uint64 `json:"first"`       // first instance in the log, or 0 if the log is empty
+	NeededFrom uint64 `json:"needed_from"` // instances below this one may be deleted
+	// Reserve is true if the reserve file exists. The node deletes that file to free space when the
+	// disk is full.
+	Reserve          bool     `json:"reserve"`
+	MaintenanceError string   `json:"upkeep_error,omitempty"`
+	Damage           []string `json:"damage"`
+	DurableBatches   uint64   `json:"durable_batches"`
 }
 
-// StorePage describes the store.
+// StorePage describes the store file and its cache.
 type StorePage struct {
-	Checkpoint      uint64 `json:"checkpoint"`       // instance of the newest one on disk
-	OlderCheckpoint uint64 `json:"older_checkpoint"` // of the one before
-	Writing         uint64 `json:"writing"`          // of the one being written; 0: none
-	// Of the newest checkpoint.
+	Checkpoint      uint64 `json:"checkpoint"`       // instance of the latest checkpoint on disk
+	OlderCheckpoint uint64 `json:"older_checkpoint"` // instance of the previous checkpoint
+	Writing         uint64 `json:"writing"`          // instance of the checkpoint being written, or 0
+	// Keys and ContentDigest describe the latest checkpoint.
 	Keys          uint64 `json:"keys"`
 	ContentDigest string `json:"content_digest"`
 
-	FileBytes     int64    `json:"file_bytes"`
-	FreeBytes     uint64   `json:"free_bytes"` // of the file, to be used again or given back
-	Height        int      `json:"height"`
-	CacheBytes    int64    `json:"cache_bytes"`
-	CacheHits     uint64   `json:"cache_hits"`
-	CacheMisses   uint64   `json:"cache_misses"`
-	MemoryEntries int      `json:"memory_entries"` // changes not yet in pages
-	MemoryBytes   uint64   `json:"memory_bytes"`
-	Checkpoints   int      `json:"checkpoints"`   // written since the start
-	PagesWritten  int      `json:"pages_written"` // by them
-	FailedReads   uint64   `json:"failed_reads"`  // that met a damaged page
-	Waits         bool     `json:"waits"`         // apply waits for the checkpoint being written
-	Upkeep        bool     `json:"upkeep"`        // pages are still to be freed, or the file made smaller, when there is time
-	Functions     []string `json:"functions"`     // the user functions of this build, and its own arakoon.restore
+	FileBytes     int64  `json:"file_bytes"`
+	FreeBytes     uint64 `json:"free_bytes"` // unused space within the store file
+	Height        int    `json:"height"`
+	CacheBytes    int64  `json:"cache_bytes"`
+	CacheHits     uint64 `json:"cache_hits"`
+	CacheMisses   uint64 `json:"cache_misses"`
+	MemoryEntries int    `json:"memory_entries"` // changes not yet written to a checkpoint
+	MemoryBytes   uint64 `json:"memory_bytes"`
+	Checkpoints   int    `json:"checkpoints"`   // checkpoints written since the process started
+	PagesWritten  int    `json:"pages_written"` // pages written by checkpoints
+	FailedReads   uint64 `json:"failed_reads"`  // reads that encountered a corrupt page
+	Waits         bool   `json:"waits"`         // true if applying updates is blocked on a checkpoint
+	// Maintenance is true if background work is pending to free pages or shrink the store file.
+	Maintenance bool `json:"upkeep"`
+	// Functions lists the user functions in this binary, including the built-in arakoon.restore.
+	Functions []string `json:"functions"`
 }
 
 // DiskPage describes the free disk space.
 type DiskPage struct {
-	FreeBytes uint64 `json:"free_bytes"` // for the log or the store, whichever has less; 0: not known
-	Low       bool   `json:"low"`        // updates that need space are refused
-	Full      bool   `json:"full"`       // a write found no space
-	LostFile  string `json:"lost"`       // which file somebody else has removed, and what that means; "": none
+	// FreeBytes is the free space on the disk of the log or the store, whichever is lower. It is 0
+	// if unknown.
+	FreeBytes uint64 `json:"free_bytes"`
+	Low       bool   `json:"low"`  // true if updates that need space are being refused
+	Full      bool   `json:"full"` // true if a write failed because the disk is full
+	// LostFile names a data file that was removed while the node was running and explains the
+	// consequences. It is empty if no file was lost.
+	LostFile string `json:"lost"`
 }
 
-// SnapshotPage tells of snapshots that came and went.
+// SnapshotPage describes the snapshots that this node has received and sent.
 type SnapshotPage struct {
-	Installed  uint64 `json:"installed"` // since the start
+	Installed  uint64 `json:"installed"` // snapshots installed since the process started
 	Installing string `json:"installing,omitempty"`
-	Error      string `json:"error,omitempty"` // why the last try ended
-	Serving    int    `json:"serving"`         // peers that read one now
+	Error      string `json:"error,omitempty"` // error of the last attempt to install a snapshot
+	Serving    int    `json:"serving"`         // number of snapshots currently being sent to peers
 	ChunksSent uint64 `json:"chunks_sent"`
 }
 
-// JobPage is a piece of background work that goes on.
+// JobPage describes the progress of a background job.
 type JobPage struct {
 	Job     string  `json:"job"`
 	Done    uint64  `json:"done"`
-	Total   uint64  `json:"total"` // 0: not known
+	Total   uint64  `json:"total"` // 0 if unknown
 	Percent float64 `json:"percent"`
 	Rate    float64 `json:"per_second"`
-	ETA     float64 `json:"eta_seconds"` // 0: not known
+	ETA     float64 `json:"eta_seconds"` // 0 if unknown
 }
 
-// HangPage is a job that has been under way for longer than it should.
+// HangPage describes a job that has been running for longer than expected.
 type HangPage struct {
 	Job     string  `json:"job"`
 	Seconds float64 `json:"seconds"`
 }
 
-// String describes the job for people.
+// String returns a human-readable description of the job and its duration.
 func (h HangPage) String() string {
-	return fmt.Sprintf("%s for %.1f s", jobWords[h.Job], h.Seconds)
+	return fmt.Sprintf("%s for %.1f s", jobDescriptions[h.Job], h.Seconds)
 }
 
-// jobWords say what a node waits for while a job hangs.
-var jobWords = map[string]string{
-	replica.JobSync.String():        "a sync of the log has been under way",
-	replica.JobApply.String():       "updates have been executed",
-	replica.JobRead.String():        "a read of the log has been under way",
-	replica.JobCheckpoint.String():  "a write to the store has been under way",
-	replica.JobMaintenance.String(): "upkeep of the log has been under way",
-	replica.JobExport.String():      "a read of the store for a snapshot has been under way",
-	replica.JobImport.String():      "a snapshot has been taken in",
+// jobDescriptions maps each job name to the phrase that describes it in HangPage.String.
+var jobDescriptions = map[string]string{
+	replica.JobSync.String():        "a sync of the log has been running",
+	replica.JobApply.String():       "an apply job has been running",
+	replica.JobRead.String():        "a read of the log has been running",
+	replica.JobCheckpoint.String():  "a write to the store has been running",
+	replica.JobMaintenance.String(): "log maintenance has been running",
+	replica.JobExport.String():      "a snapshot export has been running",
+	replica.JobImport.String():      "a snapshot import has been running",
 }
 
-// ClientsPage is the part of a StatusPage about those that are connected to the node.
+// ClientsPage is the section of a StatusPage that describes connections, watchers and etcd clients.
 type ClientsPage struct {
-	Connections map[string]guard.PortStats `json:"connections"` // by port: client, messaging, admin
+	Connections map[string]guard.PortStats `json:"connections"` // keyed by "client", "messaging" or "admin"
 	Watch       native.WatchStats          `json:"watch"`
-	Etcd        *EtcdPage                  `json:"etcd,omitempty"` // nil: the node has neither the key space nor the port
+	// Etcd is nil if the etcd key space is disabled and the node has no etcd port.
+	Etcd *EtcdPage `json:"etcd,omitempty"`
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// surveyWait is how long the status page waits for the other nodes, which it asks all at once.
+// surveyWait is how long the status page waits for responses from the other nodes, which are
+// queried in parallel.
 const surveyWait = 500 * time.Millisecond
 
-// survey returns a report of each node. local is what this node would answer itself.
+// survey queries all other nodes and returns a report for each node. The argument local serves as
+// this node's own response.
 func (s *Server) survey(local *client.Membership) *diagnosis.Cluster {
 	ctx, cancel := context.WithTimeout(context.Background(), surveyWait)
 	defer cancel()
@@ -30,8 +32,8 @@ func (s *Server) survey(local *client.Membership) *diagnosis.Cluster {
 	return c
 }
 
-// expectedMembers returns the members, or the nodes of the file while this node knows of no cluster. This
-// node is always among them.
+// expectedMembers returns the cluster's members, or the nodes in the configuration file if this
+// node has not joined a cluster yet. The result always includes this node.
 func (s *Server) expectedMembers(local *client.Membership) []client.Member {
 	members := slices.Clone(local.Members)
 	for _, n := range s.cfg.Nodes {
@@ -44,14 +46,16 @@ func (s *Server) expectedMembers(local *client.Membership) []client.Member {
 	return members
 }
 
-// reportOf asks one member, and adds what this node knows of its connection to it.
+// reportOf queries one member and combines the response with the state of this node's peer
+// connection to that member.
 func (s *Server) reportOf(ctx context.Context, m *client.Member, local *client.Membership) diagnosis.Report {
 	if m.Name == s.cfg.Name {
-		return diagnosis.Report{Member: *m, Answer: local, Connected: true}
+		return diagnosis.Report{Member: *m, Response: local, Connected: true}
 	}
 	r := diagnosis.Report{Member: *m}
 	var err error
-	if r.Answer, err = s.askMember(ctx, m, local.Cluster); err != nil {
+	r.Response, err = s.askMember(ctx, m, local.Cluster)
+	if err != nil {
 		r.Failure = failureText(ctx, err)
 	}
 	if p := s.peers.Peer(m.Name); p != nil {
@@ -63,27 +67,29 @@ func (s *Server) reportOf(ctx context.Context, m *client.Member, local *client.M
 	return r
 }
 
-// askMember asks at a member's client port, on a connection that ends with the answer.
+// askMember requests the membership from a member's client port, using a short-lived connection. It
+// returns an error if the response comes from a different node or cluster.
 func (s *Server) askMember(ctx context.Context, m *client.Member, incarnation string) (*client.Membership, error) {
 	c, err := client.New(client.Config{Cluster: s.cfg.ClusterID, FixedNodes: true, TLS: s.cfg.Dialer.TLS, TLSOptional: s.cfg.Dialer.Optional,
 		Nodes: []client.Node{{Name: m.Name, Addresses: s.clientAddresses(m)}}})
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = c.Close() }() // it never fails
-	answer, err := c.Members(ctx, m.Name)
+	defer func() { _ = c.Close() }() // Close never fails
+	resp, err := c.Members(ctx, m.Name)
 	switch {
 	case err != nil:
 		return nil, err
-	case answer.Source != m.Name:
-		return nil, fmt.Errorf("%s answers at its address", answer.Source)
-	case answer.Cluster != incarnation && answer.Cluster != "" && incarnation != "":
-		return nil, fmt.Errorf("a node of another cluster, %s, answers at its address", answer.Cluster)
+	case resp.Source != m.Name:
+		return nil, fmt.Errorf("a different node, %s, is listening at this address", resp.Source)
+	case resp.Cluster != incarnation && resp.Cluster != "" && incarnation != "":
+		return nil, fmt.Errorf("a node of another cluster, %s, is listening at this address", resp.Cluster)
 	}
-	return answer, nil
+	return resp, nil
 }
 
-// clientAddresses lists a member's addresses from the log, then those from the file.
+// clientAddresses returns a member's client addresses as recorded in the log, followed by those in
+// the configuration file.
 func (s *Server) clientAddresses(m *client.Member) []string {
 	all := m.Addresses()
 	for _, n := range s.cfg.Nodes {
@@ -94,10 +100,10 @@ func (s *Server) clientAddresses(m *client.Member) []string {
 	return slices.Compact(all)
 }
 
-// failureText says briefly why a node gave no answer.
+// failureText returns a short explanation of why a query to a node failed.
 func failureText(ctx context.Context, err error) string {
 	if ctx.Err() != nil {
-		return fmt.Sprintf("no answer within %v", surveyWait)
+		return fmt.Sprintf("no response within %v", surveyWait)
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && len(e.Failures) > 0 {
 		err = e.Failures[0].Err

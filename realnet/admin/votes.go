@@ -8,17 +8,20 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// votes counts the usable votes of the cluster, as one node knows them.
+// votes summarizes how many voters can currently vote, from one node's point of view.
 type votes struct {
-	All    int // voters
-	Left   int // of them vote, as far as this node knows
-	Needed int // for elections, and at least as many for updates
-	// Without names those that don't, with the reason.
-	Without     []string
-	recoverable int // voters in Without that have their disks, and so need no majority to vote again
+	All    int // total number of voters
+	Left   int // number of voters that are reachable and able to vote
+	Needed int // size of a majority, the minimum for elections and updates
+	// Without lists the voters that cannot vote, each with the reason.
+	Without []string
+	// recoverable is the number of voters in Without that still have their disks, and can therefore
+	// vote again without help from a majority.
+	recoverable int
 }
 
-// countVotes counts the voters in a status. connected reports whether a node can be reached.
+// countVotes counts the available votes in a replica status. The function connected reports whether
+// a node is reachable.
 func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	v := votes{All: len(st.Votes), Needed: len(st.Votes)/2 + 1}
 	for _, w := range st.Votes {
@@ -30,7 +33,7 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 			v.Without = append(v.Without, w.Name+": "+w.Vote.String())
 		case w.Name != st.Name && !connected(w.Name):
 			v.recoverable++
-			v.Without = append(v.Without, w.Name+": out of reach")
+			v.Without = append(v.Without, w.Name+": unreachable")
 		default:
 			v.Left++
 		}
@@ -38,42 +41,44 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	return v
 }
 
-// String says what the next failure costs, or what it has cost; "" while all vote.
+// String describes how many more failures the cluster tolerates, or how to recover if the majority
+// is already lost. It returns "" if all voters can vote.
 func (v votes) String() string {
 	without := strings.Join(v.Without, ", ")
 	switch spare := v.Left - v.Needed; {
 	case v.Left == v.All:
 		return ""
 	case spare > 0:
-		return fmt.Sprintf("%d of %d vote (%s): updates stop after %d more failures", v.Left, v.All, without, spare+1)
+		return fmt.Sprintf("%d of %d voters can vote (%s): updates stop after %d more failures", v.Left, v.All, without, spare+1)
 	case spare == 0:
-		return fmt.Sprintf("%d of %d vote (%s): one more failure stops updates", v.Left, v.All, without)
+		return fmt.Sprintf("%d of %d voters can vote (%s): one more failure stops updates", v.Left, v.All, without)
 	case v.Left+v.recoverable < v.Needed:
-		return fmt.Sprintf("of %d voters %d votes (%s), %d are needed. Next: look for the directories that voted last (is a disk not mounted, or mounted over them?); else take the data into a new cluster, see \"Loss of a majority\" in docs/operations/recovery.md",
-			v.All, v.Left, without, v.Needed)
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, move the data to a new cluster: see \"Loss of a majority\" in docs/operations/recovery.md",
+			v.Left, v.All, without, v.Needed)
 	default:
-		return fmt.Sprintf("of %d voters %d votes (%s), %d are needed. Next: bring back those that are missing, each with its own disk", v.All, v.Left, without, v.Needed)
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk", v.Left, v.All, without, v.Needed)
 	}
 }
 
-// whyNoVoter says why a node of a founded cluster is no voter, and what changes that; "" if it is one.
+// whyNoVoter explains why this node is not a voter and how it can become one. It returns "" if the
+// node is a voter or has not joined a cluster yet.
 func whyNoVoter(st *replica.Status) string {
 	switch m := &st.Members; {
 	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
 		return ""
 	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
-		return "this node has been added: it catches up, and then votes by itself"
+		return "this node has been added and will become a voter once it has caught up"
 	case m.Find(st.Name) != nil:
-		return "the cluster has this node as a learner. Next: arakoon member promote " + st.Name + ", or learner = true in its section"
+		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner = true in its section"
 	default:
-		return "this node is no member, as far as it has read the log. Next: arakoon member add " + st.Name + "; if it was removed, switch it off"
+		return "this node is not a member according to its copy of the log. Next: arakoon member add " + st.Name + ", or shut it down if it was removed"
 	}
 }
 
-// voteAdvice says how a voter gets its lost vote back.
+// voteAdvice returns the next step for an operator when a voter has lost its vote.
 func voteAdvice(w replica.VoterStatus) string {
 	if w.Vote == core.VoteRetired {
-		return "switch it off; if the disk that replaced it is gone: arakoon member promote " + w.Name
+		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
 	}
-	return "wait: it votes again by itself when it has caught up, if a majority is left"
+	return "wait for it to catch up: it regains its vote automatically if a majority remains"
 }

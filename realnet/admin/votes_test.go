@@ -11,11 +11,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// Nobody is sent to a new cluster while nodes that are only out of reach can bring the
-// majority back.
-func TestVotes_SayWhatBringsTheMajorityBack(t *testing.T) {
-	lost := "else take the data into a new cluster"
-	missing := "Next: bring back those that are missing"
+// Moving to a new cluster is not advised while unreachable nodes could still restore the
+// majority.
+func TestVotes_AdviseHowToRestoreTheMajority(t *testing.T) {
+	lost := "move the data to a new cluster"
+	missing := "Next: bring back the missing voters"
 	for _, c := range []struct {
 		n1, n2    core.Vote
 		connected bool

@@ -16,13 +16,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// maxWatchers is how many of the port's connections may watch. The others stay for operators.
+// maxWatchers is the maximum number of concurrent /watch requests. It leaves half of the port's
+// connections available for other requests.
 const maxWatchers = maxConnections / 2
 
-// watch follows a prefix for a caller that could read it at the client port: one line of JSON per batch.
-// If the node ends the watch, a last line has the reason and the place to go on from.
+// watch streams the changes under a prefix as one line of JSON per batch. The caller needs the same
+// permissions as on the client port. If the node ends the watch, the last line contains the error
+// and a resume token.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
-	user, err := s.mayRead(r)
+	user, err := s.authorizeRead(r)
 	if err != nil {
 		deny(w, err)
 		return
@@ -34,40 +36,44 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.watchers.Add(-1)
 	if s.watchers.Add(1) > maxWatchers {
-		http.Error(w, fmt.Sprintf("the admin port takes %d watchers: ask another node, or use arakoon watch", maxWatchers), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("the admin port allows at most %d watchers: use another node, or arakoon watch", maxWatchers), http.StatusServiceUnavailable)
 		return
 	}
-	out := &watchLines{w: w, conn: connectionOf(r), place: from}
+	out := &watchResponse{w: w, conn: connectionOf(r), token: from}
 	out.end(s.clients.Watch(r.Context(), out.conn.Conn, user, prefix, from, func(batches []watch.Batch) error {
-		if _, err := s.mayRead(r); err != nil { // its token may have been removed
+		if _, err := s.authorizeRead(r); err != nil { // recheck, because the token may have been revoked
 			return &command.Error{Code: command.CodeDenied, Message: err.Error()}
 		}
 		return out.write(batches)
 	}))
 }
 
-// watchArguments refuses a query that it doesn't understand: a misspelt prefix would follow all keys.
+// watchArguments parses the query of a /watch request. It rejects unknown parameters, because a
+// misspelt "prefix" would otherwise watch all keys.
 func watchArguments(r *http.Request) (prefix string, from watch.ResumeToken, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
-	prefix, place := query.Get("prefix"), query.Get("from")
+	prefix = query.Get("prefix")
+	token := query.Get("from")
 	query.Del("prefix")
 	query.Del("from")
 	if err != nil || len(query) > 0 || r.Method != http.MethodGet {
-		return "", from, errors.New("ask for GET /watch?prefix=PREFIX or /watch?prefix=PREFIX&from=PLACE, with the prefix URL-encoded")
+		return "", from, errors.New("invalid request: use GET /watch?prefix=PREFIX or /watch?prefix=PREFIX&from=TOKEN, with the prefix URL-encoded")
 	}
-	from, err = watch.ParseResumeToken(place)
+	from, err = watch.ParseResumeToken(token)
 	return prefix, from, err
 }
 
-// watchLines is the answer to a watch.
-type watchLines struct {
-	w     http.ResponseWriter
-	conn  *connection
-	body  *bufio.Writer     // nil before the first batch; it keeps its first error
-	place watch.ResumeToken // of the last batch
+// watchResponse writes the streaming response to a /watch request.
+type watchResponse struct {
+	w    http.ResponseWriter
+	conn *connection
+	// body is nil until the first batch is written. Write errors are sticky and are returned by
+	// Flush.
+	body  *bufio.Writer
+	token watch.ResumeToken // resume token of the last batch written
 }
 
-func (l *watchLines) write(batches []watch.Batch) error {
+func (l *watchResponse) write(batches []watch.Batch) error {
 	if l.body == nil {
 		l.w.Header().Set("Content-Type", "application/x-ndjson")
 		l.w.Header().Set("Cache-Control", "no-store")
@@ -76,20 +82,21 @@ func (l *watchLines) write(batches []watch.Batch) error {
 	}
 	for _, b := range batches {
 		writeBatch(l.body, b)
-		l.place = b.Place
+		l.token = b.Place
 	}
-	defer l.conn.slot.SetBusy() // it must not make way as an idle connection
+	defer l.conn.slot.SetBusy() // prevent eviction as an idle connection
 	return errors.Join(l.body.Flush(), http.NewResponseController(l.w).Flush())
 }
 
-// end tells why the node has ended or refused the watch.
-func (l *watchLines) end(err error) {
+// end reports to the client why the node ended or rejected the watch.
+func (l *watchResponse) end(err error) {
 	e, byNode := errors.AsType[*command.Error](err)
 	switch {
-	case !byNode: // the caller is gone
+	case !byNode: // the client has disconnected
 	case l.body != nil:
-		l.place.Partial = l.place.Partial || e.Message == wire.MsgInDoubt
-		_ = json.NewEncoder(l.w).Encode(map[string]any{"api_version": APIVersion, "error": e.Message, "place": l.place}) // an error means that nobody reads it
+		l.token.Partial = l.token.Partial || e.Message == wire.MsgInDoubt
+		// Encode fails only if the client has disconnected.
+		_ = json.NewEncoder(l.w).Encode(map[string]any{"api_version": APIVersion, "error": e.Message, "place": l.token})
 	case e.Code == command.CodeDenied:
 		deny(l.w, e)
 	case e.Code == command.CodeBadInput:
@@ -99,8 +106,8 @@ func (l *watchLines) end(err error) {
 	}
 }
 
-// writeBatch writes the line that arakoon watch prints, too. It encodes little at a time: as JSON a batch
-// may have six times its size.
+// writeBatch writes a batch as one line of JSON, in the same format as "arakoon watch". It encodes
+// incrementally, because the JSON form can be six times as large as the batch.
 func writeBatch(w *bufio.Writer, b watch.Batch) {
 	fmt.Fprintf(w, `{"api_version":%d,"changes":[`, APIVersion)
 	for i, c := range b.Changes {
@@ -119,24 +126,25 @@ func writeBatch(w *bufio.Writer, b watch.Batch) {
 	fmt.Fprintf(w, `],"content":%t,"place":"%v","reset":%t}`+"\n", b.Content, b.Place, b.Reset)
 }
 
-// writeField writes a key or value: as text under its name, or under name_base64 if it isn't text.
+// writeField writes a key or value as a JSON field called name. If b is not valid UTF-8, it is
+// base64-encoded and "_base64" is appended to the field name.
 func writeField(w *bufio.Writer, name string, b []byte) {
-	const stretch = 3 << 10 // base64 pads only what is no multiple of three
+	const chunkSize = 3 << 10 // a multiple of 3, so that base64 pads only the last chunk
 	defer fmt.Fprint(w, `"`)
 	if !utf8.Valid(b) {
 		fmt.Fprintf(w, `"%s_base64":"`, name)
-		for part := range slices.Chunk(b, stretch) {
+		for part := range slices.Chunk(b, chunkSize) {
 			fmt.Fprint(w, base64.StdEncoding.EncodeToString(part))
 		}
 		return
 	}
 	fmt.Fprintf(w, `"%s":"`, name)
 	for len(b) > 0 {
-		n := min(len(b), stretch)
+		n := min(len(b), chunkSize)
 		for n < len(b) && !utf8.RuneStart(b[n]) {
 			n++
 		}
-		quoted, _ := json.Marshal(string(b[:n])) // a string can't fail
+		quoted, _ := json.Marshal(string(b[:n])) // marshalling a string cannot fail
 		fmt.Fprintf(w, "%s", quoted[1:len(quoted)-1])
 		b = b[n:]
 	}

@@ -11,21 +11,23 @@ import (
 	"time"
 )
 
-// Bundle is one reading of the files. It never changes.
+// A Bundle holds the certificates loaded from the files at one point in time. It is immutable.
 type Bundle struct {
-	Authorities []*x509.Certificate // the trusted CAs; two while one replaces the other
-	Pool        *x509.CertPool      // the same, for crypto/tls
-	Certificate *tls.Certificate    // the own one; nil: a client that shows none
+	Authorities []*x509.Certificate // trusted CAs, including both old and new during a CA rotation
+	Pool        *x509.CertPool      // Authorities as a pool, for crypto/tls
+	Certificate *tls.Certificate    // local certificate, or nil for a client that has none
 }
 
-// Identity is what a certificate has proved. The zero Identity is that of a stranger.
+// Identity is the identity established by a certificate. The zero value represents an
+// unauthenticated client.
 type Identity struct {
-	Name     string // "": no certificate, or one without a name
-	Verified bool   // a trusted CA has signed the certificate, and it is valid
-	Node     bool   // it is a node's
+	Name     string // empty if there is no certificate or it has no name
+	Verified bool   // true if the certificate is valid and signed by a trusted CA
+	Node     bool   // true if the certificate belongs to a node rather than a user
 }
 
-// Name returns the one name of a certificate; "" if it has none.
+// Name returns the name of a certificate, which is its common name or else its first DNS name. It
+// returns "" if the certificate has neither.
 func Name(c *x509.Certificate) string {
 	if c.Subject.CommonName == "" && len(c.DNSNames) > 0 {
 		return c.DNSNames[0]
@@ -33,7 +35,7 @@ func Name(c *x509.Certificate) string {
 	return c.Subject.CommonName
 }
 
-// parsePEM returns the certificates of a PEM file, at least one.
+// parsePEM parses the certificates in PEM data. It returns an error if there are none.
 func parsePEM(text []byte) (all []*x509.Certificate, err error) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
@@ -46,12 +48,13 @@ func parsePEM(text []byte) (all []*x509.Certificate, err error) {
 		all = append(all, c)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("it holds no certificate in PEM format")
+		return nil, errors.New("no certificate in PEM format found")
 	}
 	return all, nil
 }
 
-// verify checks a chain, whose first certificate is the holder's, and returns it up to the CA.
+// verify verifies a certificate chain, leaf first, for the given key usage. It returns the verified
+// chain from the leaf to the CA.
 func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	opts := x509.VerifyOptions{Roots: b.Pool, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	for _, c := range b.intermediates(chain[1:]) {
@@ -64,12 +67,15 @@ func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x
 	return verified[0], nil
 }
 
-// maxIntermediates is how many certificates of a chain count behind the holder's.
+// maxIntermediates is the maximum number of certificates after the leaf that are considered during
+// verification.
 const maxIntermediates = 8
 
-// intermediates returns those of the offered certificates that descend from a trusted CA. It goes down from
-// the CAs, so it uses no key of a stranger's. crypto/x509 goes up: with a few certificates that sign each
-// other, a stranger could have it check 100 signatures of the most expensive kind.
+// intermediates returns the offered certificates that descend from a trusted CA.
+//
+// It searches downwards from the CAs, so it never verifies a signature with a key chosen by an
+// attacker. Package crypto/x509 searches upwards from the leaf, which would let an attacker force
+// 100 expensive signature checks with a few certificates that sign each other.
 func (b *Bundle) intermediates(offered []*x509.Certificate) []*x509.Certificate {
 	signers := slices.Clone(b.Authorities)
 	for i := 0; i < len(signers); i++ {
@@ -82,8 +88,9 @@ func (b *Bundle) intermediates(offered []*x509.Certificate) []*x509.Certificate 
 	return signers[len(b.Authorities):]
 }
 
-// Identify says whose certificate the connecting side has shown. An empty chain is a stranger's; one
-// that is not valid is a stranger's too, with an *Error that says why.
+// Identify verifies a client's certificate chain and returns its identity. For an empty chain, it
+// returns the zero Identity and no error. For an invalid chain, it returns the zero Identity and an
+// error, which is an *Error if the cause is recognized.
 func (b *Bundle) Identify(chain []*x509.Certificate) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, nil
@@ -95,18 +102,19 @@ func (b *Bundle) Identify(chain []*x509.Certificate) (Identity, error) {
 	return Identity{Name: Name(chain[0]), Verified: true, Node: err == nil}, nil
 }
 
-// CheckNode returns an *Error unless the identity is that of the named node.
+// CheckNode returns an *Error unless id identifies the named node.
 func (id Identity) CheckNode(name string) error {
 	switch {
 	case !id.Node:
-		return &Error{NotANode, fmt.Sprintf("it is that of %q", id.Name)}
+		return &Error{NotANode, fmt.Sprintf("issued to %q", id.Name)}
 	case id.Name != name:
-		return &Error{WrongName, fmt.Sprintf("it is that of %q, not of %q", id.Name, name)}
+		return &Error{WrongName, fmt.Sprintf("issued to %q, expected %q", id.Name, name)}
 	}
 	return nil
 }
 
-// verifyNode checks that a chain is that of the named node; "": of any node.
+// verifyNode checks that a certificate chain is valid and belongs to the named node. If name is
+// empty, any node is accepted.
 func (b *Bundle) verifyNode(chain []*x509.Certificate, name string) error {
 	if _, err := b.verify(chain, x509.ExtKeyUsageServerAuth); err != nil || name == "" {
 		return err
@@ -114,7 +122,7 @@ func (b *Bundle) verifyNode(chain []*x509.Certificate, name string) error {
 	return Identity{Name: Name(chain[0]), Node: true}.CheckNode(name)
 }
 
-// ownChain is the own certificate with the intermediate ones that its file has.
+// ownChain returns the local certificate followed by the intermediate certificates in its file.
 func (b *Bundle) ownChain() []*x509.Certificate {
 	chain := []*x509.Certificate{b.Certificate.Leaf}
 	for _, der := range b.Certificate.Certificate[1:] {
@@ -125,8 +133,9 @@ func (b *Bundle) ownChain() []*x509.Certificate {
 	return chain
 }
 
-// Check says why others that trust the same CAs would refuse the own certificate: that of the named
-// node, or of a client if node is "". It returns nil if they wouldn't, or if there is none.
+// Check returns the error with which a peer that trusts the same CAs would reject the local
+// certificate. The certificate must belong to the named node, or may be any client certificate if
+// node is empty. Check returns nil if the certificate is acceptable or the bundle has none.
 func (b *Bundle) Check(node string) error {
 	if b.Certificate == nil {
 		return nil
@@ -138,13 +147,15 @@ func (b *Bundle) Check(node string) error {
 	return id.CheckNode(node)
 }
 
-// Expires returns when the own certificate stops being valid: its end, or that of its CA if that is
-// sooner. There must be an own certificate.
+// Expires returns the expiry time of the local certificate, or that of its CA if the CA expires
+// sooner. b.Certificate must not be nil.
 func (b *Bundle) Expires() time.Time {
 	end := b.Certificate.Leaf.NotAfter
 	chain := b.ownChain()
 	var signerEnds time.Time
-	for _, ca := range b.Authorities { // a renewed CA may stand beside its former certificate
+	// Use the latest expiry, because both the old and the renewed certificate of a CA may be
+	// listed.
+	for _, ca := range b.Authorities {
 		if chain[len(chain)-1].CheckSignatureFrom(ca) == nil && ca.NotAfter.After(signerEnds) {
 			signerEnds = ca.NotAfter
 		}
@@ -155,10 +166,11 @@ func (b *Bundle) Expires() time.Time {
 	return end
 }
 
-// WarnDays is from how many days before its end a certificate is warned about.
+// WarnDays is the number of days before a certificate expires at which warnings begin.
 const WarnDays = 30
 
-// DaysLeft returns the whole days from now until end; it is negative once end has passed.
+// DaysLeft returns the number of whole days from now until end. The result is negative once end has
+// passed.
 func DaysLeft(end time.Time) int {
 	left := time.Until(end)
 	if left < 0 {

@@ -88,16 +88,16 @@ func TestBundle_ExpiresWithItsCA(t *testing.T) {
 
 func TestBundle_ChecksNameAndKind(t *testing.T) {
 	ca, paths := issued(t)
-	mistake := func() certs.Mistake {
+	reason := func() certs.Reason {
 		files, err := certs.Open(paths, "n1")
 		require.NoError(t, err)
 		e, _ := errors.AsType[*certs.Error](files.Current().Check("n1"))
-		return e.Mistake
+		return e.Reason
 	}
-	require.Equal(t, certs.WrongName, mistake())
+	require.Equal(t, certs.WrongName, reason())
 	require.NoError(t, ca.Issue(authority.Subject{Name: "n1"}))
 	paths.Cert, paths.Key = ca.CertPath("n1"), ca.KeyPath("n1")
-	require.Equal(t, certs.NotANode, mistake())
+	require.Equal(t, certs.NotANode, reason())
 }
 
 func TestOpen_RefusesWhatIsNoCertificate(t *testing.T) {

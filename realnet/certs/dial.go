@@ -10,19 +10,22 @@ import (
 	"time"
 )
 
-// ClientConfig returns the configuration of connections to nodes. Each handshake uses the files as they
-// are then. The node's certificate must have the name that is the configuration's ServerName, unless
-// anyNode is set.
+// ClientConfig returns a TLS configuration for connecting to nodes. Each handshake uses the current
+// contents of the certificate files. Unless anyNode is true, the name in the node's certificate
+// must equal the configuration's ServerName.
 func (f *Files) ClientConfig(p Protocol, anyNode bool) *tls.Config {
 	c := p.Config()
-	c.InsecureSkipVerify = true // VerifyConnection does it: RootCAs could not follow the file
+	// Verification is done in VerifyConnection instead, because RootCAs cannot be updated when the
+	// CA file changes.
+	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if anyNode {
 			s.ServerName = ""
 		}
 		return f.Current().verifyNode(s.PeerCertificates, s.ServerName)
 	}
-	// Also a certificate that the node won't accept is shown: its refusal then says why.
+	// Present the certificate even if the node will not accept it, so that the node can report the
+	// actual problem instead of a missing certificate.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if own := f.Current().Certificate; own != nil {
 			return own, nil
@@ -32,18 +35,22 @@ func (f *Files) ClientConfig(p Protocol, anyNode bool) *tls.Config {
 	return c
 }
 
-// Dialer connects to nodes. The zero Dialer speaks clear text.
+// A Dialer connects to nodes. The zero value makes plaintext connections.
 type Dialer struct {
-	TLS *tls.Config // nil: clear text. Without a ServerName, the node's name is expected
-	// Optional lets a connection be made in clear text if the handshake fails, while a cluster moves to
-	// TLS. It protects from nobody.
+	// TLS is the client configuration, or nil for plaintext. If its ServerName is empty, the node's
+	// name is used.
+	TLS *tls.Config
+	// Optional makes Dial fall back to plaintext if the TLS handshake fails. It is intended for
+	// migrating a running cluster to TLS, and offers no protection against an active attacker.
 	Optional bool
-	// Connect makes the TCP connection; nil: net.Dialer.DialContext.
+	// Connect opens the TCP connection. If it is nil, net.Dialer.DialContext is used.
 	Connect func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Dial connects to the named node. A mistake in the set-up of TLS is an *Error. In TLS 1.3 the node
-// judges this side's certificate after Dial has returned: pass the error of the first read to Explain.
+// Dial connects to the named node at address. It returns an *Error if TLS is misconfigured.
+//
+// In TLS 1.3, the node verifies the client's certificate after Dial has returned. Callers should
+// therefore pass any error from the first read to Explain.
 func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error) {
 	if d.Connect == nil {
 		d.Connect = new(net.Dialer).DialContext
@@ -52,20 +59,21 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 	if err != nil || d.TLS == nil {
 		return socket, err
 	}
-	conn := newClientConn(socket, expecting(d.TLS, node))
+	conn := newClientConn(socket, configFor(d.TLS, node))
 	if err = conn.HandshakeContext(ctx); err == nil {
 		return conn, nil
 	}
-	_ = socket.Close() // the handshake's error says it all
+	_ = socket.Close() // the handshake error takes precedence
 	if d.Optional && ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		return d.Connect(ctx, "tcp", address)
 	}
 	return nil, Explain(conn.refine(err))
 }
 
-// expecting returns the configuration for one node. The state of a connection has the server name as it was
-// sent, and one that looks like an address isn't sent: VerifyConnection would take that for any node.
-func expecting(shared *tls.Config, node string) *tls.Config {
+// configFor returns a copy of shared for connecting to the named node. It passes the expected name
+// to VerifyConnection explicitly. Otherwise a name that looks like an IP address, which crypto/tls
+// omits from the connection state, would appear empty and any node would be accepted.
+func configFor(shared *tls.Config, node string) *tls.Config {
 	c := shared.Clone()
 	c.ServerName = cmp.Or(c.ServerName, node)
 	if shared.VerifyConnection != nil {
@@ -77,13 +85,18 @@ func expecting(shared *tls.Config, node string) *tls.Config {
 	return c
 }
 
-// clientConn is a connection that Dial has made.
+// clientConn is a TLS connection returned by Dial. It translates a rejection of the client
+// certificate into a descriptive error.
 type clientConn struct {
 	*tls.Conn
-	refusal Mistake // what it means if the node refuses this side's certificate: its alert is always the same
+	// refusal is the likely reason if the node rejects the client certificate. It is determined
+	// locally, because the node sends the same TLS alert in every case.
+	refusal Reason
 }
 
-// newClientConn changes c, to see which certificate is shown and which CAs the node asks for.
+// newClientConn wraps socket in a TLS client. It modifies c to observe the certificate that is
+// presented and the CAs that the node requests, in order to predict why the node might reject the
+// certificate.
 func newClientConn(socket net.Conn, c *tls.Config) *clientConn {
 	conn := &clientConn{tls.Client(socket, c), OwnRefused}
 	if get := c.GetClientCertificate; get != nil {
@@ -98,7 +111,7 @@ func newClientConn(socket net.Conn, c *tls.Config) *clientConn {
 	return conn
 }
 
-func likelyRefusal(own *tls.Certificate, r *tls.CertificateRequestInfo) Mistake {
+func likelyRefusal(own *tls.Certificate, r *tls.CertificateRequestInfo) Reason {
 	switch now := time.Now(); {
 	case now.Before(own.Leaf.NotBefore) || now.After(own.Leaf.NotAfter):
 		return OwnExpired
@@ -108,10 +121,11 @@ func likelyRefusal(own *tls.Certificate, r *tls.CertificateRequestInfo) Mistake 
 	return OwnRefused
 }
 
-// refine replaces the node's refusal by the reason for it, and leaves other errors alone.
+// refine replaces a generic "bad certificate" alert with an *Error that gives the likely reason. It
+// returns other errors unchanged.
 func (c *clientConn) refine(err error) error {
-	if e := explainAlert(err); e != nil && e.Mistake == OwnRefused {
-		return &Error{Mistake: c.refusal}
+	if e := explainAlert(err); e != nil && e.Reason == OwnRefused {
+		return &Error{Reason: c.refusal}
 	}
 	return err
 }
@@ -125,6 +139,7 @@ func (c *clientConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Close closes the socket. That of tls.Conn first sends an alert, which waits for seconds if the other
-// side doesn't read; all our protocols notice by themselves when they are cut short.
+// Close closes the socket immediately. It does not call tls.Conn.Close, which first sends an alert
+// and can block for seconds if the node is not reading. The alert is unnecessary because all of
+// Arakoon's protocols detect truncation themselves.
 func (c *clientConn) Close() error { return c.NetConn().Close() }

@@ -1,19 +1,20 @@
-// Package certs is what nodes and clients share of TLS: certificates that are read anew when their
-// files change, the rule that says whose a certificate is, and a sentence for each mistake. It needs
-// the standard library only.
+// Package certs contains the TLS code shared by nodes and clients. It reloads certificates when
+// their files change, maps certificates to identities, and translates TLS failures into actionable
+// error messages. It depends only on the standard library.
 //
 //	CA, certificate, key --Open--> Files --Current--> Bundle --Identify--> Identity
 //	                                 |
 //	                                 +--ClientConfig--> tls.Config --Handshake--> connection, or *Error
 //
-// A certificate has one name: its common name, or without one its first DNS name. It is a node's if it
-// may serve (extended key usage serverAuth, or no such extension), and a user's otherwise. Addresses
-// prove nothing and are never compared.
+// A certificate has a single name, which is its common name or else its first DNS name. It
+// identifies a node if it is valid for server authentication (it has the extended key usage
+// serverAuth, or no such extension), and a user otherwise. Network addresses are never used for
+// authentication.
 //
 // # Reading order
 //
-//	bundle, files   one reading of the files; reading them again
-//	dial            the connecting side
-//	protocol        versions and cipher suites
-//	explain         from an error of crypto/tls to a sentence
+//	bundle, files   a loaded set of certificates, and reloading it
+//	dial            the client side of a connection
+//	protocol        TLS versions and cipher suites
+//	explain         translating crypto/tls errors into messages for operators
 package certs

@@ -11,19 +11,21 @@ import (
 	"time"
 )
 
-// Mistake is a reason why TLS fails until somebody changes a file or an option.
-type Mistake uint8
+// Reason classifies a TLS failure that persists until an operator changes a certificate file or an
+// option.
+type Reason uint8
 
-// The mistakes. Those called Own are the other side's verdict on this side.
+// The reasons for a TLS failure. Names that start with Own mean that the remote side rejected the
+// local certificate, or that no certificate was presented.
 const (
-	Expired Mistake = iota
+	Expired Reason = iota
 	UnknownCA
 	WeakSignature
 	WrongName
 	NotANode
 	NoCertificate
-	SpeaksClearText
-	SpeaksTLS
+	PeerUsesPlaintext
+	PeerUsesTLS
 	NothingInCommon
 	OwnExpired
 	OwnUnknownCA
@@ -31,44 +33,45 @@ const (
 	OwnMissing
 )
 
-// sentences say what each mistake is, and what to do about it.
-var sentences = [...]struct{ what, next string }{
-	Expired:         {"the certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
-	UnknownCA:       {"the certificate is signed by a CA that isn't trusted", "give both sides the same tls_ca_cert, and certificates of that CA"},
-	WeakSignature:   {"the certificate is signed with SHA-1 or MD5, which can be forged", "sign it anew with SHA-256"},
-	WrongName:       {"the certificate has the wrong name", "check the node's address and its tls_cert; arakoon tls issue NODE makes one"},
-	NotANode:        {"the certificate is not for this use: a node's must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
-	NoCertificate:   {"the other side shows no certificate", "give it one: arakoon tls issue NAME"},
-	SpeaksClearText: {"the other side speaks clear text, and this one TLS", "give both the same tls options; while they differ, tls_optional = true"},
-	SpeaksTLS:       {"the other side speaks TLS, and this one clear text", "give both the same tls options; a node reads them when it starts"},
-	NothingInCommon: {"the two sides have no version or cipher suite of TLS in common", "check tls_version and tls_cipher_list"},
-	OwnExpired:      {"the other side says that this side's certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
-	OwnUnknownCA:    {"the other side doesn't trust the CA of this side's certificate", "give both sides the same tls_ca_cert, and certificates of that CA"},
-	OwnRefused:      {"the other side refuses this side's certificate", "check its CA, name and dates with arakoon tls show"},
-	OwnMissing:      {"the other side wants a certificate, and this one has none", "arakoon tls issue NAME makes one; name it with tls_cert and tls_key"},
+// reasonTexts holds the description and the suggested remedy for each Reason.
+var reasonTexts = [...]struct{ what, next string }{
+	Expired:           {"the certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
+	UnknownCA:         {"the certificate is signed by an untrusted CA", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
+	WeakSignature:     {"the certificate is signed with SHA-1 or MD5, which can be forged", "reissue it with SHA-256"},
+	WrongName:         {"the certificate has the wrong name", "check the node's address and its tls_cert, or create a certificate with arakoon tls issue NODE"},
+	NotANode:          {"the certificate has the wrong key usage: a node certificate must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
+	NoCertificate:     {"the remote side presented no certificate", "create one with arakoon tls issue NAME"},
+	PeerUsesPlaintext: {"the remote side uses plaintext, but the local side uses TLS", "use the same tls options on both sides, or set tls_optional = true while they differ"},
+	PeerUsesTLS:       {"the remote side uses TLS, but the local side uses plaintext", "use the same tls options on both sides, and restart a node after changing them"},
+	NothingInCommon:   {"the two sides have no TLS version or cipher suite in common", "check tls_version and tls_cipher_list"},
+	OwnExpired:        {"the remote side reports that the local certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
+	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
+	OwnRefused:        {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show"},
+	OwnMissing:        {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},
 }
 
-// String says what the mistake is, without any detail.
-func (m Mistake) String() string { return sentences[m].what }
+// String returns a general description of the failure, which contains no data from the connection.
+func (m Reason) String() string { return reasonTexts[m].what }
 
-// Next says what to do about the mistake.
-func (m Mistake) Next() string { return sentences[m].next }
+// Next returns the suggested remedy for the failure.
+func (m Reason) Next() string { return reasonTexts[m].next }
 
-// Error is a mistake with what is known of it.
+// Error describes a TLS failure that is caused by a misconfiguration.
 type Error struct {
-	Mistake Mistake
-	Detail  string // may be empty; may quote a stranger's certificate
+	Reason Reason
+	Detail string // optional, may contain untrusted text from the remote certificate
 }
 
-// Error is one line with the cause and the next step.
+// Error returns a single line that gives the cause and the next step.
 func (e *Error) Error() string {
 	if e.Detail == "" {
-		return fmt.Sprintf("TLS: %v. Next: %s", e.Mistake, e.Mistake.Next())
+		return fmt.Sprintf("TLS: %v. Next: %s", e.Reason, e.Reason.Next())
 	}
-	return fmt.Sprintf("TLS: %v (%s). Next: %s", e.Mistake, e.Detail, e.Mistake.Next())
+	return fmt.Sprintf("TLS: %v (%s). Next: %s", e.Reason, e.Detail, e.Reason.Next())
 }
 
-// Explain returns the *Error that an error of a TLS connection stands for, or else err itself.
+// Explain converts an error from a TLS connection to an *Error. If the cause is not recognized, it
+// returns err unchanged.
 func Explain(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -83,35 +86,38 @@ func Explain(err error) error {
 
 var weakSignatures = []x509.SignatureAlgorithm{x509.MD5WithRSA, x509.SHA1WithRSA, x509.ECDSAWithSHA1}
 
-// explainCertificate explains why this side refuses a certificate.
+// explainCertificate converts an error from the local verification of a certificate to an *Error.
+// It returns nil for other errors.
 func explainCertificate(err error) *Error {
 	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && e.Cert != nil {
 		if slices.Contains(weakSignatures, e.Cert.SignatureAlgorithm) {
-			return &Error{WeakSignature, fmt.Sprintf("that of %.64q", Name(e.Cert))}
+			return &Error{WeakSignature, fmt.Sprintf("issued to %.64q", Name(e.Cert))}
 		}
-		return &Error{UnknownCA, fmt.Sprintf("that of %.64q, by %.64q", Name(e.Cert), e.Cert.Issuer.CommonName)}
+		return &Error{UnknownCA, fmt.Sprintf("issued to %.64q by %.64q", Name(e.Cert), e.Cert.Issuer.CommonName)}
 	}
 	if e, ok := errors.AsType[x509.HostnameError](err); ok {
-		return &Error{WrongName, fmt.Sprintf("it is that of %.64q, not of %q", Name(e.Certificate), e.Host)}
+		return &Error{WrongName, fmt.Sprintf("issued to %.64q, expected %q", Name(e.Certificate), e.Host)}
 	}
 	e, ok := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case ok && e.Reason == x509.Expired:
-		return &Error{Expired, fmt.Sprintf("that of %.64q is valid from %s to %s", Name(e.Cert), e.Cert.NotBefore.Format(time.RFC3339), e.Cert.NotAfter.Format(time.RFC3339))}
+		return &Error{Expired, fmt.Sprintf("issued to %.64q, valid from %s to %s", Name(e.Cert), e.Cert.NotBefore.Format(time.RFC3339), e.Cert.NotAfter.Format(time.RFC3339))}
 	case ok && e.Reason == x509.IncompatibleUsage:
-		return &Error{NotANode, fmt.Sprintf("it is that of %.64q", Name(e.Cert))}
+		return &Error{NotANode, fmt.Sprintf("issued to %.64q", Name(e.Cert))}
 	}
 	return nil
 }
 
-// alerts are those of RFC 8446, section 6, that stand for a mistake.
+// alerts maps the TLS alerts that indicate a misconfiguration to their reasons. See RFC 8446,
+// section 6.
 var alerts = []struct {
-	alert   tls.AlertError
-	mistake Mistake
+	alert  tls.AlertError
+	reason Reason
 }{{40, NothingInCommon}, {42, OwnRefused}, {45, OwnExpired}, {46, OwnRefused}, {48, OwnUnknownCA}, {70, NothingInCommon}, {116, OwnMissing}}
 
-// explainAlert explains the other side's refusal. crypto/tls doesn't export the type of a received
-// alert, but gives it the text of the AlertError with the same number.
+// explainAlert converts a TLS alert from the remote side to an *Error, or returns nil. It compares
+// error strings, because crypto/tls does not export the type of a received alert but formats it
+// like the AlertError with the same number.
 func explainAlert(err error) *Error {
 	e, ok := errors.AsType[*net.OpError](err)
 	if !ok || e.Op != "remote error" {
@@ -119,31 +125,34 @@ func explainAlert(err error) *Error {
 	}
 	for _, a := range alerts {
 		if a.alert.Error() == e.Err.Error() {
-			return &Error{Mistake: a.mistake}
+			return &Error{Reason: a.reason}
 		}
 	}
 	return nil
 }
 
-// explainHandshake explains the remaining errors. For most of them crypto/tls has no type; if their
-// wording changes, its own text is shown.
+// explainHandshake converts the remaining handshake errors to an *Error, or returns nil. Most of
+// them have no type in crypto/tls and are matched by their text. If that text changes, users see
+// the original error instead.
 func explainHandshake(err error) *Error {
-	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil { // set for the first record only
-		return &Error{Mistake: SpeaksClearText}
+	// Conn is set only for the first record
+	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil {
+		return &Error{Reason: PeerUsesPlaintext}
 	}
 	switch text := fmt.Sprint(err); {
 	case strings.Contains(text, "didn't provide a certificate"):
-		return &Error{Mistake: NoCertificate}
+		return &Error{Reason: NoCertificate}
 	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "no cipher suite supported"), strings.Contains(text, "unsupported protocol version"):
-		return &Error{Mistake: NothingInCommon}
+		return &Error{Reason: NothingInCommon}
 	}
 	return nil
 }
 
-// BeginsTLS reports whether the first byte of a connection is that of a TLS handshake. None of our
-// protocols begins with it.
+// BeginsTLS reports whether the first byte of a connection starts a TLS handshake. None of
+// Arakoon's protocols starts with that byte.
 func BeginsTLS(first byte) bool { return first == 0x16 }
 
-// ClearTextAnswer is what a port without TLS answers to a handshake. It is no TLS record, from which
-// every TLS library concludes that the port speaks something else.
-const ClearTextAnswer = "this port speaks clear text, not TLS\n"
+// PlaintextResponse is sent in response to a TLS handshake on a port that does not use TLS. It is
+// not a valid TLS record, so the client's TLS library reports that the server uses a different
+// protocol.
+const PlaintextResponse = "this port uses plaintext, not TLS\n"

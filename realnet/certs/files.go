@@ -12,35 +12,40 @@ import (
 	"time"
 )
 
-// Paths name PEM files. CA is required and may hold several certificates; Cert and Key go together.
+// Paths holds the paths of the PEM files used for TLS. CA is required and may contain several
+// certificates. Cert and Key must be both set or both empty.
 type Paths struct{ CA, Cert, Key string }
 
-// Files follows the files of Paths. Any goroutine may use it; it starts none.
+// Files provides the certificates in a set of PEM files and reloads them when the files change. It
+// is safe for concurrent use, and starts no goroutines.
 type Files struct {
 	paths Paths
-	node  string // whose certificate it must be; "": a client's
+	node  string // node that the certificate must belong to, or "" for a client
 
-	state atomic.Pointer[reading]
+	state atomic.Pointer[fileState]
 
-	mu     sync.Mutex // held while the files are read
+	mu     sync.Mutex // held while the files are being read
 	readAt time.Time
 }
 
-// reading is the bundle in use, and what has become of the files since.
-type reading struct {
+// fileState holds the bundle in use and the outcome of the most recent reload.
+type fileState struct {
 	bundle  *Bundle
-	content content // of which bundle was made
-	ignored error   // why the files' present content isn't used; nil: it is
+	content content // file contents from which bundle was parsed
+	ignored error   // reason why the current files were rejected, or nil
 }
 
-// content is the text of the three files.
+// content holds the contents of the CA, certificate and key files.
 type content struct{ ca, cert, key string }
 
-// RereadEvery is how long a reading of the files counts.
+// RereadEvery is the minimum interval between two reloads of the certificate files.
 const RereadEvery = time.Second
 
-// Open reads the files of the named node, or of a client if node is "". It fails if they can't be read or
-// parsed. A certificate that is not valid is taken, so that a new one can replace it; Bundle.Check tells.
+// Open loads the certificate files of the named node, or of a client if node is empty. It returns
+// an error if the files cannot be read or parsed.
+//
+// An invalid certificate, such as an expired one, is accepted so that it can be replaced while the
+// process runs. Use Bundle.Check to validate it.
 func Open(p Paths, node string) (*Files, error) {
 	f := &Files{paths: p, node: node, readAt: time.Now()}
 	c, err := p.read()
@@ -51,11 +56,12 @@ func Open(p Paths, node string) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.state.Store(&reading{bundle: b, content: c})
+	f.state.Store(&fileState{bundle: b, content: c})
 	return f, nil
 }
 
-// Current returns the bundle to use now. Of concurrent callers only one waits for the files.
+// Current returns the bundle to use, first reloading the files if RereadEvery has elapsed. While
+// one caller reloads them, concurrent callers get the previous bundle without blocking.
 func (f *Files) Current() *Bundle {
 	if f.mu.TryLock() {
 		defer f.mu.Unlock()
@@ -67,15 +73,16 @@ func (f *Files) Current() *Bundle {
 	return f.state.Load().bundle
 }
 
-// Last returns the bundle in use without looking at the files, and why their content, if it is newer,
-// is not used.
+// Last returns the bundle in use without accessing the files. If the most recent reload was
+// rejected, ignored is the reason.
 func (f *Files) Last() (b *Bundle, ignored error) {
 	r := f.state.Load()
 	return r.bundle, r.ignored
 }
 
-// reread takes changed files unless that would make things worse. Files are copied one at a time, and
-// a new certificate beside the old key or CA must not take a working node off the network.
+// reread loads the files if they have changed, but never replaces a valid certificate with an
+// invalid one. Operators copy the files one at a time, and a new certificate combined with the old
+// key or CA must not disconnect a working node.
 func (f *Files) reread() {
 	next := *f.state.Load()
 	defer f.state.Store(&next)
@@ -97,18 +104,20 @@ func (f *Files) reread() {
 
 func (p Paths) read() (c content, err error) {
 	if (p.Cert == "") != (p.Key == "") {
-		return c, errors.New("a certificate and its key go together: name both files")
+		return c, errors.New("a certificate and its key are required together: specify both files")
 	}
-	if c.ca, err = readText(p.CA); err != nil || p.Cert == "" {
+	c.ca, err = readText(p.CA)
+	if err != nil || p.Cert == "" {
 		return c, err
 	}
-	if c.cert, err = readText(p.Cert); err == nil {
+	c.cert, err = readText(p.Cert)
+	if err == nil {
 		c.key, err = readText(p.Key)
 	}
 	return c, err
 }
 
-// ReadFile returns the certificates of a PEM file, at least one.
+// ReadFile returns the certificates in a PEM file. It returns an error if the file contains none.
 func ReadFile(path string) ([]*x509.Certificate, error) {
 	text, err := readText(path)
 	if err != nil {
@@ -121,7 +130,8 @@ func ReadFile(path string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// maxFileBytes bounds a file: a system's whole list of CAs fits.
+// maxFileBytes is the maximum size of a PEM file. It is large enough for an operating system's
+// complete CA bundle.
 const maxFileBytes = 1 << 20
 
 func readText(path string) (string, error) {
@@ -129,10 +139,10 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	b, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if len(b) > maxFileBytes {
-		return "", fmt.Errorf("%s has more than %d bytes: it is neither a certificate nor a key", path, maxFileBytes)
+		return "", fmt.Errorf("%s has more than %d bytes, which is too large for a certificate or key", path, maxFileBytes)
 	}
 	return string(b), err
 }
@@ -151,7 +161,7 @@ func (p Paths) parse(c content) (*Bundle, error) {
 	}
 	own, err := tls.X509KeyPair([]byte(c.cert), []byte(c.key))
 	if err != nil {
-		return nil, fmt.Errorf("%s and %s are not a certificate and its key (%w): copy both anew", p.Cert, p.Key, err)
+		return nil, fmt.Errorf("%s and %s are not a certificate and its key (%w): copy both files again", p.Cert, p.Key, err)
 	}
 	b.Certificate = &own
 	return b, nil

@@ -8,32 +8,34 @@ import (
 	"strings"
 )
 
-// Protocol says which TLS is spoken. The zero Protocol is 1.3 and 1.2, with forward secrecy and
-// authenticated encryption only.
+// Protocol selects the permitted TLS versions and cipher suites. The zero value permits TLS 1.2 and
+// 1.3, and only cipher suites with forward secrecy and authenticated encryption.
 type Protocol struct {
-	MinVersion uint16 // 0: 1.2
-	// Suites are the cipher suites below 1.3. Nil: the modern ones; if MinVersion is lower than 1.2, also
-	// those with CBC or with RSA key exchange, which Arakoon's old clients need.
+	MinVersion uint16 // 0 means TLS 1.2
+	// Suites lists the cipher suites for versions below TLS 1.3. If it is nil, only suites with
+	// forward secrecy and authenticated encryption are used. If MinVersion is below TLS 1.2, that
+	// default also includes the CBC and RSA key exchange suites that legacy Arakoon clients need.
 	Suites []uint16
 }
 
-// ParseVersion reads a version as tls_version has it.
+// ParseVersion parses a value of the tls_version option, such as "1.2", and reports whether it is
+// valid.
 func ParseVersion(text string) (version uint16, ok bool) {
 	version, ok = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}[text]
 	return version, ok
 }
 
-// Legacy reports whether versions below 1.2 are spoken.
+// Legacy reports whether p permits versions below TLS 1.2.
 func (p Protocol) Legacy() bool { return p.MinVersion != 0 && p.MinVersion < tls.VersionTLS12 }
 
-// Modern returns p without the versions below 1.2.
+// Modern returns a copy of p whose minimum version is at least TLS 1.2.
 func (p Protocol) Modern() Protocol {
 	p.MinVersion = max(p.MinVersion, tls.VersionTLS12)
 	return p
 }
 
-// Config returns a configuration that speaks p. Sessions are never resumed, so that each connection is
-// judged by the CAs and the date of its own time.
+// Config returns a tls.Config with the versions and cipher suites of p. Session resumption is
+// disabled, so that every connection is verified against the current CAs and the current time.
 func (p Protocol) Config() *tls.Config {
 	if p.Suites == nil && p.Legacy() {
 		p.Suites = matching("ALL")
@@ -44,8 +46,9 @@ func (p Protocol) Config() *tls.Config {
 		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true}
 }
 
-// suites are the cipher suites of crypto/tls below 1.3, without RC4 and 3DES: each with its name in
-// OpenSSL, and the keywords of ciphers(1) that select it besides ALL, DEFAULT, HIGH.
+// suites lists the cipher suites that crypto/tls supports below TLS 1.3, except RC4 and 3DES. Each
+// entry has the suite's OpenSSL name and the ciphers(1) keywords that select it, in addition to
+// ALL, DEFAULT and HIGH.
 var suites = []struct {
 	id             uint16
 	name, keywords string
@@ -69,7 +72,7 @@ var suites = []struct {
 	{tls.TLS_RSA_WITH_AES_256_CBC_SHA, "AES256-SHA", plainRSA + "AES AES256 CBC SHA SHA1 SSLv3"},
 }
 
-// The keywords for key exchange and authentication.
+// OpenSSL keywords for each combination of key exchange and authentication.
 const (
 	ecdhe      = "ECDH ECDHE EECDH kECDHE kEECDH "
 	ecdheECDSA = ecdhe + "ECDSA aECDSA "
@@ -77,7 +80,7 @@ const (
 	plainRSA   = "RSA kRSA aRSA "
 )
 
-// matching returns the suites that have all of the keywords, which + joins.
+// matching returns the cipher suites that match all of the "+"-separated keywords.
 func matching(keywords string) (ids []uint16) {
 	for _, s := range suites {
 		has := strings.Fields("ALL DEFAULT HIGH " + s.name + " " + s.keywords)
@@ -88,8 +91,9 @@ func matching(keywords string) (ids []uint16) {
 	return ids
 }
 
-// ParseSuites reads a cipher list of OpenSSL (ciphers(1)). As there, unknown words select nothing, and a
-// list that selects nothing is an error. The order is left to crypto/tls.
+// ParseSuites parses an OpenSSL cipher list, as documented in ciphers(1). As in OpenSSL, unknown
+// words are ignored, and a list that selects no suite is an error. The order of the list has no
+// effect, because crypto/tls uses its own preference order.
 func ParseSuites(list string) ([]uint16, error) {
 	var chosen, banned []uint16
 	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(":, \t", r) }) {
@@ -98,14 +102,14 @@ func ParseSuites(list string) ([]uint16, error) {
 			banned = append(banned, matching(word[1:])...)
 		case '-':
 			chosen = without(chosen, matching(word[1:]))
-		case '+', '@': // they only reorder
+		case '+', '@': // these directives only affect the order
 		default:
 			chosen = append(without(chosen, matching(word)), matching(word)...)
 		}
 	}
 	chosen = without(chosen, banned)
 	if len(chosen) == 0 {
-		return nil, fmt.Errorf("it selects none of the cipher suites that there are, such as %s and %s", suites[0].name, suites[len(suites)-1].name)
+		return nil, fmt.Errorf("the list selects none of the supported cipher suites, such as %s and %s", suites[0].name, suites[len(suites)-1].name)
 	}
 	return chosen, nil
 }

@@ -8,54 +8,60 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The vocabulary that calls use.
+// Types used in the arguments and results of calls.
 type (
-	// Option is a value or none.
+	// Option is an optional value. Use Some to create an Option that holds a value, and None for an
+	// absent value.
 	Option = command.Option
-	// Entry is a key with its value.
+	// Entry is a key-value pair.
 	Entry = command.Entry
-	// Bound is one end of a range.
+	// Bound is the lower or upper limit of a key range. Create one with Open, Including or
+	// Excluding.
 	Bound = command.Bound
 )
 
-// None is no value.
+// None is the [Option] that holds no value.
 var None = command.None
 
-// Some is the option that holds b.
+// Some returns an [Option] that holds b.
 func Some(b []byte) Option { return command.Some(b) }
 
-// Open is the end of a range that has none.
+// Open returns a [Bound] that leaves a range unbounded on one side.
 func Open() Bound { return command.Open() }
 
-// Including is an end that belongs to the range.
+// Including returns a [Bound] that includes key in the range.
 func Including(key string) Bound { return command.Including(key) }
 
-// Excluding is an end that doesn't belong to the range.
+// Excluding returns a [Bound] that excludes key from the range.
 func Excluding(key string) Bound { return command.Excluding(key) }
 
-// Stamp is a place in the log: GetTxID tells how far a node is, AtLeast asks for
-// a node that is as far.
+// Stamp is an instance number (a log index). [Client.GetTxID] returns the Stamp that a node has
+// applied, and [AtLeast] restricts a read to nodes that have reached a given Stamp.
 type Stamp int64
 
-// ReadOption says how fresh the answer to a read must be. Without one a read is
-// consistent: it sees every update that was acknowledged before it was sent.
+// ReadOption selects the consistency level of a read. By default a read is consistent
+// (linearizable): it observes every update that was acknowledged before the read was sent. If
+// several options are given, the last one takes effect.
 type ReadOption interface{ consistency() wire.Consistency }
 
 type readOption wire.Consistency
 
 func (o readOption) consistency() wire.Consistency { return wire.Consistency(o) }
 
-// Local lets any node answer, however stale it is.
+// Local returns a [ReadOption] that allows any node to serve the read from its local state. The
+// result may be arbitrarily stale.
 func Local() ReadOption { return readOption{Strictness: wire.NoGuarantees} }
 
-// AtLeast lets any node answer that has applied the log up to s.
+// AtLeast returns a [ReadOption] that allows any node to serve the read, provided that it has
+// applied the log up to s. The read fails with [ErrStale] if no reachable node has done so.
 //
 //archcheck:allow words because Arakoon's protocol calls it so
 func AtLeast(s Stamp) ReadOption {
 	return readOption{Strictness: wire.AtLeast, Stamp: int64(s)}
 }
 
-// query sends a read where its consistency wants it.
+// query sends a consistent read to the master, and any other read to the first node that can serve
+// it.
 func (c *Client) query(ctx context.Context, q command.Query, key string, opts []ReadOption) (wire.Reply, error) {
 	var k wire.Consistency
 	for _, o := range opts {
@@ -68,19 +74,20 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 	return c.onAny(ctx, r)
 }
 
-// update sends an update to the master, if it is within the limits.
+// update checks u against the size limits and sends it to the master.
 func (c *Client) update(ctx context.Context, u command.Update, key string) (wire.Reply, error) {
 	op := wire.UpdateOp(u)
 	if err := command.DefaultLimits().Check(u); err != nil {
 		s := attemptLog{op: op, key: key}
-		return wire.Reply{}, s.fail(ErrLimit, fmt.Errorf("the update takes %d bytes; a value must be shorter than %d and an update at most %d",
+		return wire.Reply{}, s.fail(ErrLimit, fmt.Errorf("update of %d bytes is too large: a value must be shorter than %d bytes, and an update must not exceed %d bytes",
 			command.Size(u), command.MaxValueBytes, command.MaxUpdateBytes))
 	}
 	return c.onMaster(ctx, request{op: op, key: key, frame: wire.AppendUpdate(nil, u), update: true, exclusive: callsFunction(u)})
 }
 
-// callsFunction reports whether u may fail as a user function does: with an
-// answer that closes the connection.
+// callsFunction reports whether u calls a user function, directly or inside a sequence. A node
+// closes the connection when a user function fails, so such an update must not share a connection
+// with other requests.
 func callsFunction(u command.Update) bool {
 	switch u := u.(type) {
 	case command.UserFunction:
@@ -96,138 +103,147 @@ func callsFunction(u command.Update) bool {
 	return false
 }
 
-// Get returns the value of key; ErrNotFound if it is absent.
+// Get returns the value of key. It returns [ErrNotFound] if the key does not exist.
 func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) ([]byte, error) {
 	r, err := c.query(ctx, command.Get{Key: key}, key, opts)
 	return r.Bytes, err
 }
 
-// Exists reports whether key is there.
+// Exists reports whether key exists.
 func (c *Client) Exists(ctx context.Context, key string, opts ...ReadOption) (bool, error) {
 	r, err := c.query(ctx, command.Exists{Key: key}, key, opts)
 	return r.Found, err
 }
 
-// MultiGet returns the values of keys, all from one state; ErrNotFound if any is
-// absent (Error.Message names one).
+// MultiGet returns the values of keys in the order given, all read from the same snapshot. If any
+// key does not exist, it returns [ErrNotFound], and [Error.Message] names one of the missing keys.
 func (c *Client) MultiGet(ctx context.Context, keys []string, opts ...ReadOption) ([][]byte, error) {
 	r, err := c.query(ctx, command.MultiGet{Keys: keys}, "", opts)
 	return r.Values, err
 }
 
-// MultiGetOption returns the values of keys, None where one is absent, all from
-// one state.
+// MultiGetOption is like [Client.MultiGet], but returns [None] for each missing key instead of
+// failing.
 func (c *Client) MultiGetOption(ctx context.Context, keys []string, opts ...ReadOption) ([]Option, error) {
 	r, err := c.query(ctx, command.MultiGetOption{Keys: keys}, "", opts)
 	return r.Options, err
 }
 
-// Assert returns nil if key's value is value (None: if it is absent), else
-// ErrAssertionFailed.
+// Assert checks that key has the given value, or that it does not exist if value is [None]. It
+// returns [ErrAssertionFailed] otherwise.
 func (c *Client) Assert(ctx context.Context, key string, value Option, opts ...ReadOption) error {
 	_, err := c.query(ctx, command.Assert{Key: key, Value: value}, key, opts)
 	return err
 }
 
-// AssertExists returns nil if key is there, else ErrAssertionFailed.
+// AssertExists returns [ErrAssertionFailed] if key does not exist.
 func (c *Client) AssertExists(ctx context.Context, key string, opts ...ReadOption) error {
 	_, err := c.query(ctx, command.AssertExists{Key: key}, key, opts)
 	return err
 }
 
-// Range returns the lowest limit keys within the bounds, ascending; limit < 0:
-// all of them. ScanKeys does it page by page.
+// Range returns up to limit keys between first and last, in ascending order. A negative limit means
+// no limit. Use [Client.ScanKeys] to read a large range in pages.
 func (c *Client) Range(ctx context.Context, first, last Bound, limit int32, opts ...ReadOption) ([]string, error) {
 	r, err := c.query(ctx, command.Range{First: first, Last: last, Max: limit}, first.Key, opts)
 	return r.Keys, err
 }
 
-// RangeEntries returns the lowest limit entries within the bounds, ascending;
-// limit < 0: all of them. Scan does it page by page.
+// RangeEntries returns up to limit entries between first and last, in ascending key order. A
+// negative limit means no limit. Use [Client.Scan] to read a large range in pages.
 func (c *Client) RangeEntries(ctx context.Context, first, last Bound, limit int32, opts ...ReadOption) ([]Entry, error) {
 	r, err := c.query(ctx, command.RangeEntries{First: first, Last: last, Max: limit}, first.Key, opts)
 	return r.Entries, err
 }
 
-// RevRangeEntries returns the highest limit entries within the bounds,
-// descending; limit < 0: all of them. The upper bound comes first.
+// RevRangeEntries returns up to limit entries from high down to low, in descending key order. A
+// negative limit means no limit. Note that the upper bound is the first argument.
 func (c *Client) RevRangeEntries(ctx context.Context, high, low Bound, limit int32, opts ...ReadOption) ([]Entry, error) {
 	r, err := c.query(ctx, command.RevRangeEntries{High: high, Low: low, Max: limit}, high.Key, opts)
 	return r.Entries, err
 }
 
-// PrefixKeys returns the lowest limit keys with the prefix, ascending; limit < 0:
-// all of them.
+// PrefixKeys returns up to limit keys that start with prefix, in ascending order. A negative limit
+// means no limit.
 func (c *Client) PrefixKeys(ctx context.Context, prefix string, limit int32, opts ...ReadOption) ([]string, error) {
 	r, err := c.query(ctx, command.PrefixKeys{Prefix: prefix, Max: limit}, prefix, opts)
 	return r.Keys, err
 }
 
-// KeyCount returns the number of keys. It is always consistent.
+// KeyCount returns the number of keys in the store. The read is always consistent.
 func (c *Client) KeyCount(ctx context.Context) (int64, error) {
 	r, err := c.query(ctx, command.KeyCount{}, "", nil)
 	return r.Count, err
 }
 
-// Set stores a value.
+// Set sets the value of key, creating the key if necessary. It returns [ErrLimit] if the key or the
+// value is too large.
 func (c *Client) Set(ctx context.Context, key string, value []byte) error {
 	_, err := c.update(ctx, command.Set{Key: key, Value: value}, key)
 	return err
 }
 
-// Confirm stores a value unless key has it already; then nothing is written.
+// Confirm is like [Client.Set], but does not write to the store if key already has the given value.
 func (c *Client) Confirm(ctx context.Context, key string, value []byte) error {
 	_, err := c.update(ctx, command.Confirm{Key: key, Value: value}, key)
 	return err
 }
 
-// Delete removes key; ErrNotFound if it is absent.
+// Delete removes key. It returns [ErrNotFound] if the key does not exist.
 func (c *Client) Delete(ctx context.Context, key string) error {
 	_, err := c.update(ctx, command.Delete{Key: key}, key)
 	return err
 }
 
-// DeletePrefix removes all keys with the prefix and returns how many they were.
-// The empty prefix removes everything.
+// DeletePrefix removes all keys that start with prefix and returns the number of keys removed. An
+// empty prefix removes every key.
 func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int, error) {
 	r, err := c.update(ctx, command.DeletePrefix{Prefix: prefix}, prefix)
 	return int(r.Count), err
 }
 
-// TestAndSet stores wanted (None: deletes) if key's value is expected (None:
-// absent). It returns the value before, in every case: it has written if that
-// equals expected.
+// TestAndSet is an atomic compare-and-swap. If the current value of key equals expected, it
+// replaces the value with wanted. Pass [None] as expected to require that the key does not exist,
+// or as wanted to delete the key.
+//
+// TestAndSet returns the previous value whether or not the comparison succeeded. A mismatch is not
+// an error: the swap took place if and only if the returned value equals expected.
 func (c *Client) TestAndSet(ctx context.Context, key string, expected, wanted Option) (Option, error) {
 	r, err := c.update(ctx, command.TestAndSet{Key: key, Expected: expected, Wanted: wanted}, key)
 	return r.Option, err
 }
 
-// Replace stores wanted (None: deletes) and returns the value before.
+// Replace atomically sets key to wanted and returns the previous value, which is [None] if the key
+// did not exist. If wanted is None, the key is deleted.
 func (c *Client) Replace(ctx context.Context, key string, wanted Option) (Option, error) {
 	r, err := c.update(ctx, command.Replace{Key: key, Wanted: wanted}, key)
 	return r.Option, err
 }
 
-// UserFunction calls a function that the servers were built with.
+// UserFunction calls the named user function with arg and returns its result. User functions are
+// compiled into the server binary. The call returns [ErrUserFunction] if the function fails or a
+// node does not have it.
 func (c *Client) UserFunction(ctx context.Context, name string, arg Option) (Option, error) {
 	r, err := c.update(ctx, command.UserFunction{Name: name, Arg: arg}, name)
 	return r.Option, err
 }
 
-// Nop changes nothing. It returns nil when the cluster has committed it, so it
-// tells whether the cluster can commit.
+// Nop commits an update that has no effect. It can be used to check that the cluster is able to
+// commit updates.
 func (c *Client) Nop(ctx context.Context) error {
 	_, err := c.update(ctx, command.Nop{}, "")
 	return err
 }
 
-// Apply executes a sequence: all of it, or nothing.
+// Apply executes the steps of s atomically. If a step fails, none of the steps take effect, and
+// Apply returns the error of that step.
 func (c *Client) Apply(ctx context.Context, s *Sequence) error {
 	_, err := c.update(ctx, s.update(), "")
 	return err
 }
 
-// WhoMaster finds the master and returns its name. While there is none it waits.
+// WhoMaster returns the name of the current master. It blocks until a master is found or ctx is
+// done.
 func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 	s := attemptLog{op: wire.OpWhoMaster}
 	for n := 0; ; n++ {
@@ -248,7 +264,8 @@ func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 	}
 }
 
-// sendCommand sends a command without fields to a node, or to the master if node is "".
+// sendCommand sends a command that has no arguments to the named node, or to the master if node is
+// empty.
 func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
 	r := request{op: op, frame: wire.AppendCommand(nil, op), exclusive: op == wire.OpDropMaster || op == wire.OpFlushStore}
 	if node == "" {
@@ -257,15 +274,15 @@ func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire
 	return c.onNode(ctx, node, r)
 }
 
-// The calls below go to one node, or to the master if node is "".
-
-// AskMaster returns the name of the master as node knows it; "" if it knows none.
+// AskMaster asks the named node which node it considers to be the master. The result is empty if
+// the node is not aware of a master. If node is empty, the request is sent to the master.
 func (c *Client) AskMaster(ctx context.Context, node string) (string, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpWhoMaster)
 	return string(r.Option.Bytes), err
 }
 
-// Ping returns the server's name and version.
+// Ping returns the server identification of the named node, for example "Arakoon 1.9.25". If node
+// is empty, the request is sent to the master.
 func (c *Client) Ping(ctx context.Context, node string) (string, error) {
 	r := request{op: wire.OpPing, frame: wire.AppendPing(nil, "arakoon-go", c.cfg.Cluster)}
 	if node == "" {
@@ -276,50 +293,58 @@ func (c *Client) Ping(ctx context.Context, node string) (string, error) {
 	return string(reply.Bytes), err
 }
 
-// Version is what a node says about itself.
+// Version holds the Arakoon version and the build information that a node reports.
 type Version struct {
 	Major, Minor, Patch int
-	Info                string // lines of: name: "value"
+	// Info contains build information, with one line of the form `name: "value"` per item.
+	Info string
 }
 
-// String gives major.minor.patch.
+// String returns the version in the form "major.minor.patch".
 func (v Version) String() string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Patch) }
 
-// Version returns the server's version.
+// Version returns the version of the named node, or of the master if node is empty.
 func (c *Client) Version(ctx context.Context, node string) (Version, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpVersion)
 	return Version{int(r.Version[0]), int(r.Version[1]), int(r.Version[2]), string(r.Bytes)}, err
 }
 
-// CurrentState names the node's state in the words of Arakoon, for people.
+// CurrentState returns the state of the named node, or of the master if node is empty. The result
+// is one of the state names of the OCaml Arakoon, such as "Stable_master", and is intended for
+// display.
 func (c *Client) CurrentState(ctx context.Context, node string) (string, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpCurrentState)
 	return string(r.Bytes), err
 }
 
-// ExpectProgressPossible reports whether the node believes that updates would be
-// committed now.
+// ExpectProgressPossible reports whether the named node expects that the cluster can currently
+// commit updates. If node is empty, the request is sent to the master.
 func (c *Client) ExpectProgressPossible(ctx context.Context, node string) (bool, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpExpectProgressPossible)
 	return r.Found, err
 }
 
-// GetTxID returns how far the node has applied the log, for AtLeast.
+// GetTxID returns the last log position that the named node has applied, for use with [AtLeast]. If
+// node is empty, the request is sent to the master.
 func (c *Client) GetTxID(ctx context.Context, node string) (Stamp, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpGetTxID)
 	return Stamp(r.Count), err
 }
 
-// FlushStore makes the node write its store to disk.
+// FlushStore makes the named node write its applied state to its store file. If node is empty, the
+// request is sent to the master.
 func (c *Client) FlushStore(ctx context.Context, node string) error {
 	_, err := c.sendCommand(ctx, node, wire.OpFlushStore)
 	return err
 }
 
-// DropMaster makes the node give up being master and not campaign for a while. On a
-// node that isn't master it does nothing.
+// DropMaster makes the named node give up the master role and refrain from campaigning for a while.
+// It has no effect on a node that is not the master. If node is empty, the request is sent to the
+// current master.
 func (c *Client) DropMaster(ctx context.Context, node string) error {
-	if node == "" { // fix the node now, or a retry could drop the next master too
+	// Resolve the master's name once. Otherwise a retry could make the next master step down as
+	// well.
+	if node == "" {
 		m, err := c.WhoMaster(ctx)
 		if err != nil {
 			return err
@@ -330,7 +355,8 @@ func (c *Client) DropMaster(ctx context.Context, node string) error {
 	return err
 }
 
-// Statistics returns the node's figures as a tree of named values.
+// Statistics returns the statistics of the named node as a tree of named values. If node is empty,
+// the request is sent to the master.
 func (c *Client) Statistics(ctx context.Context, node string) (Statistic, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpStatistics)
 	if err != nil {
@@ -340,7 +366,8 @@ func (c *Client) Statistics(ctx context.Context, node string) (Statistic, error)
 	return statistic(f), err
 }
 
-// Statistic is a named number, or a named list of statistics.
+// Statistic is an element of the tree returned by [Client.Statistics]. It is either a number or a
+// group of nested statistics. List is nil for a number and non-nil for a group.
 type Statistic struct {
 	Name  string
 	Value float64
@@ -353,7 +380,7 @@ func statistic(f wire.Field) Statistic {
 		s.Value = float64(f.Int)
 	}
 	if f.Type == wire.FieldList {
-		s.List = []Statistic{} // an empty list is no figure
+		s.List = []Statistic{} // non-nil, to distinguish an empty group from a number
 	}
 	for _, e := range f.List {
 		s.List = append(s.List, statistic(e))

@@ -14,54 +14,66 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// Config says which cluster to talk to. Cluster and Nodes are required.
+// Config holds the settings of a [Client]. Cluster and Nodes are required, and all other fields are
+// optional.
 type Config struct {
-	Cluster string // the cluster id, as in the nodes' configuration
-	Nodes   []Node // one that answers is enough: the Client learns of the others
+	// Cluster is the cluster ID. It must match cluster_id in the configuration file of the nodes.
+	Cluster string
+	// Nodes lists the nodes to contact initially. One reachable node is sufficient, because the
+	// Client discovers the others from the cluster.
+	Nodes []Node
 
-	// FixedNodes keeps the Client to Nodes: it learns no names and addresses from the cluster.
+	// FixedNodes disables node discovery. If it is true, the Client uses only the names and
+	// addresses in Nodes.
 	FixedNodes bool
-	// MembersPeriod is how often it asks for the members, from its first call on. 0: 1 s.
+	// MembersPeriod is the interval at which the Client refreshes the list of cluster members,
+	// starting with its first call. If zero, DefaultMembersPeriod is used.
 	MembersPeriod time.Duration
 
-	// TLS, if set, is used on every connection; LoadTLS makes one. Without a ServerName, each node's
-	// certificate must have that node's name.
+	// TLS is the TLS configuration for all connections, typically obtained from LoadTLS. If nil,
+	// connections are not encrypted. If its ServerName is empty, the certificate of each node must
+	// contain the name of that node.
 	TLS *tls.Config
-	// TLSOptional falls back to clear text where a handshake fails, for the time in which a running
-	// cluster moves to TLS. It protects from nobody.
+	// TLSOptional makes the Client fall back to plaintext when a TLS handshake fails. It is
+	// intended for migrating a running cluster to TLS, and provides no security.
 	TLSOptional bool
-	// DialTimeout bounds one attempt to connect to one address, and one WHO_MASTER
-	// request. 0: 1 s.
+	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
+	// master discovery. If zero, DefaultDialTimeout is used.
 	DialTimeout time.Duration
-	// StallTimeout is how long a node may leave a request without any byte of an
-	// answer before a read is sent elsewhere, and new updates look for the master
-	// again. 0: 3 s.
+	// StallTimeout is how long a node may send no data while a request is pending. When it expires,
+	// pending reads are retried, and new updates repeat master discovery. If zero,
+	// DefaultStallTimeout is used.
 	StallTimeout time.Duration
-	// AnswerTimeout is how long an update that was sent may go without an answer, whatever
-	// the context allows: then its outcome is unknown. A node that lives answers within two
-	// and a half of its cluster's lease periods. 0: 30 s, for the default period of 10 s.
+	// AnswerTimeout limits the wait for the response to an update, even if the context has a later
+	// deadline. An update that was sent and then times out fails with ErrOutcomeUnknown. Large
+	// updates are allowed one extra second per 128 KiB.
+	//
+	// A running node responds within 2.5 lease periods. If zero, DefaultAnswerTimeout is used,
+	// which is sufficient for the default lease period of 10 seconds.
 	AnswerTimeout time.Duration
-	// PageTimeout is how long Scan and ScanKeys wait for each page. 0: as long as their
-	// context lasts.
+	// PageTimeout limits how long Scan and ScanKeys wait for each page. If zero, only their context
+	// limits the wait.
 	PageTimeout time.Duration
-	// Connections is how many connections per node carry updates at most, and how
-	// many carry reads. 0: 4.
+	// Connections is the maximum size of a connection pool. The Client keeps two pools per node,
+	// one for updates and one for reads. If zero, DefaultConnections is used.
 	Connections int
-	// Dial makes the connections. nil: a host name is looked up for each, and its last addresses serve
-	// while the DNS server is slow or down.
+	// Dial is the function used to open connections. If nil, the Client resolves the host name for
+	// each new connection, and falls back to the most recently resolved addresses while the DNS
+	// server is slow or down.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Rand spreads the pauses between attempts, and reads over nodes. The Client locks it for each
-	// use, and makes no secret with it. nil: a source with a random seed.
+	// Rand is the source of randomness for backoff jitter and for distributing reads across nodes.
+	// The Client serializes its calls to the source and never uses it for secrets. If nil, a
+	// randomly seeded source is used.
 	Rand rand.Source
 }
 
-// Node is one node of the cluster.
+// Node identifies a node of the cluster and lists its addresses.
 type Node struct {
-	Name      string   // as in the cluster's configuration
-	Addresses []string // host:port of the client port; tried in turn
+	Name      string   // the node's name in the cluster configuration
+	Addresses []string // host:port addresses of the client port, tried in order
 }
 
-// The defaults of Config.
+// Default values for the fields of [Config].
 const (
 	DefaultDialTimeout   = time.Second
 	DefaultStallTimeout  = 3 * time.Second
@@ -70,26 +82,30 @@ const (
 	DefaultConnections   = 4
 )
 
-// Client is a connection to a cluster. Its methods may be called from any number
-// of goroutines.
+// Client is a client for an Arakoon cluster. It manages connections to the nodes and routes each
+// request to a node that can serve it.
+//
+// A Client is safe for concurrent use by multiple goroutines. Create one with [New], and call
+// [Client.Close] to release its resources.
 type Client struct {
 	cfg       Config
 	directory directory
 	finder    finder
-	random    *rand.Rand // for any goroutine
+	random    *rand.Rand // safe for concurrent use
 
-	// localReadNode is asked first for reads that need no master.
+	// localReadNode is the first node to try for reads that do not require the master.
 	localReadNode atomic.Pointer[node]
 
-	ctx   context.Context // ends with Close
+	ctx   context.Context // cancelled by Close
 	stop  context.CancelFunc
-	tasks sync.WaitGroup // every goroutine of the Client
+	tasks sync.WaitGroup // tracks all background goroutines
 
 	mu     sync.Mutex
-	closed bool // no new tasks
+	closed bool // set by Close to prevent new goroutines from starting
 }
 
-// New checks cfg and returns a Client. It never connects and never blocks.
+// New returns a Client for the cluster described by cfg, or an error if cfg is invalid. It does not
+// connect to any node and does not block.
 func New(cfg Config) (*Client, error) {
 	if cfg.Cluster == "" {
 		return nil, errors.New("arakoon: Config.Cluster is empty")
@@ -136,7 +152,7 @@ func (c *Client) addNode(n Node) error {
 	case n.Name == "":
 		return errors.New("arakoon: a node in Config.Nodes has no name")
 	case c.directory.named(n.Name) != nil:
-		return fmt.Errorf("arakoon: node %q is twice in Config.Nodes", n.Name)
+		return fmt.Errorf("arakoon: node %q appears more than once in Config.Nodes", n.Name)
 	case len(n.Addresses) == 0:
 		return fmt.Errorf("arakoon: node %q has no address", n.Name)
 	}
@@ -149,9 +165,9 @@ func (c *Client) addNode(n Node) error {
 	return nil
 }
 
-// Close ends all connections and waits until nothing of the Client runs any
-// more. Calls under way end with ErrClosed, or ErrOutcomeUnknown if they are
-// updates that were sent.
+// Close closes all connections and waits for the background goroutines to exit. Calls that are in
+// progress fail with [ErrClosed], except for updates that were already sent, which fail with
+// [ErrOutcomeUnknown]. Close always returns nil.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -161,7 +177,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// spawn runs f on a goroutine that Close waits for; false if Close came first.
+// spawn runs f in a new goroutine that Close waits for. It returns false without running f if the
+// Client is already closed.
 func (c *Client) spawn(f func()) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patient returns a context that expires only if the test hangs.
-func patient(t *testing.T) context.Context {
+// testContext returns a context that expires only if the test hangs.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	t.Cleanup(cancel)
 	return ctx
@@ -49,7 +49,7 @@ func (d manualDeadline) Err() error {
 // timeout, a busy machine could end a call before it has reached the state under test.
 func expiresWhen(t *testing.T, cond func() bool) context.Context {
 	d := manualDeadline{Context: context.Background(), done: make(chan struct{})}
-	limit := patient(t)
+	limit := testContext(t)
 	go func() {
 		defer close(d.done)
 		for !cond() && limit.Err() == nil {
@@ -95,7 +95,7 @@ func TestNewOnlyValidates(t *testing.T) {
 
 func TestEveryCall(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	ctx := patient(t)
+	ctx := testContext(t)
 
 	require.NoError(t, c.Set(ctx, "a", []byte("1")))
 	require.NoError(t, c.Confirm(ctx, "b", []byte("2")))
@@ -153,7 +153,7 @@ func TestEveryCall(t *testing.T) {
 
 func TestEveryAdministrativeCall(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	name, err := c.WhoMaster(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "n0", name)
@@ -184,9 +184,9 @@ func TestEveryAdministrativeCall(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknownNode)
 }
 
-func TestErrorsSayWhatHappened(t *testing.T) {
+func TestErrorsDescribeTheFailure(t *testing.T) {
 	c := newCluster(t, "n0").client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	_, err := c.Get(ctx, "nope")
 	require.ErrorIs(t, err, ErrNotFound)
 	var e *Error
@@ -211,7 +211,7 @@ func TestErrorsSayWhatHappened(t *testing.T) {
 func TestFollowsTheMaster(t *testing.T) {
 	cl := newCluster(t, "n0", "n1", "n2")
 	c := cl.client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	for i, name := range []string{"n0", "n2", "n1", "n0"} {
 		cl.set(func() { cl.master = name })
 		require.NoError(t, c.Set(ctx, "k", []byte(name)))
@@ -239,10 +239,10 @@ func TestWaitsForAMasterWithinTheDeadline(t *testing.T) {
 	require.True(t, Retryable(err))
 	require.Contains(t, err.Error(), "n0 (127.0.0.1:", "names each endpoint")
 	require.Contains(t, err.Error(), "n1 (127.0.0.1:", "names each endpoint")
-	require.Contains(t, err.Error(), "knows no master")
+	require.Contains(t, err.Error(), "no master is known to this node")
 
 	done := make(chan error)
-	go func() { done <- c.Set(patient(t), "k", nil) }()
+	go func() { done <- c.Set(testContext(t), "k", nil) }()
 	cl.set(func() { cl.master = "n1" })
 	require.NoError(t, <-done)
 }
@@ -251,7 +251,7 @@ func TestGoesOnAfterARestart(t *testing.T) {
 	cl := newCluster(t, "n0")
 	var dials atomic.Int32
 	c := cl.client(countDials(&dials), noPolls)
-	ctx := patient(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Set(ctx, "k", []byte("v")))
 	cl.nodes[0].stop()
 	dials.Store(0)
@@ -298,10 +298,10 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster(t, "n0")
 			c := cl.client(shortStall)
-			_, err := c.TestAndSet(patient(t), "warm", None, None) // the connection is up
+			_, err := c.TestAndSet(testContext(t), "warm", None, None) // the connection is up
 			require.NoError(t, err)
 			cl.set(func() { cl.nodes[0].hook = once(re); cl.sets = 0 })
-			ctx := patient(t)
+			ctx := testContext(t)
 			if re.stall {
 				ctx = expiresWhen(t, func() bool {
 					stalled := cl.executed() > 0 && c.finder.known() == nil
@@ -319,7 +319,7 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 				want = 1
 			}
 			require.Equal(t, want, cl.executed())
-			require.NoError(t, c.Set(patient(t), "next", nil), "the client goes on")
+			require.NoError(t, c.Set(testContext(t), "next", nil), "the client goes on")
 		})
 	}
 }
@@ -337,7 +337,7 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 			cl := newCluster(t, "n0")
 			cl.nodes[0].hook = once(re)
 			c := cl.client()
-			old, err := c.TestAndSet(patient(t), "k", None, Some([]byte("v")))
+			old, err := c.TestAndSet(testContext(t), "k", None, Some([]byte("v")))
 			require.NoError(t, err)
 			require.Equal(t, None, old)
 			require.Equal(t, 1, cl.executed())
@@ -345,12 +345,12 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 	}
 }
 
-// Requests pipelined behind a refused one were not executed either: all of them
+// Requests pipelined after a refused one were not executed either: all of them
 // are sent again, and each is executed once.
-func TestPipelinedBehindARefusal(t *testing.T) {
+func TestPipelinedAfterARefusal(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(func(cfg *Config) { cfg.Connections = 1 })
-	ctx := patient(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Set(ctx, "warm", nil))
 	cl.set(func() { cl.sets = 0; cl.master = "n1" })
 	const n = 50
@@ -375,7 +375,7 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster(t, "n0", "n1")
 			c := cl.client(shortStall)
-			ctx := patient(t)
+			ctx := testContext(t)
 			require.NoError(t, c.Set(ctx, "k", []byte("v")))
 			var mu sync.Mutex
 			left := 2
@@ -400,7 +400,7 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 
 func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
-	_, err := c.Get(patient(t), "k", AtLeast(1000))
+	_, err := c.Get(testContext(t), "k", AtLeast(1000))
 	require.ErrorIs(t, err, ErrStale)
 }
 
@@ -409,7 +409,7 @@ func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(shortStall)
-	ctx := patient(t)
+	ctx := testContext(t)
 	require.NoError(t, c.Set(ctx, "warm", nil))
 	release := make(chan struct{})
 	cl.set(func() {
@@ -436,7 +436,7 @@ func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
 func TestManyGoroutinesShareFewConnections(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	const goroutines, each = 64, 20
 	var wg sync.WaitGroup
 	errs := make([]error, goroutines)
@@ -468,7 +468,7 @@ func TestManyGoroutinesShareFewConnections(t *testing.T) {
 func TestCallsEndWithTheirContext(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	require.NoError(t, c.Set(patient(t), "warm", nil))
+	require.NoError(t, c.Set(testContext(t), "warm", nil))
 	cl.set(func() { cl.nodes[0].hook = func(wire.Request) reaction { return reaction{stall: true} } })
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -524,7 +524,7 @@ func TestWrongClusterIsNamedInTheError(t *testing.T) {
 func TestScan(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	var want []string
 	for i := range 500 {
 		k := fmt.Sprintf("k/%03d", i)

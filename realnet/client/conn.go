@@ -16,78 +16,81 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Why a connection ended, as far as the Client decides it.
+// Reasons for which a connection is closed or stops accepting requests.
 var (
-	errStalled          = errors.New("no answer in time")
-	errRefused          = errors.New("the node refused the request before this one on the same connection")
-	errRetired          = errors.New("the connection takes no more requests")
-	errClosedByNode     = errors.New("the node closed the connection")
-	errClosedUnanswered = errors.New("the node closed the connection before it answered: it has just stopped, or it is of another cluster, or this isn't its client_port")
+	errStalled              = errors.New("timed out waiting for a response")
+	errRefused              = errors.New("the node rejected an earlier request on the same connection")
+	errRetired              = errors.New("the connection no longer accepts requests")
+	errClosedByNode         = errors.New("the node closed the connection")
+	errClosedBeforeResponse = errors.New("the node closed the connection without responding: it has just stopped, it belongs to another cluster, or this is not its client_port")
 )
 
-// stallRule says what becomes of a connection whose node is silent while
-// requests wait.
-type stallRule uint8
+// stallPolicy determines what happens to a connection when the node stops sending data while
+// requests are pending.
+type stallPolicy uint8
 
 const (
-	stallBreaks  stallRule = iota // reads: close it, its requests are repeated elsewhere
-	stallRetires                  // updates: send no more, but wait for the answers
+	stallCloses  stallPolicy = iota // for reads: close the connection so that they are retried
+	stallRetires                    // for updates: reject new requests, but wait for pending responses
 )
 
-// writeTimeout bounds one write, of writeChunk bytes at most: a node that doesn't take
-// them for so long is lost.
+// Requests are written in chunks of at most writeChunk bytes. A connection fails if writing one
+// chunk takes longer than writeTimeout.
 const (
 	writeTimeout = 30 * time.Second
 	writeChunk   = 256 << 10
 )
 
-// unackedTimeout is how long TCP may wait for the acknowledgement of sent bytes.
+// unackedTimeout is how long transmitted data may remain unacknowledged before the kernel closes
+// the TCP connection.
 const unackedTimeout = 30 * time.Second
 
-// call is one request on its way.
+// call is a request that is queued or in flight on a connection.
 type call struct {
 	op    wire.Op
 	frame []byte
-	done  chan struct{} // closed when the fields below are set
+	done  chan struct{} // closed once reply, err and sent are final
 
 	reply wire.Reply
-	err   error // no answer came
-	// sent is set when the request is written: an update without an answer may have been executed.
-	sent      bool
-	abandoned bool // the caller no longer waits; guarded by conn.mu
+	err   error // non-nil if no response was received
+	// sent reports whether the request may have reached the node. If so, an update may have been
+	// executed even though no response arrived.
+	sent bool
+	// abandoned is set when the caller stops waiting for the response. It is guarded by conn.mu.
+	abandoned bool
 }
 
-// conn is a connection on which requests are pipelined: a node answers those of
-// one connection in order. What waits is written together.
+// conn is a pipelined connection to a node. Queued requests are written in batches, and the node
+// responds to them in order.
 type conn struct {
 	nc           net.Conn
-	endpoint     string // node and address, for errors
-	stall        stallRule
-	stallTimeout time.Duration // how long the node may be silent while a request waits
-	// onStall is called when the node has been silent for that long; it may be nil.
+	endpoint     string // node name and address, for error messages
+	stall        stallPolicy
+	stallTimeout time.Duration // maximum time without data while a request is pending
+	// onStall, if not nil, is called when stallTimeout expires.
 	onStall func()
-	pending atomic.Int32 // requests without an answer
+	pending atomic.Int32 // number of requests that have not received a response
 
 	mu          sync.Mutex
-	queue       []*call // not written yet
-	sent        []*call // written, in order
-	waiting     int     // how many calls in sent are not abandoned
-	answered    bool    // the node has answered something
-	err         error   // once set, the connection accepts no more requests
-	writeFailed bool    // the writer has stopped; the reader ends the connection
+	queue       []*call // calls that have not been written yet
+	sent        []*call // calls that were written and await a response, oldest first
+	waiting     int     // number of calls in sent that are not abandoned
+	responded   bool    // at least one response has been received
+	err         error   // if non-nil, new requests fail with this error
+	writeFailed bool    // the writer has exited, and the reader must close the connection
 	ended       bool
-	wake        chan struct{} // capacity 1: there is something in queue
-	done        chan struct{} // closed when the connection has ended
+	wake        chan struct{} // signals writeLoop that queue is not empty
+	done        chan struct{} // closed when the connection is closed
 }
 
-// newConn wraps nc. The caller starts readLoop and writeLoop.
-func newConn(nc net.Conn, endpoint string, stall stallRule, stallTimeout time.Duration) *conn {
+// newConn returns a conn that wraps nc. The caller must start readLoop and writeLoop.
+func newConn(nc net.Conn, endpoint string, stall stallPolicy, stallTimeout time.Duration) *conn {
 	return &conn{nc: nc, endpoint: endpoint, stall: stall, stallTimeout: stallTimeout,
 		wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// do sends a request and waits for its answer. If err is not nil no answer came,
-// and sent says whether the request may have been executed.
+// do sends a request and waits for its response. If no response is received, err is non-nil and
+// sent reports whether the request may have been executed.
 func (c *conn) do(ctx context.Context, op wire.Op, frame []byte) (reply wire.Reply, sent bool, err error) {
 	k := &call{op: op, frame: frame, done: make(chan struct{})}
 	if err := c.enqueue(k); err != nil {
@@ -116,14 +119,14 @@ func (c *conn) enqueue(k *call) error {
 	return nil
 }
 
-// usable reports whether the connection takes requests.
+// usable reports whether the connection accepts new requests.
 func (c *conn) usable() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err == nil
 }
 
-// abandon stops waiting for k and reports whether k may have been sent.
+// abandon marks k as no longer awaited by its caller, and reports whether k may have been sent.
 func (c *conn) abandon(k *call) bool {
 	c.mu.Lock()
 	if i := slices.Index(c.queue, k); i >= 0 {
@@ -132,7 +135,8 @@ func (c *conn) abandon(k *call) bool {
 		c.mu.Unlock()
 		return false
 	}
-	if slices.Contains(c.sent, k) { // otherwise deliver or end has finished it
+	// A call that is in neither list has already been completed by deliver or end.
+	if slices.Contains(c.sent, k) {
 		k.abandoned = true
 		c.waiting--
 	}
@@ -142,18 +146,20 @@ func (c *conn) abandon(k *call) bool {
 		c.end(errRetired)
 	}
 	select {
-	case <-k.done: // it ended meanwhile; the context still counts
+	case <-k.done:
+		// The call completed concurrently. The caller still returns the context's error.
 		return k.sent
 	default:
 		return true
 	}
 }
 
-// drained reports whether the connection accepts no more requests and no caller waits on it. The
-// caller holds mu.
+// drained reports whether the connection has stopped accepting requests and no caller is waiting
+// for a response. c.mu must be held.
 func (c *conn) drained() bool { return c.err != nil && c.waiting <= 0 && len(c.queue) == 0 }
 
-// writeLoop writes the prologue (first) and then the queued requests, until the connection ends.
+// writeLoop writes queued requests until the connection is closed. The protocol prologue, passed as
+// first, is sent together with the first batch.
 func (c *conn) writeLoop(first []byte) {
 	buf := first
 	for {
@@ -164,7 +170,7 @@ func (c *conn) writeLoop(first []byte) {
 		}
 		buf = c.moveQueueToSent(buf)
 		if err := c.send(buf); err != nil {
-			c.onWriteError(fmt.Errorf("writing: %w", err))
+			c.onWriteError(fmt.Errorf("writing request: %w", err))
 			return
 		}
 		buf = buf[:0]
@@ -174,10 +180,11 @@ func (c *conn) writeLoop(first []byte) {
 	}
 }
 
-// send writes b in chunks with a deadline each, so that a slow link doesn't time out.
+// send writes b in chunks. Each chunk has its own deadline, so that a large request does not time
+// out on a slow link.
 func (c *conn) send(b []byte) error {
 	for piece := range slices.Chunk(b, writeChunk) {
-		_ = c.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // an error shows at the write
+		_ = c.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // any error is reported by Write
 		if _, err := c.nc.Write(piece); err != nil {
 			return err
 		}
@@ -185,8 +192,9 @@ func (c *conn) send(b []byte) error {
 	return nil
 }
 
-// onWriteError takes no more requests after a failed write. The reader ends the
-// connection: the node's last answer, which says why, may be there to be read.
+// onWriteError makes the connection reject new requests after a failed write. It leaves closing the
+// connection to the reader, because the node may have sent a final response that explains the
+// failure.
 func (c *conn) onWriteError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,8 +205,8 @@ func (c *conn) onWriteError(err error) {
 	c.setReadTimeout(c.stallTimeout)
 }
 
-// moveQueueToSent moves what is queued to sent, before it is written: an answer may be
-// there sooner than the write returns.
+// moveQueueToSent appends the queued requests to buf and moves their calls to c.sent. This must
+// happen before the write, because a response can arrive before Write returns.
 func (c *conn) moveQueueToSent(buf []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,17 +228,17 @@ func (c *conn) moveQueueToSent(buf []byte) []byte {
 	return buf
 }
 
-// setReadTimeout bounds the wait for the next bytes; 0: no bound. The caller holds mu.
+// setReadTimeout sets the read deadline to d from now, or clears it if d is 0. c.mu must be held.
 func (c *conn) setReadTimeout(d time.Duration) {
 	var at time.Time
 	if d > 0 {
 		at = time.Now().Add(d)
 	}
-	_ = c.nc.SetReadDeadline(at) // an error shows at the read
+	_ = c.nc.SetReadDeadline(at) // any error is reported by Read
 }
 
-// Read implements io.Reader for the buffer of readLoop. It renews the deadline, so the stall
-// time-out counts from the node's last bytes.
+// Read implements io.Reader for the buffered reader in readLoop. It resets the deadline on every
+// call, so the stall timeout is measured from the last data received.
 func (c *conn) Read(p []byte) (int, error) {
 	c.mu.Lock()
 	if c.writeFailed || len(c.sent) > 0 && c.err == nil {
@@ -242,7 +250,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	return c.nc.Read(p)
 }
 
-// readLoop delivers each answer to the oldest sent call, until the connection ends.
+// readLoop reads responses and delivers each to the oldest pending call, until the connection is
+// closed.
 func (c *conn) readLoop() {
 	r := bufio.NewReaderSize(c, 32<<10)
 	for {
@@ -267,7 +276,7 @@ func (c *conn) readLoop() {
 		}
 		reply, err := wire.ReadReply(r, k.op)
 		if err != nil {
-			c.end(fmt.Errorf("reading an answer: %w", err))
+			c.end(fmt.Errorf("reading response: %w", err))
 			return
 		}
 		if reply.Err != nil {
@@ -282,34 +291,37 @@ func (c *conn) readLoop() {
 	}
 }
 
-// closeError explains why the node closed the connection. A close before the first answer may mean
-// a wrong cluster id, to which a node sends no reply.
+// closeError returns the error to report when the node closes the connection. A close before the
+// first response can indicate a wrong cluster ID, because nodes reject a wrong ID without replying.
 func (c *conn) closeError(err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.answered {
+	if c.responded {
 		return errClosedByNode
 	}
-	if mistake := TLSMistake(nil, err); mistake != nil { // in TLS 1.3 the verdict on a client's certificate comes this late
+	// In TLS 1.3, a rejected client certificate is reported on the first read rather than during
+	// the handshake.
+	if mistake := TLSMistake(nil, err); mistake != nil {
 		return mistake
 	}
-	return errClosedUnanswered
+	return errClosedBeforeResponse
 }
 
-// retire stops new requests on a stalled connection. It reports whether the connection stays open
-// for the answers to updates that were sent.
+// retire makes a stalled update connection reject new requests. It reports whether the connection
+// should stay open to receive the responses to updates that were already sent.
 func (c *conn) retire() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stall == stallBreaks || c.writeFailed || c.ended {
+	if c.stall == stallCloses || c.writeFailed || c.ended {
 		return false
 	}
 	c.err = errStalled
 	return !c.drained()
 }
 
-// drain stops new requests, and ends the connection after its last answer. A connection with
-// pending reads is left to the next drain: retired, it would have no stall time-out.
+// drain makes the connection reject new requests and close after its last response. A connection
+// with pending reads is skipped until a later call, because retiring it would disable its stall
+// timeout.
 func (c *conn) drain() {
 	c.mu.Lock()
 	if c.err == nil && (c.stall == stallRetires || c.pending.Load() == 0) {
@@ -322,7 +334,7 @@ func (c *conn) drain() {
 	}
 }
 
-// head is the request that the next answer is for.
+// head returns the oldest call that is waiting for a response, or nil if there is none.
 func (c *conn) head() *call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -332,23 +344,25 @@ func (c *conn) head() *call {
 	return c.sent[0]
 }
 
-// endUnsolicited ends a connection on which the node says something that is no answer.
+// endUnsolicited closes a connection on which data arrived while no request was pending. If the
+// data is an error response, it becomes the connection's error.
 func (c *conn) endUnsolicited(r *bufio.Reader) {
 	reply, err := wire.ReadReply(r, wire.OpNop)
 	switch {
 	case err != nil:
-		c.end(fmt.Errorf("reading what was not asked for: %w", err))
+		c.end(fmt.Errorf("reading unsolicited response: %w", err))
 	case reply.Err != nil:
-		c.end(fmt.Errorf("the node said: %w", reply.Err))
+		c.end(fmt.Errorf("unsolicited error from the node: %w", reply.Err))
 	default:
-		c.end(errors.New("an answer that was not asked for"))
+		c.end(errors.New("received a response while no request was pending"))
 	}
 }
 
-// deliver gives the head its answer; false if the connection ends with it.
+// deliver completes k, the oldest pending call, with reply. It returns false if the connection is
+// now closed.
 func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	c.mu.Lock()
-	if len(c.sent) == 0 || c.sent[0] != k { // the connection ended meanwhile
+	if len(c.sent) == 0 || c.sent[0] != k { // the connection was closed concurrently
 		c.mu.Unlock()
 		return false
 	}
@@ -358,8 +372,8 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	if !k.abandoned {
 		c.waiting--
 	}
-	first := !c.answered
-	c.answered = true
+	first := !c.responded
+	c.responded = true
 	closes := reply.Err != nil && reply.Err.Code.Closes()
 	if closes && c.err == nil {
 		c.err = errRetired
@@ -370,7 +384,7 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	k.reply = reply
 	refused := closes && refusesPipeline(reply.Err.Code, first)
 	if refused && reply.Err.Code == command.CodeGoingDown {
-		// said before it looked at the request
+		// The node sent this error before it read the request, so the request is safe to retry.
 		k.err = reply.Err
 		k.sent = false
 	}
@@ -388,16 +402,18 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	return false
 }
 
-// refusesPipeline reports whether a node that answers with code has executed neither
-// that request nor any sent behind it on the same connection. An Arakoon node
-// takes the requests of a connection one by one and stops at such an answer;
-// ours queues them together and keeps the same promise.
+// refusesPipeline reports whether an error response with the given code guarantees that neither the
+// request nor any later request on the same connection was executed. first is true for the first
+// response on a connection.
+//
+// An OCaml Arakoon node processes the requests of a connection one at a time and stops at such an
+// error. The Go server queues requests in batches but gives the same guarantee.
 func refusesPipeline(code command.Code, first bool) bool {
 	return code == command.CodeNotMaster || code == command.CodeMaxConnections ||
 		code == command.CodeGoingDown && first
 }
 
-// end closes the connection and fails every request on it.
+// end closes the connection and fails all queued and pending calls with err.
 func (c *conn) end(err error) {
 	c.mu.Lock()
 	if c.ended {
@@ -413,7 +429,7 @@ func (c *conn) end(err error) {
 	c.queue = nil
 	close(c.done)
 	c.mu.Unlock()
-	_ = c.nc.Close() // nothing is left to be said
+	_ = c.nc.Close()
 	for _, k := range sent {
 		k.err = err
 		k.sent = err != errRefused && !isTLSMistake(err)

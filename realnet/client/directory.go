@@ -10,30 +10,30 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// directory holds the known nodes: those of Config.Nodes always, and the cluster's other members
-// for as long as they are members.
+// directory is the set of nodes known to the Client. It always contains the nodes in Config.Nodes,
+// and contains discovered nodes for as long as they are cluster members.
 type directory struct {
 	client  *Client
 	polling sync.Once
 
 	mu      sync.Mutex
 	nodes   []*node
-	members *Membership // the newest that was heard; nil: none
+	members *Membership // the latest membership received, or nil
 	former  []*node     // removed members whose connections are still draining
 }
 
-// oldServerPause is how long a node without the members hook is not asked again. Such a node closes
-// the connection each time.
-const oldServerPause = time.Minute
+// membersRetryInterval is how long to wait before requesting the membership again from a node that
+// does not support the request. Such a node closes the connection on every attempt.
+const membersRetryInterval = time.Minute
 
-// named returns the node of that name, or nil.
+// named returns the node with the given name, or nil if there is none.
 func (d *directory) named(name string) *node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.find(name)
 }
 
-// find returns the node of that name, or nil. The caller holds mu.
+// find is like named, but requires d.mu to be held.
 func (d *directory) find(name string) *node {
 	if i := slices.IndexFunc(d.nodes, func(n *node) bool { return n.name == name }); i >= 0 {
 		return d.nodes[i]
@@ -41,19 +41,21 @@ func (d *directory) find(name string) *node {
 	return nil
 }
 
-// candidates returns the nodes to ask for the master, and which of them are no members.
-func (d *directory) candidates() (all []*node, outside map[*node]bool) {
+// candidates returns the nodes to contact during master discovery. nonMembers is true for each node
+// that is missing from the latest known membership.
+func (d *directory) candidates() (all []*node, nonMembers map[*node]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	outside = map[*node]bool{}
+	nonMembers = map[*node]bool{}
 	for _, n := range d.nodes {
-		outside[n] = d.members != nil && d.members.Find(n.name) == nil
+		nonMembers[n] = d.members != nil && d.members.Find(n.name) == nil
 	}
-	return slices.Clone(d.nodes), outside
+	return slices.Clone(d.nodes), nonMembers
 }
 
-// readers returns the nodes for a read that needs no master: first the configured ones, then other
-// voters with data, last removed members, whose state may no longer advance.
+// readers returns the nodes that can serve local reads, in order of preference: the configured
+// nodes, then discovered voters other than witnesses, and finally removed members, whose state may
+// no longer be updated.
 func (d *directory) readers() []*node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -75,9 +77,9 @@ func (d *directory) shuffled(nodes []*node) []*node {
 	return nodes
 }
 
-// accepts reports whether m may replace the known membership. An older one, from a node that lags,
-// would bring removed machines back. One of another cluster incarnation is accepted from a serving
-// master only. The caller holds mu.
+// accepts reports whether m may replace the current membership. An older membership, reported by a
+// lagging node, is rejected because it would restore removed nodes. A membership of a different
+// cluster incarnation is accepted only from a serving master. d.mu must be held.
 func (d *directory) accepts(m *Membership) bool {
 	switch {
 	case len(m.Members) == 0:
@@ -91,7 +93,7 @@ func (d *directory) accepts(m *Membership) bool {
 	}
 }
 
-// apply adds and drops nodes to match m, unless m is stale.
+// apply adds and removes nodes to match m, unless m is stale.
 func (d *directory) apply(m *Membership) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -105,7 +107,8 @@ func (d *directory) apply(m *Membership) {
 	d.members = m
 }
 
-// addMember notes a member and its addresses. The caller holds mu.
+// addMember adds m to the directory, or updates its addresses if it is already present. d.mu must
+// be held.
 func (d *directory) addMember(m *Member) {
 	n := d.find(m.Name)
 	addresses := m.Addresses()
@@ -120,9 +123,10 @@ func (d *directory) addMember(m *Member) {
 	n.learnAddresses(addresses)
 }
 
-// dropFormerMembers marks the members that m lacks as removed, and forgets those that are not
-// configured. Their connections are drained: closing them would leave the outcome of sent updates
-// unknown. The caller holds mu.
+// dropFormerMembers marks members that are missing from m as removed, and deletes them from the
+// directory unless they are listed in Config.Nodes. The connections of deleted nodes are drained
+// rather than closed, because closing them would leave the outcome of in-flight updates unknown.
+// d.mu must be held.
 func (d *directory) dropFormerMembers(m *Membership) {
 	d.former = slices.DeleteFunc(d.former, func(n *node) bool { return n.drain() == 0 })
 	d.nodes = slices.DeleteFunc(d.nodes, func(n *node) bool {
@@ -138,8 +142,8 @@ func (d *directory) dropFormerMembers(m *Membership) {
 	})
 }
 
-// fetchMembers asks a node for the membership and applies it. m is nil if the node gave none;
-// reached is false if the node was asked and did not answer.
+// fetchMembers requests the membership from n and applies it to the directory. m is nil if no
+// membership was obtained. reached is false only if a request was attempted and got no response.
 func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, reached bool) {
 	if until := n.skipMembersUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
 		return nil, true
@@ -148,7 +152,7 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, r
 	defer cancel()
 	reply, _, err := n.sendExclusive(ctx, wire.OpUserHook, membersRequest())
 	if reply.Err != nil && reply.Err.Code != command.CodeMaxConnections && reply.Err.Code != command.CodeGoingDown {
-		n.skipMembersUntil.Store(new(time.Now().Add(oldServerPause)))
+		n.skipMembersUntil.Store(new(time.Now().Add(membersRetryInterval)))
 	}
 	if err != nil || reply.Err != nil {
 		return nil, err == nil
@@ -158,14 +162,14 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, r
 	}
 	d.apply(m)
 	if m.Source != n.name {
-		n.nextAddress() // another node listens at this address now
+		n.nextAddress() // a different node is now listening at this address
 	}
 	return m, true
 }
 
-// startPolling starts the goroutine that refreshes the membership, once; it asks n first. Without
-// it a Client that is idle, or reads locally, would know no live node once all machines were
-// replaced.
+// startPolling starts the goroutine that periodically refreshes the membership, beginning with node
+// n. Only the first call has an effect. Without polling, a Client that is idle or performs only
+// local reads would lose track of the cluster once all machines had been replaced.
 func (d *directory) startPolling(n *node) {
 	c := d.client
 	if c.cfg.FixedNodes {
@@ -187,8 +191,8 @@ func (d *directory) startPolling(n *node) {
 	})
 }
 
-// refresh fetches the membership from n, and from the master if n isn't the master. It returns the
-// node to ask next time.
+// refresh fetches the membership from n, and also from the master if n is unreachable or is not the
+// master. It returns the node to use for the next refresh.
 func (d *directory) refresh(n *node) *node {
 	c := d.client
 	m, reached := d.fetchMembers(c.ctx, n)

@@ -44,11 +44,11 @@ func (c *Client) awaitMembers(t *testing.T, at uint64) {
 func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.elect(1, c.nodes[1], c.nodes[0])
-	r, err := c.client(firstOnly, noPolls).finder.ask(patient(t))
+	r, err := c.client(firstOnly, noPolls).finder.ask(testContext(t))
 	require.NoError(t, err)
 	require.NotNil(t, r.master)
 
-	r, err = c.client(firstOnly, func(cfg *Config) { cfg.FixedNodes = true }).finder.ask(patient(t))
+	r, err = c.client(firstOnly, func(cfg *Config) { cfg.FixedNodes = true }).finder.ask(testContext(t))
 	require.NoError(t, err)
 	require.Nil(t, r.master)
 }
@@ -61,7 +61,7 @@ func TestMembers_AMasterAtAnotherAddress(t *testing.T) {
 			c.nodes[2].stop()
 		}
 		cl := c.client(noPolls, func(cfg *Config) { cfg.Nodes = []Node{cfg.Nodes[0], {"b", cfg.Nodes[2].Addresses}} })
-		require.NoError(t, cl.Set(patient(t), "k", nil))
+		require.NoError(t, cl.Set(testContext(t), "k", nil))
 	}
 }
 
@@ -69,14 +69,14 @@ func TestMembers_AnIdleClientOutlivesAllNodes(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	c.elect(1, c.nodes[0])
 	cl := c.client(firstOnly, fastPolls)
-	require.NoError(t, cl.Set(patient(t), "k", nil))
+	require.NoError(t, cl.Set(testContext(t), "k", nil))
 	cl.awaitMembers(t, 1)
 	for i := range uint64(2) {
 		c.elect(i+2, c.nodes[i+1])
 		cl.awaitMembers(t, i+2)
 		c.nodes[i].stop()
 	}
-	require.NoError(t, cl.Set(patient(t), "k", nil))
+	require.NoError(t, cl.Set(testContext(t), "k", nil))
 	require.Nil(t, cl.directory.named("b"), "what was learned is forgotten again")
 	require.Equal(t, "c", cl.directory.readers()[0].name, "a node that has left is read from last")
 }
@@ -94,7 +94,7 @@ func TestMembers_NoRoundWaitsForAMachineThatWasReplaced(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		}
 	})
-	_, err := cl.finder.ask(patient(t))
+	_, err := cl.finder.ask(testContext(t))
 	require.NoError(t, err)
 }
 
@@ -120,12 +120,12 @@ func TestMembers_AnOldServerIsAskedOnce(t *testing.T) {
 		cl.directory.refresh(cl.directory.named("a"))
 	}
 	c.set(func() { require.Equal(t, 1, c.nodes[0].asked) })
-	require.NoError(t, cl.Set(patient(t), "k", nil))
-	_, err := cl.Members(patient(t), "a")
+	require.NoError(t, cl.Set(testContext(t), "k", nil))
+	_, err := cl.Members(testContext(t), "a")
 	require.ErrorIs(t, err, ErrRefused)
 }
 
-func TestMembers_BadAnswersAreRefused(t *testing.T) {
+func TestMembers_BadResponsesAreRefused(t *testing.T) {
 	for _, text := range []string{"", "[]", `{"members":[` + strings.Repeat("{},", maxMembers) + "{}]}", strings.Repeat(" ", maxMembersBytes) + "{}"} {
 		_, err := decodeMembers([]byte(text))
 		require.Error(t, err)

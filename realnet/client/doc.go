@@ -1,4 +1,7 @@
-// Package client talks to an Arakoon cluster. It needs the standard library only.
+// Package client is the Go client for Arakoon, a replicated key-value store. It has no dependencies
+// outside this module and the standard library.
+//
+// Create a [Client] with [New] and share it between goroutines:
 //
 //	c, err := client.New(client.Config{
 //		Cluster: "ricky",
@@ -8,77 +11,97 @@
 //			{Name: "arakoon_2", Addresses: []string{"10.0.0.3:26400"}},
 //		},
 //	})
+//	if err != nil {
+//		return err
+//	}
 //	defer c.Close()
+//
 //	err = c.Set(ctx, "key", []byte("value"))
-//	value, err := c.Get(ctx, "key") // errors.Is(err, client.ErrNotFound)
+//	...
+//	value, err := c.Get(ctx, "key")
+//	if errors.Is(err, client.ErrNotFound) {
+//		...
+//	}
 //
-// New checks its arguments and does nothing else: connections are made when they
-// are needed. A Client is safe for any number of goroutines and is fastest when
-// they share it, because their requests then travel together.
+// New only validates the configuration. Connections are opened on demand. A Client is safe for
+// concurrent use, and sharing one is faster than creating several, because concurrent requests are
+// pipelined and written in batches.
 //
-// # The master
+// # Master discovery and timeouts
 //
-// Updates and consistent reads go to the master, which the Client finds and
-// follows. While there is none it asks again, with growing pauses, until there
-// is one or the context ends. So give every call a deadline: a call without one
-// waits for as long as the cluster is down. An update that has been sent waits for
-// Config.AnswerTimeout at most.
+// Updates and consistent reads are sent to the master (the leader of the cluster). The Client finds
+// the master automatically and follows it when it changes. While there is no master, the Client
+// retries with exponential backoff until one is elected or the context is done. Give every call a
+// deadline, because a call without one blocks for as long as the cluster is down. Once an update
+// has been sent, the wait for its response is also limited by [Config.AnswerTimeout].
 //
-// # Members
+// # Retries and unknown outcomes
 //
-// From its first call on the Client asks the cluster for its members, every second and
-// whenever it can't find the master. So it outlives all machines of Config.Nodes; a new
-// Client needs one of them. With servers that don't tell, it keeps to Config.Nodes.
+// A read is retried when its connection fails or the node stops responding. An update is retried
+// only if it is certain not to have been executed, either because it was never sent or because the
+// node reported that it is not the master or is too busy to queue the update.
+//
+// If the connection fails after an update was sent, the context is done before the response
+// arrives, or the master loses its role while the update is in flight, the call returns
+// [ErrOutcomeUnknown]. The update may have been executed, or may still be executed later. The
+// caller must decide how to proceed: it can retry an idempotent update, or read the key to check
+// the result.
+//
+// # Membership changes
+//
+// After its first call, the Client refreshes the list of cluster members every second and whenever
+// it cannot find the master. A running Client therefore keeps working after all of the machines in
+// [Config.Nodes] have been replaced, although a new Client must be able to reach at least one of
+// them. If the servers do not report their membership, the Client uses only the configured nodes.
 //
 // # Watches
 //
+// [Client.Watch] streams the changes to all keys with a given prefix. A [Copy] applies these
+// changes to a local map:
+//
 //	var config client.Copy
-//	for batch, err := range c.Watch(ctx, "config/", client.Place{}) {
-//		if err == nil && config.Apply(batch) {
+//	for batch, err := range c.Watch(ctx, "config/", client.ResumeToken{}) {
+//		if err != nil {
+//			return err
+//		}
+//		if config.Apply(batch) {
 //			use(config.Entries)
 //		}
 //	}
 //
-// # TLS and roles
+// # TLS and access control
+//
+// Use [LoadTLS] to configure TLS from PEM files:
 //
 //	cfg.TLS, err = client.LoadTLS("ca.crt", "alice.crt", "alice.key")
 //
-// The certificate's name is the user's. A call for which the user lacks a role ends with ErrDenied. A
-// mistake in the set-up of TLS that most nodes agree on ends a call at once, with ErrTLS.
+// The name in the client certificate identifies the user. A call fails with [ErrDenied] if the user
+// does not have the required role. If a majority of the nodes are unreachable because TLS is
+// misconfigured, calls fail immediately with [ErrTLS] instead of retrying.
 //
-// # What is repeated, and what isn't
+// # Implementation
 //
-// Reads are repeated elsewhere when a connection breaks or a node is silent. An
-// update is repeated only if it certainly was not executed: it was never sent,
-// or the node said that it is not the master, or too busy to queue it. In any
-// other case (the connection broke after it was sent, the context ended, the
-// master lost its role while the update was under way) the caller gets
-// ErrOutcomeUnknown, and only the caller can know what to do: read and compare,
-// or repeat it if doing it twice is harmless.
-//
-// # Reading the code
-//
-// The way of an update:
+// An update takes the following path:
 //
 //	Set ─► onMaster ─► pool.get ─► conn.do ─► queue ─► writeLoop ─► node
 //	        │    ▲                    ▲                              │
 //	        ▼    │ master             └─── deliver ◄── readLoop ◄────┘
 //	        finder ◄── nodes ── directory
 //
-// The files, in reading order:
+// The source files, in reading order:
 //
-//	client.go             Config, New, Close
+//	client.go             Config, New and Close
 //	calls.go              one method per command
-//	sequence.go, scan.go  atomic sequences; iteration by pages
-//	watch.go              following a prefix
-//	tls.go, users.go      certificates; users and their roles
-//	features.go           what a cluster may turn on
-//	retry.go              where a request goes, and when it is retried
-//	master.go             finding the master
-//	members.go, health.go the membership and its own health, as a node reports them
-//	directory.go          the known nodes, which follow the membership
-//	pool.go               the connections to one node
-//	conn.go               one pipelined connection
-//	usertimeout_*.go      its TCP time-out
-//	errors.go             the errors
+//	sequence.go, scan.go  atomic sequences and paginated iteration
+//	watch.go              watches
+//	tls.go, users.go      certificates, users and roles
+//	features.go           optional cluster features
+//	retry.go              request routing and retries
+//	master.go             master discovery
+//	members.go, health.go membership and health reports
+//	directory.go          the set of known nodes, updated from the membership
+//	pool.go               the connection pools of a node
+//	conn.go               a pipelined connection
+//	usertimeout_*.go      the TCP user timeout
+//	errors.go             error values and types
 package client

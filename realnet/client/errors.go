@@ -11,61 +11,68 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// What a caller may branch on, with errors.Is. The error itself is an *Error.
+// Errors returned by the methods of [Client]. They are wrapped in an [*Error], so test for them
+// with [errors.Is].
 var (
-	// ErrNotFound: the key is absent.
+	// ErrNotFound indicates that a key does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrAssertionFailed: an assertion did not hold; nothing was changed.
+	// ErrAssertionFailed indicates that an assertion did not hold. Nothing was changed.
 	ErrAssertionFailed = errors.New("assertion failed")
-	// ErrNoMaster: no node that is the master could be reached in time; nothing
+	// ErrNoMaster indicates that no master could be reached before the context was done. Nothing
 	// was changed.
-	ErrNoMaster = errors.New("no master in reach")
-	// ErrOutcomeUnknown: the update was sent, and nobody can say whether it was or
-	// will be executed. It is never repeated by the Client itself.
+	ErrNoMaster = errors.New("no master is reachable")
+	// ErrOutcomeUnknown indicates that an update was sent but its result is unknown. The update may
+	// have been executed, or may still be executed later. The Client never retries such an update.
 	ErrOutcomeUnknown = errors.New("the outcome of the update is unknown")
-	// ErrUnavailable: no node answered the read in time.
-	ErrUnavailable = errors.New("no node answered")
-	// ErrLimit: too large for the cluster's limits; nothing was changed.
-	ErrLimit = errors.New("a limit is exceeded")
-	// ErrStale: no node has reached the stamp that AtLeast asks for.
-	ErrStale = errors.New("no node is fresh enough")
-	// ErrUserFunction: the user function failed or did too much, or a node lacks it; nothing was
+	// ErrUnavailable indicates that no node responded to a read in time.
+	ErrUnavailable = errors.New("no node responded")
+	// ErrLimit indicates that a request or its response exceeds a limit of the cluster. Nothing was
 	// changed.
+	ErrLimit = errors.New("a limit is exceeded")
+	// ErrStale indicates that no reachable node has applied the log up to the Stamp passed to
+	// AtLeast.
+	ErrStale = errors.New("no node is fresh enough")
+	// ErrUserFunction indicates that a user function failed, exceeded its resource limit, or is
+	// missing on a node. Nothing was changed.
 	ErrUserFunction = errors.New("the user function failed")
-	// ErrDenied: the client's user lacks a role, which Error.Message names; nothing was changed.
+	// ErrDenied indicates that the user does not have a required role. Error.Message names the
+	// role. Nothing was changed.
 	ErrDenied = errors.New("denied")
-	// ErrTLS: the client and the nodes are not set up for each other; Error.Cause says how, and what to
-	// do. Nothing was changed.
+	// ErrTLS indicates that the TLS configurations of the client and the nodes are incompatible.
+	// Error.Cause describes the problem and how to fix it. Nothing was changed.
 	ErrTLS = errors.New("no connection")
-	// ErrRefused: a server refused the request for another reason: Error.Code and
-	// Error.Message say which.
+	// ErrRefused indicates that a node rejected the request for a reason not covered by the other
+	// errors. Error.Code and Error.Message contain the reason.
 	ErrRefused = errors.New("refused")
-	// ErrClosed: the Client was closed.
+	// ErrClosed indicates that the Client has been closed.
 	ErrClosed = errors.New("the client is closed")
-	// ErrUnknownNode: no such node is in Config.Nodes, or known as a member.
+	// ErrUnknownNode indicates that a node name is neither listed in Config.Nodes nor the name of a
+	// known cluster member.
 	ErrUnknownNode = errors.New("no such node is configured")
 )
 
-// Error is every error of a call. Err is one of the above.
+// Error describes a failed call. It wraps one of the package's Err variables and, if there is one,
+// the underlying cause.
 type Error struct {
-	Op       string       // the command, as Arakoon names it
-	Key      string       // what it was about, if one key
-	Code     command.Code // the server's code; CodeOK if no server answered
-	Message  string       // the server's message
-	Endpoint string       // node and address that Code and Message came from
-	Attempts int          // requests sent
-	Failures []Failure    // the last failure of each endpoint that had one
-	Err      error        // one of the package's errors
-	Cause    error        // what ended it: the context's error, a broken connection; may be nil
+	Op       string       // name of the protocol command, such as "GET"
+	Key      string       // key of the request, if it has a single key
+	Code     command.Code // error code from the server, or CodeOK if there is none
+	Message  string       // error message from the server
+	Endpoint string       // name and address of the node that returned Code and Message
+	Attempts int          // number of attempts made
+	Failures []Failure    // most recent failure of each endpoint that failed
+	Err      error        // one of the package's Err variables
+	Cause    error        // underlying context or connection error, or nil
 }
 
-// Failure is the last error of one endpoint.
+// Failure records the most recent error from one endpoint during a call.
 type Failure struct {
 	Endpoint string
 	Err      error
 }
 
-// Error gives command, key, cause, attempts and each endpoint's last failure in one line.
+// Error returns a single-line message that contains the command, the key, the cause, the number of
+// attempts, and the most recent failure of each endpoint.
 func (e *Error) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "arakoon: %s", e.Op)
@@ -79,19 +86,22 @@ func (e *Error) Error() string {
 		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message)
 	}
 	if (e.Op == wire.OpChangeUser.String() || e.Op == wire.OpEnableFeature.String()) && e.Code != command.CodeOK && e.Err != ErrOutcomeUnknown {
-		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message) // the message is a whole sentence
+		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message) // the server's message is a complete sentence
 	}
 	if errors.Is(e.Err, ErrNoMaster) && errors.Is(e.Cause, context.Canceled) && len(e.Failures) == 0 {
-		b.WriteString(": not sent") // the caller ended it: that says nothing about masters
+		// The caller cancelled the request before any attempt failed, so there is no evidence that
+		// the cluster has no master.
+		b.WriteString(": not sent")
 	} else {
 		fmt.Fprintf(&b, ": %v", e.Err)
 	}
-	if e.Code != command.CodeOK && e.Code != command.CodeNotFound { // of that there is no more to say
-		fmt.Fprintf(&b, ": %s said %v", e.Endpoint, &command.Error{Code: e.Code, Message: e.Message})
+	// The server's message is omitted for CodeNotFound, because it adds no information.
+	if e.Code != command.CodeOK && e.Code != command.CodeNotFound {
+		fmt.Fprintf(&b, ": %s returned %v", e.Endpoint, &command.Error{Code: e.Code, Message: e.Message})
 	}
 	switch {
 	case errors.Is(e.Cause, context.DeadlineExceeded):
-		b.WriteString(": the time for it ran out")
+		b.WriteString(": timed out")
 	case e.Cause != nil:
 		fmt.Fprintf(&b, ": %v", e.Cause)
 	}
@@ -111,16 +121,17 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Answered reports whether any node has answered at all, if only with a refusal.
+// Answered reports whether any node responded during the call, even if only with an error.
 func (e *Error) Answered() bool {
-	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, Failure.answered)
+	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, Failure.responded)
 }
 
-func (f Failure) answered() bool {
+func (f Failure) responded() bool {
 	return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(otherMasterError)) || errors.As(f.Err, new(*command.Error))
 }
 
-// Unwrap lets errors.Is and errors.As see both the kind and the cause.
+// Unwrap returns Err and, if it is not nil, Cause, so that [errors.Is] and [errors.As] can match
+// either.
 func (e *Error) Unwrap() []error {
 	if e.Cause == nil {
 		return []error{e.Err}
@@ -135,20 +146,22 @@ func shorten(s string) string {
 	return s
 }
 
-// Retryable reports whether err leaves no doubt that nothing was executed and
-// that the same call may succeed later.
+// Retryable reports whether err is a temporary failure that is certain to have had no effect, so
+// that the call can safely be retried. This is the case for [ErrNoMaster], [ErrUnavailable] and
+// [ErrStale].
 func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
 }
 
-// sentinelFor is the package's error for a failure that a server gave.
+// sentinelFor maps a server's error response to one of the package's Err variables.
 func sentinelFor(e *command.Error, op wire.Op) error {
 	switch e.Code {
 	case command.CodeNotFound:
 		return ErrNotFound
 	case command.CodeAssertionFailed:
 		return ErrAssertionFailed
-	case command.CodeNoLongerMaster, command.CodeGoingDown: // only updates get here: reads are retried
+	case command.CodeNoLongerMaster, command.CodeGoingDown:
+		// Reads are retried after these codes, so this case applies to updates.
 		return ErrOutcomeUnknown
 	case command.CodeDenied:
 		return ErrDenied
@@ -169,7 +182,8 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 	}
 }
 
-// attemptLog collects the attempts of one call, for the *Error that ends it.
+// attemptLog records the attempts and failures of one call, for use in the *Error that is returned
+// if the call fails.
 type attemptLog struct {
 	op       wire.Op
 	key      string
@@ -177,7 +191,7 @@ type attemptLog struct {
 	failures []Failure
 }
 
-// recordFailure keeps the last failure of each endpoint.
+// recordFailure records err as the most recent failure of endpoint, replacing any earlier one.
 func (s *attemptLog) recordFailure(endpoint string, err error) {
 	i := slices.IndexFunc(s.failures, func(f Failure) bool { return f.Endpoint == endpoint })
 	if i < 0 {
@@ -187,12 +201,12 @@ func (s *attemptLog) recordFailure(endpoint string, err error) {
 	s.failures[i] = Failure{endpoint, err}
 }
 
-// fail returns the error of a call that no server's answer has ended.
+// fail returns the error for a call that ended without a final response from a server.
 func (s *attemptLog) fail(err, cause error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Failures: s.failures, Err: err, Cause: cause}
 }
 
-// refused returns the error of a call that a server has refused.
+// refused returns the error for a call that the server at endpoint rejected with e.
 func (s *attemptLog) refused(endpoint string, e *command.Error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
 		Code: e.Code, Message: e.Message, Err: sentinelFor(e, s.op)}

@@ -4,80 +4,244 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-func nodes() []client.Node {
-	return []client.Node{
-		{Name: "arakoon_0", Addresses: []string{"10.0.0.1:26400"}},
-		{Name: "arakoon_1", Addresses: []string{"10.0.0.2:26400"}},
-		{Name: "arakoon_2", Addresses: []string{"10.0.0.3:26400"}},
+// This example connects to a cluster and asks for the name of its master.
+func Example() {
+	address, stop := startNode() // runs a single-node cluster in this process
+	defer stop()
+
+	c, err := client.New(client.Config{
+		Cluster: "ricky",
+		Nodes:   []client.Node{{Name: "arakoon_0", Addresses: []string{address}}},
+	})
+	if err != nil {
+		log.Fatal(err)
 	}
+	defer c.Close()
+
+	// Without a deadline, a call blocks for as long as the cluster has no master.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	master, err := c.WhoMaster(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("master:", master)
+	// Output: master: arakoon_0
 }
 
-// New needs no cluster: it checks what it is told, and nothing else.
+// New validates the configuration without contacting the cluster.
 func ExampleNew() {
-	_, err := client.New(client.Config{Cluster: "ricky", Nodes: []client.Node{{Name: "n0", Addresses: []string{"localhost"}}}})
+	_, err := client.New(client.Config{
+		Cluster: "ricky",
+		Nodes:   []client.Node{{Name: "arakoon_0", Addresses: []string{"localhost"}}},
+	})
 	fmt.Println(err)
-	c, err := client.New(client.Config{Cluster: "ricky", Nodes: nodes()})
+
+	c, err := client.New(client.Config{
+		Cluster: "ricky",
+		Nodes: []client.Node{
+			{Name: "arakoon_0", Addresses: []string{"10.0.0.1:26400"}},
+			{Name: "arakoon_1", Addresses: []string{"10.0.0.2:26400"}},
+			{Name: "arakoon_2", Addresses: []string{"10.0.0.3:26400"}},
+		},
+	})
 	if err != nil {
-		fmt.Println(err)
-		return
+		log.Fatal(err)
 	}
 	fmt.Println(c.Close())
 	// Output:
-	// arakoon: node "n0": address "localhost" is not host:port
+	// arakoon: node "arakoon_0": address "localhost" is not host:port
 	// <nil>
 }
 
-// An update whose outcome is unknown is the caller's to judge.
 func ExampleClient_Set() {
-	c, err := client.New(client.Config{Cluster: "ricky", Nodes: nodes()})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	switch err := c.Set(ctx, "key", []byte("value")); {
-	case err == nil: // a majority of the nodes has it on disk
-	case errors.Is(err, client.ErrOutcomeUnknown): // set is harmless twice: repeat it, or read
-	case client.Retryable(err): // nothing happened
-	default:
-		fmt.Println(err)
+
+	if err := c.Set(ctx, "greeting", []byte("hello")); err != nil {
+		log.Fatal(err)
 	}
+	value, err := c.Get(ctx, "greeting")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%s\n", value)
+
+	if _, err := c.Get(ctx, "farewell"); errors.Is(err, client.ErrNotFound) {
+		fmt.Println("farewell does not exist")
+	}
+	// Output:
+	// hello
+	// farewell does not exist
 }
 
-// A sequence is executed in full or not at all.
+// This example transfers an amount between two accounts, provided that neither balance has changed
+// since it was read.
 func ExampleSequence() {
-	s := client.NewSequence().
-		DeletePrefix("tmp/").
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	if err := c.Set(ctx, "balance/ada", []byte("10")); err != nil {
+		log.Fatal(err)
+	}
+
+	transfer := client.NewSequence().
 		Assert("balance/ada", client.Some([]byte("10"))).
+		Assert("balance/bob", client.None).
 		Set("balance/ada", []byte("7")).
 		Set("balance/bob", []byte("3"))
-	fmt.Println(s.Len())
-	// Output: 4
+	if err := c.Apply(ctx, transfer); err != nil {
+		log.Fatal(err)
+	}
+
+	// The assertions no longer hold, so applying the sequence again changes nothing.
+	if err := c.Apply(ctx, transfer); errors.Is(err, client.ErrAssertionFailed) {
+		fmt.Println("second transfer rejected")
+	}
+
+	balances, err := c.MultiGet(ctx, []string{"balance/ada", "balance/bob"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("ada: %s, bob: %s\n", balances[0], balances[1])
+	// Output:
+	// second transfer rejected
+	// ada: 7, bob: 3
 }
 
-// Scan walks through a range of any size in pages.
-func ExampleClient_Scan() {
-	c, err := client.New(client.Config{Cluster: "ricky", Nodes: nodes()})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
+// This example assigns a job to the first worker that claims it.
+func ExampleClient_TestAndSet() {
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	for entry, err := range c.Scan(ctx, client.Prefix("user/").Reversed()) {
+
+	for _, worker := range []string{"ada", "bob"} {
+		// Set the key only if it does not exist yet.
+		previous, err := c.TestAndSet(ctx, "job/1/owner", client.None, client.Some([]byte(worker)))
 		if err != nil {
-			fmt.Println(errors.Is(err, client.ErrNoMaster))
-			break
+			log.Fatal(err)
 		}
-		fmt.Println(entry.Key)
+		if previous.Some {
+			fmt.Printf("%s: already claimed by %s\n", worker, previous.Bytes)
+		} else {
+			fmt.Printf("%s: claimed\n", worker)
+		}
 	}
-	// Output: true
+	// Output:
+	// ada: claimed
+	// bob: already claimed by ada
+}
+
+func ExampleClient_Scan() {
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	entries := client.NewSequence().
+		Set("user/bob", []byte("Berlin")).
+		Set("user/ada", []byte("London")).
+		Set("version", []byte("1"))
+	if err := c.Apply(ctx, entries); err != nil {
+		log.Fatal(err)
+	}
+
+	for entry, err := range c.Scan(ctx, client.Prefix("user/")) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("%s: %s\n", entry.Key, entry.Value)
+	}
+	// Output:
+	// user/ada: London
+	// user/bob: Berlin
+}
+
+// This example reads the current contents of a prefix, and later resumes the watch to receive the
+// changes that were made in the meantime.
+func ExampleClient_Watch() {
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	// printNext prints the next batch that contains changes and returns its resume token.
+	printNext := func(from client.ResumeToken) client.ResumeToken {
+		for batch, err := range c.Watch(ctx, "config/", from) {
+			if err != nil {
+				log.Fatal(err)
+			}
+			for _, change := range batch.Changes {
+				fmt.Printf("%v %s %q\n", change.Kind, change.Key, change.Value)
+			}
+			if len(batch.Changes) > 0 {
+				return batch.Place
+			}
+		}
+		return from
+	}
+
+	if err := c.Set(ctx, "config/mode", []byte("test")); err != nil {
+		log.Fatal(err)
+	}
+	token := printNext(client.ResumeToken{}) // the zero token starts with the current contents
+
+	update := client.NewSequence().Delete("config/mode").Set("config/replicas", []byte("3"))
+	if err := c.Apply(ctx, update); err != nil {
+		log.Fatal(err)
+	}
+	printNext(token)
+	// Output:
+	// set config/mode "test"
+	// delete config/mode ""
+	// set config/replicas "3"
+}
+
+// An update that fails with ErrOutcomeUnknown may or may not have been executed. This example makes
+// an update safe to retry by guarding it with a unique key, so that it takes effect at most once.
+func Example_unknownOutcome() {
+	// Simulate a connection that fails after the update has reached the node.
+	c, cleanup := newExampleClient(loseFirstResponse("request/42"))
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	// Wait until the cluster can commit updates.
+	if err := c.Nop(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	update := client.NewSequence().
+		Assert("request/42", client.None).
+		Set("request/42", []byte("done")).
+		Set("invoice/7", []byte("paid"))
+
+	err := c.Apply(ctx, update)
+	for errors.Is(err, client.ErrOutcomeUnknown) && ctx.Err() == nil {
+		fmt.Println("outcome unknown, retrying")
+		err = c.Apply(ctx, update)
+	}
+	switch {
+	case err == nil:
+		fmt.Println("applied")
+	case errors.Is(err, client.ErrAssertionFailed):
+		fmt.Println("already applied by an earlier attempt")
+	default:
+		log.Fatal(err)
+	}
+	// Output:
+	// outcome unknown, retrying
+	// already applied by an earlier attempt
 }

@@ -6,17 +6,20 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// FeatureRevisions is the feature that adds the key space of etcd's clients.
+// FeatureRevisions is the name of the feature that enables the etcd key space.
 const FeatureRevisions = command.FeatureRevisions
 
-// EnableFeature turns a feature of the cluster on for good, unless it is on. It needs the role admin on all
-// keys. ErrRefused if there is no such feature, or while a node runs a build that is too old for it.
+// EnableFeature permanently enables the named cluster feature. It has no effect if the feature is
+// already enabled. The caller must have the admin role on all keys.
+//
+// It returns [ErrRefused] if the feature does not exist, or if any node runs a version that does
+// not support it.
 func (c *Client) EnableFeature(ctx context.Context, name string) error {
 	_, err := c.update(ctx, command.EnableFeature{Name: name}, name)
 	return err
 }
 
-// Features returns the names of the features that are on, ascending.
+// Features returns the names of the enabled features in ascending order.
 func (c *Client) Features(ctx context.Context, opts ...ReadOption) ([]string, error) {
 	reply, err := c.query(ctx, command.ListFeatures{}, "", opts)
 	if err != nil {

@@ -1,29 +1,30 @@
 package client
 
-// Health is what a node says of itself beside the members. Any client may ask for it, so it has no paths
-// and nothing of keys or users.
+// Health describes the state of a node, as included in its [Membership] report. It contains no file
+// paths, keys or user names, because any client may request it.
 type Health struct {
 	Role      string `json:"role"`
-	Vote      string `json:"vote"`      // "votes", or why it doesn't
-	VoteLost  bool   `json:"vote_lost"` // it should vote, and doesn't
-	Applied   uint64 `json:"applied"`   // instance
-	Lag       uint64 `json:"lag"`       // instances that it knows to be chosen, and hasn't applied
-	Build     string `json:"build"`     // version number of the program
+	Vote      string `json:"vote"`      // "votes", or the reason why the node does not vote
+	VoteLost  bool   `json:"vote_lost"` // the node is expected to vote but does not
+	Applied   uint64 `json:"applied"`   // last applied instance (log index)
+	Lag       uint64 `json:"lag"`       // number of instances known to be chosen but not yet applied
+	Build     string `json:"build"`     // release version of the server binary
 	Version   byte   `json:"cluster_version"`
-	Speaks    byte   `json:"speaks"` // the newest version of the protocol that it speaks
+	Speaks    byte   `json:"speaks"` // highest protocol version that the node supports
 	UpSeconds int64  `json:"up_seconds"`
 
-	// Of the log's disk or the store's, whichever has less space; 0: not known.
+	// DiskFree and DiskSize describe the disk that holds the log or the disk that holds the store,
+	// whichever has less free space. They are 0 if unknown.
 	DiskFree uint64 `json:"disk_free_bytes"`
 	DiskSize uint64 `json:"disk_size_bytes"`
 
-	DiskLow  bool     `json:"disk_low,omitempty"`  // it refuses updates that need space
-	LostFile bool     `json:"lost_file,omitempty"` // one of its files was removed or moved
-	Damaged  bool     `json:"damaged,omitempty"`   // it has met damage in its store or its log
-	Diverged bool     `json:"diverged,omitempty"`  // its state differs from others'
-	Behind   bool     `json:"behind,omitempty"`    // it needs seconds to catch up
-	Hanging  string   `json:"hanging,omitempty"`   // work that should have ended by now, in words
-	Waiting  string   `json:"waiting,omitempty"`   // why it can't take part fully, in words
-	Awaited  []string `json:"awaited,omitempty"`   // datacentres that updates wait for
-	Waived   []string `json:"waived,omitempty"`    // datacentres that don't count, on an operator's order
+	DiskLow  bool     `json:"disk_low,omitempty"`  // updates that need disk space are rejected
+	LostFile bool     `json:"lost_file,omitempty"` // one of the node's files was deleted or moved
+	Damaged  bool     `json:"damaged,omitempty"`   // corruption was detected in the store or the log
+	Diverged bool     `json:"diverged,omitempty"`  // the state differs from that of other replicas
+	Behind   bool     `json:"behind,omitempty"`    // the node lags by several seconds or more
+	Hanging  string   `json:"hanging,omitempty"`   // description of an operation that is stuck
+	Waiting  string   `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	Awaited  []string `json:"awaited,omitempty"`   // datacentres for which updates are waiting
+	Waived   []string `json:"waived,omitempty"`    // datacentres that an operator has excluded from quorums
 }

@@ -9,37 +9,40 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// finder finds the master by sending WHO_MASTER to all nodes at once. Like Arakoon's own clients,
-// it believes only a node that names itself.
+// finder discovers the master by sending WHO_MASTER to all nodes in parallel. Like the original
+// Arakoon clients, it accepts a node as the master only if that node reports itself as the master.
 type finder struct {
 	client *Client
 
 	mu              sync.Mutex
-	master          *node  // as far as known
-	round           *round // under way
+	master          *node  // the cached master, or nil
+	round           *round // the discovery round in progress, or nil
 	lastRoundFailed bool   // the last round found no master
 }
 
-// round is one WHO_MASTER to all nodes, shared by all calls that need a master meanwhile.
+// round is one round of master discovery, in which WHO_MASTER is sent to all nodes. It is shared by
+// all calls that need the master while it runs.
 type round struct {
-	done     chan struct{} // closed when the fields below are set
+	done     chan struct{} // closed once master and failures are final
 	master   *node
 	failures []Failure
 
-	afterFailure bool // the previous round found no master, so this one asks for the members too
-	claims       chan claim
-	asked        map[*node]bool // true until it has answered or failed
-	answered     []*node
+	// afterFailure is true if the previous round found no master. In that case this round also
+	// refreshes the membership.
+	afterFailure bool
+	replies      chan masterReply
+	asked        map[*node]bool // true while the request to a node is pending, false afterwards
+	responded    []*node
 }
 
-// known returns the master without asking anybody.
+// known returns the cached master, or nil if there is none.
 func (f *finder) known() *node {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.master
 }
 
-// forget drops the known master if it still is n.
+// forget clears the cached master if it is still n.
 func (f *finder) forget(n *node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,19 +51,19 @@ func (f *finder) forget(n *node) {
 	}
 }
 
-// hint notes that a node names n as the master.
+// hint caches n as the master after another node has redirected a request to n.
 func (f *finder) hint(n *node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.master = n
 }
 
-// ask joins the round under way, or begins one, and waits for its end.
+// ask starts a discovery round, or joins the one in progress, and waits for it to finish.
 func (f *finder) ask(ctx context.Context) (*round, error) {
 	f.mu.Lock()
 	r := f.round
 	if r == nil {
-		r = &round{done: make(chan struct{}), afterFailure: f.lastRoundFailed, claims: make(chan claim), asked: map[*node]bool{}}
+		r = &round{done: make(chan struct{}), afterFailure: f.lastRoundFailed, replies: make(chan masterReply), asked: map[*node]bool{}}
 		if !f.client.spawn(func() { f.run(r) }) {
 			f.mu.Unlock()
 			return nil, ErrClosed
@@ -76,8 +79,8 @@ func (f *finder) ask(ctx context.Context) (*round, error) {
 	}
 }
 
-// claim is one node's answer to WHO_MASTER.
-type claim struct {
+// masterReply is the result of a WHO_MASTER request to one node.
+type masterReply struct {
 	node     *node
 	endpoint string
 	master   string
@@ -88,7 +91,7 @@ func (f *finder) run(r *round) {
 	ctx, cancel := context.WithTimeout(f.client.ctx, 2*f.client.cfg.DialTimeout)
 	defer cancel()
 	for r.master == nil && f.askNew(ctx, r) {
-		r.record(<-r.claims)
+		r.record(<-r.replies)
 	}
 	if r.master != nil {
 		f.client.directory.startPolling(r.master)
@@ -101,22 +104,24 @@ func (f *finder) run(r *round) {
 	close(r.done)
 }
 
-// askNew asks the nodes that r hasn't asked, and reports whether an outstanding answer is worth
-// waiting for. Once a member has answered, the round doesn't wait for non-members: a machine that
-// was replaced and switched off would add a time-out to every change of master.
+// askNew sends WHO_MASTER to the nodes that round r has not contacted yet, and reports whether the
+// round should wait for another reply.
+//
+// Once a current member has replied, the round does not wait for former members. Otherwise a
+// machine that has been replaced and switched off would delay every master discovery by a timeout.
 func (f *finder) askNew(ctx context.Context, r *round) (wait bool) {
-	nodes, outside := f.client.directory.candidates()
+	nodes, nonMembers := f.client.directory.candidates()
 	for _, n := range nodes {
 		if _, asked := r.asked[n]; !asked && ctx.Err() == nil {
 			r.asked[n] = f.client.spawn(func() { f.askNode(ctx, r, n) })
 		}
 	}
-	heard := slices.ContainsFunc(r.answered, func(n *node) bool { return !outside[n] })
-	return slices.ContainsFunc(nodes, func(n *node) bool { return r.asked[n] && (!heard || !outside[n]) })
+	memberReplied := slices.ContainsFunc(r.responded, func(n *node) bool { return !nonMembers[n] })
+	return slices.ContainsFunc(nodes, func(n *node) bool { return r.asked[n] && (!memberReplied || !nonMembers[n]) })
 }
 
-// askNode asks one node for the master, and for the members if the master may be a node, or at
-// an address, that the Client doesn't know.
+// askNode sends WHO_MASTER to n and passes the reply to round r. It also fetches the membership
+// from n if the master might be an unknown node or have an unknown address.
 func (f *finder) askNode(ctx context.Context, r *round, n *node) {
 	d := &f.client.directory
 	c := n.whoMaster(ctx)
@@ -124,16 +129,16 @@ func (f *finder) askNode(ctx context.Context, r *round, n *node) {
 		d.fetchMembers(ctx, n)
 	}
 	select {
-	case r.claims <- c:
+	case r.replies <- c:
 	case <-r.done:
 	}
 }
 
-// record notes what a node answered.
-func (r *round) record(c claim) {
+// record adds the reply of one node to the results of the round.
+func (r *round) record(c masterReply) {
 	r.asked[c.node] = false
 	if c.err == nil {
-		r.answered = append(r.answered, c.node)
+		r.responded = append(r.responded, c.node)
 	}
 	switch {
 	case c.err != nil:
@@ -147,36 +152,38 @@ func (r *round) record(c claim) {
 	}
 }
 
-// whoMaster asks one node, on an exclusive connection. On a shared one the question could time out
-// behind a slow read, and closing the connection would fail that read.
-func (n *node) whoMaster(ctx context.Context) claim {
-	answer := claim{node: n, endpoint: n.name}
+// whoMaster sends WHO_MASTER to the node on an exclusive connection. On a shared connection the
+// request could time out while queued after a slow read, and closing the connection would then fail
+// that read too.
+func (n *node) whoMaster(ctx context.Context) masterReply {
+	result := masterReply{node: n, endpoint: n.name}
 	c, err := n.getIdle(ctx)
 	if err != nil {
-		answer.err = err
-		return answer
+		result.err = err
+		return result
 	}
-	answer.endpoint = c.endpoint
+	result.endpoint = c.endpoint
 	ctx, cancel := context.WithTimeout(ctx, n.client.cfg.DialTimeout)
 	defer cancel()
 	reply, _, err := c.do(ctx, wire.OpWhoMaster, wire.AppendCommand(nil, wire.OpWhoMaster))
 	n.putIdle(c, err)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		answer.err = errStalled
+		result.err = errStalled
 	case err != nil:
-		answer.err = err
+		result.err = err
 	case reply.Err != nil:
-		answer.err = reply.Err
+		result.err = reply.Err
 	default:
-		answer.master = string(reply.Option.Bytes)
+		result.master = string(reply.Option.Bytes)
 	}
-	return answer
+	return result
 }
 
-var errNoMasterKnown = errors.New("knows no master")
+var errNoMasterKnown = errors.New("no master is known to this node")
 
-// otherMasterError is the answer of a node that names another node as the master.
+// otherMasterError indicates that a node reported another node as the master. Its value is the name
+// of that master.
 type otherMasterError string
 
-func (e otherMasterError) Error() string { return "says that the master is " + string(e) }
+func (e otherMasterError) Error() string { return "this node reports that the master is " + string(e) }

@@ -11,35 +11,39 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Membership is what one node knows of the members of its cluster.
+// Membership describes the members of a cluster, as reported by one node.
 type Membership struct {
-	Source  string `json:"source"`              // the node that says so
-	Master  string `json:"master"`              // the master as Source knows it
-	Serving bool   `json:"serving"`             // Source is the master, and these voters have chosen a value
-	Cluster string `json:"cluster_incarnation"` // "": it belongs to no cluster yet
+	Source string `json:"source"` // name of the reporting node
+	Master string `json:"master"` // name of the master, according to Source
+	// Serving is true if Source is the master and the listed voters have chosen at least one value.
+	Serving bool `json:"serving"`
+	// Cluster is the cluster incarnation, or empty if Source has not joined a cluster yet.
+	Cluster string `json:"cluster_incarnation"`
 	Rule    string `json:"quorum_rule"`
 
-	Instance uint64   `json:"at"`       // instance of the last entry about members; 0: they are the founders
-	Epoch    uint64   `json:"epoch"`    // first instance that these voters decide
-	Voters   int      `json:"voters"`   // how many there are
-	Needed   int      `json:"needed"`   // how many votes make a majority
-	Changing bool     `json:"changing"` // a change of voters is under way
-	Members  []Member `json:"members"`  // voters, then learners
+	// Instance is the log index of the latest membership entry, or 0 if the membership has not
+	// changed since bootstrap.
+	Instance uint64   `json:"at"`
+	Epoch    uint64   `json:"epoch"`    // first instance decided by the current voters
+	Voters   int      `json:"voters"`   // number of voters
+	Needed   int      `json:"needed"`   // number of votes required for a majority
+	Changing bool     `json:"changing"` // a change of voters is in progress
+	Members  []Member `json:"members"`  // the voters, followed by the learners
 
 	File       NodeFile   `json:"file"`
-	Protection Protection `json:"protection"` // of Source
-	Health     *Health    `json:"health"`     // of Source; nil: its build doesn't tell
+	Protection Protection `json:"protection"` // security settings of Source
+	Health     *Health    `json:"health"`     // health of Source, or nil if its version is too old
 }
 
-// Member is a voter or a learner.
+// Member describes a member of a cluster, which is either a voter or a learner.
 type Member struct {
 	Name       string `json:"name"`
 	Voter      bool   `json:"voter"`
-	Votes      bool   `json:"votes"`     // it is a voter that has its disk and is in reach
-	Joining    bool   `json:"joining"`   // it gets a vote by itself
-	Leaving    bool   `json:"leaving"`   // it loses its vote by the change under way
-	ID         uint64 `json:"member_id"` // of a voter; each new disk gets a new one
-	Disk       string `json:"disk"`      // the incarnation of a voter's log directory
+	Votes      bool   `json:"votes"`     // the member is a reachable voter that has not lost its disk
+	Joining    bool   `json:"joining"`   // the member will become a voter automatically
+	Leaving    bool   `json:"leaving"`   // the change in progress removes this voter
+	ID         uint64 `json:"member_id"` // ID of a voter, reassigned when its disk is replaced
+	Disk       string `json:"disk"`      // incarnation of a voter's log directory
 	Datacentre string `json:"datacentre"`
 	Witness    bool   `json:"witness"`
 
@@ -49,20 +53,21 @@ type Member struct {
 	AdminPort     int      `json:"admin_port"`
 	AdminIP       string   `json:"admin_ip"`
 
-	Note string `json:"note"` // for people
+	Note string `json:"note"` // human-readable status
 }
 
-// NodeFile is what the configuration file said with which a node was started.
+// NodeFile holds selected settings from the configuration file with which a node was started.
 type NodeFile struct {
-	Cluster       string `json:"cluster_incarnation"` // "": it names none
+	Cluster       string `json:"cluster_incarnation"` // empty if the file does not specify an incarnation
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`
-	// MayFound: on empty directories it could found a second cluster while this one goes on.
+	// MayFound is true if starting this configuration with empty directories could bootstrap a
+	// second cluster while the existing cluster keeps running.
 	MayFound bool `json:"may_found"`
 }
 
-// Find returns the member of that name, or nil.
+// Find returns the member with the given name, or nil if there is none.
 func (m *Membership) Find(name string) *Member {
 	if i := slices.IndexFunc(m.Members, func(o Member) bool { return o.Name == name }); i >= 0 {
 		return &m.Members[i]
@@ -70,12 +75,13 @@ func (m *Membership) Find(name string) *Member {
 	return nil
 }
 
-// Before reports whether m is an earlier membership than o, which is of the same cluster.
+// Before reports whether m is older than o. Both must describe the same cluster.
 func (m *Membership) Before(o *Membership) bool {
 	return m.Instance < o.Instance || m.Instance == o.Instance && m.Epoch < o.Epoch
 }
 
-// Addresses lists where the member takes clients, as host:port.
+// Addresses returns the host:port addresses of the member's client port. Wildcard addresses such as
+// 0.0.0.0 are omitted.
 func (m *Member) Addresses() []string {
 	var all []string
 	for _, ip := range m.IPs {
@@ -86,8 +92,9 @@ func (m *Member) Addresses() []string {
 	return all
 }
 
-// Members returns what a node, or the master if node is "", knows of the members. The OCaml
-// Arakoon and older builds refuse it: ErrRefused, with command.CodeUserHookNotFound.
+// Members returns the cluster membership as reported by the named node, or by the master if node is
+// empty. The OCaml Arakoon and older versions of this server do not support the request. With them,
+// Members returns [ErrRefused] with the code [command.CodeUserHookNotFound].
 func (c *Client) Members(ctx context.Context, node string) (*Membership, error) {
 	r := request{op: wire.OpUserHook, frame: membersRequest(), exclusive: true}
 	var reply wire.Reply
@@ -107,7 +114,8 @@ func membersRequest() []byte {
 	return wire.AppendUserHook(nil, wire.Consistency{Strictness: wire.NoGuarantees}, wire.HookMembers)
 }
 
-// No cluster has more members than this, or needs more bytes to list them.
+// Limits on the number of members and on the encoded size of a membership response. No valid
+// response exceeds them.
 const (
 	maxMembers      = 64
 	maxMembersBytes = 128 << 10
@@ -116,7 +124,7 @@ const (
 func decodeMembers(b []byte) (*Membership, error) {
 	m := &Membership{}
 	if len(b) > maxMembersBytes || json.Unmarshal(b, m) != nil || len(m.Members) > maxMembers {
-		return nil, fmt.Errorf("%w: %d bytes that are no list of members", wire.ErrReply, len(b))
+		return nil, fmt.Errorf("%w: invalid member list of %d bytes", wire.ErrReply, len(b))
 	}
 	return m, nil
 }

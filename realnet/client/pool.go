@@ -13,43 +13,50 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// growThreshold is how many requests on each connection make a pool open another one.
+// growThreshold is the number of pending requests that every connection in a pool must have before
+// the pool opens another connection.
 const growThreshold = 24
 
-// maxStallDoublings bounds how often the stall time-out of a slow read doubles.
+// maxStallDoublings is the maximum number of times that the stall timeout of a slow read is
+// doubled.
 const maxStallDoublings = 10
 
-// maxIdle is how many idle connections per node are kept for exclusive requests.
+// maxIdle is the maximum number of idle connections per node that are kept for requests that need a
+// connection of their own.
 const maxIdle = 4
 
-// node is one node of the cluster, with the connections to it. Reads and updates
-// have their own: a read must not wait behind an update on its way to the disks.
+// node holds the addresses of one cluster node and the connections to it. Reads and updates use
+// separate pools, so that a read is not blocked by an update that is waiting to be committed.
 type node struct {
 	client     *Client
 	name       string
-	configured []string // its addresses in Config.Nodes; none: the cluster told of it
+	configured []string // addresses from Config.Nodes, or nil for a discovered node
 	reads      pool
 	updates    pool
 
-	removed          atomic.Bool               // the node was a member and no longer is
-	skipMembersUntil atomic.Pointer[time.Time] // the node lacks the members hook, and isn't asked again before this time
+	removed atomic.Bool // the node has been removed from the cluster
+	// skipMembersUntil is set when the node rejects a membership request, typically because it runs
+	// an old version. No further membership requests are sent to the node before this time.
+	skipMembersUntil atomic.Pointer[time.Time]
 
-	mu              sync.Mutex
-	addresses       []string // the configured ones, then the cluster's; replaced, never changed
-	lastGoodAddress string   // tried first at the next connect
-	idle            []*conn  // kept for exclusive requests; at most maxIdle
-	conns           []*conn  // every open connection, pooled or exclusive
+	mu sync.Mutex
+	// addresses contains the configured addresses followed by the discovered ones. The slice is
+	// replaced on update and never modified in place.
+	addresses       []string
+	lastGoodAddress string  // tried first when dialing
+	idle            []*conn // up to maxIdle unused connections for exclusive requests
+	conns           []*conn // all open connections, both pooled and exclusive
 }
 
 func newNode(c *Client, name string, configured []string) *node {
 	n := &node{client: c, name: name, configured: configured, addresses: configured}
-	n.reads = pool{node: n, stall: stallBreaks}
+	n.reads = pool{node: n, stall: stallCloses}
 	n.updates = pool{node: n, stall: stallRetires}
 	return n
 }
 
-// learnAddresses puts the addresses that the cluster knows behind the configured ones. Those
-// stay: through a tunnel or a proxy they are the only ones that work.
+// learnAddresses replaces the node's discovered addresses with learned. The configured addresses
+// are kept and listed first, because they may be the only ones that work through a tunnel or proxy.
 func (n *node) learnAddresses(learned []string) {
 	if len(learned) == 0 {
 		return
@@ -59,7 +66,8 @@ func (n *node) learnAddresses(learned []string) {
 	n.addresses = slices.Concat(n.configured, slices.DeleteFunc(learned, func(a string) bool { return slices.Contains(n.configured, a) }))
 }
 
-// nextAddress gives up the address in use, if there is another one.
+// nextAddress switches to the node's next address and drains the existing connections. It has no
+// effect if the node has only one address.
 func (n *node) nextAddress() {
 	n.mu.Lock()
 	was := n.lastGoodAddress
@@ -71,24 +79,27 @@ func (n *node) nextAddress() {
 	}
 }
 
-// pool is a set of connections of a kind, opened as the load asks for them.
+// pool is a set of connections to one node, used either for reads or for updates. It grows with the
+// load, up to Config.Connections.
 type pool struct {
 	node  *node
-	stall stallRule
+	stall stallPolicy
 
 	mu    sync.Mutex
 	conns []*conn
-	dial  *dialing // under way
+	dial  *dialing // the dial in progress, or nil
 }
 
-// dialing is one attempt to connect, shared by all calls that wait for a connection.
+// dialing is a connection attempt in progress. It is shared by all calls that are waiting for a
+// connection from the pool.
 type dialing struct {
 	done chan struct{}
 	err  error
 }
 
-// get returns the connection with the fewest pending requests. It opens one if there is none, and
-// another in the background if all have reached growThreshold.
+// get returns the connection with the fewest pending requests, dialing first if the pool is empty.
+// If every connection has at least growThreshold pending requests, it also opens another one in the
+// background.
 func (p *pool) get(ctx context.Context) (*conn, error) {
 	for {
 		best, dial := p.pick()
@@ -125,7 +136,7 @@ func (p *pool) pick() (*conn, *dialing) {
 	return best, p.dial
 }
 
-// open starts an attempt to connect. The caller holds mu.
+// open starts dialing a new connection in the background. p.mu must be held.
 func (p *pool) open() {
 	d := &dialing{done: make(chan struct{})}
 	started := p.node.client.spawn(func() {
@@ -144,7 +155,8 @@ func (p *pool) open() {
 	}
 }
 
-// sendExclusive sends a request on a connection that carries nothing else meanwhile.
+// sendExclusive sends a request on a connection that is not shared with other requests. The boolean
+// result reports whether the request may have been executed.
 func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wire.Reply, bool, error) {
 	c, err := n.getIdle(ctx)
 	if err != nil {
@@ -155,10 +167,10 @@ func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wir
 	return reply, sent, err
 }
 
-// resendSlowRead retries a read that has stalled, on a connection of its own whose stall time-out
-// doubles with each stall.
+// resendSlowRead retries a stalled read on a new, dedicated connection. The stall timeout doubles
+// with each attempt that has stalled.
 func (n *node) resendSlowRead(ctx context.Context, r *request) (wire.Reply, string, error) {
-	c, err := n.connect(ctx, stallBreaks, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
+	c, err := n.connect(ctx, stallCloses, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
 	if err != nil {
 		return wire.Reply{}, n.name, err
 	}
@@ -181,7 +193,8 @@ func (n *node) getIdle(ctx context.Context) (*conn, error) {
 	return n.connect(ctx, stallRetires, n.client.cfg.StallTimeout)
 }
 
-// putIdle keeps a connection for the next exclusive request, unless its last request failed.
+// putIdle keeps c for reuse by a later exclusive request. It closes c instead if the last request
+// failed with err or there are already enough idle connections.
 func (n *node) putIdle(c *conn, err error) {
 	n.mu.Lock()
 	keep := err == nil && c.usable() && len(n.idle) < maxIdle
@@ -194,15 +207,17 @@ func (n *node) putIdle(c *conn, err error) {
 	}
 }
 
-// connect returns a new connection for requests.
-func (n *node) connect(ctx context.Context, stall stallRule, stallTimeout time.Duration) (*conn, error) {
+// connect opens a new connection to the node and starts its reader and writer goroutines.
+func (n *node) connect(ctx context.Context, stall stallPolicy, stallTimeout time.Duration) (*conn, error) {
 	nc, address, err := n.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	c := newConn(nc, n.name+" ("+address+")", stall, stallTimeout)
 	if stall == stallRetires {
-		c.onStall = func() { n.client.finder.forget(n) } // others may have a new master
+		// Repeat master discovery after a stall, because the other nodes may have elected a new
+		// master.
+		c.onStall = func() { n.client.finder.forget(n) }
 	}
 	if err := n.startLoops(c, address); err != nil {
 		c.end(err)
@@ -211,10 +226,12 @@ func (n *node) connect(ctx context.Context, stall stallRule, stallTimeout time.D
 	return c, nil
 }
 
-// dial tries the node's addresses in turn, the last good one first.
+// dial tries each of the node's addresses until one succeeds, starting with the address that worked
+// last.
 func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error) {
 	n.mu.Lock()
-	addresses, good := n.addresses, max(slices.Index(n.addresses, n.lastGoodAddress), 0)
+	addresses := n.addresses
+	good := max(slices.Index(n.addresses, n.lastGoodAddress), 0)
 	n.mu.Unlock()
 	for i := range addresses {
 		address = addresses[(good+i)%len(addresses)]
@@ -225,7 +242,7 @@ func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error
 	return nc, address, err
 }
 
-// startLoops registers a connection and starts its writer and its reader.
+// startLoops starts the reader and writer goroutines of c and adds c to the node's connections.
 func (n *node) startLoops(c *conn, address string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -256,7 +273,8 @@ func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
 	return certs.Dialer{TLS: cfg.TLS, Optional: cfg.TLSOptional, Connect: cfg.Dial}.Dial(ctx, n.name, address)
 }
 
-// drain lets each connection end once it has its answers, and returns how many there were.
+// drain arranges for each connection to close after its pending responses have arrived. It returns
+// the number of connections that were open.
 func (n *node) drain() int {
 	n.mu.Lock()
 	all := slices.Clone(n.conns)

@@ -12,13 +12,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The pause between attempts doubles from minBackoff to maxBackoff, with a jitter of ±50 %.
+// The delay between attempts starts at minBackoff and doubles up to maxBackoff, with ±50% jitter.
 const (
 	minBackoff = 20 * time.Millisecond
 	maxBackoff = time.Second
 )
 
-// backOff waits before attempt number n (from 0), or until the call must end.
+// backOff sleeps before attempt n, counting from 0. The first attempt is not delayed. It returns an
+// error if ctx is done or the Client is closed during the wait.
 func (c *Client) backOff(ctx context.Context, n int) error {
 	if n == 0 {
 		return ctx.Err()
@@ -37,7 +38,7 @@ func (c *Client) backOff(ctx context.Context, n int) error {
 	}
 }
 
-// lockedSource lets many goroutines draw from one source.
+// lockedSource makes a rand.Source safe for concurrent use.
 type lockedSource struct {
 	mu      sync.Mutex
 	numbers rand.Source
@@ -50,37 +51,44 @@ func (s *lockedSource) Uint64() uint64 {
 	return s.numbers.Uint64()
 }
 
-// request is one call's request, encoded.
+// request is an encoded request, together with the state needed to route and retry it.
 type request struct {
-	op        wire.Op
-	key       string
-	frame     []byte
-	update    bool // it changes the state, so it is retried only if it certainly was not executed
-	exclusive bool // it needs a connection to itself: it may take long, or its failure closes the connection
-	stalls    int  // how many attempts of this read ran into the stall time-out
+	op    wire.Op
+	key   string
+	frame []byte
+	// update is true if the request modifies the store. An update is retried only if it is certain
+	// not to have been executed.
+	update bool
+	// exclusive is true if the request needs a connection of its own, because it may be slow or its
+	// failure may close the connection.
+	exclusive bool
+	stalls    int // number of attempts that hit the stall timeout
 }
 
-// timeout returns how long a node may take to answer r; 0: as long as the context allows. A large
-// update gets time to cross a slow link, an exclusive command time for work such as a checkpoint.
-func (r *request) timeout(answer time.Duration) time.Duration {
+// timeout returns how long to wait for the response to r, or 0 if only the context limits the wait.
+// Large updates get extra time for transmission over a slow link, and exclusive commands get extra
+// time for slow operations such as a checkpoint.
+func (r *request) timeout(base time.Duration) time.Duration {
 	switch {
 	case r.update:
-		return answer + time.Duration(len(r.frame)/minBytesPerSecond)*time.Second
+		return base + time.Duration(len(r.frame)/minBytesPerSecond)*time.Second
 	case r.exclusive:
-		return 20 * answer
+		return 20 * base
 	default:
-		return 0 // the stall time-out sends a read to another node
+		return 0 // reads are covered by the stall timeout
 	}
 }
 
-// minBytesPerSecond is how many bytes a second a link carries at least.
+// minBytesPerSecond is the lowest network throughput assumed when computing the timeout of an
+// update.
 const minBytesPerSecond = 128 << 10
 
-// errSilent says that a request timed out: the node may hang, or its machine may be down.
-var errSilent = errors.New("the node doesn't answer")
+// errNoResponse indicates that a request timed out, for example because the node is hung or its
+// machine is down.
+var errNoResponse = errors.New("the node did not respond")
 
-// send sends r to a node and waits for the answer, for r.timeout at most: a machine that has lost
-// power never closes its connections. If sent is true, r may have been executed.
+// send sends r to node n and waits for the response. The wait is limited by r.timeout, because a
+// machine that loses power never closes its connections. If sent is true, r may have been executed.
 func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
 	timeout := r.timeout(n.client.cfg.AnswerTimeout)
 	if timeout == 0 {
@@ -90,12 +98,13 @@ func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint
 	defer cancel()
 	reply, endpoint, sent, err = r.sendOn(limited, n)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w for %v", errSilent, timeout)
+		err = fmt.Errorf("%w within %v", errNoResponse, timeout)
 	}
 	return reply, endpoint, sent, err
 }
 
-// sendOn picks the connection for r (exclusive, or from the read or update pool) and sends r.
+// sendOn sends r to node n, using a dedicated connection or one from the read or update pool as
+// appropriate.
 func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
 	if r.exclusive {
 		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame)
@@ -117,21 +126,21 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoi
 	return reply, conn.endpoint, sent, err
 }
 
-// countStall doubles the stall time-out of the next attempt if this one stalled. Otherwise a read
-// that really takes longer than the time-out would be retried for ever.
+// countStall records a stalled attempt, which doubles the stall timeout of the next one. Without
+// this, a read that legitimately takes longer than the timeout would be retried forever.
 func (r *request) countStall(err error) {
 	if errors.Is(err, errStalled) {
 		r.stalls++
 	}
 }
 
-// onMaster sends r to the master, wherever it is, until it is answered, can't be
-// repeated, or the context ends.
+// onMaster sends r to the current master. It retries until r gets a final response, a retry would
+// be unsafe, or ctx is done.
 func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
-	why := ErrNoMaster // should the time run out now
+	why := ErrNoMaster // the error to report if ctx expires
 	for n := 0; ; n++ {
-		if err := c.backOff(ctx, n/2); err != nil { // the first hint is followed at once
+		if err := c.backOff(ctx, n/2); err != nil { // n/2 lets the first retry follow a redirect without delay
 			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		m, err := c.master(ctx, &s)
@@ -163,7 +172,7 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 		default:
 			s.recordFailure(endpoint, err)
 			r.countStall(err)
-			if sent { // a read that the master got: it is there, and slow
+			if sent { // the read reached the master, so the master is slow rather than missing
 				why = ErrUnavailable
 			}
 			if !errors.Is(err, errRetired) {
@@ -173,8 +182,8 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	}
 }
 
-// mayRetry reports whether a request that was answered with code may be sent
-// again, here or elsewhere: the node did nothing, or it was a read.
+// mayRetry reports whether a request that failed with the given code may be sent again, either
+// because the node did not execute it or because it is a read.
 func mayRetry(code command.Code, update bool) bool {
 	switch code {
 	case command.CodeNotMaster, command.CodeMaxConnections:
@@ -186,14 +195,16 @@ func mayRetry(code command.Code, update bool) bool {
 	}
 }
 
-// followRedirect forgets a master that refused a request, and adopts the node that the refusal
-// names. In Arakoon's protocol the message of CodeNotMaster is the master's name.
+// followRedirect updates the cached master after node from has rejected a request with e. For
+// CodeNotMaster, the error message is the name of the actual master, which becomes the target of
+// the next attempt.
 func (c *Client) followRedirect(from *node, e *command.Error) {
 	if e.Code == command.CodeMaxConnections {
-		return // too busy: the same node is asked again
+		return // the master is busy, so retry on the same node
 	}
 	c.finder.forget(from)
-	if e.Code == command.CodeNotMaster && e.Message == from.name { // no node says that of itself: another one is at its address
+	// A node never redirects to itself, so a different node must be listening at this address.
+	if e.Code == command.CodeNotMaster && e.Message == from.name {
 		from.nextAddress()
 	}
 	if to := c.directory.named(e.Message); to != nil && to != from {
@@ -201,8 +212,8 @@ func (c *Client) followRedirect(from *node, e *command.Error) {
 	}
 }
 
-// master returns the known master, or runs one round to find it. It returns nil, nil if no node is
-// master now.
+// master returns the cached master, or runs one round of discovery if there is none. It returns nil
+// and no error if the round finds no master.
 func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	if m := c.finder.known(); m != nil {
 		return m, nil
@@ -214,14 +225,15 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	for _, f := range round.failures {
 		s.recordFailure(f.Endpoint, f.Err)
 	}
-	if round.master == nil && lockedOut(round.failures) {
+	if round.master == nil && tlsMisconfigured(round.failures) {
 		return nil, s.failTLS()
 	}
 	return round.master, nil
 }
 
-// onAny sends a read to one node after another, beginning with the node that served last. Nodes
-// that are not fresh enough are asked once each.
+// onAny sends a read to each node in turn until one serves it, starting with the node that served
+// the previous local read. If no node serves the read and at least one is too stale, onAny returns
+// ErrStale instead of starting another pass.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	for n := 0; ; n++ {
@@ -256,13 +268,14 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 		if stale != nil {
 			return wire.Reply{}, stale
 		}
-		if lockedOut(s.failures) {
+		if tlsMisconfigured(s.failures) {
 			return wire.Reply{}, s.failTLS()
 		}
 	}
 }
 
-// localNodes yields the nodes to ask for a read that needs no master.
+// localNodes yields the candidate nodes for a read that does not require the master, in order of
+// preference.
 func (c *Client) localNodes(yield func(*node) bool) {
 	first := c.localReadNode.Load()
 	if first == nil || first.removed.Load() {
@@ -279,7 +292,7 @@ func (c *Client) localNodes(yield func(*node) bool) {
 	}
 }
 
-// onNode sends r to one node and nowhere else.
+// onNode sends r to the named node, without failing over to any other node.
 func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op}
 	n := c.directory.named(name)
@@ -305,7 +318,8 @@ func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply
 	}
 }
 
-// failCall returns the error that ends a call. After Close it is, or wraps, ErrClosed.
+// failCall returns the error for a failed call. If the Client has been closed, the error wraps
+// ErrClosed.
 func (c *Client) failCall(s *attemptLog, kind, cause error) error {
 	if c.ctx.Err() != nil {
 		if kind == ErrOutcomeUnknown {

@@ -8,32 +8,32 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Span is a range of keys to walk through. The zero Span is everything but the
-// empty key; use All for everything.
+// Span is a key range and a direction for [Client.Scan] and [Client.ScanKeys]. The zero Span covers
+// every key except the empty key. Use [All] to include the empty key as well.
 type Span struct {
-	First, Last Bound // the lower and the upper end
-	Reverse     bool  // from the upper end down
+	First, Last Bound // lower and upper bound
+	Reverse     bool  // iterate in descending key order
 }
 
-// All is the span of all keys.
+// All returns a [Span] that covers every key.
 func All() Span { return Span{First: Open(), Last: Open()} }
 
-// Between is the span from one key to another, both included.
+// Between returns a [Span] that covers the keys from first to last, inclusive.
 func Between(first, last string) Span { return Span{First: Including(first), Last: Including(last)} }
 
-// Prefix is the span of the keys that begin with p.
+// Prefix returns a [Span] that covers the keys that start with p.
 func Prefix(p string) Span {
 	first, last := command.PrefixBounds(p)
 	return Span{First: first, Last: last}
 }
 
-// Reversed is the span walked the other way.
+// Reversed returns a copy of s with the opposite direction.
 func (s Span) Reversed() Span {
 	s.Reverse = !s.Reverse
 	return s
 }
 
-// after is what is left of the span behind key.
+// after returns the part of s that remains to be scanned once key has been visited.
 func (s Span) after(key string) Span {
 	if s.Reverse {
 		s.Last = Excluding(key)
@@ -43,8 +43,8 @@ func (s Span) after(key string) Span {
 	return s
 }
 
-// The pages of a walk: as many entries as make about pageBytes, judged by the
-// page before.
+// A scan first requests firstPage entries. It sizes each later page to about pageBytes, based on
+// the average entry size of the previous page, up to a limit of maxPage entries.
 const (
 	firstPage = 16
 	maxPage   = 10_000
@@ -56,15 +56,17 @@ func nextPage(entries, size int) int32 {
 	return int32(min(max(n, 1), maxPage, entries*8))
 }
 
-// Scan walks through the entries of a span, page by page. Each page is one read,
-// so a walk sees updates that are made while it is under way, where it hasn't
-// been yet. An error ends the walk.
+// Scan returns an iterator over the entries in span, which it fetches in pages. The iteration ends
+// after the first error.
+//
+// A scan is not a snapshot. Each page is a separate read, so the scan observes concurrent updates
+// to keys that it has not fetched yet.
 func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		limit := int32(firstPage)
 		for {
 			page, err := c.page(ctx, span, limit, opts)
-			if errors.Is(err, ErrLimit) && limit > 1 { // the values are larger than those before
+			if errors.Is(err, ErrLimit) && limit > 1 { // the page was too large, so retry with fewer entries
 				limit = max(limit/8, 1)
 				continue
 			}
@@ -88,7 +90,8 @@ func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.S
 	}
 }
 
-// pageContext bounds the wait for a page.
+// pageContext returns a context for fetching one page, limited by Config.PageTimeout if that is
+// set.
 func (c *Client) pageContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if c.cfg.PageTimeout <= 0 {
 		return ctx, func() {}
@@ -105,8 +108,8 @@ func (c *Client) page(ctx context.Context, span Span, limit int32, opts []ReadOp
 	return c.RangeEntries(ctx, span.First, span.Last, limit, opts...)
 }
 
-// ScanKeys walks through the keys of a span as Scan does, without the values
-// (a reverse walk reads them all the same: Arakoon has no command for it).
+// ScanKeys is like [Client.Scan], but yields only the keys. A reverse scan still transfers the
+// values, because the protocol has no command that lists only keys in descending order.
 func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) iter.Seq2[string, error] {
 	if span.Reverse {
 		return func(yield func(string, error) bool) {

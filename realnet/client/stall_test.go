@@ -22,7 +22,7 @@ func TestSlowReadIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(shortStall)
-		ctx := patient(t)
+		ctx := testContext(t)
 		require.NoError(t, c.Set(ctx, "a", []byte("1")))
 		asked := 0
 		nodes.nodes[0].setHook(func(r wire.Request) reaction {
@@ -44,7 +44,7 @@ func TestWhoMasterBreaksNoRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(func(cfg *Config) { cfg.DialTimeout, cfg.StallTimeout = 200*time.Millisecond, 5*time.Second })
-		ctx := patient(t)
+		ctx := testContext(t)
 		require.NoError(t, c.Set(ctx, "a", []byte("1")))
 		asked := make(chan struct{}, 100)
 		nodes.nodes[0].setHook(func(r wire.Request) reaction {
@@ -114,13 +114,13 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 	nodes := newCluster(t, "n0")
 	c := nodes.client()
-	ctx := patient(t)
+	ctx := testContext(t)
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		require.NoError(t, c.Set(ctx, key, []byte("large")))
 	}
 	nodes.nodes[0].setHook(func(r wire.Request) reaction {
 		if q, ok := r.Query.(command.RangeEntries); ok && q.Max > 2 {
-			return reaction{say: wire.AppendError(nil, command.CodeBadInput, "ask for less at a time")}
+			return reaction{say: wire.AppendError(nil, command.CodeBadInput, "request less data at a time")}
 		}
 		return reaction{}
 	})
@@ -173,7 +173,7 @@ func TestScanWaitsForEachPage(t *testing.T) {
 		takes = time.Minute
 		_, err = walk()
 		require.ErrorIs(t, err, ErrUnavailable)
-		require.ErrorContains(t, err, "the time for it ran out")
+		require.ErrorContains(t, err, ": timed out")
 		require.NoError(t, c.Close())
 		close(n.gone)
 		n.wg.Wait()
@@ -201,7 +201,7 @@ func TestUpdateWithoutDeadlineEnds(t *testing.T) {
 		err := <-lost
 		require.ErrorIs(t, err, ErrOutcomeUnknown)
 		require.NotErrorIs(t, err, context.DeadlineExceeded, "the caller gave none")
-		require.ErrorContains(t, err, "the node doesn't answer for")
+		require.ErrorContains(t, err, "the node did not respond within")
 		require.NoError(t, c.Set(context.Background(), "a", []byte("3")))
 		value, err := c.Get(context.Background(), "a")
 		require.NoError(t, err)
@@ -214,7 +214,7 @@ func TestSilentMasterIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
-		ctx := patient(t)
+		ctx := testContext(t)
 		require.NoError(t, c.Set(ctx, "a", []byte("1")))
 		nodes.nodes[0].setHook(func(wire.Request) reaction { return reaction{stall: true} })
 		waits, cancel := context.WithCancel(ctx)

@@ -11,9 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// LoadTLS returns a Config.TLS from PEM files: the trusted CAs, and this client's certificate and key,
-// which may both be "". New connections use the files as they are then, so a program needs no restart
-// when certificates or the CA are replaced. A node must show a certificate with its own name.
+// LoadTLS returns a configuration for [Config.TLS] that is backed by PEM files. caFile contains the
+// trusted CA certificates. certFile and keyFile contain the client's certificate and private key,
+// and may both be empty if the client has no certificate.
+//
+// New connections use the current contents of the files, so certificates and the CA can be rotated
+// without restarting the program. Each node must present a certificate that contains its node name.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	files, err := certs.Open(certs.Paths{CA: caFile, Cert: certFile, Key: keyFile}, "")
 	if err != nil {
@@ -22,30 +25,38 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	return files.ClientConfig(certs.Protocol{}, false), nil
 }
 
-// Protection is how a node is protected from strangers. A build without TLS leaves it zero.
+// Protection describes the TLS and access control settings of a node. It is the zero value if the
+// node runs a version without TLS support.
 type Protection struct {
-	Certificate *Certificate `json:"certificate"` // nil: it has none
-	HasUsers    bool         `json:"has_users"`   // roles say what each client may do
-	// Sentences for operators: how far the node is open by its configuration; which ports are used in
-	// clear text while tls_optional is on; what is wrong with certificates.
+	Certificate *Certificate `json:"certificate"` // nil if the node has no certificate
+	HasUsers    bool         `json:"has_users"`   // whether role-based access control is enabled
+	// Open, ClearText and Warnings contain messages for operators. Open describes the
+	// unauthenticated access that the configuration permits. ClearText lists the ports that are
+	// being used without encryption while tls_optional is set. Warnings describes problems with
+	// certificates.
 	Open      []string `json:"open"`
 	ClearText []string `json:"clear_text"`
 	Warnings  []string `json:"warnings"`
 }
 
-// Certificate describes the certificate that a node uses.
+// Certificate describes the TLS certificate of a node.
 type Certificate struct {
-	Expires  time.Time `json:"expires"`   // its end, or its CA's if that is sooner
-	DaysLeft int       `json:"days_left"` // whole days; negative once it has expired
+	// Expires is the expiry time of the certificate or of its CA, whichever is earlier.
+	Expires  time.Time `json:"expires"`
+	DaysLeft int       `json:"days_left"` // whole days until expiry, negative after it
 	Issuer   string    `json:"issuer"`
-	Trusts   []string  `json:"trusts"` // the names of the CAs that the node trusts
+	Trusts   []string  `json:"trusts"` // names of the CAs that the node trusts
 }
 
-// TLSMistake returns the *certs.Error that the first answer on a connection, or the error in its place,
-// stands for; else nil. The node has then looked at no request. It is for programs that speak package wire.
+// TLSMistake checks whether the first exchange on a connection failed because TLS is misconfigured.
+// reply is the error response, if any, and err is the error from reading the response, if any. It
+// returns a [*certs.Error] that describes the problem, or nil if the failure has another cause. If
+// the result is non-nil, the node has not processed any request on the connection.
+//
+// TLSMistake is intended for programs that use package wire directly.
 func TLSMistake(reply *command.Error, err error) error {
 	if reply != nil && reply.Code == command.CodeNotSupported && reply.Message == wire.MsgTLSOnly {
-		return &certs.Error{Mistake: certs.SpeaksTLS}
+		return &certs.Error{Reason: certs.PeerUsesTLS}
 	}
 	if e, ok := errors.AsType[*certs.Error](certs.Explain(err)); ok {
 		return e
@@ -55,19 +66,19 @@ func TLSMistake(reply *command.Error, err error) error {
 
 func isTLSMistake(err error) bool { return errors.As(err, new(*certs.Error)) }
 
-// lockedOut reports whether so many of a cluster's nodes fail for a mistake of TLS that waiting is of no
-// use: a majority, while none of the others has answered.
-func lockedOut(failures []Failure) bool {
+// tlsMisconfigured reports whether a majority of the failures are TLS configuration errors and no
+// node has responded. In that case retrying is pointless.
+func tlsMisconfigured(failures []Failure) bool {
 	mistakes := 0
 	for _, f := range failures {
 		if isTLSMistake(f.Err) {
 			mistakes++
 		}
 	}
-	return 2*mistakes > len(failures) && !slices.ContainsFunc(failures, Failure.answered)
+	return 2*mistakes > len(failures) && !slices.ContainsFunc(failures, Failure.responded)
 }
 
-// failTLS returns the error of a call that TLS has stopped. One node's sentence stands for all.
+// failTLS returns the ErrTLS error for a call, using the first recorded TLS failure as its cause.
 func (s *attemptLog) failTLS() error {
 	f := s.failures[slices.IndexFunc(s.failures, func(f Failure) bool { return isTLSMistake(f.Err) })]
 	return &Error{Op: s.op.String(), Key: s.key, Endpoint: f.Endpoint, Failures: s.failures, Err: ErrTLS, Cause: f.Err}

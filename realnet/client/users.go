@@ -8,45 +8,52 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The vocabulary of users.
+// Types used for access control.
 type (
-	// User is a name with its roles.
+	// User holds the name of a user and the roles granted to that user.
 	User = command.User
-	// Grant is a role on the keys with a prefix; on all keys if that is empty.
+	// Grant is a role on all keys that start with a prefix. An empty prefix matches every key.
 	Grant = command.Grant
 )
 
-// The roles. Each includes those before it.
+// The roles that can be granted. Each role includes the permissions of the roles listed before it.
 const (
 	RoleRead  = command.RoleRead
 	RoleWrite = command.RoleWrite
 	RoleAdmin = command.RoleAdmin
 )
 
-// AddUser adds a user without roles, unless it exists. The first user must be the client's own, by its
-// certificate; it becomes admin on all keys, and from then on the cluster denies what no role allows.
+// AddUser creates a user without any roles. It has no effect if the user already exists.
+//
+// Adding the first user enables access control. That user must be the one named in the client's
+// certificate, and receives the admin role on all keys. From then on, the cluster denies every
+// request that is not permitted by a role.
 func (c *Client) AddUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.AddUser{Name: name})
 }
 
-// RemoveUser removes a user with its roles and its token. ErrRefused for the last admin on all keys.
+// RemoveUser deletes a user, including the user's roles and token. It returns [ErrRefused] if the
+// user is the last one with the admin role on all keys.
 func (c *Client) RemoveUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.RemoveUser{Name: name})
 }
 
-// GrantRole gives a user a role on a prefix, in place of the one that it had on that prefix. It counts for
-// every later request, also on connections that are open. ErrNotFound if there is no such user.
+// GrantRole grants a user a role on a prefix, replacing any role that the user had on the same
+// prefix. The grant applies to all later requests, including those on existing connections. It
+// returns [ErrNotFound] if the user does not exist.
 func (c *Client) GrantRole(ctx context.Context, user string, g Grant) error {
 	return c.changeUser(ctx, command.GrantRole{User: user, Grant: g})
 }
 
-// RevokeRole takes a grant away. ErrNotFound unless the user has exactly this one.
+// RevokeRole removes a grant from a user. It returns [ErrNotFound] unless the user has a grant with
+// exactly this role and prefix.
 func (c *Client) RevokeRole(ctx context.Context, user string, g Grant) error {
 	return c.changeUser(ctx, command.RevokeRole{User: user, Grant: g})
 }
 
-// NewToken gives a user a token for the admin port, in place of the one that it had. Only its hash leaves
-// this process, so nobody can tell the token again.
+// NewToken generates a token with which the user can authenticate on the admin port, replacing any
+// previous token. Only a hash of the token is sent to the cluster, so the token cannot be retrieved
+// later.
 func (c *Client) NewToken(ctx context.Context, user string) (token string, err error) {
 	token = rand.Text()
 	hash := sha256.Sum256([]byte(token))
@@ -56,7 +63,7 @@ func (c *Client) NewToken(ctx context.Context, user string) (token string, err e
 	return token, nil
 }
 
-// RemoveToken takes a user's token away.
+// RemoveToken revokes the user's token for the admin port.
 func (c *Client) RemoveToken(ctx context.Context, user string) error {
 	return c.changeUser(ctx, command.SetToken{User: user})
 }
@@ -66,8 +73,9 @@ func (c *Client) changeUser(ctx context.Context, change command.UserChange) erro
 	return err
 }
 
-// Users lists the users by name; none in a cluster that is open to all. An admin on all keys sees
-// everything, any other user itself and the grants within the prefixes on which it is admin.
+// Users returns the users of the cluster, sorted by name. The list is empty if access control is
+// not enabled. A caller with the admin role on all keys sees all users and grants. Any other caller
+// sees its own user and the grants within the prefixes that it administers.
 func (c *Client) Users(ctx context.Context, opts ...ReadOption) ([]User, error) {
 	reply, err := c.query(ctx, command.ListUsers{}, "", opts)
 	if err != nil {

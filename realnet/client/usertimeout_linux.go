@@ -2,13 +2,15 @@ package client
 
 import "syscall"
 
-// tcpUserTimeout is TCP_USER_TIMEOUT of Linux, which package syscall doesn't name.
+// tcpUserTimeout is the Linux socket option TCP_USER_TIMEOUT, which package syscall does not
+// define.
 const tcpUserTimeout = 18
 
-// setUserTimeout makes a connection fail when sent bytes stay unacknowledged for unackedTimeout.
-// The kernel's default is a quarter of an hour.
+// setUserTimeout makes the kernel close a connection whose data remains unacknowledged for
+// unackedTimeout. The default is about 15 minutes.
 func setUserTimeout(_, _ string, c syscall.RawConn) error {
 	return c.Control(func(fd uintptr) {
-		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(unackedTimeout.Milliseconds())) // it works without
+		// best effort
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(unackedTimeout.Milliseconds()))
 	})
 }

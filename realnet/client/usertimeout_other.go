@@ -4,5 +4,5 @@ package client
 
 import "syscall"
 
-// setUserTimeout does nothing where the kernel has no such option.
+// setUserTimeout does nothing, because TCP_USER_TIMEOUT is specific to Linux.
 func setUserTimeout(_, _ string, _ syscall.RawConn) error { return nil }

@@ -17,83 +17,109 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// What a watch delivers; package watch describes the fields.
+// Types used by [Client.Watch]. See package [watch] for their fields and methods.
 type (
-	// Place says how far a watch has come. The zero Place asks for the content first.
-	Place = watch.ResumeToken
-	// Batch is the changes of one instance, a piece of the content, or just a place.
+	// ResumeToken identifies a position in the stream of changes. Pass the token of a Batch to
+	// Watch to resume after that batch, on any node of the cluster. A token is valid only for the
+	// prefix for which it was issued. The zero value starts a watch with the current contents of
+	// the prefix.
+	ResumeToken = watch.ResumeToken
+	// Batch is the unit of delivery of a watch. It holds the changes made by one instance (log
+	// entry), a part of the initial contents, or only a new ResumeToken.
 	Batch = watch.Batch
-	// Change is one effect of an update.
+	// Change describes a key that was set or deleted, or a prefix that was deleted.
 	Change = watch.Change
-	// Copy holds what a prefix holds, if it is given every Batch.
+	// Copy is a local copy of the entries under a prefix. It is kept up to date by passing every
+	// Batch of a watch to its Apply method.
 	Copy = watch.Copy
 )
 
-// The kinds of a Change.
+// The possible kinds of a [Change].
 const (
 	ChangeSet          = watch.Set
 	ChangeDelete       = watch.Delete
 	ChangeDeletePrefix = watch.DeletePrefix
 )
 
-// ParseResumeToken reads what Place.String has written.
-func ParsePlace(text string) (Place, error) { return watch.ParseResumeToken(text) }
+// ParseResumeToken parses a token in the format produced by the String method of [ResumeToken]. The
+// empty string yields the zero token.
+func ParseResumeToken(text string) (ResumeToken, error) { return watch.ParseResumeToken(text) }
 
-// WatchOption changes what Watch does.
-type WatchOption func(*watching)
-
-// OnOutage has report called each time that all nodes were asked and none has served the watch. The watch
-// goes on trying. report runs on the goroutine that ranges over the watch.
-func OnOutage(report func(error)) WatchOption { return func(w *watching) { w.onOutage = report } }
-
-// Watch follows the keys that begin with prefix. From the zero Place it delivers what the prefix holds, and
-// then every change: in order, none missing, none twice, an instance at a time. From the Place of an earlier
-// Batch it goes on there, or delivers the content anew (Batch.Reset) if the node no longer has the changes.
-// A Batch comes at least once per lease period, also if nothing changes.
+// Place is the former name of [ResumeToken].
 //
-// Any node with data serves a watch, on a connection of its own; it may lag behind the master for a moment.
-// When the node fails, the watch goes on at another, and while none serves it waits. An error is the last
-// thing that it yields: the context's, ErrClosed, ErrDenied, ErrTLS, or ErrRefused for a place that the
-// cluster has never been at, a prefix of more than 4 KiB, or servers that have no watches.
-func (c *Client) Watch(ctx context.Context, prefix string, from Place, opts ...WatchOption) iter.Seq2[Batch, error] {
+// Deprecated: Use [ResumeToken] instead.
+type Place = ResumeToken
+
+// ParsePlace is the former name of [ParseResumeToken].
+//
+// Deprecated: Use [ParseResumeToken] instead.
+func ParsePlace(text string) (ResumeToken, error) { return ParseResumeToken(text) }
+
+// WatchOption configures a call to [Client.Watch].
+type WatchOption func(*watchState)
+
+// OnOutage returns a [WatchOption] that calls report each time the watch has tried all nodes
+// without finding one that serves it. The watch keeps retrying afterwards. report runs on the
+// goroutine that iterates over the watch.
+func OnOutage(report func(error)) WatchOption { return func(w *watchState) { w.onOutage = report } }
+
+// Watch returns an iterator over the changes to the keys that start with prefix.
+//
+// If from is the zero [ResumeToken], the watch first delivers the current contents of the prefix.
+// It then delivers every change exactly once and in order, with one [Batch] per instance (log
+// entry). If from is the token of an earlier Batch, the watch resumes after that batch. If the node
+// no longer has the required changes, the watch delivers the full contents again, starting with a
+// Batch that has Reset set. A Batch is delivered at least once per lease period, even if nothing
+// has changed.
+//
+// Each watch uses its own connection to any node that is not a witness, so it may briefly lag
+// behind the master. If that node fails, the watch resumes on another one. If no node is available,
+// the watch keeps retrying.
+//
+// The iteration ends after the first error, which is the context's error, [ErrClosed], [ErrDenied],
+// [ErrTLS] or [ErrRefused]. ErrRefused means that the token is ahead of the cluster's log, that the
+// prefix is longer than 4 KiB, or that the servers do not support watches.
+func (c *Client) Watch(ctx context.Context, prefix string, from ResumeToken, opts ...WatchOption) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(c.ctx, cancel)()
-		w := &watching{client: c, prefix: prefix, receiver: watch.NewReceiver(from), yield: yield, onOutage: func(error) {}}
+		w := &watchState{client: c, prefix: prefix, receiver: watch.NewReceiver(from), yield: yield, onOutage: func(error) {}}
 		for _, opt := range opts {
 			opt(w)
 		}
-		if err := w.run(ctx); err != errLoopLeft {
+		if err := w.run(ctx); err != errIterationStopped {
 			yield(Batch{}, err)
 		}
 	}
 }
 
 var (
-	errLoopLeft  = errors.New("the caller has left its loop")
-	errNoWatches = errors.New("the servers are of a version without watches: upgrade them")
+	errIterationStopped = errors.New("the caller stopped iterating")
+	errNoWatches        = errors.New("the servers run a version that does not support watches: upgrade them")
 )
 
-// maxPatienceDoublings bounds how often the wait for a node's first answer doubles. When thousands of
-// watchers come at once, a node would otherwise serve only those that have given up.
-const maxPatienceDoublings = 2
+// maxWatchTimeoutDoublings is the maximum number of times that the timeout for the first response
+// of a watch is doubled after failed rounds. Without the doubling, a node that receives thousands
+// of watches at once would spend its time on requests that have already timed out.
+const maxWatchTimeoutDoublings = 2
 
-// watching is one watch under way.
-type watching struct {
+// watchState holds the state of one running watch.
+type watchState struct {
 	client   *Client
 	prefix   string
 	receiver *watch.Receiver
 	yield    func(Batch, error) bool
 	onOutage func(error)
 
-	last     *node      // that has served it; nil: none yet
-	attempts attemptLog // since then
-	rounds   int        // that have failed since then
+	last     *node      // the node that most recently served the watch, or nil
+	attempts attemptLog // attempts since the watch was last served
+	rounds   int        // failed rounds since the watch was last served
 }
 
-// run asks the nodes in rounds until the watch must end, and returns why.
-func (w *watching) run(ctx context.Context) error {
+// run serves the watch, reconnecting with backoff whenever a node fails. It returns the error that
+// ends the watch.
+func (w *watchState) run(ctx context.Context) error {
 	w.attempts = attemptLog{op: wire.OpWatch, key: w.prefix}
 	for n := 0; w.client.backOff(ctx, n) == nil; n++ {
 		began := time.Now()
@@ -101,7 +127,9 @@ func (w *watching) run(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case served && time.Since(began) > maxBackoff: // a node that ends each watch at once is not asked in a tight loop
+		case served && time.Since(began) > maxBackoff:
+			// Reset the backoff only after a long-lived connection, to avoid a tight loop against a
+			// node that ends each watch immediately.
 			n = 0
 		case !served && ctx.Err() == nil:
 			w.rounds++
@@ -114,12 +142,14 @@ func (w *watching) run(ctx context.Context) error {
 	return w.client.failCall(&w.attempts, ErrUnavailable, ctx.Err())
 }
 
-// round asks one node after another until one has served the watch for a while. An error ends the watch.
-func (w *watching) round(ctx context.Context) (served bool, err error) {
+// round tries each node in turn until one accepts the watch, and then runs the watch on that node
+// until it fails. served reports whether any node accepted the watch. A non-nil error ends the
+// watch.
+func (w *watchState) round(ctx context.Context) (served bool, err error) {
 	for _, n := range w.nodes() {
 		w.attempts.attempts++
 		served, err := w.follow(ctx, n)
-		if err == errLoopLeft {
+		if err == errIterationStopped {
 			return served, err
 		}
 		if ctx.Err() != nil {
@@ -130,11 +160,12 @@ func (w *watching) round(ctx context.Context) (served bool, err error) {
 			return true, nil
 		}
 	}
-	return false, w.verdict()
+	return false, w.fatalError()
 }
 
-// nodes returns the nodes to ask. The node that has just failed comes last.
-func (w *watching) nodes() []*node {
+// nodes returns the nodes to try, with the node that most recently served the watch moved to the
+// end.
+func (w *watchState) nodes() []*node {
 	nodes := w.client.directory.readers()
 	if i := slices.Index(nodes, w.last); i >= 0 {
 		return append(slices.Delete(nodes, i, i+1), w.last)
@@ -142,34 +173,36 @@ func (w *watching) nodes() []*node {
 	return nodes
 }
 
-// verdict returns the error that ends a watch that no node has served in a round; nil if waiting may help.
-// One node's denial doesn't count earlier: that node may not have applied the grant yet.
-func (w *watching) verdict() error {
+// fatalError inspects the failures of a round in which no node served the watch. It returns the
+// error that ends the watch, or nil if a retry may succeed. A denial is only treated as fatal after
+// a full round, because a single node may not have applied a recent grant yet.
+func (w *watchState) fatalError() error {
 	s := &w.attempts
-	old, answered := 0, 0
+	var unsupported, responded int
 	for _, f := range s.failures {
 		switch e, ok := errors.AsType[*command.Error](f.Err); {
 		case !ok:
 			continue
 		case e.Code == command.CodeDenied || e.Code == command.CodeBadInput:
 			return s.refused(f.Endpoint, e)
-		case e.Code == command.CodeNotFound: // the command
-			old++
+		case e.Code == command.CodeNotFound: // the node does not support the WATCH command
+			unsupported++
 		}
-		answered++
+		responded++
 	}
 	switch {
-	case old > 0 && old == answered && w.last == nil:
+	case unsupported > 0 && unsupported == responded && w.last == nil:
 		return s.fail(ErrRefused, errNoWatches)
-	case lockedOut(s.failures):
+	case tlsMisconfigured(s.failures):
 		return s.failTLS()
 	default:
 		return nil
 	}
 }
 
-// follow runs the watch on one node until it ends there, and returns why.
-func (w *watching) follow(ctx context.Context, n *node) (served bool, err error) {
+// follow runs the watch on node n until it fails, and returns the reason. served reports whether
+// the node sent at least one successful response.
+func (w *watchState) follow(ctx context.Context, n *node) (served bool, err error) {
 	nc, _, err := n.dial(ctx)
 	if err != nil {
 		return false, err
@@ -177,8 +210,10 @@ func (w *watching) follow(ctx context.Context, n *node) (served bool, err error)
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	cfg := &w.client.cfg
-	in := &patientReader{nc, cfg.StallTimeout << min(w.rounds, maxPatienceDoublings)}
-	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout)) // an error shows at the read, like that of the write
+	in := &timeoutReader{nc, cfg.StallTimeout << min(w.rounds, maxWatchTimeoutDoublings)}
+	// Errors from setting the deadline and from the write are ignored, because they also make the
+	// read below fail.
+	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout))
 	_, _ = nc.Write(wire.AppendWatch(wire.AppendPrologue(nil, cfg.Cluster), w.prefix, w.receiver.Resume().String()))
 	for r := bufio.NewReader(in); ; served = true {
 		reply, err := wire.ReadReply(r, wire.OpWatch)
@@ -191,57 +226,59 @@ func (w *watching) follow(ctx context.Context, n *node) (served bool, err error)
 			w.rounds = 0
 			w.client.directory.startPolling(n)
 		}
-		in.patience = time.Duration(reply.Count)*time.Millisecond + cfg.DialTimeout
+		in.timeout = time.Duration(reply.Count)*time.Millisecond + cfg.DialTimeout
 		if err := w.deliver(ctx, reply.Bytes); err != nil {
 			return true, err
 		}
 	}
 }
 
-// deliver yields the batches that a message completes.
-func (w *watching) deliver(ctx context.Context, message []byte) error {
+// deliver decodes one message from the node and yields the batches that are now complete.
+func (w *watchState) deliver(ctx context.Context, message []byte) error {
 	batches, err := w.receiver.Receive(message)
 	for _, b := range batches {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if !w.yield(b, nil) {
-			return errLoopLeft
+			return errIterationStopped
 		}
 	}
 	return err
 }
 
-// explain says why a node has ended the watch, given its failure or the connection's error.
-func (w *watching) explain(failure *command.Error, err error, served bool) error {
+// explain returns the error that describes why a watch ended on a node, given the node's error
+// response or the connection's read error. If the node reports that its state may have diverged,
+// explain also invalidates the resume token, so that the contents are fetched again.
+func (w *watchState) explain(failure *command.Error, err error, served bool) error {
 	switch mistake := TLSMistake(failure, err); {
 	case mistake != nil && !served:
 		return mistake
 	case failure != nil:
 		if failure.Message == wire.MsgInDoubt {
-			w.receiver.Distrust()
+			w.receiver.Invalidate()
 		}
 		return failure
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return errSilent
+		return errNoResponse
 	case err == io.EOF && served:
 		return errClosedByNode
 	case err == io.EOF:
-		return errClosedUnanswered
+		return errClosedBeforeResponse
 	default:
-		return fmt.Errorf("reading an answer: %w", err)
+		return fmt.Errorf("reading response: %w", err)
 	}
 }
 
-// patientReader bounds each wait for a node's next bytes. The time that the caller takes for a batch
-// doesn't count.
-type patientReader struct {
-	nc       net.Conn
-	patience time.Duration
+// timeoutReader applies a timeout to each Read on a connection. The time that the caller spends
+// processing a batch therefore does not count towards the timeout.
+type timeoutReader struct {
+	nc      net.Conn
+	timeout time.Duration
 }
 
 // Read implements io.Reader.
-func (r *patientReader) Read(p []byte) (int, error) {
-	_ = r.nc.SetReadDeadline(time.Now().Add(r.patience)) // an error shows at the read
+func (r *timeoutReader) Read(p []byte) (int, error) {
+	_ = r.nc.SetReadDeadline(time.Now().Add(r.timeout)) // any error is reported by Read
 	return r.nc.Read(p)
 }

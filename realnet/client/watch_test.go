@@ -17,7 +17,7 @@ import (
 )
 
 // scriptedWatches returns a client whose n-th connection gets the n-th answers and then silence, and the
-// places that it asks for.
+// resume tokens that it asks for.
 func scriptedWatches(t *testing.T, answers ...[]byte) (*Client, chan string) {
 	asked, script := make(chan string, len(answers)), make(chan []byte, len(answers))
 	for _, a := range answers {
@@ -28,7 +28,7 @@ func scriptedWatches(t *testing.T, answers ...[]byte) (*Client, chan string) {
 		request := make([]byte, 1<<10)
 		n, _ := bufio.NewReader(nc).Read(request)
 		r, _ := wire.DecodeRequest(request[len(wire.AppendPrologue(nil, "ricky")):n])
-		asked <- r.Place
+		asked <- r.ResumeToken
 		_, _ = nc.Write(<-script)
 		_, _ = io.Copy(io.Discard, nc)
 	}
@@ -45,10 +45,10 @@ func scriptedWatches(t *testing.T, answers ...[]byte) (*Client, chan string) {
 
 func TestWatch_LeavesASilentNodeAndDistrustsOneInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		at := func(i uint64) Place { return Place{Cluster: [16]byte{1}, Instance: i} }
+		at := func(i uint64) ResumeToken { return ResumeToken{Cluster: [16]byte{1}, Instance: i} }
 		place := func(i uint64) []byte {
-			message := watch.AppendPart(nil, watch.Part{Place: at(i)})
-			return append(wire.AppendWatchHead(nil, time.Second, len(message)), message...)
+			message := watch.AppendPart(nil, watch.Part{Token: at(i)})
+			return append(wire.AppendWatchHeader(nil, time.Second, len(message)), message...)
 		}
 		c, asked := scriptedWatches(t, place(2), wire.AppendError(place(3), command.CodeInconsistentRead, wire.MsgInDoubt), place(4))
 		for b, err := range c.Watch(t.Context(), "", at(1)) {
@@ -61,13 +61,13 @@ func TestWatch_LeavesASilentNodeAndDistrustsOneInDoubt(t *testing.T) {
 	})
 }
 
-func TestWatch_SaysThatServersAreTooOld(t *testing.T) {
+func TestWatch_ReportsThatServersAreTooOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := scriptedWatches(t, wire.AppendError(nil, command.CodeNotFound, "68: command not found"))
 		var last error
-		for _, last = range c.Watch(t.Context(), "", Place{}) {
+		for _, last = range c.Watch(t.Context(), "", ResumeToken{}) {
 		}
 		require.ErrorIs(t, last, ErrRefused)
-		require.ErrorContains(t, last, "a version without watches")
+		require.ErrorContains(t, last, "a version that does not support watches")
 	})
 }

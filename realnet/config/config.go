@@ -8,84 +8,87 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// Config is what a file says, as far as this server honours it. Paths are as in
-// the file: a relative one counts from the working directory.
+// Config holds the settings from a configuration file that this server honours. Paths are stored as
+// written, so relative paths are resolved against the working directory.
 type Config struct {
-	File               string
-	ClusterID          string
-	ClusterIncarnation string // of the only cluster that nodes may belong to; "": any, or a new one
+	File      string
+	ClusterID string
+	// ClusterIncarnation identifies the only cluster that the nodes may belong to. If it is empty,
+	// they may join any cluster with the same ID or bootstrap a new one.
+	ClusterIncarnation string
 	LeasePeriod        time.Duration
-	TLogMaxEntries     int    // 0: no such rule
-	TLogMaxSize        int64  // bytes; 0: the server's default
-	Nodes              []Node // those of cluster in its order, then the other learners
-	MaxValueBytes      int    // a value of this length or more is refused; 0: the server's default
+	TLogMaxEntries     int    // maximum entries per log segment, or 0 for no limit
+	TLogMaxSize        int64  // maximum bytes per log segment, or 0 for the default
+	Nodes              []Node // nodes in the order of the cluster option, followed by any other learners
+	MaxValueBytes      int    // values of this length or more are refused (0 for the default)
 
 	TLS TLS
 
-	Rule      core.Rule // how updates are counted
-	Master    string    // the only node that may lead; "": any
-	Preferred []string  // nodes that lead when they can
-	// StableFor is how long a preferred node must have been caught up; 0: the
-	// server's default.
+	Rule      core.Rule // quorum rule for committing updates
+	Master    string    // if not empty, the only node that may become master
+	Preferred []string  // nodes that take over as master whenever they can
+	// StableFor is how long a preferred node must have been caught up before it takes over as
+	// master. Zero selects the server's default.
 	StableFor time.Duration
-	ReadOnly  bool // updates are refused, every node answers every read
+	ReadOnly  bool // refuse updates, and serve all reads from each node's local state
 
-	// 0 means the server's default.
+	// Thresholds that trigger a checkpoint. Zero selects the server's default.
 	CheckpointEntries int
 	CheckpointBytes   int64
 	CheckpointPeriod  time.Duration
 
-	RetentionBytes   int64 // bytes of log below the checkpoint; -1: the server's default
+	RetentionBytes   int64 // bytes of log to keep before the checkpoint, or -1 for the default
 	RetentionEntries uint64
 
-	// History of the revised key space; 0: the server's default, -1: no such limit.
+	// Limits on the history kept in the MVCC store. Zero selects the server's default, and -1
+	// disables the limit.
 	HistoryAge   time.Duration
 	HistoryBytes int64
 }
 
-// Node is one node's section.
+// Node holds the settings from one node's section of the configuration file.
 type Node struct {
 	Name            string
 	IPs             []string
 	ClientPort      int
 	MessagingPort   int
-	AdminPort       int           // 0: no admin listener
-	AdminIP         string        // "": 127.0.0.1
-	EtcdPort        int           // 0: no listener for etcd's clients
-	EtcdProgress    time.Duration // 0: the server's default
+	AdminPort       int           // 0 if the admin port is disabled
+	AdminIP         string        // empty means 127.0.0.1
+	EtcdPort        int           // 0 if the etcd port is disabled
+	EtcdProgress    time.Duration // interval between watch progress notifications, or 0 for the default
 	Home            string
-	TLogDir         string  // never empty
-	TLXDir          string  // of compressed segments; never empty
-	HeadDir         string  // of head.db; never empty
-	HeadThrottling  float64 // pause per time worked, while head.db is written
-	LogDir          string  // never empty
+	TLogDir         string  // directory of the transaction log, defaults to Home
+	TLXDir          string  // directory of compressed log segments, defaults to TLogDir
+	HeadDir         string  // directory of head.db, defaults to TLXDir
+	HeadThrottling  float64 // ratio of pause time to work time while writing head.db
+	LogDir          string  // directory of the node's log file, defaults to Home
 	LogSinks        []Sink
 	LogLevel        slog.Level
-	LogLevels       map[string]slog.Level // of the components that have their own
-	CrashLogs       []string              // paths, to which .debug.TIME is added; never empty
-	Reporting       time.Duration         // period of the statistics
-	TLSCert, TLSKey string                // "": the node speaks clear text
+	LogLevels       map[string]slog.Level // per-component overrides of LogLevel
+	CrashLogs       []string              // crash log paths without the .debug.TIME suffix, at least one
+	Reporting       time.Duration         // interval at which statistics are logged
+	TLSCert, TLSKey string                // empty if the node does not use TLS
 	Learner         bool
 	Witness         bool
 	Datacentre      string
-	StoreCache      int64 // bytes; 0: the server's default
-	NoCompression   bool  // segments stay as they were written
-	Line            int   // of the section
+	StoreCache      int64 // page cache size in bytes, or 0 for the default
+	NoCompression   bool  // disables compression of log segments
+	Line            int   // line number of the section header
 }
 
-// Sink is where log lines go: to a file, or to the console.
+// A Sink is a destination for log output, either a file or the console.
 type Sink struct {
 	Console bool
 	Path    string
 }
 
-// Levels of Arakoon that log/slog lacks.
+// Log levels that Arakoon supports in addition to those of log/slog.
 const (
 	LevelNotice = slog.Level(2)
 	LevelFatal  = slog.Level(12)
 )
 
-// Node returns the node of that name; nil if there is none.
+// Node returns the node with the given name, or nil if there is none.
 func (c *Config) Node(name string) *Node {
 	for i := range c.Nodes {
 		if c.Nodes[i].Name == name {
@@ -95,7 +98,7 @@ func (c *Config) Node(name string) *Node {
 	return nil
 }
 
-// AdminHost is the address of the admin listener.
+// AdminHost returns the address on which the admin port listens, which defaults to 127.0.0.1.
 func (n *Node) AdminHost() string {
 	if n.AdminIP == "" {
 		return "127.0.0.1"
@@ -103,12 +106,13 @@ func (n *Node) AdminHost() string {
 	return n.AdminIP
 }
 
-// Address is where the section says that the node listens.
+// Address returns the node's configured IP addresses and ports.
 func (n *Node) Address() address.Address {
 	return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
 }
 
-// StoreDir is the directory of the node's store: home, or head_dir for a witness.
+// StoreDir returns the directory of the node's store file, which is head_dir for a witness and home
+// for all other nodes.
 func (n *Node) StoreDir() string {
 	if n.Witness {
 		return n.HeadDir
@@ -116,7 +120,7 @@ func (n *Node) StoreDir() string {
 	return n.Home
 }
 
-// StoreFile is the name of the tree in StoreDir.
+// StoreFile returns the name of the node's store file within StoreDir.
 func (n *Node) StoreFile() string {
 	if n.Witness {
 		return "head.db"
@@ -124,10 +128,10 @@ func (n *Node) StoreFile() string {
 	return n.Name + ".db"
 }
 
-// Voter reports whether the node votes.
+// Voter reports whether the node is configured as a voter rather than a learner.
 func (n *Node) Voter() bool { return !n.Learner }
 
-// Names lists the nodes.
+// Names returns the names of all nodes, in the order of c.Nodes.
 func (c *Config) Names() []string {
 	var names []string
 	for _, n := range c.Nodes {

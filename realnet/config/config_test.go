@@ -92,7 +92,7 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 	}{
 		{"no global", a, "there is no section [global]", ExitSyntax},
 		{"no cluster_id", "[global]\ncluster = a\n" + a, "config has no cluster_id", ExitConfig},
-		{"incarnation", global + "cluster_incarnation = 5A0C\n" + a + b, "cluster_incarnation = 5A0C: it has 8 digits", ExitConfig},
+		{"incarnation", global + "cluster_incarnation = 5A0C\n" + a + b, "cluster_incarnation = 5A0C: must be 8 lower-case hexadecimal digits", ExitConfig},
 		{"no cluster", "[global]\ncluster_id = x\n" + a, "missing: global cluster", ExitConfig},
 		{"no section", global + a, ":2: Can't find config section for: b; add a section [b]", ExitConfig},
 		{"twice", "[global]\ncluster = a, a\ncluster_id = x\n" + a, "node a is listed twice", ExitConfig},
@@ -102,17 +102,17 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 		{"no home", global + a + without(b, "home"), "missing: b home", ExitConfig},
 		{"no log_level", global + a + without(b, "log_level"), "missing: b log_level", ExitConfig},
 		{"neither address nor name", global + a + strings.Replace(b, "127.0.0.1", "192.168.1.300", 1), "ip = 192.168.1.300: neither an address nor a host name", ExitConfig},
-		{"address with a port", global + a + strings.Replace(b, "127.0.0.1", "10.0.0.1:4000", 1), "ports stand in client_port", ExitConfig},
-		{"port too high", global + a + strings.Replace(b, "4020", "70000", 1), "client_port = 70000: allowed are 1 to 65535", ExitConfig},
+		{"address with a port", global + a + strings.Replace(b, "127.0.0.1", "10.0.0.1:4000", 1), "Ports belong in client_port", ExitConfig},
+		{"port too high", global + a + strings.Replace(b, "4020", "70000", 1), "client_port = 70000: must be between 1 and 65535", ExitConfig},
 		{"port no number", global + a + strings.Replace(b, "4020", "http", 1), "client_port = http: not an integer", ExitSyntax},
-		{"same port", global + a + strings.Replace(b, "4020", "4010", 1), "client_port of node b is 127.0.0.1 port 4010, and so is messaging_port of node a", ExitConfig},
+		{"same port", global + a + strings.Replace(b, "4020", "4010", 1), "client_port of node b (127.0.0.1 port 4010) conflicts with messaging_port of node a", ExitConfig},
 		{"bad bool", global + a + b + "learner = yes", "learner = yes: neither true nor false", ExitSyntax},
 		{"bad bool without effect", global + a + b + "laggy = yes", "laggy = yes: neither true nor false", ExitSyntax},
 		{"bad float without effect", global + a + b + "collapse_slowdown = slow", "not a number", ExitSyntax},
-		{"lease", global + "lease_period = 0\n" + a + b, "lease_period = 0: allowed are 1 to 3600", ExitConfig},
-		{"lease with a unit", global + "lease_period = 500ms\n" + a + b, "lease_period = 500ms: it is a number of seconds", ExitConfig},
-		{"comment behind a list", strings.Replace(global, "a, b", "a, b # mine", 1) + a + b, `cluster: "#" belongs to the list, not to a comment; put the comment on a line of its own`, ExitSyntax},
-		{"lease in ms", global + "lease_period_ms = 7\n" + a + b, "lease_period_ms = 7: allowed are 100 to 3600000", ExitConfig},
+		{"lease", global + "lease_period = 0\n" + a + b, "lease_period = 0: must be between 1 and 3600", ExitConfig},
+		{"lease with a unit", global + "lease_period = 500ms\n" + a + b, "lease_period = 500ms: must be a number of seconds", ExitConfig},
+		{"comment after a list", strings.Replace(global, "a, b", "a, b # mine", 1) + a + b, `cluster: "#" is parsed as a list element, not as a comment; put the comment on a line of its own`, ExitSyntax},
+		{"lease in ms", global + "lease_period_ms = 7\n" + a + b, "lease_period_ms = 7: must be between 100 and 3600000", ExitConfig},
 		{"unknown master", global + "master = z\n" + a + b, "'z' needs to have a config section [z]", ExitConfig},
 		{"two kinds of masters", global + "master = a\npreferred_masters = a\n" + a + b, "'master' and 'preferred_masters' are incompatible", ExitConfig},
 		{"quorum", global + "quorum = 3\n" + a + b, "fixed quorum should be 1 <= 3 <= 2", ExitConfig},
@@ -139,23 +139,23 @@ func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"misspelt key", "cleint_port = 3", "cleint_port in [b] is unknown and has no effect (did you mean client_port?)"},
 		{"unlike anything", "frobnicate = 3", "frobnicate in [b] is unknown and has no effect"},
-		{"wrong section", "cluster_id = 3", "cluster_id in [b] is unknown and has no effect (it belongs into [global])"},
-		{"inert", "laggy = true", "laggy in [b] is accepted, without effect: no message is dropped on purpose"},
+		{"wrong section", "cluster_id = 3", "cluster_id in [b] is unknown and has no effect (it belongs in [global])"},
+		{"inert", "laggy = true", "laggy in [b] is ignored. The server never drops messages deliberately"},
 		{"inert and as is", "laggy = false", ""},
 		{"fsync as is", "fsync = true", ""},
 		{"tools only", "wrapper = nice", ""},
 		{"text after a number", "admin_port = 4099x", `admin_port = 4099: "x" after the number is ignored`},
 		{"comment after a number", "admin_port = 4099 # mine", ""},
-		{"blank in a path", "tlog_dir = /my dir", "tlog_dir = /my: the text after the first blank is ignored"},
-		{"quotes", `tlog_dir = "/t"`, `tlog_dir = "/t": the quotes belong to the value`},
-		{"repeated key", "home = /other", "home comes again later in [b]: only the last one counts"},
-		{"unknown level", "log_level = depug", "log_level = depug: unknown, so debug counts"},
-		{"redis", "log_sinks = redis://h/k", "log_sinks: redis://h/k is accepted, without effect"},
-		{"stranger", "[bb]\nip = 127.0.0.1", "section [bb] belongs to nothing: it isn't in cluster and has no learner = true (did you mean b?)"},
-		{"batch section", "batched_transaction_config = t\n[t]\nmax_entries = 3", "max_entries in [t] is accepted, without effect"},
+		{"blank in a path", "tlog_dir = /my dir", "tlog_dir = /my: the text after the first space is ignored"},
+		{"quotes", `tlog_dir = "/t"`, `tlog_dir = "/t": the quotes are part of the value`},
+		{"repeated key", "home = /other", "home is repeated later in [b]: only the last value is used"},
+		{"unknown level", "log_level = depug", "log_level = depug: unknown level, using debug"},
+		{"redis", "log_sinks = redis://h/k", "log_sinks: redis://h/k is ignored"},
+		{"unused section", "[bb]\nip = 127.0.0.1", "section [bb] is unused: it is not listed in cluster and does not set learner = true (did you mean b?)"},
+		{"batch section", "batched_transaction_config = t\n[t]\nmax_entries = 3", "max_entries in [t] is ignored"},
 		{"log section", "log_config = t\n[t]\npaxso = info", "paxso in [t] is unknown and has no effect (did you mean paxos?)"},
-		{"nursery", "[nursery]\ncluster_id = k\ncluster = k0\n[k0]\nip = 127.0.0.1\nclient_port = 1", "cluster in [nursery] is accepted, without effect: there is no nursery"},
-		{"repeated section", node("b", 4060), "section [b] comes again later: only the last one counts"},
+		{"nursery", "[nursery]\ncluster_id = k\ncluster = k0\n[k0]\nip = 127.0.0.1\nclient_port = 1", "cluster in [nursery] is ignored. Nurseries are not supported"},
+		{"repeated section", node("b", 4060), "section [b] is repeated later: only the last occurrence is used"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, warnings, err := load(t, global+node("a", 4000)+node("b", 4020)+c.text+"\n")
@@ -175,13 +175,9 @@ func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 	}
 }
 
-// TestTheFirstConfigurationIsComplete: what the page shows can be copied as it stands.
+// TestTheFirstConfigurationIsComplete: the documented example can be copied unchanged.
 func TestTheFirstConfigurationIsComplete(t *testing.T) {
-	var lines []string
-	for line := range strings.Lines(example()) {
-		lines = append(lines, strings.TrimPrefix(line, "    "))
-	}
-	cfg, warnings, err := load(t, strings.Join(lines, ""))
+	cfg, warnings, err := load(t, example())
 	require.NoError(t, err)
 	require.Empty(t, warnings)
 	require.Len(t, cfg.Nodes, 3)
@@ -200,13 +196,13 @@ func TestNodesAreOnMachinesOfTheirOwn(t *testing.T) {
 		require.NoError(t, err, b)
 	}
 	_, _, err := load(t, strings.Replace(strings.Replace(at("192.168.1.10", "192.168.1.10"), "4000", "4001", 1), "4010", "4011", 1))
-	require.ErrorContains(t, err, "admin_port of node b is 127.0.0.1 port 4020, and so is admin_port of node a", "one machine")
+	require.ErrorContains(t, err, "admin_port of node b (127.0.0.1 port 4020) conflicts with admin_port of node a", "one machine")
 	_, _, err = load(t, at("localhost", "localhost"))
-	require.ErrorContains(t, err, "give each its own port")
+	require.ErrorContains(t, err, "use different ports")
 	_, warnings, err := load(t, at("localhost", "192.168.1.11"))
 	require.NoError(t, err)
 	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0].Text, "can't reach node a")
+	require.Contains(t, warnings[0].Text, "cannot reach node a")
 	_, warnings, err = load(t, at("0.0.0.0", "192.168.1.11"))
 	require.NoError(t, err)
 	require.Empty(t, warnings)
@@ -240,7 +236,7 @@ func TestLocations(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 	_, _, err := LoadClient(filepath.Join(t.TempDir(), "none.ini"))
-	require.ErrorContains(t, err, "none.ini: no such file; give the configuration file with --config")
+	require.ErrorContains(t, err, "none.ini: no such file; specify the configuration file with --config")
 }
 
 // TestConfigurationPageIsCurrent compares docs/reference/configuration.md with the table.
@@ -259,11 +255,11 @@ func TestTableOfOptions(t *testing.T) {
 	seen := map[string]bool{}
 	arakoon := 0
 	for _, o := range Options {
-		name := o.Place.String() + o.Key
+		name := o.Section.String() + o.Key
 		require.False(t, seen[name], name)
 		seen[name] = true
-		require.NotEmpty(t, o.Meaning, name)
-		if !o.Ours {
+		require.NotEmpty(t, o.Description, name)
+		if !o.Extension {
 			arakoon++
 		}
 	}

@@ -9,15 +9,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
-// ClientDialer returns how a client with this file connects to client ports.
+// ClientDialer returns a dialer for the nodes' client ports that uses the configured TLS settings.
 func (c *Config) ClientDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Service) }
 
-// AdminDialer returns how it connects to admin ports. It speaks TLS also where plain HTTP would do, to show
-// its certificate.
+// AdminDialer returns a dialer for the nodes' admin ports. If the client port uses TLS, the dialer
+// does too even if the admin port allows plain HTTP, so that it can present its certificate.
 func (c *Config) AdminDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Service || c.TLS.Admin) }
 
-// dialer reads the client's files. Clusters that still serve Arakoon's old clients have certificates
-// without the nodes' names, so no name is compared there.
+// dialer returns a plaintext dialer or, if encrypted is true, loads the client's certificate files
+// and returns a TLS dialer. Node names are not verified if TLS versions below 1.2 are enabled,
+// because clusters that serve legacy Arakoon clients have certificates without node names.
 func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	if !encrypted {
 		return certs.Dialer{}, nil
@@ -25,14 +26,16 @@ func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	t := &c.TLS
 	files, err := certs.Open(certs.Paths{CA: t.CA, Cert: t.Cert, Key: t.Key}, "")
 	if err != nil {
-		// Not wrapped: the usual advice, to change the owner, would give somebody else's key away.
-		return certs.Dialer{}, fmt.Errorf("%v. Next: run this as the owner of these files, or with a certificate of your own (--tls-cert), which arakoon tls issue NAME makes", err)
+		// The error is deliberately not wrapped. For a permission error, the command line would
+		// suggest changing the file's owner, which is bad advice for another user's private key.
+		return certs.Dialer{}, fmt.Errorf("%v. Next: run this as the owner of these files, or create your own certificate with arakoon tls issue NAME and pass it with --tls-cert", err)
 	}
 	return certs.Dialer{TLS: files.ClientConfig(t.Protocol, t.AnyNode || t.Protocol.Legacy()), Optional: t.Optional}, nil
 }
 
-// borrowCertificate lets a client on a node's machine use that node's certificate if its own is not there.
-// So one file does for all machines, and an administrator's key stays on the administrator's.
+// borrowCertificate falls back to a node's certificate if the configured client certificate does
+// not exist on this machine. This allows all machines to share one configuration file without
+// copying the administrator's key to the nodes.
 func (c *Config) borrowCertificate() {
 	if _, err := os.Stat(c.TLS.Cert); c.TLS.Cert == "" || !errors.Is(err, fs.ErrNotExist) {
 		return

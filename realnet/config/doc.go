@@ -1,25 +1,24 @@
-// Package config reads Arakoon's configuration files: their dialect, exactly, and
-// what this server makes of each option.
+// Package config parses and validates Arakoon configuration files. It accepts the INI dialect of
+// the OCaml Arakoon.
 //
 //	text ─► Parse ─► File ─► loader ─► Config and Warnings, or an Error
 //
 // The files, in reading order:
 //
-//	config.go            Config, the result
-//	parse.go, scalar.go  the grammar of a file, and of a value
+//	config.go            Config, the result of loading a file
+//	parse.go, scalar.go  the grammar of files and values
 //	load.go              Load, LoadClient, and the loader's typed getters
-//	server.go, roles.go  reading and checking the options
-//	tls.go, dial.go      the options of TLS; how a client with this file connects
-//	lint.go, nearest.go  warnings, with "did you mean"
-//	edit.go              changing a file, and leaving the rest of it as it is
+//	server.go, roles.go  reading and validating the options
+//	tls.go, dial.go      the TLS options, and dialers that use them
+//	lint.go, nearest.go  warnings, with "did you mean" suggestions
+//	edit.go              editing a file while preserving its layout
 //	errors.go            Error and Warning
 //
-// options.go is the table of all options: type, default, meaning, and whether it
-// is honoured here or "accepted, without effect". A test writes
-// docs/reference/configuration.md from it. What a file says that nobody reads is a Warning
-// with file, line and the nearest known name, never silence.
+// options.go contains the table of all options, with their type, default, description, and whether
+// this server honours them. A test generates docs/reference/configuration.md from that table. No
+// setting is ignored silently: an unknown or ineffective one produces a Warning with the file, the
+// line and the closest known name.
 //
-// Errors name file, line, cause and next step, and carry the exit code that the
-// server ends with: 2 for what Arakoon's parser throws on, 66 for a
-// configuration that reads well and makes no sense.
+// Errors include the file, line, cause and next step. They also carry the server's exit status,
+// which is 2 for a syntax error and 66 for a configuration that parses but is invalid.
 package config

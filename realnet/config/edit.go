@@ -8,21 +8,23 @@ import (
 	"strings"
 )
 
-// Text is a configuration file that is being changed. All lines but the changed ones stay as they are,
-// comments too.
+// Text is a configuration file that is being edited. Lines that are not edited, including comments,
+// are preserved.
 type Text struct {
-	*File          // as it was read
-	lines []string // of the file as it was read, each with its end; a change replaces or extends one of them
-	added string   // new sections
+	*File // the parsed file, which does not reflect edits
+	// lines has one element per line of the original file, including the newline. Edits modify
+	// elements in place, so the original line numbers remain valid.
+	lines []string
+	added string // text of the sections appended by AddSection
 }
 
-// OpenText reads a file for changes.
+// OpenText reads and parses a configuration file for editing.
 func OpenText(path string) (*Text, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	var text strings.Builder
 	parsed, err := Parse(io.TeeReader(f, &text), path)
 	if err != nil {
@@ -32,7 +34,8 @@ func OpenText(path string) (*Text, error) {
 	return &Text{File: parsed, lines: slices.Collect(strings.Lines(whole))}, nil
 }
 
-// Set gives an option of an existing section a value: where it stands, or behind the section's last entry.
+// Set sets an option in a section, which must exist in the original file. It replaces the existing
+// entry, or adds a new one after the section's last entry.
 func (t *Text) Set(section, key, value string) {
 	s := t.Section(section)
 	line := key + " = " + value + "\n"
@@ -47,19 +50,21 @@ func (t *Text) Set(section, key, value string) {
 	t.lines[last] = line + appended
 }
 
-// lastLine returns the index of the line on which an entry ends.
+// lastLine returns the index in t.lines of an entry's last line, taking continuation lines into
+// account.
 func (t *Text) lastLine(e Entry) int {
 	last := e.Line - 1
 	for ; last+1 < len(t.lines); last++ {
 		own, _, _ := strings.Cut(t.lines[last], "\n")
-		if own != "" && !strings.HasSuffix(strings.TrimSuffix(own, "\r"), `\`) && !strings.HasPrefix(own, "#") { // "": cleared by Set
+		// An empty string is a line that was cleared by an earlier call to Set.
+		if own != "" && !strings.HasSuffix(strings.TrimSuffix(own, "\r"), `\`) && !strings.HasPrefix(own, "#") {
 			break
 		}
 	}
 	return last
 }
 
-// AddSection adds a section at the end. Set can't change it.
+// AddSection appends a section to the file. The new section cannot be modified with Set.
 func (t *Text) AddSection(name string, entries []Entry) {
 	t.added += fmt.Sprintf("\n[%s]\n", name)
 	for _, e := range entries {
@@ -67,10 +72,11 @@ func (t *Text) AddSection(name string, entries []Entry) {
 	}
 }
 
-// String returns the changed file.
+// String returns the text of the file with all edits applied.
 func (t *Text) String() string { return strings.Join(t.lines, "") + t.added }
 
-// Check reads a text as a server reads a file of that name.
+// Check parses and validates text as a server configuration, like Load. The file name is used in
+// errors and warnings.
 func Check(text, name string) (*Config, []Warning, error) {
 	f, err := Parse(strings.NewReader(text), name)
 	if err != nil {

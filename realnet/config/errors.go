@@ -2,23 +2,23 @@ package config
 
 import "fmt"
 
-// Exit codes of a node that refuses its configuration, as Arakoon's.
+// Exit statuses of a node that rejects its configuration. They match those of the OCaml Arakoon.
 const (
-	ExitSyntax = 2  // the file can't be read as Arakoon's INI, or a value as its type
-	ExitConfig = 66 // a required option is missing, or options contradict each other
+	ExitSyntax = 2  // the file cannot be read or parsed, or a value has the wrong type
+	ExitConfig = 66 // a required option is missing, or options are invalid or contradictory
 )
 
-// Error is a configuration that can't be used.
+// Error describes why a configuration file is invalid.
 type Error struct {
 	File string
-	Line int // 0: the file as a whole
-	// Cause says what is wrong, Next what to do about it.
+	Line int // 0 if the error concerns the whole file
+	// Cause describes the problem, and Next suggests how to fix it.
 	Cause string
 	Next  string
 	Code  int // ExitSyntax or ExitConfig
 }
 
-// Error gives file, line, cause and next step.
+// Error returns a message that contains the file, line, cause and next step.
 func (e *Error) Error() string {
 	text := positionPrefix(e.File, e.Line) + clip(e.Cause)
 	if e.Next != "" {
@@ -27,10 +27,11 @@ func (e *Error) Error() string {
 	return text
 }
 
-// maxText bounds what a file's own text contributes to a message, in bytes.
+// maxText is the maximum length in bytes of each part of a message. The limit is needed because
+// messages quote the file.
 const maxText = 180
 
-// clip keeps a message readable, whatever the file says.
+// clip truncates text to maxText bytes and marks the cut with an ellipsis.
 func clip(text string) string {
 	if len(text) <= maxText {
 		return text
@@ -38,15 +39,14 @@ func clip(text string) string {
 	return text[:maxText] + "…"
 }
 
-// Warning is something in a file that has no effect, or not the one it seems to
-// have.
+// A Warning reports a setting that has no effect, or probably not the intended effect.
 type Warning struct {
 	File string
 	Line int
 	Text string
 }
 
-// String gives file, line and text.
+// String returns the warning in the form "file:line: text".
 func (w Warning) String() string { return positionPrefix(w.File, w.Line) + clip(w.Text) }
 
 func positionPrefix(file string, line int) string {

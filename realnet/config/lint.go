@@ -10,74 +10,78 @@ func sortWarnings(w []Warning) {
 	slices.SortStableFunc(w, func(a, b Warning) int { return a.Line - b.Line })
 }
 
-// lint warns about everything in the file that has no effect.
+// lint warns about unknown, duplicate and ineffective sections and options, and checks for unusable
+// addresses and etcd ports.
 func (l *loader) lint(cfg *Config) {
-	places := l.places(cfg)
+	kinds := l.sectionKinds(cfg)
 	for i, s := range l.file.Sections {
 		if l.file.Section(s.Name) != s {
-			l.warn(s.Line, "section [%s] comes again later: only the last one counts", s.Name)
+			l.warn(s.Line, "section [%s] is repeated later: only the last occurrence is used", s.Name)
 			continue
 		}
-		place, known := places[s.Name]
+		kind, known := kinds[s.Name]
 		if !known {
 			l.warnUnknownSection(cfg, l.file.Sections[i])
 			continue
 		}
-		l.lintSection(place, s)
+		l.lintSection(kind, s)
 	}
 	l.lintLoopback(cfg)
 	l.lintEtcdPorts(cfg)
 }
 
-// lintEtcdPorts refuses a port that can't be served, and warns of a possible master that others can't pass calls on to.
+// lintEtcdPorts rejects etcd_port on nodes that cannot serve etcd clients. If any node has an
+// etcd_port, it also warns about potential masters without one, because etcd calls could not be
+// forwarded to them.
 func (l *loader) lintEtcdPorts(cfg *Config) {
 	some := slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return n.EtcdPort != 0 })
 	for _, n := range cfg.Nodes {
 		switch line := l.line(l.file.Section(n.Name), "etcd_port"); {
 		case n.EtcdPort != 0 && (n.Witness || cfg.ReadOnly):
-			l.fail(line, ExitConfig, "etcd_port in ["+n.Name+"]: a witness or a read-only node can't serve etcd's clients", "remove that line")
+			l.fail(line, ExitConfig, "etcd_port in ["+n.Name+"]: a witness or a read-only node cannot serve etcd clients", "remove that line")
 		case n.EtcdPort == 0 && some && !n.Witness && !n.Learner:
-			l.warn(n.Line, "[%s] has no etcd_port: while it is master, no node can serve etcd's clients", n.Name)
+			l.warn(n.Line, "[%s] has no etcd_port: while it is master, no node can serve etcd clients", n.Name)
 		}
 	}
 }
 
-// lintLoopback warns of nodes that only their own machine can reach, where others are elsewhere.
+// lintLoopback warns about nodes that have only loopback addresses while other nodes have
+// non-loopback addresses.
 func (l *loader) lintLoopback(cfg *Config) {
 	hidden := func(n Node) bool { return !slices.ContainsFunc(n.IPs, func(ip string) bool { return !isLoopback(ip) }) }
 	if !slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return !hidden(n) }) {
-		return // all are on one machine
+		return // all nodes run on one machine
 	}
 	for _, n := range cfg.Nodes {
 		if hidden(n) {
-			l.warn(l.line(l.file.Section(n.Name), "ip"), "ip = %s: nodes on other machines can't reach node %s there", strings.Join(n.IPs, ", "), n.Name)
+			l.warn(l.line(l.file.Section(n.Name), "ip"), "ip = %s: nodes on other machines cannot reach node %s at a loopback address", strings.Join(n.IPs, ", "), n.Name)
 		}
 	}
 }
 
-// places says what each section is for.
-func (l *loader) places(cfg *Config) map[string]Place {
-	places := map[string]Place{"global": PlaceGlobal, "nursery": PlaceNursery}
+// sectionKinds maps the name of each section that is in use to its kind.
+func (l *loader) sectionKinds(cfg *Config) map[string]SectionKind {
+	kinds := map[string]SectionKind{"global": SectionGlobal, "nursery": SectionNursery}
 	if nursery := l.file.Section("nursery"); nursery != nil {
 		for _, name := range l.list(nursery, "cluster") {
-			places[name] = PlaceNode
+			kinds[name] = SectionNode
 		}
 	}
 	for _, n := range cfg.Nodes {
 		s := l.file.Section(n.Name)
 		if ref, _ := s.Lookup("log_config"); ref.Value != "" {
 			name, _ := parseString(ref.Value)
-			places[name] = PlaceLog
+			kinds[name] = SectionLog
 		}
 		if ref, _ := s.Lookup("batched_transaction_config"); ref.Value != "" {
 			name, _ := parseString(ref.Value)
-			places[name] = PlaceBatch
+			kinds[name] = SectionBatch
 		}
 	}
 	for _, n := range cfg.Nodes {
-		places[n.Name] = PlaceNode
+		kinds[n.Name] = SectionNode
 	}
-	return places
+	return kinds
 }
 
 func (l *loader) warnUnknownSection(cfg *Config, s *Section) {
@@ -85,60 +89,62 @@ func (l *loader) warnUnknownSection(cfg *Config, s *Section) {
 	if near := nearest(s.Name, append(cfg.Names(), "global", "nursery")); near != "" {
 		hint = fmt.Sprintf(" (did you mean %s?)", near)
 	}
-	l.warn(s.Line, "section [%s] belongs to nothing: it isn't in cluster and has no learner = true%s", s.Name, hint)
+	l.warn(s.Line, "section [%s] is unused: it is not listed in cluster and does not set learner = true%s", s.Name, hint)
 }
 
-func (l *loader) lintSection(place Place, s *Section) {
+func (l *loader) lintSection(kind SectionKind, s *Section) {
 	for i, e := range s.Entries {
 		if slices.ContainsFunc(s.Entries[i+1:], func(later Entry) bool { return later.Key == e.Key }) {
-			l.warn(e.Line, "%s comes again later in [%s]: only the last one counts", e.Key, s.Name)
+			l.warn(e.Line, "%s is repeated later in [%s]: only the last value is used", e.Key, s.Name)
 			continue
 		}
-		o := findOption(place, e.Key)
+		o := findOption(kind, e.Key)
 		switch {
 		case o == nil:
-			l.warn(e.Line, "%s in [%s] is unknown and has no effect%s", e.Key, s.Name, keyHint(place, e.Key))
+			l.warn(e.Line, "%s in [%s] is unknown and has no effect%s", e.Key, s.Name, keyHint(kind, e.Key))
 		case o.Effect == Inert && !l.client && !matchesBehaviour(o, e.Value):
-			l.warn(e.Line, "%s in [%s] is accepted, without effect: %s", e.Key, s.Name, strings.ReplaceAll(o.Meaning, "`", ""))
+			l.warn(e.Line, "%s in [%s] is ignored. %s", e.Key, s.Name, strings.ReplaceAll(o.Description, "`", ""))
 		}
 	}
 }
 
-// keyHint names the nearest key of this kind of section, or the section where an unknown key belongs.
-func keyHint(place Place, key string) string {
-	switch near := nearest(key, keysOf(place)); {
-	case place == PlaceNode && findOption(PlaceGlobal, key) != nil && near == "":
-		return " (it belongs into [global])"
-	case place == PlaceGlobal && findOption(PlaceNode, key) != nil && near == "":
-		return " (it belongs into a node's section)"
+// keyHint returns a hint for an unknown key, or "" if there is none. The hint suggests a similar
+// key, or the kind of section in which the key is valid.
+func keyHint(kind SectionKind, key string) string {
+	switch near := nearest(key, keysOf(kind)); {
+	case kind == SectionNode && findOption(SectionGlobal, key) != nil && near == "":
+		return " (it belongs in [global])"
+	case kind == SectionGlobal && findOption(SectionNode, key) != nil && near == "":
+		return " (it belongs in a node's section)"
 	case near != "":
 		return fmt.Sprintf(" (did you mean %s?)", near)
 	}
 	return ""
 }
 
-// matchesBehaviour reports whether an inert option asks for what happens anyway.
+// matchesBehaviour reports whether the value of an ignored option matches the server's fixed
+// behaviour, in which case no warning is needed.
 func matchesBehaviour(o *Option, value string) bool {
 	v, _ := parseString(value)
-	if o.Type == TypeInt && o.AsIs != "" {
-		want, _, _ := parseInt(o.AsIs)
+	if o.Type == TypeInt && o.NoOpValue != "" {
+		want, _, _ := parseInt(o.NoOpValue)
 		got, _, err := parseInt(value)
 		return err == nil && got == want
 	}
-	return o.AsIs != "" && strings.HasPrefix(v, o.AsIs)
+	return o.NoOpValue != "" && strings.HasPrefix(v, o.NoOpValue)
 }
 
-// checkValues refuses a value that doesn't read as its option's type, also of an
-// option that has no effect.
+// checkValues checks that the values of ignored options have the correct type. The values of all
+// other options are checked when they are read.
 func (l *loader) checkValues(cfg *Config) {
-	places := l.places(cfg)
+	kinds := l.sectionKinds(cfg)
 	for _, s := range l.file.Sections {
-		place, known := places[s.Name]
+		kind, known := kinds[s.Name]
 		if !known || l.file.Section(s.Name) != s {
 			continue
 		}
 		for _, e := range s.Entries {
-			if o := findOption(place, e.Key); o != nil && o.Effect == Inert {
+			if o := findOption(kind, e.Key); o != nil && o.Effect == Inert {
 				l.checkValue(o, e)
 			}
 		}

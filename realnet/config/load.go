@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Load reads a server's configuration: a path, or a file:// URL. The warnings
-// name everything in the file that has no effect; they are in the file's order.
+// Load reads and validates a server configuration from a path or a file:// URL. It also returns
+// warnings about settings that have no effect, sorted by line. Any error is an *Error.
 func Load(location string) (*Config, []Warning, error) {
 	f, err := Open(location)
 	if err != nil {
@@ -25,9 +25,10 @@ func loadServer(f *File) (*Config, []Warning, error) {
 	return cfg, l.sortedWarnings(), err
 }
 
-// LoadClient reads what clients need: the cluster's id, and the nodes' names,
-// addresses, client and admin ports. A server's file is a valid client's file. It warns
-// about misspelt names only.
+// LoadClient reads the subset of a configuration that clients need: the cluster ID, the TLS
+// settings, and each node's name, addresses and ports. Every valid server configuration is also a
+// valid client configuration. Unlike Load, LoadClient does not warn about options that the server
+// ignores.
 func LoadClient(location string) (*Config, []Warning, error) {
 	f, err := Open(location)
 	if err != nil {
@@ -38,7 +39,8 @@ func LoadClient(location string) (*Config, []Warning, error) {
 	return cfg, l.sortedWarnings(), err
 }
 
-// LocalPath turns what -config takes into a path.
+// LocalPath converts a configuration location, which is a path or a file:// URL, to a path. It
+// returns an *Error for any other URL scheme.
 func LocalPath(location string) (string, error) {
 	scheme, rest, found := strings.Cut(location, "://")
 	switch {
@@ -48,12 +50,12 @@ func LocalPath(location string) (string, error) {
 		return rest, nil
 	case scheme == "etcd" || scheme == "arakoon":
 		return "", &Error{File: location, Cause: "the configuration can be read from a local file only",
-			Next: "write it to a file and give its path", Code: ExitConfig}
+			Next: "save it to a file and pass that path", Code: ExitConfig}
 	}
-	return "", &Error{File: location, Cause: "unknown protocol:" + scheme, Next: "give the path of a local file", Code: ExitConfig}
+	return "", &Error{File: location, Cause: "unknown protocol:" + scheme, Next: "pass the path of a local file", Code: ExitConfig}
 }
 
-// Open reads and parses a file. It checks the syntax only.
+// Open reads and parses the configuration file at location. It checks only the syntax.
 func Open(location string) (*File, error) {
 	path, err := LocalPath(location)
 	if err != nil {
@@ -62,21 +64,22 @@ func Open(location string) (*File, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		cause := err.Error()
-		next := "give the configuration file with --config"
+		next := "specify the configuration file with --config"
 		switch {
 		case errors.Is(err, os.ErrNotExist):
 			cause = "no such file"
 		case errors.Is(err, os.ErrPermission):
-			cause = "this user may not read it"
-			next = "let him (chmod o+r, and o+x for the directories above), or start this as its owner"
+			cause = "permission denied"
+			next = "make the file readable (chmod o+r, and o+x on its parent directories), or run this command as its owner"
 		}
 		return nil, &Error{File: path, Cause: cause, Next: next, Code: ExitSyntax}
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	return Parse(f, path)
 }
 
-// loader turns a File into a Config and collects warnings on the way. Only the first error is kept.
+// A loader converts a File to a Config, collecting warnings along the way. It keeps only the first
+// error.
 type loader struct {
 	file     *File
 	client   bool
@@ -91,19 +94,20 @@ func (l *loader) sortedWarnings() []Warning {
 
 func (l *loader) warn(line int, format string, args ...any) {
 	w := Warning{l.file.Name, line, fmt.Sprintf(format, args...)}
-	if !slices.Contains(l.warnings, w) { // some options are looked at twice
+	if !slices.Contains(l.warnings, w) { // some options are read twice
 		l.warnings = append(l.warnings, w)
 	}
 }
 
-// fail keeps the first error.
+// fail records an error, unless one has already been recorded.
 func (l *loader) fail(line, code int, cause, next string) {
 	if l.err == nil {
 		l.err = &Error{File: l.file.Name, Line: line, Cause: cause, Next: next, Code: code}
 	}
 }
 
-// missing fails with Arakoon's own text for a required option that is absent.
+// missing records an error for a missing required option, using the same wording as the OCaml
+// Arakoon.
 func (l *loader) missing(s *Section, key string) {
 	l.fail(s.Line, ExitConfig, fmt.Sprintf("missing: %s %s", s.Name, key), fmt.Sprintf("add %s = … to section [%s]", key, s.Name))
 }
@@ -115,10 +119,10 @@ func (l *loader) string(s *Section, key string) string {
 	}
 	v, rest := parseString(e.Value)
 	if strings.Trim(rest, " \t") != "" {
-		l.warn(e.Line, "%s = %s: the text after the first blank is ignored", key, v)
+		l.warn(e.Line, "%s = %s: the text after the first space is ignored", key, v)
 	}
 	if strings.HasPrefix(v, `"`) || strings.HasPrefix(v, "'") {
-		l.warn(e.Line, "%s = %s: the quotes belong to the value; leave them out", key, v)
+		l.warn(e.Line, "%s = %s: the quotes are part of the value, so remove them", key, v)
 	}
 	return v
 }
@@ -127,12 +131,13 @@ func (l *loader) list(s *Section, key string) []string {
 	e, _ := s.Lookup(key)
 	list := parseList(e.Value)
 	if i := slices.IndexFunc(list, func(v string) bool { return v[0] == '#' || v[0] == ';' }); i >= 0 {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s: %.20q belongs to the list, not to a comment", key, list[i]), "put the comment on a line of its own, with # in column 1")
+		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s: %.20q is parsed as a list element, not as a comment", key, list[i]), "put the comment on a line of its own, with # in column 1")
 	}
 	return list
 }
 
-// int reads an integer between low and high; 0 if it is absent.
+// int returns the value of an integer option, which must be between low and high inclusive. It
+// returns 0 if the option is absent.
 func (l *loader) int(s *Section, key string, low, high int64) int64 {
 	e, ok := s.Lookup(key)
 	if !ok {
@@ -144,7 +149,7 @@ func (l *loader) int(s *Section, key string, low, high int64) int64 {
 		return 0
 	}
 	if n < low || n > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %d: allowed are %d to %d", key, n, low, high), "correct the number")
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %d: must be between %d and %d", key, n, low, high), "correct the number")
 		return 0
 	}
 	if rest != "" && rest[0] != ' ' && rest[0] != '\t' {
@@ -153,7 +158,8 @@ func (l *loader) int(s *Section, key string, low, high int64) int64 {
 	return n
 }
 
-// size reads a size between low and high bytes; absent: dflt.
+// size returns the value of a size option, which must be between low and high bytes inclusive. It
+// returns dflt if the option is absent.
 func (l *loader) size(s *Section, key string, low, high, dflt int64) int64 {
 	e, ok := s.Lookup(key)
 	if !ok {
@@ -161,16 +167,17 @@ func (l *loader) size(s *Section, key string, low, high, dflt int64) int64 {
 	}
 	n, err := parseSize(e.Value)
 	if err != nil {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the size, as in 512 MiB")
+		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the size, for example 512 MiB")
 		return dflt
 	}
 	if n < low || n > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: allowed are %d to %d bytes", key, e.Value, low, high), "correct the size")
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %d and %d bytes", key, e.Value, low, high), "correct the size")
 	}
 	return n
 }
 
-// duration reads a duration between low and high; 0 if it is absent.
+// duration returns the value of a duration option, which must be between low and high inclusive. It
+// returns 0 if the option is absent.
 func (l *loader) duration(s *Section, key string, low, high time.Duration) time.Duration {
 	e, ok := s.Lookup(key)
 	if !ok {
@@ -178,16 +185,17 @@ func (l *loader) duration(s *Section, key string, low, high time.Duration) time.
 	}
 	d, err := parseDuration(e.Value)
 	if err != nil {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the duration, as in 30s")
+		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the duration, for example 30s")
 		return 0
 	}
 	if d < low || d > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: allowed are %v to %v", key, e.Value, low, high), "correct the duration")
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %v and %v", key, e.Value, low, high), "correct the duration")
 	}
 	return d
 }
 
-// factor reads a number from 0 to 1000; 0 if it is absent.
+// factor returns the value of a floating-point option, which must be between 0 and 1000. It returns
+// 0 if the option is absent.
 func (l *loader) factor(s *Section, key string) float64 {
 	e, ok := s.Lookup(key)
 	if !ok {
@@ -197,7 +205,7 @@ func (l *loader) factor(s *Section, key string) float64 {
 	if err != nil {
 		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "write a number")
 	} else if f < 0 || f > 1000 {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %v: allowed are 0 to 1000", key, f), "correct the number")
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %v: must be between 0 and 1000", key, f), "correct the number")
 	}
 	return f
 }

@@ -1,9 +1,9 @@
 package config
 
-// nearest returns the candidate that one most likely meant by word, or "" if
-// none is near.
+// nearest returns the candidate with the smallest edit distance to word, or "" if no candidate is
+// close enough to be a likely misspelling.
 func nearest(word string, candidates []string) string {
-	// at most two edits
+	// Accept at most two edits.
 	best := ""
 	bestCost := 3
 	for _, c := range candidates {
@@ -15,14 +15,14 @@ func nearest(word string, candidates []string) string {
 	return best
 }
 
-// distance counts the edits (insert, delete, replace, swap of neighbours) that
-// make b of a.
+// distance returns the number of insertions, deletions, substitutions and transpositions of
+// adjacent bytes that are needed to turn a into b.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
-		return 64 // no known name is that long
+		return 64 // skip the computation, because no option name is this long
 	}
-	before := make([]int, len(b)+1) // row i-2
-	above := make([]int, len(b)+1)  // row i-1
+	before := make([]int, len(b)+1) // row i-2 of the distance matrix
+	above := make([]int, len(b)+1)  // row i-1 of the distance matrix
 	for j := range above {
 		above[j] = j
 	}

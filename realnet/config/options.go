@@ -1,23 +1,23 @@
 package config
 
-// Place is the kind of section that an option belongs to.
-type Place uint8
+// SectionKind identifies the kind of section in which an option is valid.
+type SectionKind uint8
 
 // The kinds of sections.
 const (
-	PlaceGlobal  Place = iota // [global]
-	PlaceNode                 // [NODE], one per node
-	PlaceLog                  // the section that log_config names
-	PlaceBatch                // the section that batched_transaction_config names
-	PlaceNursery              // [nursery]
+	SectionGlobal  SectionKind = iota // [global]
+	SectionNode                       // [NODE], one per node
+	SectionLog                        // the section named by log_config
+	SectionBatch                      // the section named by batched_transaction_config
+	SectionNursery                    // [nursery]
 )
 
-var placeNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}
+var sectionKindNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}
 
-// String names the kind of section as the documentation does.
-func (p Place) String() string { return placeNames[p] }
+// String returns the name of the section kind as it appears in the documentation.
+func (p SectionKind) String() string { return sectionKindNames[p] }
 
-// Type is how an option's value reads.
+// Type is the type of an option's value.
 type Type uint8
 
 // The types of values.
@@ -27,161 +27,164 @@ const (
 	TypeBool
 	TypeString
 	TypeList
-	TypeSize     // bytes: 65536, 512 KiB, 1GiB, 2 GB
-	TypeDuration // seconds, or 500ms, 30s, 5m, 1h
+	TypeSize     // a number of bytes, such as 65536, 512 KiB, 1GiB or 2 GB
+	TypeDuration // a number of seconds, or a duration such as 500ms, 30s, 5m or 1h
 )
 
 var typeNames = [...]string{"int", "float", "bool", "string", "list", "size", "duration"}
 
-// String names the type as the documentation does.
+// String returns the name of the type as it appears in the documentation.
 func (t Type) String() string { return typeNames[t] }
 
-// Effect says what this server makes of an option.
+// Effect indicates whether this server honours an option.
 type Effect uint8
 
 // The effects of options.
 const (
 	Honoured Effect = iota
-	// Inert options are accepted, without effect: a Warning says so, unless the
-	// file asks for what happens anyway.
+	// Inert options are accepted for compatibility but ignored. Setting one produces a Warning,
+	// unless its value matches the server's fixed behaviour.
 	Inert
-	// Tools options are read by clients or by Arakoon's management scripts only.
+	// Tools options are read only by clients or by Arakoon's management scripts.
 	Tools
 )
 
-var effectNames = [...]string{"honoured", "accepted, without effect", "for tools"}
+var effectNames = [...]string{"honoured", "ignored", "tools only"}
 
-// String names the effect as the documentation does.
+// String returns the name of the effect as it appears in the documentation.
 func (e Effect) String() string { return effectNames[e] }
 
-// Option is one line of the table of all options.
+// An Option describes one configuration option.
 type Option struct {
-	Place   Place
+	Section SectionKind
 	Key     string
 	Type    Type
-	Default string // as the file would say it; "required"; "" if none
+	Default string // default value for the documentation, "required", or "" if there is none
 	Effect  Effect
-	// Meaning is what the option does if honoured, and what happens instead if not.
-	Meaning string
-	// AsIs is a value of an inert option that asks for what happens anyway.
-	AsIs string
-	// Ours marks options that Arakoon doesn't know (and ignores).
-	Ours bool
+	// Description documents the option in Markdown. For an Inert option, it describes the server's
+	// actual behaviour and is also included in the warning.
+	Description string
+	// NoOpValue is the value of an Inert option that matches the server's fixed behaviour, and
+	// therefore produces no warning. It is empty if there is no such value.
+	NoOpValue string
+	// Extension is true for options that the OCaml Arakoon does not have and ignores.
+	Extension bool
 }
 
-// Options is the table of all options that may stand in a file.
+// Options lists all options that may appear in a configuration file.
 var Options = []Option{
-	{Place: PlaceGlobal, Key: "cluster", Type: TypeList, Default: "required", Meaning: "names of the voters that found the cluster, later of those to ask first; each has a section of its name. A node that is added here in all files gets a vote"},
-	{Place: PlaceGlobal, Key: "cluster_id", Type: TypeString, Default: "required", Meaning: "name of the cluster; clients and peers with another one are refused"},
-	{Place: PlaceGlobal, Key: "cluster_incarnation", Type: TypeString, Meaning: "which cluster of that name, as `arakoon status` prints it. A node with it never founds a cluster and joins only this one: disks that aren't mounted can't look like an empty database", Ours: true},
-	{Place: PlaceGlobal, Key: "lease_period", Type: TypeInt, Default: "10", Meaning: "seconds that a master's lease lasts; all timers follow from it"},
-	{Place: PlaceGlobal, Key: "lease_period_ms", Type: TypeInt, Meaning: "the lease in milliseconds; counts instead of `lease_period`", Ours: true},
-	{Place: PlaceGlobal, Key: "tlog_max_entries", Type: TypeInt, Meaning: "instances after which a log segment is rolled; without it only the size counts (Arakoon: 50000)"},
-	{Place: PlaceGlobal, Key: "tlog_max_size", Type: TypeInt, Default: "67108864", Meaning: "bytes at which a log segment is rolled (Arakoon: 33554432)"},
-	{Place: PlaceGlobal, Key: "store_cache", Type: TypeSize, Default: "512 MiB", Meaning: "memory for pages of the store; less where the process may take less than that and 640 MiB. A node's own section may have another one", Ours: true},
-	{Place: PlaceGlobal, Key: "checkpoint_entries", Type: TypeInt, Default: "1048576", Meaning: "entries changed after which the store is written to its pages; must be the same on every node", Ours: true},
-	{Place: PlaceGlobal, Key: "checkpoint_bytes", Type: TypeSize, Default: "128 MiB", Meaning: "bytes of keys and values changed after which the same happens; must be the same on every node", Ours: true},
-	{Place: PlaceGlobal, Key: "checkpoint_period", Type: TypeDuration, Default: "30s", Meaning: "time after which the same happens if anything has changed", Ours: true},
-	{Place: PlaceGlobal, Key: "log_retention", Type: TypeSize, Default: "1 GiB", Meaning: "bytes of log that stay below the checkpoint, so that a node that was away catches up by log", Ours: true},
-	{Place: PlaceGlobal, Key: "log_retention_entries", Type: TypeInt, Default: "0", Meaning: "instances that stay below the checkpoint, also if they are more than `log_retention`", Ours: true},
-	{Place: PlaceGlobal, Key: "history_age", Type: TypeDuration, Default: "1h", Meaning: "with the feature `revisions`: the master compacts history that is older; `0`: never", Ours: true},
-	{Place: PlaceGlobal, Key: "history_bytes", Type: TypeSize, Default: "1 GiB", Meaning: "and the oldest history, in pieces of 64 MiB, while there is more than this; `0`: never", Ours: true},
-	{Place: PlaceGlobal, Key: "log_compression", Type: TypeBool, Default: "true", Meaning: "segments that are no longer written are compressed to `NNN.tlx` in the background", Ours: true},
-	{Place: PlaceGlobal, Key: "quorum", Type: TypeInt, Effect: Inert, Meaning: "a majority of the voters rules; a smaller quorum would allow two histories"},
-	{Place: PlaceGlobal, Key: "master", Type: TypeString, Meaning: "the only node that may become master; without it the cluster is down"},
-	{Place: PlaceGlobal, Key: "preferred_master", Type: TypeBool, Default: "false", Meaning: "the node of `master` is preferred, not the only one"},
-	{Place: PlaceGlobal, Key: "preferred_masters", Type: TypeList, Meaning: "nodes that take mastership back, without a gap, once they are caught up and stable"},
-	{Place: PlaceGlobal, Key: "preferred_stable_for", Type: TypeDuration, Default: "two lease periods", Meaning: "how long a preferred node must have been caught up before it takes mastership back", Ours: true},
-	{Place: PlaceGlobal, Key: "quorum_rule", Type: TypeString, Default: "majority", Meaning: "`majority`, or `locality`: an update counts only when, besides a majority, one voter of every datacentre holds it; recorded when the cluster is made", Ours: true},
-	{Place: PlaceGlobal, Key: "readonly", Type: TypeBool, Default: "false", Meaning: "updates are refused, every node answers every read; without a master option only"},
-	{Place: PlaceGlobal, Key: "plugins", Type: TypeList, Effect: Inert, Meaning: "native modules are not loaded; user functions are built in"},
-	{Place: PlaceGlobal, Key: "client_buffer_capacity", Type: TypeInt, Default: "32", Effect: Inert, Meaning: "batches adapt to the load; a full queue answers at once"},
-	{Place: PlaceGlobal, Key: "lcnum", Type: TypeInt, Default: "16384", Effect: Inert, Meaning: "there is no Tokyo Cabinet"},
-	{Place: PlaceGlobal, Key: "ncnum", Type: TypeInt, Default: "8192", Effect: Inert, Meaning: "there is no Tokyo Cabinet"},
-	{Place: PlaceGlobal, Key: "__tainted_max_value_size", Type: TypeInt, Default: "8388608", Meaning: "a value of this length or more is refused, except in a sequence; it can only be lowered"},
-	{Place: PlaceGlobal, Key: "__tainted_max_buffer_size", Type: TypeInt, Default: "33554432", Effect: Inert, AsIs: "33554432", Meaning: "the limit for one request is 32 MiB on every node"},
-	{Place: PlaceGlobal, Key: "__tainted_tlog_entries_per_file", Type: TypeInt, Effect: Inert, Meaning: "deprecated in Arakoon too; use `tlog_max_entries`"},
-	{Place: PlaceGlobal, Key: "tls_ca_cert", Type: TypeString, Meaning: "file of the CAs that nodes and clients trust; it may hold several. Like certificates and keys it is read anew within a second of a change"},
-	{Place: PlaceGlobal, Key: "tls_service", Type: TypeBool, Default: "false", Meaning: "the client port speaks TLS, and nothing else"},
-	{Place: PlaceGlobal, Key: "tls_service_validate_peer", Type: TypeBool, Default: "false", Meaning: "it requires a valid certificate. Without this a client that has none is let in as the user `anonymous`"},
-	{Place: PlaceGlobal, Key: "tls_admin", Type: TypeBool, Default: "tls_service", Meaning: "the admin port speaks HTTPS only; `false`: plain HTTP too, whose pages need no identity", Ours: true},
-	{Place: PlaceGlobal, Key: "tls_admin_validate_peer", Type: TypeBool, Default: "false", Meaning: "it requires a valid certificate, also of probes. Without this a token will do, and `/livez` and `/readyz` need neither", Ours: true},
-	{Place: PlaceGlobal, Key: "tls_optional", Type: TypeBool, Default: "false", Meaning: "all ports speak clear text too, and connections fall back to it: for the time in which a running cluster moves to TLS. It protects from nobody", Ours: true},
-	{Place: PlaceGlobal, Key: "tls_version", Type: TypeString, Default: "1.2", Meaning: "the lowest version that is spoken, 1.0 to 1.3 (Arakoon: the only one, 1.0). 1.0 and 1.1 count on the client port only, and bring the CBC and RSA suites of old clients along"},
-	{Place: PlaceGlobal, Key: "tls_cipher_list", Type: TypeString, Meaning: "cipher suites below TLS 1.3, as OpenSSL lists them; without it those with forward secrecy and AEAD. RC4 and 3DES are never spoken"},
-	{Place: PlaceGlobal, Key: "tls_cert", Type: TypeString, Effect: Tools, Meaning: "certificate with which `arakoon` connects. Where that file doesn't exist, it takes the certificate of a node that does"},
-	{Place: PlaceGlobal, Key: "tls_key", Type: TypeString, Effect: Tools, Meaning: "its key"},
-	{Place: PlaceGlobal, Key: "clear_text", Type: TypeBool, Default: "false", Meaning: "`true`: all `tls_` options are ignored, with a warning, and nothing is encrypted", Ours: true},
-	{Place: PlaceGlobal, Key: "enable_tcp_keepalive", Type: TypeBool, Default: "true", Effect: Inert, AsIs: "true", Meaning: "keepalive is always on"},
-	{Place: PlaceGlobal, Key: "tcp_keepalive_time", Type: TypeInt, Default: "20", Effect: Inert, Meaning: "the keepalive times are built in"},
-	{Place: PlaceGlobal, Key: "tcp_keepalive_intvl", Type: TypeInt, Default: "20", Effect: Inert, Meaning: "the keepalive times are built in"},
-	{Place: PlaceGlobal, Key: "tcp_keepalive_probes", Type: TypeInt, Default: "3", Effect: Inert, Meaning: "the keepalive times are built in"},
+	{Section: SectionGlobal, Key: "cluster", Type: TypeList, Default: "required", Description: "Names of the voters that bootstrap the cluster. After bootstrap, these are the nodes that are contacted first. Each node needs a section with its name. A node that is added to this list in every node's file becomes a voter."},
+	{Section: SectionGlobal, Key: "cluster_id", Type: TypeString, Default: "required", Description: "Name of the cluster. Clients and peers that use a different name are refused."},
+	{Section: SectionGlobal, Key: "cluster_incarnation", Type: TypeString, Description: "Unique ID of the cluster, as printed by `arakoon status`. A node with this option joins only that cluster and never bootstraps a new one, so unmounted disks cannot be mistaken for an empty database.", Extension: true},
+	{Section: SectionGlobal, Key: "lease_period", Type: TypeInt, Default: "10", Description: "Duration of the master (leader) lease, in seconds. Election and heartbeat timeouts are derived from it."},
+	{Section: SectionGlobal, Key: "lease_period_ms", Type: TypeInt, Description: "Duration of the master lease, in milliseconds. Overrides `lease_period`.", Extension: true},
+	{Section: SectionGlobal, Key: "tlog_max_entries", Type: TypeInt, Description: "Number of instances (log entries) after which a new log segment is started. By default, only `tlog_max_size` applies. The OCaml Arakoon defaults to 50000."},
+	{Section: SectionGlobal, Key: "tlog_max_size", Type: TypeInt, Default: "67108864", Description: "Size in bytes at which a new log segment is started. The OCaml Arakoon defaults to 33554432."},
+	{Section: SectionGlobal, Key: "store_cache", Type: TypeSize, Default: "512 MiB", Description: "Size of the store's page cache. A node reduces it if its memory limit is lower than this size plus 640 MiB. It can be overridden in a node's section.", Extension: true},
+	{Section: SectionGlobal, Key: "checkpoint_entries", Type: TypeInt, Default: "1048576", Description: "Number of changed entries that triggers a checkpoint, which writes the changes to the store file. Must be the same on every node.", Extension: true},
+	{Section: SectionGlobal, Key: "checkpoint_bytes", Type: TypeSize, Default: "128 MiB", Description: "Total size of changed keys and values that triggers a checkpoint. Must be the same on every node.", Extension: true},
+	{Section: SectionGlobal, Key: "checkpoint_period", Type: TypeDuration, Default: "30s", Description: "Interval after which a checkpoint is written if any data has changed.", Extension: true},
+	{Section: SectionGlobal, Key: "log_retention", Type: TypeSize, Default: "1 GiB", Description: "Amount of log to keep before the latest checkpoint, so that a node that was offline can catch up without a snapshot.", Extension: true},
+	{Section: SectionGlobal, Key: "log_retention_entries", Type: TypeInt, Default: "0", Description: "Minimum number of instances to keep before the latest checkpoint, even if they exceed `log_retention`.", Extension: true},
+	{Section: SectionGlobal, Key: "history_age", Type: TypeDuration, Default: "1h", Description: "Age after which the master compacts the history of the etcd key space. `0` disables this limit. Applies only if the `revisions` feature is enabled.", Extension: true},
+	{Section: SectionGlobal, Key: "history_bytes", Type: TypeSize, Default: "1 GiB", Description: "Maximum size of the history of the etcd key space. Above it, the master compacts the oldest history in steps of 64 MiB. `0` disables this limit. Applies only if the `revisions` feature is enabled.", Extension: true},
+	{Section: SectionGlobal, Key: "log_compression", Type: TypeBool, Default: "true", Description: "Compresses completed log segments to `NNN.tlx` files in the background.", Extension: true},
+	{Section: SectionGlobal, Key: "quorum", Type: TypeInt, Effect: Inert, Description: "The quorum is always a majority of the voters, because a smaller quorum would allow conflicting histories."},
+	{Section: SectionGlobal, Key: "master", Type: TypeString, Description: "Name of the only node that may become master. The cluster is unavailable while that node is down."},
+	{Section: SectionGlobal, Key: "preferred_master", Type: TypeBool, Default: "false", Description: "Makes the node named by `master` the preferred master instead of the only possible one."},
+	{Section: SectionGlobal, Key: "preferred_masters", Type: TypeList, Description: "Nodes that take over as master, without downtime, once they are caught up and stable."},
+	{Section: SectionGlobal, Key: "preferred_stable_for", Type: TypeDuration, Default: "two lease periods", Description: "Time for which a preferred node must have been caught up before it takes over as master.", Extension: true},
+	{Section: SectionGlobal, Key: "quorum_rule", Type: TypeString, Default: "majority", Description: "Either `majority` or `locality`. With `locality`, an update is committed only when it is stored by a majority and by at least one voter in every datacentre. The rule is fixed when the cluster is bootstrapped.", Extension: true},
+	{Section: SectionGlobal, Key: "readonly", Type: TypeBool, Default: "false", Description: "Refuses all updates and lets every node serve all reads. Has no effect if `master` or `preferred_masters` is set."},
+	{Section: SectionGlobal, Key: "plugins", Type: TypeList, Effect: Inert, Description: "Native plugins are not loaded. User functions are compiled into the binary."},
+	{Section: SectionGlobal, Key: "client_buffer_capacity", Type: TypeInt, Default: "32", Effect: Inert, Description: "Batch sizes adapt to the load, and requests fail immediately if the queue is full."},
+	{Section: SectionGlobal, Key: "lcnum", Type: TypeInt, Default: "16384", Effect: Inert, Description: "The store does not use Tokyo Cabinet."},
+	{Section: SectionGlobal, Key: "ncnum", Type: TypeInt, Default: "8192", Effect: Inert, Description: "The store does not use Tokyo Cabinet."},
+	{Section: SectionGlobal, Key: "__tainted_max_value_size", Type: TypeInt, Default: "8388608", Description: "Values of this many bytes or more are refused, except in a sequence. The limit cannot be raised above the default."},
+	{Section: SectionGlobal, Key: "__tainted_max_buffer_size", Type: TypeInt, Default: "33554432", Effect: Inert, NoOpValue: "33554432", Description: "The maximum request size is 32 MiB on every node."},
+	{Section: SectionGlobal, Key: "__tainted_tlog_entries_per_file", Type: TypeInt, Effect: Inert, Description: "This option is also deprecated in the OCaml Arakoon. Use `tlog_max_entries` instead."},
+	{Section: SectionGlobal, Key: "tls_ca_cert", Type: TypeString, Description: "Path of the PEM file with the CA certificates that nodes and clients trust. Changes to this file, and to certificate and key files, take effect within a second."},
+	{Section: SectionGlobal, Key: "tls_service", Type: TypeBool, Default: "false", Description: "Requires TLS on the client port."},
+	{Section: SectionGlobal, Key: "tls_service_validate_peer", Type: TypeBool, Default: "false", Description: "Requires a valid client certificate on the client port. If `false`, a client without a certificate is admitted as the user `anonymous`."},
+	{Section: SectionGlobal, Key: "tls_admin", Type: TypeBool, Default: "tls_service", Description: "Requires HTTPS on the admin port. If `false`, the port also accepts plain HTTP, and its pages need no authentication.", Extension: true},
+	{Section: SectionGlobal, Key: "tls_admin_validate_peer", Type: TypeBool, Default: "false", Description: "Requires a valid client certificate on the admin port, even for health probes. If `false`, a token is also accepted, and `/livez` and `/readyz` need no authentication.", Extension: true},
+	{Section: SectionGlobal, Key: "tls_optional", Type: TypeBool, Default: "false", Description: "Makes all ports also accept plaintext, and makes outgoing connections fall back to plaintext. Use it only while migrating a running cluster to TLS, because it removes the protection that TLS provides.", Extension: true},
+	{Section: SectionGlobal, Key: "tls_version", Type: TypeString, Default: "1.2", Description: "Minimum TLS version, from `1.0` to `1.3`. The values `1.0` and `1.1` apply only to the client port, and also enable the CBC and RSA cipher suites that legacy clients need. In the OCaml Arakoon, this option selects the exact version and defaults to `1.0`."},
+	{Section: SectionGlobal, Key: "tls_cipher_list", Type: TypeString, Description: "Cipher suites for versions below TLS 1.3, as an OpenSSL cipher list. By default, only suites with forward secrecy and AEAD are used. RC4 and 3DES are never used."},
+	{Section: SectionGlobal, Key: "tls_cert", Type: TypeString, Effect: Tools, Description: "Path of the client certificate that the `arakoon` command uses. If this file does not exist, the command uses the certificate of a node whose key is on the local machine."},
+	{Section: SectionGlobal, Key: "tls_key", Type: TypeString, Effect: Tools, Description: "Path of the private key for the client certificate."},
+	{Section: SectionGlobal, Key: "clear_text", Type: TypeBool, Default: "false", Description: "Disables encryption. All `tls_` options are then ignored, with a warning.", Extension: true},
+	{Section: SectionGlobal, Key: "enable_tcp_keepalive", Type: TypeBool, Default: "true", Effect: Inert, NoOpValue: "true", Description: "TCP keepalive is always enabled."},
+	{Section: SectionGlobal, Key: "tcp_keepalive_time", Type: TypeInt, Default: "20", Effect: Inert, Description: "The TCP keepalive settings are fixed."},
+	{Section: SectionGlobal, Key: "tcp_keepalive_intvl", Type: TypeInt, Default: "20", Effect: Inert, Description: "The TCP keepalive settings are fixed."},
+	{Section: SectionGlobal, Key: "tcp_keepalive_probes", Type: TypeInt, Default: "3", Effect: Inert, Description: "The TCP keepalive settings are fixed."},
 
-	{Place: PlaceNode, Key: "ip", Type: TypeList, Default: "required", Meaning: "addresses, IPv4 or IPv6: the node listens on each, peers try them in turn. Or a host name: peers look it up at each connection, and the node itself listens on every address of its machine"},
-	{Place: PlaceNode, Key: "client_port", Type: TypeInt, Default: "required", Meaning: "port of clients"},
-	{Place: PlaceNode, Key: "messaging_port", Type: TypeInt, Default: "required", Meaning: "port of peers"},
-	{Place: PlaceNode, Key: "admin_port", Type: TypeInt, Meaning: "port of the admin listener (`/`, `/statusz`, `/livez`, `/readyz`, `/metrics`); none without it", Ours: true},
-	{Place: PlaceNode, Key: "admin_ip", Type: TypeString, Default: "127.0.0.1", Meaning: "address of the admin listener. With a host name that stands in `ip` too it listens on every address of its machine; any other name is looked up once, at the start", Ours: true},
-	{Place: PlaceNode, Key: "etcd_port", Type: TypeInt, Meaning: "port of [etcd's clients](etcd.md), with the TLS of the client port; none without it. Every node that may be master needs one, a witness or a read-only node can't have one", Ours: true},
-	{Place: PlaceNode, Key: "etcd_progress_ms", Type: TypeInt, Default: "5000", Meaning: "milliseconds between two progress notifications to a quiet watcher on `etcd_port` that has asked for them", Ours: true},
-	{Place: PlaceNode, Key: "home", Type: TypeString, Default: "required", Meaning: "directory of the node and of its store, `NODE.db`; must exist"},
-	{Place: PlaceNode, Key: "tlog_dir", Type: TypeString, Default: "home", Meaning: "directory of the transaction log; must exist"},
-	{Place: PlaceNode, Key: "log_dir", Type: TypeString, Default: "home", Meaning: "directory of `NODE.log`; must exist"},
-	{Place: PlaceNode, Key: "log_level", Type: TypeString, Default: "required", Meaning: "debug, info, notice, warning, error or fatal; anything else means debug"},
-	{Place: PlaceNode, Key: "log_sinks", Type: TypeList, Default: "log_dir/NODE.log", Meaning: "where log lines go: a path, `file://…` or `console:`; others are skipped with a warning"},
-	{Place: PlaceNode, Key: "learner", Type: TypeBool, Default: "false", Meaning: "follows the log and doesn't vote, unless `arakoon member` gives it a vote; such a node may stand in `cluster`, and needn't"},
-	{Place: PlaceNode, Key: "datacentre", Type: TypeString, Meaning: "where the node stands; recorded when it becomes a member; required of voters under `quorum_rule = locality`", Ours: true},
-	{Place: PlaceNode, Key: "witness", Type: TypeBool, Default: "false", Meaning: "votes and keeps the log, serves no data and never becomes master"},
-	{Place: PlaceNode, Key: "tlx_dir", Type: TypeString, Default: "tlog_dir", Meaning: "directory of compressed segments, `NNN.tlx`; must exist"},
-	{Place: PlaceNode, Key: "tlf_dir", Type: TypeString, Default: "tlog_dir", Meaning: "older name of `tlx_dir`, which counts before it"},
-	{Place: PlaceNode, Key: "head_dir", Type: TypeString, Default: "tlx_dir", Meaning: "directory of `head.db`: a copy of the store that a collapse leaves, and that a node without a store starts from; of a witness the store itself. Must exist"},
-	{Place: PlaceNode, Key: "store_cache", Type: TypeSize, Default: "that of [global]", Meaning: "memory for pages of this node's store", Ours: true},
-	{Place: PlaceNode, Key: "log_config", Type: TypeString, Meaning: "name of a section that gives components levels of their own"},
-	{Place: PlaceNode, Key: "batched_transaction_config", Type: TypeString, Effect: Inert, Meaning: "the store needs no transactions"},
-	{Place: PlaceNode, Key: "crash_log_sinks", Type: TypeList, Default: "log_dir/NODE", Meaning: "the last 1000 log lines of all levels go to `PATH.debug.TIME` on SIGUSR2, and when the node ends by itself"},
-	{Place: PlaceNode, Key: "reporting", Type: TypeInt, Default: "300", Meaning: "seconds after which the statistics are logged, and begin anew; the metrics don't"},
-	{Place: PlaceNode, Key: "laggy", Type: TypeBool, Default: "false", Effect: Inert, AsIs: "false", Meaning: "no message is dropped on purpose; the simulator does that"},
-	{Place: PlaceNode, Key: "disable_tlog_compression", Type: TypeBool, Default: "false", Meaning: "true: as `log_compression = false`, for this node"},
-	{Place: PlaceNode, Key: "tlog_compression", Type: TypeString, Default: "snappy", Meaning: "`none`: as `log_compression = false`, for this node; `snappy` and `bz2` both mean our own format"},
-	{Place: PlaceNode, Key: "fsync", Type: TypeBool, Effect: Inert, AsIs: "true", Meaning: "everything is synced before it is acknowledged"},
-	{Place: PlaceNode, Key: "fsync_interval", Type: TypeFloat, Effect: Inert, Meaning: "everything is synced before it is acknowledged"},
-	{Place: PlaceNode, Key: "fsync_entries", Type: TypeInt, Effect: Inert, Meaning: "everything is synced before it is acknowledged"},
-	{Place: PlaceNode, Key: "__tainted_fsync_tlog_dir", Type: TypeBool, Default: "true", Effect: Inert, AsIs: "true", Meaning: "directories are always synced"},
-	{Place: PlaceNode, Key: "collapse_slowdown", Type: TypeFloat, Effect: Inert, Meaning: "a collapse replays nothing; `head_copy_throttling` slows what it writes"},
-	{Place: PlaceNode, Key: "head_copy_throttling", Type: TypeFloat, Default: "0.0", Meaning: "after each MiB of `head.db` the node waits so many times as long as that took"},
-	{Place: PlaceNode, Key: "optimize_db_slowdown", Type: TypeFloat, Default: "0.0", Effect: Inert, Meaning: "the store shrinks a few pages at a time, with pauses"},
-	{Place: PlaceNode, Key: "tls_cert", Type: TypeString, Meaning: "the node's certificate, whose name must be the node's. With it the node speaks only mutual TLS to other nodes"},
-	{Place: PlaceNode, Key: "tls_key", Type: TypeString, Meaning: "its key"},
-	{Place: PlaceNode, Key: "lease_period", Type: TypeInt, Effect: Inert, Meaning: "belongs into [global]; Arakoon ignores it here too"},
-	{Place: PlaceNode, Key: "targets", Type: TypeList, Effect: Tools, Meaning: "documented for learners, read by nobody"},
-	{Place: PlaceNode, Key: "wrapper", Type: TypeString, Effect: Tools, Meaning: "command that management scripts put in front of the binary"},
+	{Section: SectionNode, Key: "ip", Type: TypeList, Default: "required", Description: "IPv4 or IPv6 addresses of the node. The node listens on all of them, and peers try them in order. If a host name is given, peers resolve it for each connection, and the node listens on all addresses of its machine."},
+	{Section: SectionNode, Key: "client_port", Type: TypeInt, Default: "required", Description: "TCP port for client connections."},
+	{Section: SectionNode, Key: "messaging_port", Type: TypeInt, Default: "required", Description: "TCP port for connections from other nodes."},
+	{Section: SectionNode, Key: "admin_port", Type: TypeInt, Description: "TCP port of the HTTP admin server (`/`, `/statusz`, `/livez`, `/readyz`, `/metrics`). If unset, the admin server is disabled.", Extension: true},
+	{Section: SectionNode, Key: "admin_ip", Type: TypeString, Default: "127.0.0.1", Description: "Address on which the admin server listens. If it is a host name that also appears in `ip`, the server listens on all addresses of the machine. Any other host name is resolved once at startup.", Extension: true},
+	{Section: SectionNode, Key: "etcd_port", Type: TypeInt, Description: "TCP port for [etcd clients](../guides/etcd.md). It uses the TLS settings of the client port. If unset, the etcd API is disabled. To use the API, set this option on every node that can become master. It is not allowed on witnesses or read-only nodes.", Extension: true},
+	{Section: SectionNode, Key: "etcd_progress_ms", Type: TypeInt, Default: "5000", Description: "Interval in milliseconds between progress notifications to idle etcd watchers that request them.", Extension: true},
+	{Section: SectionNode, Key: "home", Type: TypeString, Default: "required", Description: "Data directory of the node, which contains the store file `NODE.db`. It must exist."},
+	{Section: SectionNode, Key: "tlog_dir", Type: TypeString, Default: "home", Description: "Directory of the transaction log. It must exist."},
+	{Section: SectionNode, Key: "log_dir", Type: TypeString, Default: "home", Description: "Directory of the log file `NODE.log`. It must exist."},
+	{Section: SectionNode, Key: "log_level", Type: TypeString, Default: "required", Description: "One of `debug`, `info`, `notice`, `warning`, `error` or `fatal`. Any other value selects `debug`."},
+	{Section: SectionNode, Key: "log_sinks", Type: TypeList, Default: "log_dir/NODE.log", Description: "Destinations for log output, each a path, a `file://` URL or `console:`. Other destinations are skipped with a warning."},
+	{Section: SectionNode, Key: "learner", Type: TypeBool, Default: "false", Description: "Makes the node replicate the log without voting, until it is promoted with `arakoon member`. Listing a learner in `cluster` is optional."},
+	{Section: SectionNode, Key: "datacentre", Type: TypeString, Description: "Name of the node's datacentre, which is recorded when the node becomes a member. Required for voters if `quorum_rule = locality`.", Extension: true},
+	{Section: SectionNode, Key: "witness", Type: TypeBool, Default: "false", Description: "Makes the node a witness, which votes and stores the log but never serves data or becomes master."},
+	{Section: SectionNode, Key: "tlx_dir", Type: TypeString, Default: "tlog_dir", Description: "Directory of the compressed log segments (`NNN.tlx`). It must exist."},
+	{Section: SectionNode, Key: "tlf_dir", Type: TypeString, Default: "tlog_dir", Description: "Older name for `tlx_dir`. If both are set, `tlx_dir` is used."},
+	{Section: SectionNode, Key: "head_dir", Type: TypeString, Default: "tlx_dir", Description: "Directory of `head.db`, which is a copy of the store that a collapse writes. A node without a store file starts from this copy. On a witness, `head.db` is the store file itself. The directory must exist."},
+	{Section: SectionNode, Key: "store_cache", Type: TypeSize, Default: "value in [global]", Description: "Size of this node's page cache. Overrides the value in `[global]`.", Extension: true},
+	{Section: SectionNode, Key: "log_config", Type: TypeString, Description: "Name of a section that sets the log levels of individual components."},
+	{Section: SectionNode, Key: "batched_transaction_config", Type: TypeString, Effect: Inert, Description: "The store does not use batched transactions."},
+	{Section: SectionNode, Key: "crash_log_sinks", Type: TypeList, Default: "log_dir/NODE", Description: "Path prefixes for crash logs. On SIGUSR2, and when the node exits because of an error, it writes its last 1000 log lines of all levels to `PATH.debug.TIME`."},
+	{Section: SectionNode, Key: "reporting", Type: TypeInt, Default: "300", Description: "Interval in seconds at which the statistics are logged and reset. Prometheus metrics are not reset."},
+	{Section: SectionNode, Key: "laggy", Type: TypeBool, Default: "false", Effect: Inert, NoOpValue: "false", Description: "The server never drops messages deliberately. Use the simulator to test message loss."},
+	{Section: SectionNode, Key: "disable_tlog_compression", Type: TypeBool, Default: "false", Description: "Disables log compression on this node, like `log_compression = false`."},
+	{Section: SectionNode, Key: "tlog_compression", Type: TypeString, Default: "snappy", Description: "`none` disables log compression on this node. Both `snappy` and `bz2` select this server's own compression format."},
+	{Section: SectionNode, Key: "fsync", Type: TypeBool, Effect: Inert, NoOpValue: "true", Description: "Every update is synced to disk before it is acknowledged."},
+	{Section: SectionNode, Key: "fsync_interval", Type: TypeFloat, Effect: Inert, Description: "Every update is synced to disk before it is acknowledged."},
+	{Section: SectionNode, Key: "fsync_entries", Type: TypeInt, Effect: Inert, Description: "Every update is synced to disk before it is acknowledged."},
+	{Section: SectionNode, Key: "__tainted_fsync_tlog_dir", Type: TypeBool, Default: "true", Effect: Inert, NoOpValue: "true", Description: "Directories are always synced to disk."},
+	{Section: SectionNode, Key: "collapse_slowdown", Type: TypeFloat, Effect: Inert, Description: "A collapse does not replay the log. Use `head_copy_throttling` to slow down its writes."},
+	{Section: SectionNode, Key: "head_copy_throttling", Type: TypeFloat, Default: "0.0", Description: "Slows down the writing of `head.db`. After each MiB, the node pauses for this multiple of the time that the write took."},
+	{Section: SectionNode, Key: "optimize_db_slowdown", Type: TypeFloat, Default: "0.0", Effect: Inert, Description: "The store file always shrinks gradually, a few pages at a time."},
+	{Section: SectionNode, Key: "tls_cert", Type: TypeString, Description: "Path of the node's certificate, which must be issued to the node's name. If set, the node requires mutual TLS for all connections with other nodes."},
+	{Section: SectionNode, Key: "tls_key", Type: TypeString, Description: "Path of the private key for the node's certificate."},
+	{Section: SectionNode, Key: "lease_period", Type: TypeInt, Effect: Inert, Description: "Set this option in `[global]` instead. The OCaml Arakoon also ignores it in a node's section."},
+	{Section: SectionNode, Key: "targets", Type: TypeList, Effect: Tools, Description: "The OCaml Arakoon documents this option for learners, but no server reads it."},
+	{Section: SectionNode, Key: "wrapper", Type: TypeString, Effect: Tools, Description: "Command that Arakoon's management scripts prepend to the server's command line."},
 
-	{Place: PlaceLog, Key: "client_protocol", Type: TypeString, Meaning: "level for the client port, and the statistics"},
-	{Place: PlaceLog, Key: "paxos", Type: TypeString, Meaning: "level for elections, members and votes"},
-	{Place: PlaceLog, Key: "tcp_messaging", Type: TypeString, Meaning: "level for connections between nodes"},
-	{Place: PlaceLog, Key: "tlog_map", Type: TypeString, Meaning: "level for what a start finds in the log"},
-	{Place: PlaceLog, Key: "server", Type: TypeString, Meaning: "level for the admin port"},
-	{Place: PlaceBatch, Key: "max_entries", Type: TypeInt, Default: "100", Effect: Inert, Meaning: "the store needs no transactions"},
-	{Place: PlaceBatch, Key: "max_size", Type: TypeInt, Default: "100000", Effect: Inert, Meaning: "no effect in Arakoon either"},
-	{Place: PlaceNursery, Key: "cluster_id", Type: TypeString, Effect: Inert, Meaning: "there is no nursery"},
-	{Place: PlaceNursery, Key: "cluster", Type: TypeList, Effect: Inert, Meaning: "there is no nursery"},
+	{Section: SectionLog, Key: "client_protocol", Type: TypeString, Description: "Log level for the client port and the periodic statistics."},
+	{Section: SectionLog, Key: "paxos", Type: TypeString, Description: "Log level for elections, membership and votes."},
+	{Section: SectionLog, Key: "tcp_messaging", Type: TypeString, Description: "Log level for connections between nodes."},
+	{Section: SectionLog, Key: "tlog_map", Type: TypeString, Description: "Log level for the recovery of the transaction log at startup."},
+	{Section: SectionLog, Key: "server", Type: TypeString, Description: "Log level for the admin port."},
+	{Section: SectionBatch, Key: "max_entries", Type: TypeInt, Default: "100", Effect: Inert, Description: "The store does not use batched transactions."},
+	{Section: SectionBatch, Key: "max_size", Type: TypeInt, Default: "100000", Effect: Inert, Description: "This option has no effect in the OCaml Arakoon either."},
+	{Section: SectionNursery, Key: "cluster_id", Type: TypeString, Effect: Inert, Description: "Nurseries are not supported."},
+	{Section: SectionNursery, Key: "cluster", Type: TypeList, Effect: Inert, Description: "Nurseries are not supported."},
 }
 
-// findOption returns the line of the table.
-func findOption(place Place, key string) *Option {
+// findOption returns the entry in Options for a key in the given kind of section, or nil if there
+// is none.
+func findOption(kind SectionKind, key string) *Option {
 	for i := range Options {
-		if o := &Options[i]; o.Place == place && o.Key == key {
+		if o := &Options[i]; o.Section == kind && o.Key == key {
 			return o
 		}
 	}
 	return nil
 }
 
-// keysOf lists the options of a kind of section.
-func keysOf(place Place) []string {
+// keysOf returns the names of the options that are valid in the given kind of section.
+func keysOf(kind SectionKind) []string {
 	var keys []string
 	for _, o := range Options {
-		if o.Place == place {
+		if o.Section == kind {
 			keys = append(keys, o.Key)
 		}
 	}

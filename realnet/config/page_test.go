@@ -6,82 +6,111 @@ import (
 	"strings"
 )
 
-const pageHead = `# Configuration
+// pageHead is the text before the option tables. A raw string cannot contain backquotes, so they
+// are written as tildes.
+var pageHead = strings.ReplaceAll(`# Configuration
 
-One file for the whole cluster, the same on every node: Arakoon's INI dialect, as
-it is. (This page is written from the table in ` + "`realnet/config/options.go`" + `; after a
-change there: ` + "`go test ./realnet/config -rewrite`" + `.)
+A cluster is described by one configuration file, which is the same on every node. The file uses
+the INI format of the OCaml Arakoon, so existing files work unchanged.
 
-    [global]
-    cluster = arakoon_0, arakoon_1, arakoon_2
-    cluster_id = ricky
+The recommended way to create the file is ~arakoon init~. See
+[Set up a cluster](../getting-started/cluster.md).
 
-    [arakoon_0]
-    ip = 192.168.1.10
-    client_port = 4000
-    messaging_port = 4010
-    admin_port = 4020
-    home = /var/lib/arakoon
-    log_level = info
+## Example
 
-    [arakoon_1]
-    ip = 192.168.1.11
-    client_port = 4000
-    messaging_port = 4010
-    admin_port = 4020
-    home = /var/lib/arakoon
-    log_level = info
+This file defines a cluster of three nodes:
 
-    [arakoon_2]
-    ip = 192.168.1.12
-    client_port = 4000
-    messaging_port = 4010
-    admin_port = 4020
-    home = /var/lib/arakoon
-    log_level = info
+~~~ini
+[global]
+cluster = arakoon_0, arakoon_1, arakoon_2
+cluster_id = ricky
 
-The file founds the cluster. From then on the log has the members and their addresses; a node
-whose file differs says so, and starts all the same. Only its own address it takes from the file,
-and tells the others. See [Members come and go](../operations/membership.md).
+[arakoon_0]
+ip = 192.168.1.10
+client_port = 4000
+messaging_port = 4010
+admin_port = 4020
+home = /var/lib/arakoon
+log_level = info
 
-## The dialect
+[arakoon_1]
+ip = 192.168.1.11
+client_port = 4000
+messaging_port = 4010
+admin_port = 4020
+home = /var/lib/arakoon
+log_level = info
 
-* A line with ` + "`#`" + ` in column 1 is a comment; an indented one is an error. What
-  follows a value belongs to the value.
-* Names of sections and keys: letters, digits, ` + "`-`, `_`, `:`" + `; upper and lower case
-  differ. Values: printable ASCII up to the end of the line; a backslash at the end
-  continues it.
-* int: ` + "`50_000`, `0x1F`, `0o17`, `0b101`" + `; what follows the number is ignored.
-  bool: ` + "`true` or `false`" + `. string: up to the first blank, so a path can't contain
-  one. list: split at commas, blanks, tabs. size: bytes, or a number with KiB, MiB,
-  GiB (powers of 1024) or kB, MB, GB (of 1000). duration: seconds, or as in
-  ` + "`500ms`, `30s`, `1h30m`" + `.
-* Of a repeated key, or a repeated section, the last one counts.
+[arakoon_2]
+ip = 192.168.1.12
+client_port = 4000
+messaging_port = 4010
+admin_port = 4020
+home = /var/lib/arakoon
+log_level = info
+~~~
 
-Nothing is ignored silently: a misspelt key, an option without effect, a section
-that belongs to no node are warned about at start, with file, line and the nearest
-known name. A file that is wrong is refused with file, line, cause and next step,
-and with Arakoon's exit codes: 2 for what can't be read, 66 for what makes no sense.
+The nodes in the file bootstrap the cluster. After that, the members and their addresses are stored
+in the replicated log. If a node's file disagrees with the log, the node reports the difference and
+starts anyway. The exception is the node's own address, which it always takes from the file and
+announces to the other nodes. See [Membership changes](../operations/membership.md).
+
+## Syntax
+
+* A line with ~#~ in column 1 is a comment. An indented comment is an error, and a ~#~ after a value
+  does not start a comment.
+* Section names and keys consist of letters, digits, ~-~, ~_~ and ~:~. They are case-sensitive.
+* A value consists of printable ASCII characters and extends to the end of the line. A trailing
+  backslash continues it on the next line.
+* If a key or a section is repeated, the last occurrence is used.
+
+| Type | Format |
+|---|---|
+| int | An integer, such as ~50_000~, ~0x1F~, ~0o17~ or ~0b101~. Text after the number is ignored. |
+| float | A decimal number, such as ~0.5~. |
+| bool | ~true~ or ~false~. |
+| string | The text up to the first space or tab. Paths therefore cannot contain spaces. |
+| list | Strings separated by commas, spaces or tabs. |
+| size | A number of bytes, optionally followed by ~KiB~, ~MiB~, ~GiB~ (powers of 1024) or ~kB~, ~MB~, ~GB~ (powers of 1000). |
+| duration | A number of seconds, or a value with units, such as ~500ms~, ~30s~ or ~1h30m~. |
+
+## Warnings and errors
+
+At startup, a node warns about unknown keys, ignored options and unused sections. Each warning gives
+the file and line, and suggests the closest known name for a likely misspelling.
+
+If the file is invalid, the node prints the file, line, cause and next step, and exits. The exit
+status is the same as in the OCaml Arakoon: 2 for a syntax error, and 66 for missing or invalid
+settings.
 
 ## Options
 
-"without effect" means: accepted, warned about, and the last column says what
-happens instead. Options in *italics* are ours; Arakoon ignores them.
-`
+The Effect column has one of these values:
 
-// example is the configuration that the page begins with.
+* **honoured**: the server implements the option.
+* **ignored**: the server accepts the option for compatibility and logs a warning, unless the value
+  matches its fixed behaviour. The description explains that behaviour.
+* **tools only**: the option is meant for clients or management scripts.
+
+Options in *italics* are new in this implementation, and the OCaml Arakoon ignores them.
+
+<!-- This page is generated from realnet/config/options.go and realnet/config/page_test.go.
+     To update it, run: go test ./realnet/config -rewrite -->
+`, "~", "`")
+
+// example returns the example configuration from the fenced block at the top of the page.
 func example() string {
-	return regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)*    .*\n`).FindString(pageHead)
+	return regexp.MustCompile("(?s)```ini\n(.*?)```").FindStringSubmatch(pageHead)[1]
 }
 
-// page is docs/reference/configuration.md.
+// page returns the contents of docs/reference/configuration.md.
 func page() string {
 	var b strings.Builder
 	b.WriteString(pageHead)
-	for place := range Place(len(placeNames)) {
-		fmt.Fprintf(&b, "\n### %s\n\n| option | type | default | effect | meaning |\n|---|---|---|---|---|\n", heading(place))
+	for kind := range SectionKind(len(sectionKindNames)) {
+		fmt.Fprintf(&b, "\n### %s\n\n| Option | Type | Default | Effect | Description |\n|---|---|---|---|---|\n", heading(kind))
 		for _, o := range Options {
-			if o.Place == place {
+			if o.Section == kind {
 				b.WriteString(row(&o))
 			}
 		}
@@ -89,28 +118,24 @@ func page() string {
 	return b.String()
 }
 
-func heading(p Place) string {
+func heading(p SectionKind) string {
 	switch p {
-	case PlaceGlobal, PlaceNursery:
+	case SectionGlobal, SectionNursery:
 		return "`" + p.String() + "`"
-	case PlaceNode:
-		return "Node sections: `[NODE]`"
-	case PlaceLog:
-		return "The section that `log_config` names"
-	case PlaceBatch:
-		return "The section that `batched_transaction_config` names"
+	case SectionNode:
+		return "Node sections (`[NODE]`)"
+	case SectionLog:
+		return "Log level section (`log_config`)"
+	case SectionBatch:
+		return "Batch section (`batched_transaction_config`)"
 	}
 	panic("config: unknown kind of section")
 }
 
 func row(o *Option) string {
 	key := "`" + o.Key + "`"
-	if o.Ours {
+	if o.Extension {
 		key = "*" + key + "*"
 	}
-	effect := o.Effect.String()
-	if o.Effect == Inert {
-		effect = "without effect"
-	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", key, o.Type, o.Default, effect, o.Meaning)
+	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", key, o.Type, o.Default, o.Effect, o.Description)
 }

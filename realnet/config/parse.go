@@ -7,31 +7,31 @@ import (
 	"strings"
 )
 
-// MaxFileBytes bounds a configuration file.
+// MaxFileBytes is the maximum size of a configuration file.
 const MaxFileBytes = 4 << 20
 
-// File is a parsed file: its sections in the order of the text.
+// File is a parsed configuration file. Its sections are in source order.
 type File struct {
 	Name     string
 	Sections []*Section
 }
 
-// Section is a [name] with its entries in the order of the text.
+// A Section is a [name] header together with its entries, in source order.
 type Section struct {
 	Name    string
 	Line    int
 	Entries []Entry
 }
 
-// Entry is one "key = value". Value has its leading blanks removed, its trailing
-// ones kept, and continued lines joined.
+// An Entry is one "key = value" pair. In Value, continuation lines are joined and leading white
+// space is removed, but trailing white space is kept.
 type Entry struct {
 	Key   string
 	Value string
-	Line  int // of the key
+	Line  int // line number of the key
 }
 
-// Section returns the section that lookups use: the last one of that name.
+// Section returns the last section with the given name, or nil if there is none.
 func (f *File) Section(name string) *Section {
 	for i := len(f.Sections) - 1; i >= 0; i-- {
 		if f.Sections[i].Name == name {
@@ -41,7 +41,7 @@ func (f *File) Section(name string) *Section {
 	return nil
 }
 
-// Lookup returns the entry that counts: the last one of that key.
+// Lookup returns the last entry with the given key, and reports whether one exists.
 func (s *Section) Lookup(key string) (Entry, bool) {
 	for i := len(s.Entries) - 1; i >= 0; i-- {
 		if s.Entries[i].Key == key {
@@ -51,14 +51,14 @@ func (s *Section) Lookup(key string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// Parse reads a file in Arakoon's dialect. name stands in errors.
+// Parse parses a file in Arakoon's INI dialect. The name is used in error messages. The grammar is:
 //
-//	file    = { empty | section }           lines with # in column 1 don't exist
+//	file    = { empty | section }           lines with # in column 1 are removed first
 //	section = "[" name "]" entry { empty | entry }
-//	entry   = name "=" value                blanks around names are skipped
+//	entry   = name "=" value                white space around names is skipped
 //	name    = letters, digits, "-", "_", ":"
-//	value   = printable ASCII and tabs up to the end of the line; a backslash
-//	          before the end of the line continues it
+//	value   = printable ASCII and tabs up to the end of the line, which a
+//	          trailing backslash continues on the next line
 func Parse(r io.Reader, name string) (*File, error) {
 	text, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
 	if err != nil {
@@ -71,7 +71,7 @@ func Parse(r io.Reader, name string) (*File, error) {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
 		return nil, &Error{File: name, Cause: "the file is in UTF-16", Next: "save it as plain text (ASCII or UTF-8)", Code: ExitSyntax}
 	}
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")) // a byte order mark, which some editors write
+	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")) // some editors write a UTF-8 byte order mark
 	p := parser{file: &File{Name: name}, lines: splitLines(string(text))}
 	if err := p.run(); err != nil {
 		return nil, err
@@ -79,14 +79,14 @@ func Parse(r io.Reader, name string) (*File, error) {
 	return p.file, nil
 }
 
-// numberedLine is a line that is not a comment, with its number in the file.
+// A numberedLine is a non-comment line together with its line number.
 type numberedLine struct {
 	text string
 	n    int
 }
 
-// splitLines drops comments before anything else looks at the text, so that a
-// comment may stand inside a continued value.
+// splitLines splits text into lines and drops the comment lines. Because this happens before
+// parsing, a comment may appear in the middle of a continued value.
 func splitLines(text string) []numberedLine {
 	var lines []numberedLine
 	n := 0
@@ -131,9 +131,9 @@ func (p *parser) line(line numberedLine) error {
 	case trimmed == "":
 		return nil
 	case trimmed[0] == '#':
-		return p.fail(line, "an indented comment", "put the # in column 1")
+		return p.fail(line, "a comment must not be indented", "put the # in column 1")
 	case trimmed[0] == ';':
-		return p.fail(line, "a comment that begins with ;", "begin it with # in column 1")
+		return p.fail(line, "a comment must not begin with a semicolon", "begin it with # in column 1")
 	case trimmed[0] == '[':
 		return p.section(line, trimmed)
 	default:
@@ -148,13 +148,13 @@ func (p *parser) section(line numberedLine, trimmed string) error {
 	inner, closed := strings.CutSuffix(trimmed[1:], "]")
 	name := strings.Trim(inner, " \t")
 	if !closed || !isName(name) {
-		return p.fail(line, fmt.Sprintf("not a section: %.40q", trimmed), "write [name], with letters, digits, - _ and : in the name")
+		return p.fail(line, fmt.Sprintf("invalid section header: %.40q", trimmed), "write [name], with letters, digits, - _ and : in the name")
 	}
 	p.file.Sections = append(p.file.Sections, &Section{Name: name, Line: line.n})
 	return nil
 }
 
-// endSection checks the section that ends here.
+// endSection returns an error if the most recently parsed section has no entries.
 func (p *parser) endSection() error {
 	if len(p.file.Sections) == 0 {
 		return nil
@@ -164,7 +164,7 @@ func (p *parser) endSection() error {
 		return nil
 	}
 	return &Error{File: p.file.Name, Line: s.Line, Cause: fmt.Sprintf("section [%s] is empty", s.Name),
-		Next: "give it an entry or remove it", Code: ExitSyntax}
+		Next: "add an entry or remove the section", Code: ExitSyntax}
 }
 
 func (p *parser) entry(line numberedLine) error {
@@ -174,9 +174,9 @@ func (p *parser) entry(line numberedLine) error {
 	case !found:
 		return p.fail(line, fmt.Sprintf("neither [section] nor key = value: %.40q", line.text), "add the = or put a # in column 1")
 	case !isName(key):
-		return p.fail(line, fmt.Sprintf("not a key: %.40q", key), "keys have letters, digits, - _ and : only")
+		return p.fail(line, fmt.Sprintf("invalid key: %.40q", key), "use only letters, digits, - _ and : in keys")
 	case len(p.file.Sections) == 0:
-		return p.fail(line, fmt.Sprintf("key %.40q stands before the first section", key), "put [global] above it")
+		return p.fail(line, fmt.Sprintf("key %.40q appears before the first section", key), "put [global] above it")
 	}
 	value, err := p.continued(value)
 	if err != nil {
@@ -187,7 +187,7 @@ func (p *parser) entry(line numberedLine) error {
 	return nil
 }
 
-// continued joins the lines that a backslash at the end asks for.
+// continued appends continuation lines to value for as long as a line ends with a backslash.
 func (p *parser) continued(value string) (string, error) {
 	if !strings.HasSuffix(value, `\`) || p.nextLine >= len(p.lines) {
 		return value, nil
@@ -206,14 +206,14 @@ func (p *parser) continued(value string) (string, error) {
 	return b.String(), nil
 }
 
-// printable refuses what the dialect doesn't know.
+// printable returns an error if a line contains any byte other than printable ASCII or a tab.
 func (p *parser) printable(line numberedLine) error {
 	for i := 0; i < len(line.text); i++ {
 		switch c := line.text[i]; {
 		case c == '\r':
-			return p.fail(line, "a carriage return", "save the file with Unix line ends")
+			return p.fail(line, "unexpected carriage return", "save the file with Unix line endings")
 		case c != '\t' && (c < ' ' || c > '~'):
-			return p.fail(line, fmt.Sprintf("byte 0x%02x in column %d", c, i+1), "only printable ASCII is allowed outside comments")
+			return p.fail(line, fmt.Sprintf("invalid byte 0x%02x in column %d", c, i+1), "only printable ASCII is allowed outside comments")
 		}
 	}
 	return nil
@@ -223,7 +223,7 @@ func (p *parser) fail(line numberedLine, cause, next string) error {
 	return &Error{File: p.file.Name, Line: line.n, Cause: cause, Next: next, Code: ExitSyntax}
 }
 
-// isName reports whether s can name a section or a key.
+// isName reports whether s is a valid section name or key.
 func isName(s string) bool {
 	for i := 0; i < len(s); i++ {
 		c := s[i]

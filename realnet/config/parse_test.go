@@ -51,21 +51,21 @@ func TestParseErrorsNameLineCauseAndNextStep(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"nothing", "", "f: the file has no section; it needs at least [global]"},
 		{"only comments", "# x\n", "f: the file has no section"},
-		{"empty section", "[global]\n\n[a]\nx = 1", "f:1: section [global] is empty; give it an entry"},
+		{"empty section", "[global]\n\n[a]\nx = 1", "f:1: section [global] is empty; add an entry"},
 		{"empty last section", "[a]\nx = 1\n[b]\n", "f:3: section [b] is empty"},
-		{"indented comment", "[a]\n  # x", "f:2: an indented comment; put the # in column 1"},
-		{"semicolon", "[a]\n; x", "f:2: a comment that begins with ;"},
-		{"key without section", "x = 1", `f:1: key "x" stands before the first section`},
+		{"indented comment", "[a]\n  # x", "f:2: a comment must not be indented; put the # in column 1"},
+		{"semicolon", "[a]\n; x", "f:2: a comment must not begin with a semicolon"},
+		{"key without section", "x = 1", `f:1: key "x" appears before the first section`},
 		{"no equals sign", "[a]\nhello", `f:2: neither [section] nor key = value: "hello"`},
-		{"blank in key", "[a]\nmy key = 1", `f:2: not a key: "my key"`},
-		{"no key", "[a]\n= 1", `f:2: not a key: ""`},
-		{"unclosed section", "[a\nx = 1", `f:1: not a section: "[a"`},
-		{"bad section name", "[a b]\nx = 1", "f:1: not a section"},
-		{"text after section", "[a] b\nx = 1", "f:1: not a section"},
-		{"carriage return", "[a]\r\nx = 1", "f:1: a carriage return; save the file with Unix line ends"},
-		{"not ASCII", "[a]\nx = caf\xc3\xa9", "f:2: byte 0xc3 in column 8; only printable ASCII"},
+		{"blank in key", "[a]\nmy key = 1", `f:2: invalid key: "my key"`},
+		{"no key", "[a]\n= 1", `f:2: invalid key: ""`},
+		{"unclosed section", "[a\nx = 1", `f:1: invalid section header: "[a"`},
+		{"bad section name", "[a b]\nx = 1", "f:1: invalid section header"},
+		{"text after section", "[a] b\nx = 1", "f:1: invalid section header"},
+		{"carriage return", "[a]\r\nx = 1", "f:1: unexpected carriage return; save the file with Unix line endings"},
+		{"not ASCII", "[a]\nx = caf\xc3\xa9", "f:2: invalid byte 0xc3 in column 8; only printable ASCII"},
 		{"UTF-16", "\xff\xfe[\x00a\x00]\x00", "f: the file is in UTF-16; save it as plain text"},
-		{"not ASCII in continuation", "[a]\nx = b\\\n\x01", "f:3: byte 0x01 in column 1"},
+		{"not ASCII in continuation", "[a]\nx = b\\\n\x01", "f:3: invalid byte 0x01 in column 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := Parse(strings.NewReader(c.text), "f")
@@ -134,7 +134,7 @@ func TestOtherScalars(t *testing.T) {
 }
 
 func TestNearest(t *testing.T) {
-	keys := keysOf(PlaceNode)
+	keys := keysOf(SectionNode)
 	for word, want := range map[string]string{
 		"cleint_port": "client_port", "homee": "home", "mesaging_port": "messaging_port",
 		"ipp": "ip", "zzz": "", "x": "", "tlogdir": "tlog_dir", strings.Repeat("a", 99): "",

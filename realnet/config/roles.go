@@ -8,18 +8,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Bounds of the options of the store and of the log.
+// Allowed ranges of the store and log options.
 const (
-	minCache      = 1 << 20 // bytes
+	minCache      = 1 << 20 // in bytes
 	maxCache      = 1 << 40
-	minCheckpoint = 1 << 10 // bytes of keys and values
+	minCheckpoint = 1 << 10 // in bytes of keys and values
 	maxCheckpoint = 1 << 40
-	maxRetention  = 1 << 50 // bytes
+	maxRetention  = 1 << 50 // in bytes
 	maxHistoryAge = 10 * 365 * 24 * time.Hour
 )
 
-// store reads what [global] says of the store, of its checkpoints and of how much
-// log and history stay.
+// store reads the [global] options for checkpoints, log retention and MVCC history.
 func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
 	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
@@ -36,7 +35,7 @@ func (l *loader) store(cfg *Config, global *Section) {
 	}
 }
 
-// dirs reads where a node keeps what.
+// dirs reads a node's directory options and applies their defaults.
 func (l *loader) dirs(n *Node, s *Section) {
 	first := func(fallback string, keys ...string) string {
 		for _, key := range keys {
@@ -52,17 +51,19 @@ func (l *loader) dirs(n *Node, s *Section) {
 	n.LogDir = first(n.Home, "log_dir")
 }
 
-// nodeStore reads a node's cache, and whether it compresses its log.
+// nodeStore reads a node's page cache size and log compression setting, taking the values in
+// [global] into account.
 func (l *loader) nodeStore(n *Node, s, global *Section) {
 	n.StoreCache = l.size(s, "store_cache", minCache, maxCache, l.size(global, "store_cache", minCache, maxCache, 0))
 	on := true
-	if _, said := global.Lookup("log_compression"); said {
+	if _, set := global.Lookup("log_compression"); set {
 		on = l.bool(global, "log_compression")
 	}
 	n.NoCompression = !on || l.bool(s, "disable_tlog_compression") || l.string(s, "tlog_compression") == "none"
 }
 
-// roles reads which nodes may become master, and the quorum rule.
+// roles reads the options that determine which nodes may become master, read-only mode, and the
+// quorum rule.
 func (l *loader) roles(cfg *Config, global *Section) {
 	master := l.string(global, "master")
 	preferred := l.list(global, "preferred_masters")
@@ -83,35 +84,36 @@ func (l *loader) roles(cfg *Config, global *Section) {
 	cfg.StableFor = l.duration(global, "preferred_stable_for", time.Millisecond, 24*time.Hour)
 	cfg.ReadOnly = l.bool(global, "readonly")
 	if cfg.ReadOnly && (master != "" || len(preferred) > 0) {
-		l.warn(l.line(global, "readonly"), "readonly has no effect beside a master option, as in Arakoon: updates are NOT refused")
+		l.warn(l.line(global, "readonly"), "readonly has no effect together with master or preferred_masters, as in the OCaml Arakoon: updates are NOT refused")
 		cfg.ReadOnly = false
 	}
 	l.checkElectable(cfg, global)
 	l.quorumRule(cfg, global)
 }
 
-// checkElectable refuses roles that contradict each other or leave no node to become master.
+// checkElectable rejects contradictory node roles, and configurations in which no node can become
+// master.
 func (l *loader) checkElectable(cfg *Config, global *Section) {
 	full := 0
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
 		if n.Learner && n.Witness {
-			l.fail(n.Line, ExitConfig, fmt.Sprintf("node %s is a learner and a witness", n.Name), "choose one: a witness votes, a learner doesn't")
+			l.fail(n.Line, ExitConfig, fmt.Sprintf("node %s is both a learner and a witness", n.Name), "choose one: a witness votes, but a learner does not")
 		}
 		if n.Voter() && !n.Witness {
 			full++
 		}
 		if (n.Name == cfg.Master || slices.Contains(cfg.Preferred, n.Name)) && (n.Learner || n.Witness) {
 			l.fail(max(l.line(global, "master"), l.line(global, "preferred_masters")), ExitConfig,
-				fmt.Sprintf("node %s can't become master: it is %s", n.Name, n.kind()), "name a full voter")
+				fmt.Sprintf("node %s cannot become master: it is %s", n.Name, n.kind()), "choose a voter that is not a witness")
 		}
 	}
 	if full == 0 {
-		l.fail(l.line(global, "cluster"), ExitConfig, "every voter is a witness: nobody has the data or may become master", "make one a full node")
+		l.fail(l.line(global, "cluster"), ExitConfig, "every voter is a witness, so no node can serve data or become master", "remove witness = true from at least one voter")
 	}
 }
 
-// kind is what the node is, as a phrase.
+// kind returns the node's role as a phrase for error messages, such as "a learner".
 func (n *Node) kind() string {
 	switch {
 	case n.Learner:
@@ -122,8 +124,8 @@ func (n *Node) kind() string {
 	return "a full voter"
 }
 
-// quorumRule reads how updates are counted, and refuses a locality rule that the
-// nodes can't fulfil.
+// quorumRule reads the quorum_rule option. It rejects the locality rule unless every voter has a
+// datacentre, and each of those datacentres has a voter that is not a witness.
 func (l *loader) quorumRule(cfg *Config, global *Section) {
 	switch rule := l.string(global, "quorum_rule"); rule {
 	case "", core.RuleMajority.String():
@@ -131,22 +133,23 @@ func (l *loader) quorumRule(cfg *Config, global *Section) {
 	case core.RuleLocality.String():
 		cfg.Rule = core.RuleLocality
 	default:
-		l.fail(l.line(global, "quorum_rule"), ExitConfig, fmt.Sprintf("quorum_rule = %s: unknown", rule), "write majority or locality")
+		l.fail(l.line(global, "quorum_rule"), ExitConfig, fmt.Sprintf("quorum_rule = %s: unknown rule", rule), "write majority or locality")
 		return
 	}
-	full := map[string]bool{} // datacentres with a full voter
+	full := map[string]bool{} // datacentres that have a voter other than a witness
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
 		if n.Voter() && n.Datacentre == "" {
-			l.fail(n.Line, ExitConfig, fmt.Sprintf("quorum_rule = locality, and voter %s has no datacentre", n.Name), "add datacentre = … to its section")
+			l.fail(n.Line, ExitConfig, fmt.Sprintf("quorum_rule = locality, but voter %s has no datacentre", n.Name), "add datacentre = … to its section")
 		}
 		full[n.Datacentre] = full[n.Datacentre] || n.Voter() && !n.Witness
 	}
-	for i := range cfg.Nodes { // in the file's order, so that the first error is always the same
+	// Iterate over the nodes instead of the map, so that the first error is deterministic.
+	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
 		if n.Voter() && !full[n.Datacentre] {
-			l.fail(n.Line, ExitConfig, fmt.Sprintf("quorum_rule = locality, and datacentre %s has no full voter: it could prove nothing", n.Datacentre),
-				"make one of its nodes a voter that is no witness")
+			l.fail(n.Line, ExitConfig, fmt.Sprintf("quorum_rule = locality, but all voters in datacentre %s are witnesses", n.Datacentre),
+				"make one of its nodes a voter that is not a witness")
 		}
 	}
 }

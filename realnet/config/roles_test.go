@@ -68,16 +68,16 @@ func TestRolesThatCantWorkAreRefused(t *testing.T) {
 	three := "[global]\ncluster = a, b, c\ncluster_id = x\n"
 	for _, c := range []struct{ name, global, a, b, c, want string }{
 		{"all witnesses", "", "witness = true", "witness = true", "witness = true", "every voter is a witness"},
-		{"forced witness", "master = b\n", "", "witness = true", "", "node b can't become master: it is a witness"},
-		{"preferred witness", "preferred_masters = b\n", "", "witness = true", "", "node b can't become master: it is a witness"},
-		{"unknown rule", "quorum_rule = all\n", "", "", "", "quorum_rule = all: unknown; write majority or locality"},
+		{"forced witness", "master = b\n", "", "witness = true", "", "node b cannot become master: it is a witness"},
+		{"preferred witness", "preferred_masters = b\n", "", "witness = true", "", "node b cannot become master: it is a witness"},
+		{"unknown rule", "quorum_rule = all\n", "", "", "", "quorum_rule = all: unknown rule; write majority or locality"},
 		{"no datacentre", "quorum_rule = locality\n", "datacentre = x", "datacentre = x", "", "voter c has no datacentre"},
 		{"witness alone", "quorum_rule = locality\n", "datacentre = x", "datacentre = x", "datacentre = y\nwitness = true",
-			"datacentre y has no full voter: it could prove nothing"},
+			"all voters in datacentre y are witnesses"},
 		{"size", "store_cache = much\n", "", "", "", "store_cache = much: not a size"},
-		{"size too small", "store_cache = 1\n", "", "", "", "store_cache = 1: allowed are"},
+		{"size too small", "store_cache = 1\n", "", "", "", "store_cache = 1: must be between"},
 		{"duration", "checkpoint_period = soon\n", "", "", "", "checkpoint_period = soon: not a duration"},
-		{"duration too long", "checkpoint_period = 100h\n", "", "", "", "allowed are 10ms to 24h0m0s"},
+		{"duration too long", "checkpoint_period = 100h\n", "", "", "", "must be between 10ms and 24h0m0s"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, _, err := load(t, three+c.global+node("a", 4000, c.a)+node("b", 4020, c.b)+node("c", 4040, c.c))

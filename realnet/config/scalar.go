@@ -16,9 +16,9 @@ var (
 	errTime  = errors.New("not a duration: write seconds, or a number with ms, s, m or h")
 )
 
-// parseInt reads an integer at the start of v: a sign, then decimal digits with
-// optional _ between them, or 0x, 0o, 0b and digits. It returns what follows the
-// number, which Arakoon ignores.
+// parseInt parses an integer at the start of v. It accepts an optional sign, an optional 0x, 0o or
+// 0b prefix, and digits that may be separated by underscores. It also returns the text after the
+// number, which the OCaml Arakoon ignores.
 func parseInt(v string) (n int64, rest string, err error) {
 	v = strings.TrimLeft(v, " \t")
 	digits := v
@@ -51,7 +51,8 @@ func parseInt(v string) (n int64, rest string, err error) {
 	return n, digits[end:], nil
 }
 
-// digitValue returns the value of a digit, or more than any base.
+// digitValue returns the value of a hexadecimal digit. For any other byte, it returns a value that
+// is invalid in every base.
 func digitValue(c byte) int {
 	switch {
 	case c >= '0' && c <= '9':
@@ -64,7 +65,8 @@ func digitValue(c byte) int {
 	return 99
 }
 
-// parseFloat reads a decimal number at the start of v and returns the rest.
+// parseFloat parses the floating-point number at the start of v, and also returns the remaining
+// text.
 func parseFloat(v string) (f float64, rest string, err error) {
 	v = strings.TrimLeft(v, " \t")
 	for end := len(v); end > 0; end-- {
@@ -72,13 +74,14 @@ func parseFloat(v string) (f float64, rest string, err error) {
 			return f, v[end:], nil
 		}
 		if end > 64 {
-			end = 64 // no number is longer
+			end = 64 // bound the work by ignoring longer prefixes
 		}
 	}
 	return 0, v, errFloat
 }
 
-// parseBool reads true or false at the start of v, lower case.
+// parseBool parses a lower-case "true" or "false" at the start of v, and also returns the remaining
+// text.
 func parseBool(v string) (b bool, rest string, err error) {
 	if rest, ok := strings.CutPrefix(v, "true"); ok {
 		return true, rest, nil
@@ -89,7 +92,8 @@ func parseBool(v string) (b bool, rest string, err error) {
 	return false, v, errBool
 }
 
-// parseString reads up to the first white space, so a path can't contain a blank.
+// parseString splits v at the first space or tab. As a result, a string value such as a path cannot
+// contain spaces.
 func parseString(v string) (s, rest string) {
 	if i := strings.IndexAny(v, " \t"); i >= 0 {
 		return v[:i], v[i:]
@@ -97,12 +101,12 @@ func parseString(v string) (s, rest string) {
 	return v, ""
 }
 
-// parseList splits at any run of commas, blanks and tabs.
+// parseList splits v into elements separated by any sequence of commas, spaces and tabs.
 func parseList(v string) []string {
 	return strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
 }
 
-// units are the sizes that a size may be counted in.
+// units lists the unit suffixes that parseSize accepts.
 var units = []struct {
 	name  string
 	bytes int64
@@ -112,7 +116,8 @@ var units = []struct {
 	{"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"TB", 1e12},
 }
 
-// parseSize reads a size: an integer, and a unit right behind it or after a blank.
+// parseSize parses an integer followed by an optional unit, such as "512 MiB" or "1GB", and returns
+// the number of bytes.
 func parseSize(v string) (int64, error) {
 	n, rest, err := parseInt(v)
 	if err != nil {
@@ -130,7 +135,8 @@ func parseSize(v string) (int64, error) {
 	return 0, errSize
 }
 
-// parseDuration reads a duration: an integer of seconds, or numbers with units.
+// parseDuration parses a non-negative duration, which is either an integer number of seconds or has
+// the format of time.ParseDuration.
 func parseDuration(v string) (time.Duration, error) {
 	v = strings.ReplaceAll(strings.Trim(v, " \t"), " ", "")
 	if n, rest, err := parseInt(v); err == nil && rest == "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// serverConfig builds the whole configuration.
+// serverConfig reads and validates all options.
 func (l *loader) serverConfig() (*Config, error) {
 	cfg, global := l.global()
 	if l.err != nil {
@@ -40,7 +40,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	return cfg, nil
 }
 
-// clientConfig builds what clients read.
+// clientConfig reads and validates only the options that clients need.
 func (l *loader) clientConfig() (*Config, error) {
 	cfg, global := l.global()
 	if l.err != nil {
@@ -58,8 +58,8 @@ func (l *loader) clientConfig() (*Config, error) {
 	return cfg, nil
 }
 
-// global reads the cluster's identity and the names of its nodes: those that
-// cluster lists, and the sections with learner = true.
+// global reads the cluster's identity and its list of nodes. The nodes are those named by the
+// cluster option, followed by any other sections that set learner = true.
 func (l *loader) global() (*Config, *Section) {
 	cfg := &Config{File: l.file.Name, LeasePeriod: core.DefaultLease}
 	global := l.file.Section("global")
@@ -73,8 +73,8 @@ func (l *loader) global() (*Config, *Section) {
 	}
 	cfg.ClusterIncarnation = l.string(global, "cluster_incarnation")
 	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
-		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: it has 8 digits, 0 to 9 and a to f", cfg.ClusterIncarnation),
-			"copy the line that arakoon status prints, or remove this one until the cluster has been founded")
+		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
+			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
@@ -97,27 +97,29 @@ func (l *loader) global() (*Config, *Section) {
 		}
 	}
 	if len(cfg.Nodes) > core.MaxSeats {
-		l.fail(l.line(global, "cluster"), ExitConfig, fmt.Sprintf("%d nodes; at most %d are allowed", len(cfg.Nodes), core.MaxSeats), "remove some")
+		l.fail(l.line(global, "cluster"), ExitConfig, fmt.Sprintf("%d nodes are configured, but at most %d are allowed", len(cfg.Nodes), core.MaxSeats), "remove some nodes")
 	}
 	return cfg, global
 }
 
-// maxValueBytes reads the limit of a value. Every node must be able to apply what another one has
-// let in, so a file can only lower it.
+// maxValueBytes reads the maximum size of a value. The option can only lower the built-in limit,
+// because every node must be able to apply any update that another node has accepted.
 func (l *loader) maxValueBytes(global *Section) int {
 	const key, builtIn = "__tainted_max_value_size", 8 << 20
 	size := l.int(global, key, 1, 1<<62)
 	if size > builtIn {
-		l.warn(l.line(global, key), "%s = %d: %d counts, for the limit can only be lowered; a sequence may hold larger values", key, size, builtIn)
+		l.warn(l.line(global, key), "%s = %d: using %d, because the limit can only be lowered (values in a sequence may be larger)", key, size, builtIn)
 	}
 	return int(min(size, builtIn))
 }
 
-// timing reads the lease.
+// timing reads the lease period. If both are set, lease_period_ms overrides lease_period.
 func (l *loader) timing(cfg *Config, global *Section) {
 	if e, ok := global.Lookup("lease_period"); ok {
-		if _, unit, err := parseInt(e.Value); err == nil && strings.HasPrefix(unit, "m") { // it would be ignored
-			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": it is a number of seconds", "write seconds, or lease_period_ms = … for milliseconds")
+		// Reject units such as "ms" or "m", which would otherwise be ignored so that the number is
+		// read as seconds.
+		if _, unit, err := parseInt(e.Value); err == nil && strings.HasPrefix(unit, "m") {
+			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": must be a number of seconds without a unit", "write seconds, or lease_period_ms = … for milliseconds")
 		}
 	}
 	if s := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second)); s > 0 {
@@ -130,7 +132,7 @@ func (l *loader) timing(cfg *Config, global *Section) {
 	}
 }
 
-// address reads what clients need of a node.
+// address reads a node's IP addresses and the ports that clients connect to.
 func (l *loader) address(n *Node, s *Section) {
 	n.IPs = l.list(s, "ip")
 	if len(n.IPs) == 0 {
@@ -138,7 +140,7 @@ func (l *loader) address(n *Node, s *Section) {
 	}
 	for _, ip := range n.IPs {
 		if _, err := netip.ParseAddr(ip); err != nil && !hostName.MatchString(ip) {
-			l.fail(l.line(s, "ip"), ExitConfig, fmt.Sprintf("ip = %s: neither an address nor a host name", ip), "write an IPv4 or IPv6 address, or a name that all nodes can look up; ports stand in client_port and messaging_port")
+			l.fail(l.line(s, "ip"), ExitConfig, fmt.Sprintf("ip = %s: neither an address nor a host name", ip), "write an IPv4 or IPv6 address, or a host name that all nodes can resolve. Ports belong in client_port and messaging_port")
 		}
 	}
 	n.ClientPort = l.port(s, "client_port")
@@ -147,10 +149,11 @@ func (l *loader) address(n *Node, s *Section) {
 	n.EtcdPort = int(l.int(s, "etcd_port", 1, 65535))
 }
 
-// incarnation is what core.Incarnation's String prints.
+// incarnation matches the format of core.Incarnation.String.
 var incarnation = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
-// hostName is a name that may be looked up: its last part has a letter.
+// hostName matches a host name. The last label must contain a letter, so that a malformed IPv4
+// address does not match.
 var hostName = regexp.MustCompile(`^([A-Za-z0-9_-]+\.)*[A-Za-z0-9_-]*[A-Za-z][A-Za-z0-9_-]*$`)
 
 func (l *loader) port(s *Section, key string) int {
@@ -160,7 +163,7 @@ func (l *loader) port(s *Section, key string) int {
 	return int(l.int(s, key, 1, 65535))
 }
 
-// node reads a whole node section.
+// node reads all options in a node's section.
 func (l *loader) node(n *Node, global *Section) {
 	s := l.file.Section(n.Name)
 	l.address(n, s)
@@ -188,21 +191,22 @@ func (l *loader) node(n *Node, global *Section) {
 	n.HeadThrottling = l.factor(s, "head_copy_throttling")
 }
 
-// componentLevels reads the section that log_config names.
+// componentLevels reads the per-component log levels from the section named by log_config.
 func (l *loader) componentLevels(n *Node, s *Section) {
 	levels := l.file.Section(l.string(s, "log_config"))
 	if levels == nil {
 		return
 	}
 	n.LogLevels = map[string]slog.Level{}
-	for _, component := range keysOf(PlaceLog) {
+	for _, component := range keysOf(SectionLog) {
 		if l.string(levels, component) != "" {
 			n.LogLevels[component] = l.level(levels, component)
 		}
 	}
 }
 
-// level reads Arakoon's names; an unknown one means debug, as there.
+// level returns the value of a log level option. As in the OCaml Arakoon, an unknown name selects
+// the debug level.
 func (l *loader) level(s *Section, key string) slog.Level {
 	name := l.string(s, key)
 	switch strings.ToLower(name) {
@@ -219,11 +223,11 @@ func (l *loader) level(s *Section, key string) slog.Level {
 	case "debug", "":
 		return slog.LevelDebug
 	}
-	l.warn(l.line(s, key), "%s = %s: unknown, so debug counts", key, name)
+	l.warn(l.line(s, key), "%s = %s: unknown level, using debug", key, name)
 	return slog.LevelDebug
 }
 
-// sinks reads where log lines go.
+// sinks reads the log_sinks option, which defaults to NODE.log in the node's log directory.
 func (l *loader) sinks(n *Node, s *Section) {
 	list := l.list(s, "log_sinks")
 	for _, sink := range list {
@@ -236,7 +240,7 @@ func (l *loader) sinks(n *Node, s *Section) {
 		case scheme == "file":
 			n.LogSinks = append(n.LogSinks, Sink{Path: strings.TrimPrefix(rest, "//")})
 		default:
-			l.warn(l.line(s, "log_sinks"), "log_sinks: %s is accepted, without effect: only files and console: are served", sink)
+			l.warn(l.line(s, "log_sinks"), "log_sinks: %s is ignored: only files and console: are supported", sink)
 		}
 	}
 	if len(n.LogSinks) == 0 {
@@ -244,8 +248,9 @@ func (l *loader) sinks(n *Node, s *Section) {
 	}
 }
 
-// checkAddresses refuses two listeners on one address. Each machine has its own 127.0.0.1 and
-// 0.0.0.0, so those collide only between nodes on one machine: nodes that share an ip.
+// checkAddresses rejects configurations in which two listeners use the same address and port.
+// Addresses such as 127.0.0.1 and 0.0.0.0 exist on every machine, so they conflict only between
+// nodes that appear to run on the same machine.
 func (l *loader) checkAddresses(cfg *Config) {
 	taken := map[string]string{}
 	claim := func(n *Node, ip, key string, port int) {
@@ -255,7 +260,7 @@ func (l *loader) checkAddresses(cfg *Config) {
 		at := fmt.Sprintf("%s port %d", ip, port)
 		for _, machine := range n.machines(ip) {
 			if other, ok := taken[machine+at]; ok {
-				l.fail(n.Line, ExitConfig, fmt.Sprintf("%s of node %s is %s, and so is %s", key, n.Name, at, other), "give each its own port, or, if they are on different machines, the ip of its machine")
+				l.fail(n.Line, ExitConfig, fmt.Sprintf("%s of node %s (%s) conflicts with %s", key, n.Name, at, other), "use different ports or, if the nodes run on different machines, set ip to each machine's address")
 			}
 		}
 		for _, machine := range n.machines(ip) {
@@ -273,8 +278,9 @@ func (l *loader) checkAddresses(cfg *Config) {
 	}
 }
 
-// machines returns the scopes in which a port on ip must be unique: the node's own addresses if ip
-// exists on every machine and those don't, else one scope for the whole cluster.
+// machines returns the scopes in which a port on ip must be unique. If ip is a loopback or wildcard
+// address and none of the node's own addresses is, each of the node's addresses is a scope.
+// Otherwise there is a single scope for the whole cluster.
 func (n *Node) machines(ip string) []string {
 	if !onEveryMachine(ip) || slices.ContainsFunc(n.IPs, onEveryMachine) {
 		return []string{""}
@@ -286,7 +292,7 @@ func (n *Node) machines(ip string) []string {
 	return names
 }
 
-// onEveryMachine reports whether every machine has the address.
+// onEveryMachine reports whether ip is a loopback or wildcard address.
 func onEveryMachine(ip string) bool {
 	a, err := netip.ParseAddr(ip)
 	return isLoopback(ip) || err == nil && a.IsUnspecified()
@@ -297,12 +303,13 @@ func isLoopback(ip string) bool {
 	return ip == "localhost" || err == nil && a.IsLoopback()
 }
 
-// checkGlobal refuses what Arakoon refuses in [global].
+// checkGlobal rejects the invalid settings that the OCaml Arakoon also rejects, first in [global]
+// and then in each node's section.
 func (l *loader) checkGlobal(cfg *Config, global *Section) {
 	master := l.string(global, "master")
 	voters := l.list(global, "cluster")
 	if master != "" && !slices.Contains(voters, master) {
-		l.fail(l.line(global, "master"), ExitConfig, fmt.Sprintf("'%s' needs to have a config section [%s]", master, master), "name a node of cluster")
+		l.fail(l.line(global, "master"), ExitConfig, fmt.Sprintf("'%s' needs to have a config section [%s]", master, master), "choose a node that is listed in cluster")
 	}
 	if master != "" && len(l.list(global, "preferred_masters")) > 0 {
 		l.fail(l.line(global, "preferred_masters"), ExitConfig, "'master' and 'preferred_masters' are incompatible", "remove one of them")
@@ -310,7 +317,7 @@ func (l *loader) checkGlobal(cfg *Config, global *Section) {
 	if e, ok := global.Lookup("quorum"); ok {
 		q, _, err := parseInt(e.Value)
 		if err == nil && (q < 1 || q > int64(len(voters))) {
-			l.fail(e.Line, ExitConfig, fmt.Sprintf("fixed quorum should be 1 <= %d <= %d", q, len(voters)), "remove it: a majority rules")
+			l.fail(e.Line, ExitConfig, fmt.Sprintf("fixed quorum should be 1 <= %d <= %d", q, len(voters)), "remove it: the quorum is always a majority")
 		}
 	}
 	for _, n := range cfg.Nodes {
@@ -318,8 +325,9 @@ func (l *loader) checkGlobal(cfg *Config, global *Section) {
 	}
 }
 
-// checkNodeChoices refuses what Arakoon refuses in a node section, also where
-// the option has no effect here: the file is wrong on any server.
+// checkNodeChoices rejects the settings in a node's section that the OCaml Arakoon rejects. This
+// includes options that this server ignores, so that both servers agree on whether the file is
+// valid.
 func (l *loader) checkNodeChoices(s *Section) {
 	for _, key := range []string{"log_config", "batched_transaction_config"} {
 		if ref := l.string(s, key); ref != "" && l.file.Section(ref) == nil {
@@ -334,6 +342,6 @@ func (l *loader) checkNodeChoices(s *Section) {
 	_, interval := s.Lookup("fsync_interval")
 	_, entries := s.Lookup("fsync_entries")
 	if old && (interval || entries) {
-		l.fail(l.line(s, "fsync"), ExitConfig, "fsync is deprecated, and can't be combined with fsync_interval or fsync_entries", "remove it")
+		l.fail(l.line(s, "fsync"), ExitConfig, "fsync is deprecated, and cannot be combined with fsync_interval or fsync_entries", "remove it")
 	}
 }

@@ -8,25 +8,33 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
-// TLS is what [global] says of encryption; each node's certificate stands in its Node. The zero TLS is
-// clear text everywhere.
+// TLS holds the TLS options from the [global] section. Each node's own certificate is configured in
+// Node. The zero value disables TLS.
 type TLS struct {
-	CA        string // the file of the trusted CAs
-	Cert, Key string // of clients; may be empty
+	CA        string // path of the file with the trusted CAs
+	Cert, Key string // paths of the client certificate and key, may be empty
 	Protocol  certs.Protocol
 
-	Service, ValidateService bool // the client port speaks TLS; it requires a certificate
-	Admin, ValidateAdmin     bool // the same for the admin port
-	Optional                 bool // clear text is spoken too, on all ports
+	// Service enables TLS on the client port. ValidateService additionally requires a client
+	// certificate.
+	Service, ValidateService bool
+	// Admin enables TLS on the admin port. ValidateAdmin additionally requires a client
+	// certificate.
+	Admin, ValidateAdmin bool
+	// Optional makes all ports accept plaintext connections in addition to TLS.
+	Optional bool
 
-	AnyNode bool // clients take any node's certificate, since they know an address and no name; no file says so
+	// AnyNode makes a client accept the certificate of any node. It is set by commands that are
+	// given an address instead of a node name, and has no corresponding option.
+	AnyNode bool
 }
 
-// tls reads the options of TLS. It refuses a file that asks for more protection than it would get.
+// tls reads the TLS options. It rejects a configuration that would provide less security than its
+// options suggest.
 func (l *loader) tls(cfg *Config, global *Section) {
 	protocol := l.protocol(global)
 	if l.bool(global, "clear_text") {
-		l.warnClearText(cfg, global)
+		l.warnPlaintext(cfg, global)
 		return
 	}
 	t := &cfg.TLS
@@ -37,14 +45,15 @@ func (l *loader) tls(cfg *Config, global *Section) {
 	for i := range cfg.Nodes {
 		cfg.Nodes[i].TLSCert, cfg.Nodes[i].TLSKey = l.keyPair(l.file.Section(cfg.Nodes[i].Name))
 	}
-	if _, said := global.Lookup("tls_service"); !said && l.client && !cfg.nodesHaveCertificates() {
-		t.Service = t.CA != "" // a file for clients only
+	if _, set := global.Lookup("tls_service"); !set && l.client && !cfg.nodesHaveCertificates() {
+		// In a client-only configuration, specifying a CA implies TLS.
+		t.Service = t.CA != ""
 	}
-	if _, said := global.Lookup("tls_admin"); !said {
+	if _, set := global.Lookup("tls_admin"); !set {
 		t.Admin = t.Service
 	}
 	if t.Optional && !l.client {
-		l.warn(l.line(global, "tls_optional"), "tls_optional = true: whoever speaks clear text is let in; remove it once all nodes and clients speak TLS")
+		l.warn(l.line(global, "tls_optional"), "tls_optional = true: plaintext connections are accepted. Remove this option once all nodes and clients use TLS")
 	}
 	l.checkTLS(cfg, global)
 }
@@ -71,7 +80,8 @@ func (l *loader) protocol(global *Section) (p certs.Protocol) {
 }
 
 func (l *loader) keyPair(s *Section) (cert, key string) {
-	cert, key = l.string(s, "tls_cert"), l.string(s, "tls_key")
+	cert = l.string(s, "tls_cert")
+	key = l.string(s, "tls_key")
 	if (cert == "") != (key == "") {
 		l.fail(s.Line, ExitConfig, s.Name+": both tls_cert and tls_key should be provided", "add the other one, or remove both")
 	}
@@ -91,48 +101,51 @@ func (l *loader) checkTLS(cfg *Config, global *Section) {
 		{cfg.nodesHaveCertificates() && !l.client, t.CA != "", "tls_cert", "tls_ca_cert"},
 	} {
 		if need.asked && !need.has {
-			l.fail(max(l.line(global, need.key), global.Line), ExitConfig, need.key+" needs "+need.other, "add that to [global], or let arakoon tls init write all of it")
+			l.fail(max(l.line(global, need.key), global.Line), ExitConfig, need.key+" needs "+need.other, "add that to [global], or run arakoon tls init to generate all TLS options")
 		}
 	}
-	for place, s := range l.tlsSections(cfg, global) {
-		l.checkSpelling(place, s)
+	for kind, s := range l.tlsSections(cfg, global) {
+		l.checkSpelling(kind, s)
 	}
 }
 
-// tlsSections yields the sections that may have options of TLS.
-func (l *loader) tlsSections(cfg *Config, global *Section) func(func(Place, *Section) bool) {
-	return func(yield func(Place, *Section) bool) {
-		more := yield(PlaceGlobal, global)
+// tlsSections returns an iterator over the sections that may contain TLS options, which are
+// [global] and the node sections.
+func (l *loader) tlsSections(cfg *Config, global *Section) func(func(SectionKind, *Section) bool) {
+	return func(yield func(SectionKind, *Section) bool) {
+		more := yield(SectionGlobal, global)
 		for i := 0; more && i < len(cfg.Nodes); i++ {
-			more = yield(PlaceNode, l.file.Section(cfg.Nodes[i].Name))
+			more = yield(SectionNode, l.file.Section(cfg.Nodes[i].Name))
 		}
 	}
 }
 
-// checkSpelling refuses an unknown option that begins with tls. Other unknown options get a warning; this
-// one would leave a port open that the operator believes to be locked.
-func (l *loader) checkSpelling(place Place, s *Section) {
+// checkSpelling rejects unknown options whose names start with "tls". Other unknown options only
+// produce a warning, but a misspelt TLS option could leave a port unprotected without the operator
+// noticing.
+func (l *loader) checkSpelling(kind SectionKind, s *Section) {
 	for _, e := range s.Entries {
-		if strings.HasPrefix(e.Key, "tls") && findOption(place, e.Key) == nil {
-			l.fail(e.Line, ExitConfig, fmt.Sprintf("%s in [%s] is unknown%s", e.Key, s.Name, keyHint(place, e.Key)), "correct it or remove it: it would protect nothing")
+		if strings.HasPrefix(e.Key, "tls") && findOption(kind, e.Key) == nil {
+			l.fail(e.Line, ExitConfig, fmt.Sprintf("%s in [%s] is unknown%s", e.Key, s.Name, keyHint(kind, e.Key)), "correct or remove it, because an unknown TLS option provides no protection")
 		}
 	}
 }
 
-func (l *loader) warnClearText(cfg *Config, global *Section) {
+func (l *loader) warnPlaintext(cfg *Config, global *Section) {
 	for _, s := range l.tlsSections(cfg, global) {
 		if !l.client && slices.ContainsFunc(s.Entries, func(e Entry) bool { return strings.HasPrefix(e.Key, "tls") }) {
 			l.warn(l.line(global, "clear_text"), "clear_text = true: all tls options are ignored and nothing is encrypted. "+
-				"To move a running cluster to TLS, replace this line by tls_optional = true")
+				"To move a running cluster to TLS, replace this line with tls_optional = true")
 		}
 	}
 }
 
-// CheckCertificate returns an error if the file asks for TLS and gives the node no certificate.
+// CheckCertificate returns an error if the configuration enables TLS but specifies no certificate
+// for the node n.
 func (c *Config) CheckCertificate(n *Node) error {
 	if n.TLSCert != "" || !c.TLS.Service && !c.TLS.Admin && !c.nodesHaveCertificates() {
 		return nil
 	}
-	return &Error{File: c.File, Line: n.Line, Code: ExitConfig, Cause: fmt.Sprintf("the cluster speaks TLS, and [%s] has no tls_cert and tls_key", n.Name),
-		Next: fmt.Sprintf("where the CA's key is: arakoon tls issue %s", n.Name)}
+	return &Error{File: c.File, Line: n.Line, Code: ExitConfig, Cause: fmt.Sprintf("the cluster uses TLS, but [%s] has no tls_cert and tls_key", n.Name),
+		Next: fmt.Sprintf("on the machine that has the CA's key, run arakoon tls issue %s", n.Name)}
 }

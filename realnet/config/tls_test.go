@@ -14,9 +14,9 @@ const (
 	withCert = "tls_cert = /c\ntls_key = /k\n"
 )
 
-// TestNoServerStartsInClearTextByMistake: a file that asks for more than node a would do is refused,
-// unless it says that it knows better.
-func TestNoServerStartsInClearTextByMistake(t *testing.T) {
+// TestNoServerStartsInPlaintextByMistake: a file with incomplete TLS options for node a is
+// rejected, unless it sets clear_text = true.
+func TestNoServerStartsInPlaintextByMistake(t *testing.T) {
 	a, b := node("a", 4000), node("b", 4020)
 	for text, cause := range map[string]string{
 		global + "tls_service = true\n" + a + b:                                   "tls_service needs tls_ca_cert",
@@ -27,7 +27,7 @@ func TestNoServerStartsInClearTextByMistake(t *testing.T) {
 		global + a + withCert + b:                                                 "tls_cert needs tls_ca_cert",
 		global + withCA + "tls_service = true\n" + a + b:                          "[a] has no tls_cert",
 		global + withCA + a + b + withCert:                                        "[a] has no tls_cert",
-		global + withCA + "tls_cipher_list = RC4:!HIGH\n" + a + withCert + b:      "selects none of the cipher suites",
+		global + withCA + "tls_cipher_list = RC4:!HIGH\n" + a + withCert + b:      "selects none of the supported cipher suites",
 	} {
 		cfg, _, err := load(t, text)
 		if err == nil {

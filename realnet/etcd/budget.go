@@ -8,35 +8,44 @@ import (
 )
 
 const (
-	// requestBytes and answerBytes bound the requests that were received and are not yet answered, and the
-	// answers that are not yet written, of all connections together.
-	requestBytes = 64 << 20
-	answerBytes  = 128 << 20
-	// sparedBytes is how much of either each connection has besides: one that asks for little never waits.
-	sparedBytes = 64 << 10
-	// patience is how long a connection may hold more than that while others wait for memory.
-	patience = time.Second
-	// budgetPause is how often those that wait look again.
+	// requestBytes limits the total size of the requests that are being received or processed,
+	// across all connections. responseBytes limits the total size of the responses that have not
+	// been written yet.
+	requestBytes  = 64 << 20
+	responseBytes = 128 << 20
+	// allowanceBytes is the amount of request memory and of response memory that each connection
+	// may use outside the shared budgets. A connection that stays within its allowance never waits
+	// for memory.
+	allowanceBytes = 64 << 10
+	// gracePeriod is how long a connection may exceed its memory allowance before it can be closed
+	// to free memory for other connections.
+	gracePeriod = time.Second
+	// budgetPause is the polling interval while waiting for memory.
 	budgetPause = 5 * time.Millisecond
 )
 
-// budget bounds the bytes that all connections together hold for one purpose. When it is exhausted, those
-// that want more wait, and the connection that holds most is closed once it has had its time.
+// budget limits the total memory that all connections use for either requests or responses. When
+// the budget is exhausted, connections that need more memory wait, and the connection that uses the
+// most is closed once its grace period has passed.
 type budget struct {
 	capacity int64
-	used     atomic.Int64 // beyond sparedBytes, so an exhausted budget always has a connection to close
-	evicted  atomic.Uint64
+	// used counts only the bytes by which connections exceed allowanceBytes. An exhausted budget
+	// therefore always has a connection that can be closed.
+	used    atomic.Int64
+	evicted atomic.Uint64
 
 	mu    sync.Mutex
-	large map[*share]time.Time // the shares above sparedBytes, and since when they are
-	turn  chan struct{}        // held by the one that looks for memory; the others wait in their order
+	large map[*share]time.Time // time at which each share exceeded allowanceBytes
+	// waiter is held by the one goroutine that is polling for memory. Other goroutines queue for it
+	// in FIFO order.
+	waiter chan struct{}
 }
 
 func newBudget(bytes int) *budget {
-	return &budget{capacity: int64(bytes), large: map[*share]time.Time{}, turn: make(chan struct{}, 1)}
+	return &budget{capacity: int64(bytes), large: map[*share]time.Time{}, waiter: make(chan struct{}, 1)}
 }
 
-// share is one connection's part of a budget.
+// share tracks one connection's usage of a memory budget.
 type share struct {
 	budget *budget
 	evict  func() // closes the connection
@@ -46,7 +55,7 @@ type share struct {
 	closed bool
 }
 
-// adjust counts n bytes more, or fewer if n is negative.
+// adjust adds n bytes, which may be negative, to the connection's usage.
 func (a *share) adjust(n int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -55,7 +64,8 @@ func (a *share) adjust(n int) {
 	}
 }
 
-// clear gives back all that is counted; for good if the connection has ended.
+// clear resets the connection's usage to zero. If ended is set, later calls to adjust have no
+// effect.
 func (a *share) clear(ended bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,13 +73,13 @@ func (a *share) clear(ended bool) {
 	a.set(0)
 }
 
-// set changes the count. The caller holds mu.
+// set updates the usage of the share and of its budget. The caller must hold a.mu.
 func (a *share) set(bytes int) {
 	b := a.budget
-	wasLarge := a.bytes > sparedBytes
-	b.used.Add(int64(max(bytes, sparedBytes) - max(a.bytes, sparedBytes)))
+	wasLarge := a.bytes > allowanceBytes
+	b.used.Add(int64(max(bytes, allowanceBytes) - max(a.bytes, allowanceBytes)))
 	a.bytes = bytes
-	if wasLarge == (bytes > sparedBytes) {
+	if wasLarge == (bytes > allowanceBytes) {
 		return
 	}
 	b.mu.Lock()
@@ -87,9 +97,10 @@ func (a *share) held() int {
 	return a.bytes
 }
 
-// await returns once the connection may take a few bytes more, or with the error of ctx.
+// await blocks until the connection may use more memory or ctx is done. It returns immediately if
+// the connection is within its allowance.
 func (a *share) await(ctx context.Context) error {
-	if !a.budget.exhausted() || a.held() <= sparedBytes {
+	if !a.budget.exhausted() || a.held() <= allowanceBytes {
 		return nil
 	}
 	return a.budget.await(ctx)
@@ -97,11 +108,12 @@ func (a *share) await(ctx context.Context) error {
 
 func (b *budget) exhausted() bool { return b.used.Load() > b.capacity }
 
-// await returns once the budget has room, or with the error of ctx.
+// await blocks until the budget is no longer exhausted or ctx is done. To free memory, it closes
+// connections whose grace period has passed.
 func (b *budget) await(ctx context.Context) error {
 	select {
-	case b.turn <- struct{}{}:
-		defer func() { <-b.turn }()
+	case b.waiter <- struct{}{}:
+		defer func() { <-b.waiter }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -116,16 +128,19 @@ func (b *budget) await(ctx context.Context) error {
 	return nil
 }
 
-// largestStalled returns the largest share of those that have had their time; nil if there is none.
+// largestStalled returns the largest share that has exceeded its allowance for at least
+// gracePeriod, or nil if there is none.
 func (b *budget) largestStalled() (largest *share) {
 	var stalled []*share
 	b.mu.Lock()
-	for a, since := range b.large { // any order: the largest is picked below
-		if time.Since(since) >= patience {
+	for a, since := range b.large { // order does not matter, because the largest is selected below
+		if time.Since(since) >= gracePeriod {
 			stalled = append(stalled, a)
 		}
 	}
-	b.mu.Unlock() // share.set takes the two locks in the other order
+	// Release b.mu before locking any share, because share.set acquires the two locks in the
+	// opposite order.
+	b.mu.Unlock()
 	for _, a := range stalled {
 		if largest == nil || a.held() > largest.held() {
 			largest = a
@@ -143,11 +158,13 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// turns lets a few goroutines at a time make answers whose size isn't known before.
-type turns chan struct{}
+// semaphore limits the number of goroutines that concurrently build responses whose size is not
+// known in advance.
+type semaphore chan struct{}
 
-// acquire waits for a turn, and then for room in the budget, if there is one. Unless it fails, release must follow.
-func (t turns) acquire(ctx context.Context, b *budget) error {
+// acquire acquires the semaphore and then, if b is non-nil, waits until b is no longer exhausted.
+// If it returns nil, the caller must call release.
+func (t semaphore) acquire(ctx context.Context, b *budget) error {
 	select {
 	case t <- struct{}{}:
 	case <-ctx.Done():
@@ -163,4 +180,4 @@ func (t turns) acquire(ctx context.Context, b *budget) error {
 	return err
 }
 
-func (t turns) release() { <-t }
+func (t semaphore) release() { <-t }

@@ -52,16 +52,16 @@ func shrink(b *budget, bytes int64) (unused func() bool) {
 func TestBudget_AConnectionThatHoldsMemoryMakesWay(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	honest, large := c.dial(0, "root"), strings.Repeat("v", 400<<10)
-	noRequests, noAnswers := shrink(c.ports[0].requests, 512<<10), shrink(c.ports[0].answers, 512<<10)
+	noRequests, noAnswers := shrink(c.ports[0].requests, 512<<10), shrink(c.ports[0].responses, 512<<10)
 	c.put(honest, "k", large)
 
 	unfinished := c.sendRaw("/etcdserverpb.KV/Put", "\x00\x00\x10\x00\x00"+large[:200<<10])
 	_, _ = io.Copy(io.Discard, unfinished) // until it is closed
 	c.put(honest, "k", large)
 
-	deaf := c.sendRaw("/etcdserverpb.KV/Range", "\x00\x00\x00\x00\x03\x0a\x01k") // it never opens its window
+	slowConsumer := c.sendRaw("/etcdserverpb.KV/Range", "\x00\x00\x00\x00\x03\x0a\x01k") // it never opens its window
 	var closed atomic.Bool
-	go func() { _, _ = io.Copy(io.Discard, deaf); closed.Store(true) }()
+	go func() { _, _ = io.Copy(io.Discard, slowConsumer); closed.Store(true) }()
 	nettest.Eventually(t, "it makes way for another's answer", func() bool {
 		_, err := pb.NewKVClient(honest).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
 		return err == nil && closed.Load()
@@ -84,7 +84,7 @@ func (c *cluster) sendRaw(method, request string) *tls.Conn {
 		for piece := range slices.Chunk([]byte(request), 16<<10) {
 			out += frame(dataFrame, 0, stream, string(piece))
 		}
-		if len(request) < sparedBytes {
+		if len(request) < allowanceBytes {
 			out += frame(dataFrame, 1, stream, "")
 		}
 	}
@@ -102,7 +102,7 @@ func TestLimits_OneClientCannotTakeAllCallsOrWatchers(t *testing.T) {
 		require.False(t, first.create(key).Canceled)
 	}
 	require.Equal(t, reasonTooMany, first.create(key).CancelReason)
-	for range sparedCalls - 1 {
+	for range allowanceCalls - 1 {
 		c.watch(greedy).create(key)
 	}
 	_, err := c.watch(greedy).Recv()

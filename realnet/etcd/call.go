@@ -14,35 +14,39 @@ import (
 )
 
 const (
-	// maxRequestBytes is etcd's default. A message may be a little longer, so that a client that is just
-	// beyond it gets etcd's error, and so that a node can pass a request on.
+	// maxRequestBytes is etcd's default request size limit. The gRPC message limit is slightly
+	// higher, so that a request just over the limit gets etcd's error, and so that there is space
+	// for the header of a forwarded request.
 	maxRequestBytes = 3 << 19
 	maxMessageBytes = 2 << 20
-	// messagePrefixBytes is what gRPC puts before each message.
+	// messagePrefixBytes is the size of the length prefix that gRPC adds to each message.
 	messagePrefixBytes = 5
-	// sparedCalls is how many calls a connection may have under way when all together have their limit.
-	sparedCalls = 8
+	// allowanceCalls is the number of concurrent calls that each connection may have even if the
+	// server-wide limit has been reached.
+	allowanceCalls = 8
 )
 
-// caller is the client that has made a call.
+// caller identifies the client that made a call.
 type caller struct {
-	conn    *conn
-	user    string
-	relayed bool // another node has passed the call on, so this one must not
+	conn      *conn
+	user      string
+	forwarded bool // set if another node forwarded the call, so it must not be forwarded again
 }
 
 type callerKey struct{}
 
 func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*caller) }
 
-// requiresMaster reports whether the client would rather fail than wait for an election.
+// requiresMaster reports whether the client set etcd's require-leader metadata, which asks the
+// server to fail instead of waiting for an election.
 func requiresMaster(ctx context.Context) bool {
 	values := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey)
 	return len(values) > 0 && values[0] == rpctypes.MetadataHasLeader
 }
 
-// register serves a service with all its methods as streams. gRPC reads the request of any other method
-// before it calls an interceptor, and then nothing would count the calls whose requests never end.
+// register registers a gRPC service, converting its unary methods to streaming methods. For a unary
+// method, gRPC reads the whole request before it calls the interceptor, so calls whose request
+// never completes would not count towards the limits.
 func (s *Server) register(service grpc.ServiceDesc) {
 	streams := append([]grpc.StreamDesc{}, service.Streams...)
 	for _, m := range service.Methods {
@@ -50,11 +54,11 @@ func (s *Server) register(service grpc.ServiceDesc) {
 		streams = append(streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: func(_ any, stream grpc.ServerStream) error {
 			ctx, cancel := context.WithTimeout(stream.Context(), s.callTimeout())
 			defer cancel()
-			answer, err := m.Handler(s, ctx, stream.RecvMsg, nil)
+			response, err := m.Handler(s, ctx, stream.RecvMsg, nil)
 			if err != nil {
 				return err
 			}
-			return stream.SendMsg(answer)
+			return stream.SendMsg(response)
 		}})
 	}
 	service.Methods = nil
@@ -62,7 +66,8 @@ func (s *Server) register(service grpc.ServiceDesc) {
 	s.grpc.RegisterService(&service, s)
 }
 
-// intercept stands around every call: it counts it, names its caller, and gives its error etcd's words.
+// intercept is the gRPC interceptor for all calls. It enforces the limit on concurrent calls,
+// records metrics, adds the caller to the context, and converts errors to etcd's status errors.
 func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) (err error) {
 	m, began := s.meters.begin(info.FullMethod)
 	defer func() { m.end(stream.Context(), began, err) }()
@@ -81,11 +86,12 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 	return statusOf(serve(s, counted))
 }
 
-// beginCall counts a call, and reports whether it is within the limit. endCall must follow either way.
+// beginCall counts a new call and reports whether it is within the concurrency limit. The caller
+// must call endCall regardless of the result.
 func (s *Server) beginCall(c *conn) bool {
 	all := s.calls.Add(1)
 	own := c.countCalls(1)
-	return all <= int64(s.cfg.Limits.Watchers) || own <= sparedCalls
+	return all <= int64(s.cfg.Limits.Watchers) || own <= allowanceCalls
 }
 
 func (s *Server) endCall(c *conn) {
@@ -93,28 +99,32 @@ func (s *Server) endCall(c *conn) {
 	c.countCalls(-1)
 }
 
-// countedStream keeps the shares of a call's connection. A request counts until the next is received or
-// the call ends, an answer until the socket has taken it.
+// countedStream charges the messages of a call to the memory budgets of its connection. A request
+// is charged until the next receive or the end of the call. A response is charged until it has been
+// written to the socket.
 type countedStream struct {
 	grpc.ServerStream
 	ctx       context.Context
 	caller    caller
-	lastBytes atomic.Int64 // bytes of the last request
-	working   atomic.Bool  // on the last request
+	lastBytes atomic.Int64 // size of the most recent request
+	working   atomic.Bool  // whether the most recent request is still being processed
 }
 
 // Context implements grpc.ServerStream.
 func (s *countedStream) Context() context.Context { return s.ctx }
 
-// hold gives back the bytes of the last request, and notes those of the next.
+// hold releases the memory charged for the previous request and records the size of the current
+// request.
 func (s *countedStream) hold(bytes int) {
-	if old := s.lastBytes.Swap(int64(bytes)); old > 0 {
+	old := s.lastBytes.Swap(int64(bytes))
+	if old > 0 {
 		s.caller.conn.requests.adjust(-int(old))
 	}
 }
 
 func (s *countedStream) setWorking(on bool) {
-	if was := s.working.Swap(on); on && !was {
+	was := s.working.Swap(on)
+	if on && !was {
 		s.caller.conn.countWork(1)
 	} else if was && !on {
 		s.caller.conn.countWork(-1)
@@ -135,18 +145,19 @@ func (s *countedStream) RecvMsg(m any) error {
 
 // SendMsg implements grpc.ServerStream.
 func (s *countedStream) SendMsg(m any) error {
-	answers, bytes := &s.caller.conn.answers, messagePrefixBytes+proto.Size(m.(proto.Message))
-	answers.adjust(bytes)
+	responses := &s.caller.conn.responses
+	bytes := messagePrefixBytes + proto.Size(m.(proto.Message))
+	responses.adjust(bytes)
 	s.setWorking(false)
 	err := s.ServerStream.SendMsg(m)
 	if err != nil {
-		answers.adjust(-bytes)
+		responses.adjust(-bytes)
 	}
 	return err
 }
 
-// codec decodes one large message at a time: a message of empty
-// operations takes fifty times its length in memory.
+// codec is a protobuf codec that decodes only one large message at a time. This limits peak memory
+// use, because a message that consists of empty operations expands to fifty times its encoded size.
 type codec struct {
 	encoding.CodecV2
 	mu sync.Mutex
@@ -154,7 +165,7 @@ type codec struct {
 
 // Unmarshal implements encoding.CodecV2.
 func (c *codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if data.Len() > sparedBytes {
+	if data.Len() > allowanceBytes {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 	}

@@ -19,31 +19,34 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// etcdVersion is the release whose behaviour this port has. Kubernetes and others choose features by it.
+// etcdVersion is the etcd release that this server is compatible with. Kubernetes and other clients
+// use the reported version to select features.
 const etcdVersion = "3.7.0"
 
-// numberOf returns the number by which etcd's clients know a node or a cluster of that name; 0 for none.
+// numberOf derives an etcd member ID or cluster ID from a name. It returns 0 for the empty name.
 func numberOf(name string) uint64 {
 	if name == "" {
 		return 0
 	}
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(name)) // can't fail
+	_, _ = h.Write([]byte(name)) // writing to a hash cannot fail
 	return h.Sum64()
 }
 
-// header begins an answer. Its term is the round of the ballot that the node has promised, which never falls.
+// header returns a response header. The Raft term is set to the round of the node's promised
+// ballot, which never decreases.
 func (s *Server) header(revision int64) *pb.ResponseHeader {
 	return &pb.ResponseHeader{ClusterId: s.clusterID, MemberId: s.memberID, Revision: revision, RaftTerm: s.node.Status().Promised.Round}
 }
 
-// localHeader is the header of an answer that reads no key, and must come whatever state the node has.
+// localHeader returns a response header with the local revision. It is used for responses that read
+// no keys and must be sent regardless of the node's state.
 func (s *Server) localHeader(ctx context.Context) *pb.ResponseHeader {
-	counters, _ := s.counters(ctx) // then the revision is 0
+	counters, _ := s.counters(ctx) // on error, report revision 0
 	return s.header(counters.Revision)
 }
 
-// member returns the named member; the zero Member if there is none.
+// member returns the cluster member with the given name, or the zero Member if there is none.
 func (s *Server) member(name string) backend.Member {
 	all := s.node.EtcdMembers()
 	if i := slices.IndexFunc(all, func(m backend.Member) bool { return m.Name == name }); i >= 0 {
@@ -52,7 +55,7 @@ func (s *Server) member(name string) backend.Member {
 	return backend.Member{}
 }
 
-// Status describes this node.
+// Status returns the status of this node.
 func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	counters, err := s.counters(ctx)
 	st := s.node.Status()
@@ -73,7 +76,8 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	return response, nil
 }
 
-// Check is gRPC's own question about health: whether this node follows a master, or is one.
+// Check implements the gRPC health check. It reports SERVING if this node is the master or an
+// up-to-date follower.
 func (s *Server) Check(context.Context, *health.HealthCheckRequest) (*health.HealthCheckResponse, error) {
 	if s.followsMaster() {
 		return &health.HealthCheckResponse{Status: health.HealthCheckResponse_SERVING}, nil
@@ -97,13 +101,14 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
 		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
 			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
-			ClientURLs: each(m.Front, func(address string) string { return scheme + address })}
+			ClientURLs: each(m.Etcd, func(address string) string { return scheme + address })}
 	})}, nil
 }
 
-var errNoAlarms = status.Error(codes.Unimplemented, "arakoon: an alarm shows the state of a disk, and can't be raised")
+var errNoAlarms = status.Error(codes.Unimplemented, "arakoon: alarms reflect the state of the disk and cannot be activated manually")
 
-// Alarm shows NOSPACE for as long as this node refuses growth. There is nothing to disarm.
+// Alarm reports NOSPACE while this node rejects writes because its disk is full or nearly full.
+// Alarms cannot be activated by clients, and deactivating one has no effect.
 func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if r.Action == pb.AlarmRequest_ACTIVATE {
 		return nil, errNoAlarms
@@ -115,12 +120,14 @@ func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespon
 	return response, nil
 }
 
-// Defragment has nothing to do: the store's file shrinks by itself.
+// Defragment only checks that the caller has the admin role. No work is needed, because the store
+// file shrinks automatically.
 func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	return &pb.DefragmentResponse{Header: s.localHeader(ctx)}, s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
 }
 
-// HashKV returns a checksum of all keys as they were at a revision. Unlike etcd's it leaves history out.
+// HashKV returns a checksum of all keys as of a revision. Unlike in etcd, the checksum does not
+// cover the history.
 func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	response := &pb.HashKVResponse{HashRevision: r.Revision}
 	all := mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Revision: r.Revision}

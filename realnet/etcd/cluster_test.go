@@ -32,7 +32,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // leasePeriod must be longer than a sync on a busy machine, or the master would step down.
 const leasePeriod = 3 * time.Second
 
-// cluster is nodes in this process that speak TLS, with revisions enabled.
+// cluster is a set of in-process nodes that use TLS, with revisions enabled.
 type cluster struct {
 	t       *testing.T
 	ctx     context.Context
@@ -131,9 +131,9 @@ func (c *cluster) roles() (master, follower int) {
 
 func (c *cluster) put(conn *grpc.ClientConn, key, value string) (revision int64) {
 	c.t.Helper()
-	answer, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
+	response, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
 	require.NoError(c.t, err)
-	return answer.Header.Revision
+	return response.Header.Revision
 }
 
 // watching is a stream of watchers.

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
-// listener yields the connections that have got a slot.
+// listener wraps a net.Listener and closes new connections that cannot acquire a connection slot.
 type listener struct {
 	net.Listener
 	server *Server
@@ -34,23 +34,23 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// conn is a client's connection below gRPC. gRPC bounds each message and not their sum, so conn counts
-// the bytes of messages as they pass the socket.
+// conn wraps a client connection beneath gRPC. gRPC limits the size of each message but not their
+// total size, so conn counts message bytes as they are read from and written to the socket.
 type conn struct {
 	net.Conn
-	user   string // by its certificate; command.Anonymous without one
-	isNode bool   // the certificate is a node's
+	user   string // user named by the client certificate, or command.Anonymous
+	isNode bool   // whether the peer presented a verified node certificate
 	slot   guard.Slot
-	ctx    context.Context // ends with the connection
+	ctx    context.Context // cancelled when the connection is closed
 	end    func()
 
-	requests, answers share
-	received, written dataCounter
-	trial             turns // one of its streams at a time waits for Server.trialReads
+	requests, responses share
+	received, written   dataCounter
+	dryRun              semaphore // allows only one stream per connection to wait for Server.dryRunReads
 
 	mu      sync.Mutex
-	calls   int // under way
-	working int // requests that have come, and wait for the node
+	calls   int // number of calls in flight
+	working int // number of received requests that the node is processing
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
@@ -58,18 +58,19 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
 	c := &conn{Conn: nc, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, received: dataCounter{skip: prefaceBytes}}
-	c.trial = make(turns, 1)
+	c.dryRun = make(semaphore, 1)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
 	context.AfterFunc(c.ctx, func() { s.connections.Add(-1) })
 	c.requests.budget = s.requests
 	c.requests.evict = c.evict
-	c.answers.budget = s.answers
-	c.answers.evict = c.evict
+	c.responses.budget = s.responses
+	c.responses.evict = c.evict
 	return c
 }
 
-// Read implements net.Conn. It reads nothing while the connection must wait for memory.
+// Read implements net.Conn. It blocks while the request memory budget is exhausted and the
+// connection is over its allowance.
 func (c *conn) Read(b []byte) (int, error) {
 	if err := c.requests.await(c.ctx); err != nil {
 		return 0, net.ErrClosed
@@ -85,7 +86,7 @@ func (c *conn) Read(b []byte) (int, error) {
 func (c *conn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if data := c.written.count(b[:n]); data > 0 {
-		c.answers.adjust(-data)
+		c.responses.adjust(-data)
 	}
 	return n, err
 }
@@ -97,27 +98,30 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// evict closes the socket, and gives its memory back at once. It doesn't block.
+// evict closes the socket and immediately releases the connection's share of the memory budgets. It
+// does not block.
 func (c *conn) evict() {
 	c.end()
 	c.requests.clear(true)
-	c.answers.clear(true)
-	_ = c.Conn.Close() // it may be closed already
+	c.responses.clear(true)
+	_ = c.Conn.Close() // the socket may already be closed
 }
 
-// countCalls notes that n calls have begun, or ended if n is negative, and returns how many are under way.
+// countCalls adds n, which may be negative, to the number of calls in flight on the connection and
+// returns the new count.
 func (c *conn) countCalls(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.calls += n
 	if c.calls == 0 {
-		c.requests.clear(false) // what is left belonged to calls that were given up
+		c.requests.clear(false) // any remaining bytes belong to cancelled calls
 	}
 	return c.calls
 }
 
-// countWork notes that the node has begun to work on n requests, or has ended if n is negative. Only that makes
-// the connection busy: else open streams would keep all slots from newcomers.
+// countWork adds n, which may be negative, to the number of requests that are being processed. The
+// connection counts as busy only while this number is positive. Otherwise connections with idle
+// open streams could occupy all slots and lock out new clients.
 func (c *conn) countWork(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +133,8 @@ func (c *conn) countWork(n int) {
 	}
 }
 
-// localAddr carries a connection through gRPC, which tells a call its addresses and nothing else of it.
+// localAddr embeds the conn in its local address. This lets handlers retrieve the conn, because
+// gRPC exposes only the addresses of a connection.
 type localAddr struct {
 	net.Addr
 	conn *conn
@@ -138,38 +143,40 @@ type localAddr struct {
 // LocalAddr implements net.Conn.
 func (c *conn) LocalAddr() net.Addr { return localAddr{c.Conn.LocalAddr(), c} }
 
-// connOf returns the connection on which a call came.
+// connOf returns the connection on which the call with context ctx was received.
 func connOf(ctx context.Context) *conn {
 	p, _ := peer.FromContext(ctx)
 	return p.LocalAddr.(localAddr).conn
 }
 
-// Of HTTP/2 (RFC 9113): what a client sends first, the header of each frame, and the type of those that
-// carry messages.
+// HTTP/2 constants from RFC 9113: the size of the client connection preface, the size of a frame
+// header, and the type of a DATA frame.
 const (
 	prefaceBytes     = 24
 	frameHeaderBytes = 9
 	dataFrame        = 0
 )
 
-// dataCounter follows the frames of one direction of an HTTP/2 connection.
+// dataCounter parses the HTTP/2 frames in one direction of a connection to count payload bytes.
 type dataCounter struct {
 	header [frameHeaderBytes]byte
-	filled int  // bytes of header
-	skip   int  // bytes before the next header
-	isData bool // these are the payload of a DATA frame
+	filled int  // number of header bytes received so far
+	skip   int  // bytes remaining before the next frame header
+	isData bool // whether the current frame is a DATA frame
 }
 
-// count takes the next bytes, and returns how many of them are payload of DATA frames.
+// count consumes the next bytes of the stream and returns how many of them are DATA frame payload.
 func (d *dataCounter) count(b []byte) (data int) {
 	for len(b) > 0 {
 		n := min(d.skip, len(b))
-		d.skip, b = d.skip-n, b[n:]
+		d.skip -= n
+		b = b[n:]
 		if d.isData {
 			data += n
 		}
 		n = copy(d.header[d.filled:], b)
-		d.filled, b = d.filled+n, b[n:]
+		d.filled += n
+		b = b[n:]
 		if d.filled == frameHeaderBytes {
 			d.skip = int(d.header[0])<<16 | int(d.header[1])<<8 | int(d.header[2])
 			d.filled = 0

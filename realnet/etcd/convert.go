@@ -7,9 +7,10 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// What is malformed in a message stays so in its request, for mvcc.Check to refuse.
+// The conversion functions in this file do not validate their input. A malformed message is
+// converted to a malformed request, which mvcc.Check then rejects.
 
-// noField and noRelation stand for numbers that etcd's enumerations lack.
+// noField and noRelation represent enum values that etcd's API does not define.
 const (
 	noField    = mvcc.Field(255)
 	noRelation = mvcc.Relation(255)
@@ -61,15 +62,20 @@ func compareOf(c *pb.Compare) mvcc.Compare {
 	}
 	switch c.Target {
 	case pb.Compare_VERSION:
-		own.Field, own.Number = mvcc.FieldVersion, c.GetVersion()
+		own.Field = mvcc.FieldVersion
+		own.Number = c.GetVersion()
 	case pb.Compare_CREATE:
-		own.Field, own.Number = mvcc.FieldCreateRevision, c.GetCreateRevision()
+		own.Field = mvcc.FieldCreateRevision
+		own.Number = c.GetCreateRevision()
 	case pb.Compare_MOD:
-		own.Field, own.Number = mvcc.FieldModRevision, c.GetModRevision()
+		own.Field = mvcc.FieldModRevision
+		own.Number = c.GetModRevision()
 	case pb.Compare_LEASE:
-		own.Field, own.Number = mvcc.FieldLease, c.GetLease()
+		own.Field = mvcc.FieldLease
+		own.Number = c.GetLease()
 	case pb.Compare_VALUE:
-		own.Field, own.Value = mvcc.FieldValue, c.GetValue()
+		own.Field = mvcc.FieldValue
+		own.Value = c.GetValue()
 	}
 	return own
 }

@@ -1,23 +1,26 @@
-// Package etcd serves etcd's gRPC API for one node, on the key space of package mvcc. It is the only
-// package that imports gRPC; the node knows it through package backend.
+// Package etcd serves etcd's gRPC API on one node, backed by the MVCC store of package mvcc. It is
+// the only package that imports gRPC. The node accesses it through the interfaces in package
+// backend.
 //
-//	client --> conn --> call --+-- update, keep-alive --> master? --yes--> the node's loop
-//	                           |                             +------no---> link ==> relay of the master
-//	                           +-- read --> read index (from the master) --> this node's view
-//	                           +-- watch --> this node's views; the hub says when
+//	client --> conn --> call --+-- update, keep-alive --> master? --yes--> event loop
+//	                           |                             +------no---> forwarder ==> master
+//	                           +-- read --> read index (from the master) --> local view
+//	                           +-- watch --> local views, woken by the hub
 //
-// Any node answers any call. An update is sent to another master only while it is certain that nothing was
-// done. If its outcome is unknown the client gets the code UNKNOWN, which no client repeats by itself.
+// Any node accepts any request. An update is retried on another master only if it has certainly not
+// been executed. If its outcome is unknown, the client receives the status code UNKNOWN, which
+// clients do not retry automatically.
 //
 // # Reading order
 //
-//	server, call             the port; what stands around every call
-//	kv, convert, errors      keys: etcd's messages to requests and back
-//	store, node, reads       roles and updates; the way through the loop; linearizable reads at any node
-//	master, link, relay      finding the master; both ends of the stream between two nodes
-//	watch, watchstream, hub  one watcher; all of one stream; waking those that an event concerns
-//	trial                    whether a stream that waits for memory needs any
-//	lease, cluster           leases; status, members and maintenance
-//	conn, budget             connection slots and memory
-//	stats                    figures for the admin port
+//	server, call                    the gRPC server and the interceptor for all calls
+//	kv, convert, errors             the KV service, and conversion of messages and errors
+//	store, node, reads              authorization and updates, event loop calls, linearizable reads
+//	master                          locating the master and retrying requests
+//	forward_client, forward_server  the stream that forwards requests between nodes
+//	watch, watchstream, hub         single watchers, watch streams, and waking watchers
+//	dryrun                          letting small watch responses skip the memory queue
+//	lease, cluster                  the Lease, Cluster and Maintenance services
+//	conn, budget                    connection slots and memory limits
+//	stats                           metrics for the admin port
 package etcd

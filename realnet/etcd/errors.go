@@ -14,19 +14,25 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Errors that etcd doesn't have.
+// Errors that have no equivalent in etcd.
 var (
-	// errOutcomeUnknown must have a code that no client repeats by itself, or the update may be executed
-	// twice. Some repeat UNAVAILABLE, which etcd has here; etcd's Go client repeats DEADLINE_EXCEEDED and CANCELLED.
+	// errOutcomeUnknown means that an update may or may not have been executed. Its status code
+	// must be one that clients do not retry automatically, because a retry could execute the update
+	// twice. Some clients retry UNAVAILABLE, which etcd returns in this case, and etcd's Go client
+	// retries DEADLINE_EXCEEDED and CANCELLED.
+	//
+	// The message must not change. A node recognizes this error in a forwarded response by its code
+	// and message, and the two nodes may run different versions.
 	errOutcomeUnknown = status.Error(codes.Unknown, "arakoon: no answer came in time: an update may or may not have been executed")
-	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: this cluster keeps no revisions yet. Next: arakoon feature enable revisions")
-	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started, and doesn't know the users yet: ask another")
-	errNoState        = status.Error(codes.Unavailable, "arakoon: this node has no state that may be read: ask another")
+	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: the etcd key space is not enabled on this cluster. Next: arakoon feature enable revisions")
+	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started and has not loaded the user accounts yet: try another node")
+	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
-	errNoService      = status.Error(codes.Unimplemented, "arakoon: this call of etcd is not offered. Users, members, the leader and snapshots have commands: arakoon user, member, master move, node backup")
+	errNoService      = status.Error(codes.Unimplemented, "arakoon: this etcd method is not supported. To manage users, members, leadership and snapshots, use arakoon user, arakoon member, arakoon master move and arakoon node backup")
 )
 
-// etcdErrors has what clients know by its code and text.
+// etcdErrors maps internal errors to gRPC status errors. Clients recognize etcd's errors by their
+// code and message.
 var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
 	{mvcc.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},
@@ -44,7 +50,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrUnreadable, errNoState},
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
-	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // only a link gets it
+	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // returned only to nodes that forward a request
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
 	{replica.ErrOldVersion, errFeatureOff},
@@ -53,14 +59,15 @@ var etcdErrors = []struct{ own, etcd error }{
 	{context.Canceled, errOutcomeUnknown},
 }
 
-// storeErrors has the store's refusals, after which nothing was done.
+// storeErrors maps error codes of the state machine to gRPC status errors. Each of these codes
+// means that the request had no effect.
 var storeErrors = map[command.Code]error{
 	command.CodeDenied:         rpctypes.ErrGRPCPermissionDenied,
 	command.CodeNotSupported:   errFeatureOff,
 	command.CodeMaxConnections: rpctypes.ErrGRPCRequestTooManyRequests,
 }
 
-// statusOf returns an error as a client gets it.
+// statusOf converts err to the gRPC status error that is returned to the client.
 func statusOf(err error) error {
 	if st, isStatus := status.FromError(err); isStatus {
 		if st.Code() == codes.Unimplemented && !strings.HasPrefix(st.Message(), "arakoon: ") {
@@ -82,16 +89,18 @@ func statusOf(err error) error {
 	return status.Error(codes.Unknown, "arakoon: "+err.Error())
 }
 
-// refusalOfMailbox is the error of a call that the node's loop has not taken.
-func refusalOfMailbox(err error) error {
+// mailboxError converts a failure to submit a call to the event loop into an error which indicates
+// that the request had no effect.
+func mailboxError(err error) error {
 	if errors.Is(err, replica.ErrBusy) {
 		return err
 	}
-	return replica.ErrNotMaster // it has stopped
+	return replica.ErrNotMaster // the event loop has stopped
 }
 
-// refusalOfRead lets a client try a read that took too long at another node.
-func refusalOfRead(err error) error {
+// readError converts an unknown-outcome error to etcd's timeout error, so that the client retries
+// on another node. It must be used only for requests that are safe to repeat.
+func readError(err error) error {
 	if errors.Is(statusOf(err), errOutcomeUnknown) {
 		return rpctypes.ErrGRPCTimeout
 	}

@@ -8,37 +8,41 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// After it has woken watchers the hub pauses, for longer the more they are. Their next responses then have
-// more events each, and sending them leaves most of the processors to updates.
+// After waking watchers, the hub pauses for a time proportional to their number. This batches more
+// events into each watch response, which leaves most of the CPU time for updates.
 const (
 	pausePerWatcher = 50 * time.Microsecond
 	maxHubPause     = 50 * time.Millisecond
 )
 
 const (
-	// A watcher weighs 1, and 1 more for each weightBytes of its span. All together may weigh
-	// weightPerCall times the limit of calls; a stream may have sparedWeight whatever the others have.
-	weightBytes   = 256
-	weightPerCall = 8
-	sparedWeight  = 4
+	// Watchers are limited by weight. A watcher has weight 1, plus 1 for every weightBytes in its
+	// start and end keys. The total weight may not exceed weightPerCall times the limit on
+	// concurrent calls, but each stream may always use allowanceWeight.
+	weightBytes     = 256
+	weightPerCall   = 8
+	allowanceWeight = 4
 )
 
-// hub stands between the node's loop and the watchers, so that the loop never works or waits for one.
+// hub dispatches new events to watchers on a separate goroutine, so that the node's event loop
+// never does work for a watcher or blocks on one.
 type hub struct {
 	mu     sync.Mutex
 	index  mvcc.Index
-	weight int // of all watchers
-	woken  int // by the running advance
+	weight int // total weight of all watchers
+	woken  int // number of watchers woken by the current call to advanceHub
 
 	watchers atomic.Int64
 }
 
-// runHub wakes the watchers that new events concern, until the port is closed.
+// runHub wakes the watchers that match newly applied events. It runs until the server is closed.
 func (s *Server) runHub() {
 	for {
 		changed := s.applied.changed()
 		woken, err := s.advanceHub()
-		if err != nil { // the node has no view now, and may get one without applying anything
+		// Poll after an error, because a view can become available without the applied instance
+		// changing.
+		if err != nil {
 			changed = nil
 		}
 		time.Sleep(min(time.Duration(woken)*pausePerWatcher, maxHubPause))
@@ -59,7 +63,7 @@ func (s *Server) advanceHub() (woken int, err error) {
 	idle := h.weight == 0
 	h.mu.Unlock()
 	if idle {
-		return 0, nil // without asking for a view, which makes updates dearer
+		return 0, nil // avoid acquiring a view, which makes updates more expensive
 	}
 	view, err := s.localView(s.ctx)
 	if err != nil {
@@ -77,17 +81,21 @@ func (s *Server) advanceHub() (woken int, err error) {
 	return h.woken, err
 }
 
-// subscribe enters a watcher and marks it, or reports that there are too many.
+// subscribe registers a watcher and schedules its first read. It returns false if the limit on
+// watchers has been reached.
 func (h *hub) subscribe(ws *watchStream, w *watcher, space mvcc.Reader, maxWeight int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.weight+w.weight() > maxWeight && ws.weight+w.weight() > sparedWeight {
+	if h.weight+w.weight() > maxWeight && ws.weight+w.weight() > allowanceWeight {
 		return false
 	}
 	if h.weight == 0 {
-		_ = h.index.Advance(space) // past what nobody has watched; the watcher meets the same error
+		// Skip the events that occurred while there were no watchers. An error can be ignored here,
+		// because the watcher's own read will report it.
+		_ = h.index.Advance(space)
 	}
-	h.weight, ws.weight = h.weight+w.weight(), ws.weight+w.weight()
+	h.weight += w.weight()
+	ws.weight += w.weight()
 	h.watchers.Add(1)
 	w.subscription = h.index.Subscribe(w.Span, func() {
 		h.woken++
@@ -100,12 +108,13 @@ func (h *hub) subscribe(ws *watchStream, w *watcher, space mvcc.Reader, maxWeigh
 func (h *hub) unsubscribe(ws *watchStream, w *watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.weight, ws.weight = h.weight-w.weight(), ws.weight-w.weight()
+	h.weight -= w.weight()
+	ws.weight -= w.weight()
 	h.watchers.Add(-1)
 	h.index.Unsubscribe(w.subscription)
 }
 
-// schedule has watchers read in their stream's next round.
+// schedule queues the given watchers for the next read by their stream.
 func (h *hub) schedule(ws *watchStream, watchers ...*watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -114,13 +123,14 @@ func (h *hub) schedule(ws *watchStream, watchers ...*watcher) {
 	}
 }
 
-// poll takes a stream's marked watchers, in their order, and tells each what it may skip.
+// poll dequeues and returns the scheduled watchers of a stream in FIFO order. It also records the
+// range of revisions that each watcher can skip.
 func (h *hub) poll(ws *watchStream) (marked []*watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range ws.marked {
 		w.marked = false
-		if ws.watchers[w.id] == w { // else it was cancelled
+		if ws.watchers[w.id] == w { // skip cancelled watchers
 			w.quiet = h.index.Poll(w.subscription)
 			marked = append(marked, w)
 		}

@@ -11,13 +11,13 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Range reads keys.
+// Range returns the keys in a range.
 func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	result, err := s.query(ctx, rangeOf(r), r.Serializable)
 	return rangeResponse(s.header(result.Revision), result), err
 }
 
-// Put sets a key.
+// Put sets the value of a key.
 func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	return atMaster(ctx, s, pb.KV_Put_FullMethodName, r, func(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 		result, err := s.update(ctx, putOf(r))
@@ -25,7 +25,7 @@ func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, er
 	})
 }
 
-// DeleteRange deletes keys.
+// DeleteRange deletes the keys in a range.
 func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	return atMaster(ctx, s, pb.KV_DeleteRange_FullMethodName, r, func(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 		result, err := s.update(ctx, deleteOf(r))
@@ -33,7 +33,7 @@ func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb
 	})
 }
 
-// Compact gives up the states and events below a revision.
+// Compact discards the history before a revision.
 func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	return atMaster(ctx, s, pb.KV_Compact_FullMethodName, r, func(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 		result, err := s.update(ctx, mvcc.Compact{Revision: r.Revision})
@@ -41,7 +41,8 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 	})
 }
 
-// Txn executes a transaction. One that can't write is a read, and stays out of the log.
+// Txn executes a transaction. A read-only transaction is served like a Range and is not written to
+// the log.
 func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	txn := txnOf(r)
 	if err := mvcc.Check(txn); err != nil {
@@ -57,13 +58,15 @@ func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, er
 	})
 }
 
-// isSerializable reports whether a transaction has operations, and all are reads that allow a stale answer.
+// isSerializable reports whether a transaction has at least one operation and consists only of
+// serializable range reads, which may return stale data.
 func isSerializable(r *pb.TxnRequest) bool {
 	operations := slices.Concat(r.Success, r.Failure)
 	return len(operations) > 0 && !slices.ContainsFunc(operations, func(op *pb.RequestOp) bool { return !op.GetRequestRange().GetSerializable() })
 }
 
-// RangeStream is Range in several messages. Only the last has the header, the count and whether there is more.
+// RangeStream is like Range, but streams the result in several messages. Only the last message sets
+// Header, Count and More.
 func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServer[pb.RangeStreamResponse]) error {
 	q := rangeOf(r)
 	send := func(page mvcc.Result, last bool) error {
@@ -78,21 +81,23 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 	if q.SortBy == mvcc.FieldKey && !q.Descending {
 		return s.eachPage(stream.Context(), q, r.Serializable, send)
 	}
-	whole, err := s.readPage(stream.Context(), q, r.Serializable) // in another order there are no pages
+	whole, err := s.readPage(stream.Context(), q, r.Serializable) // pagination requires ascending key order
 	if err != nil {
 		return err
 	}
 	return send(whole, true)
 }
 
-// A page has at most so many keys and bytes. The largest entry fits.
+// Limits on one page of a paginated range read. A page is large enough for an entry of the maximum
+// size.
 const (
 	pageKeys  = 1 << 14
 	pageBytes = 2 * mvcc.MaxValueBytes
 )
 
-// eachPage reads a range in the order of its keys, all at one revision. It holds no view between two pages.
-// Each page has the Revision and the Count of the first.
+// eachPage reads a range in key order and calls visit for each page. All pages are read at the same
+// revision and report the Revision and Count of the first page. No view of the state machine is
+// retained between pages.
 func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, visit func(page mvcc.Result, last bool) error) error {
 	var revision, count int64
 	for left, keys := q.Limit, int64(pageKeys); ; serializable = true {
@@ -108,7 +113,8 @@ func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, 
 			return err
 		}
 		if revision == 0 {
-			revision, count = page.Revision, page.Count
+			revision = page.Revision
+			count = page.Count
 			if q.Revision <= 0 {
 				q.Revision = revision
 			}

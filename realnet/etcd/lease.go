@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
 
-// LeaseGrant makes a lease.
+// LeaseGrant creates a lease.
 func (s *Server) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	return atMaster(ctx, s, pb.Lease_LeaseGrant_FullMethodName, r, func(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 		result, err := s.update(ctx, mvcc.Grant{ID: r.ID, TTL: max(r.TTL, s.minTTL())})
@@ -26,11 +26,12 @@ func (s *Server) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.L
 	})
 }
 
-// minTTL is the shortest lease in seconds. Clients renew after a third of the length that they were given, and
-// give the lease up at its end: the two thirds between must outlast an election.
+// minTTL returns the minimum lease TTL in seconds. Clients renew a lease after a third of its TTL
+// and consider it lost after the full TTL, so the remaining two thirds must be longer than an
+// election.
 func (s *Server) minTTL() int64 { return int64(math.Ceil(2 * s.cfg.LeasePeriod.Seconds())) }
 
-// LeaseRevoke ends a lease and deletes its keys.
+// LeaseRevoke revokes a lease and deletes its keys.
 func (s *Server) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 	return atMaster(ctx, s, pb.Lease_LeaseRevoke_FullMethodName, r, func(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 		result, err := s.update(ctx, mvcc.Revoke{ID: r.ID})
@@ -45,8 +46,9 @@ func (s *Server) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb
 	return &pb.LeaseLeasesResponse{Header: s.header(result.Revision), Leases: leases}, err
 }
 
-// LeaseKeepAlive answers each request with the lease's length, or with 0 if it has ended. A failure that
-// may pass ends the stream with UNAVAILABLE, and the client goes on at another node.
+// LeaseKeepAlive responds to each keep-alive request with the TTL of the lease, or with 0 if the
+// lease no longer exists. A transient failure ends the stream with UNAVAILABLE, so that the client
+// continues on another node.
 func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	for {
 		r, err := stream.Recv()
@@ -59,7 +61,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 		response, err := atMaster(ctx, s, keepAliveMethod, r, s.keepAlive)
 		cancel()
 		if err != nil {
-			return refusalOfRead(err)
+			return readError(err)
 		}
 		if err := stream.Send(response); err != nil {
 			return err
@@ -67,13 +69,15 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-// keepAlive is for those that may use the lease: else any user could keep another's lock for ever.
+// keepAlive renews a lease on the master. The caller must be authorized to use the lease, because
+// otherwise any user could keep another user's lock alive indefinitely.
 func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
 	st, err := s.consult(ctx, lessor.KeepAlive{ID: r.ID}, mvcc.Grant{ID: r.ID})
 	return &pb.LeaseKeepAliveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: st.Lease.TTL}, err
 }
 
-// LeaseTimeToLive says how many whole seconds a lease still lasts; -1 if it has ended.
+// LeaseTimeToLive returns the remaining lifetime of a lease in whole seconds, or -1 if the lease
+// does not exist.
 func (s *Server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	return atMaster(ctx, s, pb.Lease_LeaseTimeToLive_FullMethodName, r, s.timeToLive)
 }
@@ -91,12 +95,13 @@ func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, err
 }
 
-// consult asks this node, as the master, about a lease, if the caller would be allowed the request.
+// consult sends a lease query to the local lessor, after checking that the caller is authorized to
+// execute request. It fails if this node is not the master.
 func (s *Server) consult(ctx context.Context, question any, request mvcc.Request) (lessor.LeaseStatus, error) {
 	if err := s.authorize(ctx, request); err != nil {
 		return lessor.LeaseStatus{}, err
 	}
-	a, err := s.ask(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Consult(question, tag) })
-	st, _ := a.Result.(lessor.LeaseStatus) // none with an error
+	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Consult(question, tag) })
+	st, _ := a.Result.(lessor.LeaseStatus) // zero if err is non-nil
 	return st, err
 }

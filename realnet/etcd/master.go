@@ -12,42 +12,44 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// retryPause is how long a call waits before it looks for the master again.
+// retryPause is the delay before a call looks up the master again.
 const retryPause = 20 * time.Millisecond
 
-// callTimeout bounds a call whose client has set no earlier deadline. It leaves time for an election.
+// callTimeout returns the maximum duration of a call. It is long enough to cover an election.
 func (s *Server) callTimeout() time.Duration { return 5*time.Second + 2*s.cfg.LeasePeriod }
 
-// repeatable has the methods that do no harm if a master gets them twice.
+// repeatable is the set of idempotent methods, which are safe to retry after an unknown outcome.
 var repeatable = map[string]bool{readIndexMethod: true, keepAliveMethod: true, pb.Lease_LeaseTimeToLive_FullMethodName: true}
 
-// atMaster answers a request by serve if this node is the master, and else passes it on to the method of
-// that name. It tries again only while it is certain that nothing was done, or if the method is repeatable.
-func atMaster[Request, Answer proto.Message](ctx context.Context, s *Server, method string, request Request,
-	serve func(context.Context, Request) (Answer, error)) (answer Answer, err error) {
-	if callerOf(ctx).relayed {
+// atMaster executes a request on the master. If this node is the master, it calls serve. Otherwise
+// it forwards the request to the named method on the master. It retries only if the request was
+// certainly not executed or the method is idempotent.
+func atMaster[Request, Response proto.Message](ctx context.Context, s *Server, method string, request Request,
+	serve func(context.Context, Request) (Response, error)) (response Response, err error) {
+	if callerOf(ctx).forwarded {
 		return serve(ctx, request)
 	}
 	if proto.Size(request) > maxRequestBytes {
-		return answer, rpctypes.ErrGRPCRequestTooLarge
+		return response, rpctypes.ErrGRPCRequestTooLarge
 	}
 	for {
 		if master := s.master(); master == s.cfg.Name {
-			answer, err = serve(ctx, request)
+			response, err = serve(ctx, request)
 		} else {
-			answer = answer.ProtoReflect().Type().New().Interface().(Answer)
-			err = s.passOn(ctx, master, method, request, answer)
+			response = response.ProtoReflect().Type().New().Interface().(Response)
+			err = s.forward(ctx, master, method, request, response)
 		}
 		if !errors.Is(err, replica.ErrNotMaster) {
-			return answer, err
+			return response, err
 		}
 		if requiresMaster(ctx) && !s.followsMaster() || sleep(ctx, retryPause) != nil {
-			return answer, rpctypes.ErrGRPCNoLeader
+			return response, rpctypes.ErrGRPCNoLeader
 		}
 	}
 }
 
-// master returns the name of the node that takes requests, as far as this one knows; "" if none does.
+// master returns the name of the node that this node believes to be the master, or "" if there is
+// none.
 func (s *Server) master() string {
 	if s.node.Reads().Leased(s.node.Clock) {
 		return s.cfg.Name
@@ -59,21 +61,24 @@ func (s *Server) master() string {
 	return st.Master
 }
 
-// passOn has another node answer. replica.ErrNotMaster says that the request may be sent again.
-func (s *Server) passOn(ctx context.Context, master, method string, request, answer proto.Message) error {
+// forward sends a request to the master and waits for the response. It returns replica.ErrNotMaster
+// if the request can safely be retried.
+func (s *Server) forward(ctx context.Context, master, method string, request, response proto.Message) error {
 	if master == "" {
 		return replica.ErrNotMaster
 	}
-	if repeatable[method] { // a master that has gone silent must not keep it from the next
+	// Use a short timeout for idempotent requests, so that an unresponsive master does not delay a
+	// retry on its successor.
+	if repeatable[method] {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, s.cfg.LeasePeriod/2)
 		defer cancel()
 	}
-	err := s.linkTo(master).exchange(ctx, method, request, answer)
+	err := s.forwarderTo(master).exchange(ctx, method, request, response)
 	if repeatable[method] && errors.Is(statusOf(err), errOutcomeUnknown) {
 		return replica.ErrNotMaster
 	}
-	if a, ok := answer.(interface{ GetHeader() *pb.ResponseHeader }); ok && a.GetHeader() != nil {
+	if a, ok := response.(interface{ GetHeader() *pb.ResponseHeader }); ok && a.GetHeader() != nil {
 		a.GetHeader().MemberId = s.memberID
 	}
 	return err

@@ -9,38 +9,38 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// ask has the node's loop call the Replica, and returns the answer. If ctx ends first, the answer is let
-// go when it comes.
-func (s *Server) ask(ctx context.Context, give func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
-	answers := make(chan replica.Response, 1)
+// callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
+// done first, it returns ctx.Err(), and any view in the late response is released.
+func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
+	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool
-	err := s.node.Ask(give, func(a replica.Response) {
+	err := s.node.Ask(call, func(a replica.Response) {
 		if settled.CompareAndSwap(false, true) {
-			answers <- a
+			responses <- a
 		} else if a.View != nil {
 			a.View.Release()
 		}
 	})
 	if err != nil {
-		return replica.Response{}, refusalOfMailbox(err)
+		return replica.Response{}, mailboxError(err)
 	}
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		return a, a.Err
 	case <-ctx.Done():
 	}
 	if settled.CompareAndSwap(false, true) {
 		return replica.Response{}, ctx.Err()
 	}
-	a := <-answers
+	a := <-responses
 	return a, a.Err
 }
 
-// localView returns this node's newest view, which the caller releases.
+// localView returns this node's latest view of the state machine. The caller must release it.
 func (s *Server) localView(ctx context.Context) (*kvstore.View, error) {
 	view, _, ok := s.node.Reads().Local()
 	if !ok {
-		a, err := s.ask(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.ReadLocal(tag) })
+		a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.ReadLocal(tag) })
 		if err != nil {
 			return nil, err
 		}
@@ -49,28 +49,31 @@ func (s *Server) localView(ctx context.Context) (*kvstore.View, error) {
 	return view.(*kvstore.View), nil
 }
 
-// followsMaster reports whether the node hears a master, or is one, and keeps up with it.
+// followsMaster reports whether this node is the master, or is in contact with the master and up to
+// date.
 func (s *Server) followsMaster() bool { return s.node.Clock() < s.node.Reads().Freshness().Until }
 
-// applied wakes those that wait for the node to apply more.
+// applied notifies waiting goroutines when the node's applied instance changes.
 type applied struct {
-	last core.Instance // of the loop's goroutine
+	last core.Instance // accessed only by the event loop
 	next atomic.Pointer[chan struct{}]
 }
 
-// publish is called by the loop with the published instance.
+// publish wakes all waiters if instance differs from the previous value. It must be called from the
+// event loop.
 func (a *applied) publish(instance core.Instance) {
 	if instance == a.last {
 		return
 	}
 	a.last = instance
-	if c := a.next.Swap(nil); c != nil {
+	c := a.next.Swap(nil)
+	if c != nil {
 		close(*c)
 	}
 }
 
-// changed returns a channel that is closed when the node next publishes an instance. It must be taken
-// before looking at what is published, or the change may fall between the two.
+// changed returns a channel that is closed when the applied instance next changes. To avoid missing
+// a notification, call changed before reading the applied instance.
 func (a *applied) changed() <-chan struct{} {
 	for {
 		if c := a.next.Load(); c != nil {
@@ -80,7 +83,8 @@ func (a *applied) changed() <-chan struct{} {
 	}
 }
 
-// awaitApplied returns once this node has published an instance, or with the error of ctx.
+// awaitApplied blocks until this node has applied instance and made it visible to readers, or until
+// ctx is done.
 func (s *Server) awaitApplied(ctx context.Context, instance core.Instance) error {
 	for reads := s.node.Reads(); reads.Applied() < instance; {
 		changed := s.applied.changed()

@@ -13,10 +13,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Every node answers reads from its own state. For a linearizable one it first learns the master's
-// replica.ReadView.ReadIndex at a moment after the read arrived, and waits until it has applied that.
+// Every node serves reads from its local state. For a linearizable read, the node first obtains the
+// master's read index (see replica.ReadView.ReadIndex) at some time after the read arrived, and
+// then waits until it has applied that instance.
 
-// view returns a view for a read, which the caller releases.
+// view returns a view of the state machine for a serializable or linearizable read. The caller must
+// release it.
 func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, error) {
 	if serializable {
 		return s.serializableView(ctx)
@@ -26,103 +28,111 @@ func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, er
 		err = s.awaitApplied(ctx, index)
 	}
 	if err != nil {
-		return nil, refusalOfRead(err)
+		return nil, readError(err)
 	}
 	return s.localView(ctx)
 }
 
-// catchUpWait is how long a serializable read waits for the updates that this node has passed on.
+// catchUpWait is the maximum time that a serializable read waits for this node to apply the updates
+// that it has forwarded to the master.
 const catchUpWait = time.Second
 
-// serializableView returns a view that has, as a rule, the updates that were answered through this node:
-// etcd's clients are used to that. A node that is cut off stops waiting for them.
+// serializableView returns a local view that normally includes all updates acknowledged through
+// this node, because etcd clients expect to read their own writes. If the node does not catch up
+// within catchUpWait, for example during a partition, it stops waiting for those updates.
 func (s *Server) serializableView(ctx context.Context) (*kvstore.View, error) {
-	if answered := s.answered.Load(); core.Instance(answered) > s.node.Reads().Applied() {
+	if index := s.forwardedIndex.Load(); core.Instance(index) > s.node.Reads().Applied() {
 		wait, cancel := context.WithTimeout(ctx, catchUpWait)
 		defer cancel()
-		if s.awaitApplied(wait, core.Instance(answered)) != nil && ctx.Err() == nil {
-			s.answered.CompareAndSwap(answered, 0)
+		if s.awaitApplied(wait, core.Instance(index)) != nil && ctx.Err() == nil {
+			s.forwardedIndex.CompareAndSwap(index, 0)
 		}
 	}
 	view, err := s.localView(ctx)
-	if err == nil && view.Policy().Open() && s.node.PolicyPending() { // these keys may be protected by now
+	// A node that is still catching up after a restart may not have applied the update that enabled
+	// access control, so it must not serve keys as unprotected.
+	if err == nil && view.Policy().Open() && s.node.PolicyPending() {
 		view.Release()
 		return nil, errStarting
 	}
 	return view, err
 }
 
-// readIndexes lets all reads that arrive while the master is being asked share the next question.
+// readIndexes batches read index requests. All reads that arrive while a request to the master is
+// in flight share the next request.
 type readIndexes struct {
-	mu     sync.Mutex
-	next   *question // not asked yet; nil: no read waits for one
-	asking bool
+	mu      sync.Mutex
+	next    *readIndexRequest // request that has not been sent yet, or nil if no read is waiting
+	sending bool
 }
 
-type question struct {
-	answered chan struct{}
-	index    core.Instance
-	err      error
+type readIndexRequest struct {
+	done  chan struct{}
+	index core.Instance
+	err   error
 }
 
-// readIndex returns an instance from which on a view is linearizable for a read that has arrived.
+// readIndex returns an instance such that any view that includes it is linearizable for a read that
+// arrived before the call.
 func (s *Server) readIndex(ctx context.Context) (core.Instance, error) {
 	if index, leased := s.node.Reads().ReadIndex(s.node.Clock); leased {
 		return index, nil
 	}
-	q := s.nextQuestion()
+	q := s.nextReadIndexRequest()
 	select {
-	case <-q.answered:
+	case <-q.done:
 		return q.index, q.err
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 }
 
-// nextQuestion returns a question that has not been asked yet. The answer to one that is under way may be
-// older than the read.
-func (s *Server) nextQuestion() *question {
+// nextReadIndexRequest returns a read index request that has not been sent yet. A read must not
+// join a request that is already in flight, because the master may have determined that index
+// before the read arrived.
+func (s *Server) nextReadIndexRequest() *readIndexRequest {
 	r := &s.readIndexes
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.next == nil {
-		r.next = &question{answered: make(chan struct{})}
+		r.next = &readIndexRequest{done: make(chan struct{})}
 	}
-	if !r.asking {
-		r.asking = true
-		s.wg.Go(s.askQuestions)
+	if !r.sending {
+		r.sending = true
+		s.wg.Go(s.sendReadIndexRequests)
 	}
 	return r.next
 }
 
-// askQuestions asks one question after the other, until no read waits.
-func (s *Server) askQuestions() {
+// sendReadIndexRequests sends read index requests to the master one at a time, until no read is
+// waiting.
+func (s *Server) sendReadIndexRequests() {
 	for r := &s.readIndexes; ; {
 		r.mu.Lock()
 		q := r.next
 		r.next = nil
-		r.asking = q != nil
+		r.sending = q != nil
 		r.mu.Unlock()
 		if q == nil {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.WithValue(s.ctx, callerKey{}, &caller{}), s.callTimeout())
-		answer, err := atMaster(ctx, s, readIndexMethod, &emptypb.Empty{}, s.ownReadIndex)
+		response, err := atMaster(ctx, s, readIndexMethod, &emptypb.Empty{}, s.ownReadIndex)
 		cancel()
-		q.index = core.Instance(answer.GetValue())
+		q.index = core.Instance(response.GetValue())
 		q.err = err
-		close(q.answered)
+		close(q.done)
 	}
 }
 
-// ownReadIndex is the master's answer. Without a lease it asks the loop, which answers once it has one or
-// can't get one.
+// ownReadIndex returns the read index if this node is the master. If the node does not hold the
+// master lease, it waits until the event loop either acquires the lease or reports an error.
 func (s *Server) ownReadIndex(ctx context.Context, _ *emptypb.Empty) (*wrapperspb.UInt64Value, error) {
 	for {
 		if index, leased := s.node.Reads().ReadIndex(s.node.Clock); leased {
 			return wrapperspb.UInt64(uint64(index)), nil
 		}
-		a, err := s.ask(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Read(tag) })
+		a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Read(tag) })
 		if err != nil {
 			return nil, err
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// Server is the port of etcd's clients. Its exported methods beside those of backend.Port are etcd's calls.
+// Server serves the etcd API. Its exported methods implement backend.Port and etcd's gRPC services.
 type Server struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedWatchServer
@@ -34,37 +34,44 @@ type Server struct {
 
 	grpc    *grpc.Server
 	codec   *codec
-	methods map[string]grpc.MethodHandler // that a link may call
+	methods map[string]grpc.MethodHandler // handlers that can be invoked by forwarded requests
 
-	requests, answers      *budget
-	calls                  atomic.Int64 // under way
-	largeReads, watchReads turns
-	trialReads             turns // of watchers that have waited for one of the others
+	requests, responses    *budget
+	calls                  atomic.Int64 // number of calls in flight
+	largeReads, watchReads semaphore
+	// dryRunReads limits concurrent reads by watch streams that timed out waiting for watchReads or
+	// for memory.
+	dryRunReads semaphore
 
 	meters      methodMeters
-	connections atomic.Int64 // open
+	connections atomic.Int64 // number of open connections
 
-	applied     applied
-	answered    atomic.Uint64 // an instance that has all updates whose answers this node has passed back
-	readIndexes readIndexes
-	hub         hub
+	applied applied
+	// forwardedIndex is the highest applied instance that the master has reported in a response to
+	// a forwarded request. It covers all updates that this node has forwarded and acknowledged.
+	forwardedIndex atomic.Uint64
+	readIndexes    readIndexes
+	hub            hub
 
-	linksMu sync.Mutex
-	links   map[string]*link // by node
+	forwardersMu sync.Mutex
+	forwarders   map[string]*forwarder // keyed by node name
 
-	ctx context.Context // ends with Close
+	ctx context.Context // cancelled by Close
 	end func()
 	wg  sync.WaitGroup
 }
 
 const (
-	// maxStreams is how many calls one connection may have under way; its client holds back the others.
+	// maxStreams is the maximum number of concurrent calls per connection. The client queues any
+	// further calls.
 	maxStreams = 8192
-	// The windows of HTTP/2's flow control. They are fixed, which saves a ping after most requests.
+	// The HTTP/2 flow control windows have fixed sizes, which avoids the ping that gRPC would send
+	// after most requests to size them dynamically.
 	streamWindowBytes = 256 << 10
 	connWindowBytes   = 4 << 20
 	maxHeaderBytes    = 8 << 10
-	// streamWorkers goroutines serve most calls: they keep the stacks that a new one would have to grow.
+	// streamWorkers is the number of pooled goroutines that serve calls. Reusing goroutines avoids
+	// growing a new stack for every call.
 	streamWorkers = 128
 )
 
@@ -72,23 +79,25 @@ const (
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), codec: &codec{CodecV2: encoding.GetCodecV2(grpcproto.Name)},
-		requests: newBudget(cfg.Limits.Scale(requestBytes)), answers: newBudget(cfg.Limits.Scale(answerBytes)),
-		largeReads: make(turns, 2), trialReads: make(turns, 1), watchReads: make(turns, runtime.GOMAXPROCS(0)), links: map[string]*link{}}
+		requests: newBudget(cfg.Limits.Scale(requestBytes)), responses: newBudget(cfg.Limits.Scale(responseBytes)),
+		largeReads: make(semaphore, 2), dryRunReads: make(semaphore, 1), watchReads: make(semaphore, runtime.GOMAXPROCS(0)), forwarders: map[string]*forwarder{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.grpc = grpc.NewServer(s.options()...)
-	check := health.Health_ServiceDesc // without the two methods that etcd's clients don't call
+	// Register only the Check method of the health service, because etcd clients do not use the
+	// other two.
+	check := health.Health_ServiceDesc
 	check.HandlerType = (*any)(nil)
 	check.Streams = nil
 	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: methodOf(s.Check)}}
 	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc,
-		pb.Maintenance_ServiceDesc, check, relayService} {
+		pb.Maintenance_ServiceDesc, check, forwardService} {
 		s.register(service)
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
 	s.wg.Go(s.runHub)
 	for _, l := range listeners {
-		s.wg.Go(func() { _ = s.grpc.Serve(listener{l, s}) }) // it returns when the listener is closed
+		s.wg.Go(func() { _ = s.grpc.Serve(listener{l, s}) }) // Serve returns when the listener is closed
 	}
 	return s
 }

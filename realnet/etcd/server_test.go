@@ -23,14 +23,14 @@ import (
 func TestThreeNodes(t *testing.T) {
 	c := newCluster(t, 3, guard.Limits{})
 	conns := []*grpc.ClientConn{c.dial(0, "root"), c.dial(1, "root"), c.dial(2, "root")}
-	c.readsSeeEveryAnsweredPut(conns)
-	c.errorsPassTheLink(conns)
+	c.readsSeeEveryAcknowledgedPut(conns)
+	c.errorsAreForwarded(conns)
 	c.leasesLiveAndEnd(conns)
 	c.rolesHoldThroughAFollower()
 	c.aLostMajorityIsToldApart(conns)
 }
 
-func (c *cluster) readsSeeEveryAnsweredPut(conns []*grpc.ClientConn) {
+func (c *cluster) readsSeeEveryAcknowledgedPut(conns []*grpc.ClientConn) {
 	for i := range 90 {
 		writer, reader := i%3, i/3%3
 		revision := c.put(conns[writer], "k", fmt.Sprint(i))
@@ -39,11 +39,11 @@ func (c *cluster) readsSeeEveryAnsweredPut(conns []*grpc.ClientConn) {
 		require.Equal(c.t, revision, got.Header.Revision, "a put at node %d, read at node %d", writer, reader)
 	}
 	_, err := c.root.Get(c.ctx, "k")
-	require.ErrorContains(c.t, err, "not found", "the plain keys are others")
+	require.ErrorContains(c.t, err, "not found", "the native key space is separate")
 }
 
 // Limit: request on `etcd_port`
-func (c *cluster) errorsPassTheLink(conns []*grpc.ClientConn) {
+func (c *cluster) errorsAreForwarded(conns []*grpc.ClientConn) {
 	for _, conn := range conns {
 		kv := pb.NewKVClient(conn)
 		_, err := kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
@@ -91,7 +91,7 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 	_, err = pb.NewLeaseClient(c.dial(follower, "mallory")).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 60})
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
-	require.Equal(t, codes.PermissionDenied, c.putOnLink(c.dial(master, "alice"), "root"), "a user's link speaks for another")
+	require.Equal(t, codes.PermissionDenied, c.forwardPut(c.dial(master, "alice"), "root"), "a user's forwarding stream acts for another")
 
 	c.leasesAreThoseOfTheirKeys(alice, c.dial(master, "root"))
 
@@ -126,27 +126,27 @@ func (c *cluster) leasesAreThoseOfTheirKeys(alice, root *grpc.ClientConn) {
 	require.NoError(c.t, keepAlive(), "another's key on her lease ends it")
 }
 
-// A wrong port in one file leads to a node of the same name in another cluster.
-func TestLink_IsNotTakenToAnotherCluster(t *testing.T) {
+// A wrong port in one configuration file leads to a node of the same name in another cluster.
+func TestForwarding_RejectsAnotherCluster(t *testing.T) {
 	c, other := newCluster(t, 1, guard.Limits{}), newCluster(t, 1, guard.Limits{})
 	for conn, want := range map[*grpc.ClientConn]error{c.dial(0, "root"): nil, other.dial(0, "root"): errOtherCluster} {
-		stream, err := conn.NewStream(c.ctx, &relayService.Streams[0], relayMethod)
+		stream, err := conn.NewStream(c.ctx, &forwardService.Streams[0], forwardMethod)
 		require.NoError(t, err)
 		require.Equal(t, want, c.ports[0].checkGreeting(stream))
 	}
 }
 
-// putOnLink opens a link as a node would, and returns the outcome of a put in a user's name.
-func (c *cluster) putOnLink(conn *grpc.ClientConn, user string) codes.Code {
-	stream, err := conn.NewStream(c.ctx, &relayService.Streams[0], relayMethod)
+// forwardPut opens a forwarding stream as a node would, and returns the outcome of a put in a user's name.
+func (c *cluster) forwardPut(conn *grpc.ClientConn, user string) codes.Code {
+	stream, err := conn.NewStream(c.ctx, &forwardService.Streams[0], forwardMethod)
 	require.NoError(c.t, err)
 	require.NoError(c.t, stream.RecvMsg(&wrapperspb.BytesValue{}))
-	message, err := relayed{method: pb.KV_Put_FullMethodName, text: user}.encode(&pb.PutRequest{Key: []byte("k")})
+	message, err := forwardMessage{method: pb.KV_Put_FullMethodName, text: user}.encode(&pb.PutRequest{Key: []byte("k")})
 	require.NoError(c.t, err)
 	require.NoError(c.t, stream.SendMsg(message))
-	answer, err := receiveRelayed(stream)
+	response, err := receiveForwardMessage(stream)
 	require.NoError(c.t, err)
-	return answer.code
+	return response.code
 }
 
 // aLostMajorityIsToldApart: an update that a master has proposed may be chosen yet, a later one was never sent.

@@ -17,16 +17,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// methodMeters counts calls, by the full name of their method. It is filled before the port serves, so
-// a client can't add a label to the metrics.
+// methodMeters holds the call metrics for each gRPC method, keyed by full method name. It is
+// populated before the server starts, so clients cannot create new metric labels.
 type methodMeters map[string]*methodMeter
 
-// unknownMethod stands for all that aren't offered.
+// unknownMethod is the metric label for calls to unsupported methods.
 const unknownMethod = "unknown"
 
 type methodMeter struct {
 	timed    bool
-	underWay atomic.Int64
+	inFlight atomic.Int64
 
 	mu        sync.Mutex
 	ended     [codes.Unauthenticated + 1]uint64
@@ -35,7 +35,7 @@ type methodMeter struct {
 
 func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
 	all := methodMeters{unknownMethod: {}}
-	for name, service := range services { // any order
+	for name, service := range services { // order does not matter
 		for _, m := range service.Methods {
 			all["/"+name+"/"+m.Name] = &methodMeter{timed: !m.IsClientStream && !m.IsServerStream}
 		}
@@ -43,24 +43,26 @@ func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
 	return all
 }
 
-// begin counts a call as under way. The meter's end must follow.
+// begin records the start of a call. The caller must call end on the returned meter.
 func (all methodMeters) begin(method string) (*methodMeter, time.Time) {
 	m := all[method]
 	if m == nil {
 		m = all[unknownMethod]
 	}
-	m.underWay.Add(1)
+	m.inFlight.Add(1)
 	return m, time.Now()
 }
 
-// end takes the error that the client gets. If that has left, as watchers do, it is no failure of the node.
+// end records the duration and status code of a finished call. If the client has cancelled the
+// call, which is normal for watches, the context's error is recorded instead of err, so that the
+// call does not count as a server failure.
 func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 	code := status.Code(err)
 	took := time.Since(began)
 	if err != nil && ctx.Err() != nil {
 		code = status.FromContextError(ctx.Err()).Code()
 	}
-	m.underWay.Add(-1)
+	m.inFlight.Add(-1)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ended[min(code, codes.Unauthenticated)]++
@@ -70,7 +72,7 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 func (m *methodMeter) stats(method string) backend.MethodStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], UnderWay: m.underWay.Load(), Ended: map[string]uint64{}}
+	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], InFlight: m.inFlight.Load(), Ended: map[string]uint64{}}
 	for code, n := range m.ended {
 		if n > 0 {
 			st.Ended[codes.Code(code).String()] = n
@@ -85,9 +87,9 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
 	st := backend.Stats{Connections: s.connections.Load(), Watchers: int(s.hub.watchers.Load()), Methods: []backend.MethodStats{},
-		RequestBytes: s.requests.used.Load(), AnswerBytes: s.answers.used.Load(), Evicted: s.requests.evicted.Load() + s.answers.evicted.Load()}
-	for method, m := range s.meters { // sorted below
-		if one := m.stats(method); one.UnderWay > 0 || len(one.Ended) > 0 {
+		RequestBytes: s.requests.used.Load(), ResponseBytes: s.responses.used.Load(), Evicted: s.requests.evicted.Load() + s.responses.evicted.Load()}
+	for method, m := range s.meters { // the result is sorted below
+		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-func TestMetrics_TellOfCallsWatchersAndKeys(t *testing.T) {
+func TestMetrics_ReportCallsWatchersAndKeys(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	c.awaitMetrics("revision 1", "keys 0")
 	conn := c.dial(0, "root")

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// spaceOf returns the revised keys of a view.
+// spaceOf returns the MVCC store of a view, or errFeatureOff if it is not enabled.
 func spaceOf(view *kvstore.View) (mvcc.Reader, error) {
 	if space := view.MVCC(); space != nil {
 		return space, nil
@@ -20,7 +20,7 @@ func spaceOf(view *kvstore.View) (mvcc.Reader, error) {
 	return nil, errFeatureOff
 }
 
-// counters returns those of this node's newest view.
+// counters returns the MVCC counters of this node's latest view.
 func (s *Server) counters(ctx context.Context) (mvcc.Counters, error) {
 	view, err := s.localView(ctx)
 	if err != nil {
@@ -34,32 +34,36 @@ func (s *Server) counters(ctx context.Context) (mvcc.Counters, error) {
 	return mvcc.ReadCounters(space)
 }
 
-// query answers a request that only reads.
+// query executes a read-only request.
 func (s *Server) query(ctx context.Context, q mvcc.Request, serializable bool) (mvcc.Result, error) {
-	return s.queryUpTo(ctx, q, serializable, int(s.answers.capacity))
+	return s.queryUpTo(ctx, q, serializable, int(s.responses.capacity))
 }
 
-// queryUpTo is query for an answer of up to maxBytes. A small answer is made at once. A large one waits
-// for its turn and for memory, without a view; the newer one that it then gets is as good as the first.
+// queryUpTo executes a read-only request whose result may be up to maxBytes long. It first tries
+// with a small limit. If the result is larger, it waits for the largeReads semaphore and for
+// response memory without holding a view, and then runs the query again. The second attempt needs
+// no new read index, because its view is at least as recent as the first.
 func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
 	if err := mvcc.Check(q); err != nil {
 		return mvcc.Result{}, err
 	}
-	if err := callerOf(ctx).conn.answers.await(ctx); err != nil {
+	if err := callerOf(ctx).conn.responses.await(ctx); err != nil {
 		return mvcc.Result{}, replica.ErrBusy
 	}
-	result, err := s.evaluate(ctx, q, serializable, sparedBytes)
+	result, err := s.evaluate(ctx, q, serializable, allowanceBytes)
 	if !errors.Is(err, mvcc.ErrResultTooLarge) {
 		return result, err
 	}
-	if err := s.largeReads.acquire(ctx, s.answers); err != nil {
+	if err := s.largeReads.acquire(ctx, s.responses); err != nil {
 		return result, replica.ErrBusy
 	}
 	defer s.largeReads.release()
 	return s.evaluate(ctx, q, true, maxBytes)
 }
 
-// evaluate reads nothing for a client that has left: to ask and to cancel costs it next to nothing.
+// evaluate authorizes and executes a query on a view. It skips the read if ctx is already done,
+// because otherwise a client could cause expensive reads at almost no cost by sending and
+// cancelling requests.
 func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
 	view, err := s.view(ctx, serializable)
 	if err != nil {
@@ -67,7 +71,7 @@ func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool
 	}
 	defer view.Release()
 	if ctx.Err() != nil {
-		return mvcc.Result{}, refusalOfRead(ctx.Err())
+		return mvcc.Result{}, readError(ctx.Err())
 	}
 	if err := view.CheckMVCC(callerOf(ctx).user, q); err != nil {
 		return mvcc.Result{}, err
@@ -76,8 +80,9 @@ func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool
 	return result, result.Err()
 }
 
-// authorize keeps a request that will be denied out of the log, so that a client without a role can't
-// fill the disks. This node's newest view only gives the hint; the denial is a linearizable read.
+// authorize checks the caller's permissions before a request is proposed, so that unauthorized
+// clients cannot fill the disks with log entries. It first checks the local view, which may be
+// stale, and confirms a denial with a linearizable read.
 func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial error) {
 	if s.node.Policy().Open() {
 		return nil
@@ -96,7 +101,7 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial er
 	return denial
 }
 
-// update has this node propose a request in the caller's name, and waits for its result.
+// update proposes a request on behalf of the caller and waits for its result.
 func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
 	if err := mvcc.Check(request); err != nil {
 		return mvcc.Result{}, err
@@ -110,7 +115,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	}
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
-	a, err := s.ask(ctx, func(r *replica.Replica, _ core.Time, tag any) {
+	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		proposal.Tag = tag
 		r.Submit(proposal)
 	})

@@ -11,28 +11,31 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// noWatcher is the id in a response to a whole stream, and in the refusal of a watcher.
+// noWatcher is the watch ID used in responses that apply to the whole stream, and in responses that
+// reject a new watcher.
 const noWatcher = -1
 
-// Why a watcher is refused or cancelled. Clients compare the texts that etcd has.
+// Reasons for rejecting or cancelling a watcher. The messages that etcd defines must not change,
+// because clients compare them.
 var (
 	reasonEmptyRange = "mvcc: watcher range is empty"
 	reasonDuplicate  = "mvcc: duplicate watch ID provided on the WatchStream"
 	reasonDenied     = rpctypes.ErrGRPCPermissionDenied.Error()
-	reasonTooMany    = "arakoon: this node has too many watchers: ask another"
+	reasonTooMany    = "arakoon: this node has too many watchers: try another node"
 )
 
-// watcher is one of a stream's watchers. It has a cursor and no queue.
+// watcher is a single watch on a watch stream. It keeps a revision cursor instead of a queue of
+// events.
 type watcher struct {
 	mvcc.Watcher
 	id                 int64
-	fragment, progress bool  // the client takes a response in parts; it wants to hear of progress
-	compactedAtStart   int64 // the oldest revision that could be read when it began
+	fragment, progress bool  // whether the client requested fragmentation and progress notifications
+	compactedAtStart   int64 // compacted revision at the time the watcher was created
 	subscription       *mvcc.Subscription
-	quiet              mvcc.Quiet // from the last poll
+	quiet              mvcc.QuietRange // revisions without matching events, as of the last hub.poll
 
-	marked      bool // it is in watchStream.marked; under hub.mu
-	toldLately  bool // it got events in this period of progress
+	marked      bool // whether the watcher is in watchStream.marked, guarded by hub.mu
+	sentEvents  bool // whether events were sent in the current progress interval
 	progressDue bool
 }
 
@@ -41,14 +44,15 @@ func newWatcher(r *pb.WatchCreateRequest) *watcher {
 		Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv, Cursor: r.StartRevision - 1,
 		NoPut: slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT), NoDelete: slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE)}}
 	if w.Span.Key == "" {
-		w.Span.Key = "\x00" // the lowest that there can be
+		w.Span.Key = "\x00" // smallest valid key
 	}
 	return w
 }
 
 func (w *watcher) weight() int { return 1 + (len(w.Span.Key)+len(w.Span.End))/weightBytes }
 
-// create begins a watcher, and returns the response that says so or refuses it.
+// create handles a request to create a watcher. The returned response either confirms or rejects
+// the watcher.
 func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, error) {
 	view, err := ws.server.serializableView(ws.ctx)
 	if err != nil {
@@ -79,7 +83,8 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 	return response, nil
 }
 
-// admit adds a watcher to the stream, or says why not.
+// admit validates a watcher and adds it to the stream. It returns the reason for rejecting the
+// watcher, or "" on success.
 func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore.View, space mvcc.Reader) (reason string) {
 	switch s := ws.server; {
 	case r.StartRevision < 0:
@@ -108,15 +113,16 @@ func (ws *watchStream) mayRead(view *kvstore.View, w *watcher) bool {
 	return view.CheckMVCC(ws.caller.user, mvcc.Range{Span: w.Span}) == nil
 }
 
-// cancel ends a watcher, and returns the response that says so.
+// cancel removes a watcher and returns the cancellation response for the client.
 func (ws *watchStream) cancel(w *watcher, revision int64) *pb.WatchResponse {
 	ws.server.hub.unsubscribe(ws, w)
 	delete(ws.watchers, w.id)
 	return &pb.WatchResponse{Header: ws.server.header(revision), WatchId: w.id, Canceled: true}
 }
 
-// next reads a watcher's next batch, and returns the response for it; nil if there is nothing to say. The
-// role is checked on the same view, so no event gets past its revocation.
+// next reads a watcher's next batch of events and returns the response to send, or nil if there is
+// nothing to send. Permissions are checked on the same view as the events, so no event is delivered
+// from after the user's access was revoked.
 func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, maxBytes int) (*pb.WatchResponse, mvcc.Batch, error) {
 	batch, err := w.Next(space, w.quiet, maxBytes)
 	var response *pb.WatchResponse
@@ -131,21 +137,23 @@ func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, m
 	case len(batch.Events) > 0 || w.progressDue && batch.Progress != 0:
 		w.dropCompacted(batch.Events)
 		response = &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
-		w.toldLately = len(batch.Events) > 0
+		w.sentEvents = len(batch.Events) > 0
 		w.progressDue = false
 	}
 	return response, batch, err
 }
 
-// dropCompacted takes out the previous values that were compacted before the watcher began, though the store
-// still has them. Kubernetes counts on that to refuse a watch from before a compaction.
+// dropCompacted clears the previous values that were compacted before the watcher was created, even
+// if they are still stored. Kubernetes relies on the missing values to reject a watch that starts
+// before a compaction.
 func (w *watcher) dropCompacted(events []mvcc.Event) {
 	for i := 0; i < len(events) && events[i].Entry.ModRevision <= w.compactedAtStart; i++ {
 		events[i].Previous = mvcc.Entry{}
 	}
 }
 
-// fragments splits a response into parts that a client with etcd's usual limits can take.
+// fragments splits a watch response at event boundaries into fragments that fit within etcd's
+// default message size limit.
 func fragments(whole *pb.WatchResponse) (parts []*pb.WatchResponse) {
 	first, bytes := 0, 0
 	for i, e := range whole.Events {

@@ -16,8 +16,8 @@ import (
 // V10. Once its events are compacted, all that a watcher still gets is what the node had kept for it.
 func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
-	deaf, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
-	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	slowConsumer, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
+	slowConsumer.create(&pb.WatchCreateRequest{Key: []byte("k")})
 	var cancel func()
 	c.ctx, cancel = context.WithTimeout(c.ctx, nettest.Timeout)
 	defer cancel()
@@ -29,7 +29,7 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 		require.NoError(t, err)
 	}
 	kept := 0
-	for response := deaf.next(); response.CompactRevision == 0; response = deaf.next() {
+	for response := slowConsumer.next(); response.CompactRevision == 0; response = slowConsumer.next() {
 		kept += proto.Size(response)
 		require.Less(t, kept, 7*roundBytes/2, "more than the response that is being sent, and the next")
 	}
@@ -37,16 +37,16 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 
 func TestWatch_SmallEventsPassWhileMemoryIsExhausted(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
-	conn, answers := c.dial(0, "root"), c.ports[0].answers
+	conn, responses := c.dial(0, "root"), c.ports[0].responses
 	small, large := c.watch(conn), c.watch(conn)
-	answers.used.Add(2 * answers.capacity)
+	responses.used.Add(2 * responses.capacity)
 	small.create(&pb.WatchCreateRequest{Key: []byte("small")})
 	large.create(&pb.WatchCreateRequest{Key: []byte("large")})
-	c.put(conn, "large", strings.Repeat("v", 2*sparedBytes))
+	c.put(conn, "large", strings.Repeat("v", 2*allowanceBytes))
 	c.put(conn, "small", "v")
 	require.Len(t, small.next().Events, 1)
-	nettest.Eventually(t, "the large event waits for memory", func() bool { return len(answers.turn) == 1 })
-	answers.used.Add(-2 * answers.capacity)
+	nettest.Eventually(t, "the large event waits for memory", func() bool { return len(responses.waiter) == 1 })
+	responses.used.Add(-2 * responses.capacity)
 	require.Len(t, large.next().Events, 1)
 }
 

@@ -19,42 +19,47 @@ import (
 
 const (
 	defaultProgressPeriod = 5 * time.Second
-	// roundBytes is after how many bytes of events a round ends, at the end of a revision.
+	// roundBytes is the amount of event data after which a watch stream stops reading, at the next
+	// revision boundary, and sends its responses.
 	roundBytes = 512 << 10
-	// briefWait is after how long a round that waits is tried as a small one.
+	// briefWait is how long a watch stream waits for response memory before it checks whether its
+	// pending events are small enough to skip the queue.
 	briefWait = 100 * time.Millisecond
 )
 
-// watchStream is the watchers of one call. One goroutine reads their events and sends all responses, so
-// a progress notification can't overtake an event. It works in rounds: read from one view, release it, send.
+// watchStream holds the watchers of one Watch call. A single goroutine reads their events and sends
+// all responses, so a progress notification can never overtake an event. The goroutine works in
+// rounds: it reads events from one view, releases the view, and then sends the responses.
 type watchStream struct {
 	server *Server
 	stream pb.Watch_WatchServer
 	ctx    context.Context
 	caller *caller
-	doubts uint64 // of the node at the beginning
+	// doubts is the value of the node's Freshness.Doubts counter when the stream was opened. The
+	// stream ends if the counter changes.
+	doubts uint64
 
 	watchers       map[int64]*watcher
 	nextID         int64
-	progressWanted bool // for the whole stream
+	progressWanted bool // whether the client has requested a stream-wide progress notification
 
-	// Under hub.mu.
-	marked []*watcher // those that may have something to say
+	// The following two fields are guarded by hub.mu.
+	marked []*watcher // watchers that may have a response to send
 	weight int
 
-	wake chan struct{} // capacity 1: some are marked
+	wake chan struct{} // has capacity 1, and is signalled when a watcher is scheduled
 }
 
-// Watch serves watchers from what this node has applied.
+// Watch serves a watch stream from this node's applied state.
 func (s *Server) Watch(stream pb.Watch_WatchServer) error {
 	ws := &watchStream{server: s, stream: stream, ctx: stream.Context(), caller: callerOf(stream.Context()),
 		doubts: s.node.Reads().Freshness().Doubts, watchers: map[int64]*watcher{}, wake: make(chan struct{}, 1)}
 	defer func() {
-		for _, w := range ws.watchers { // any order: all of them end
+		for _, w := range ws.watchers { // order does not matter, because all are removed
 			s.hub.unsubscribe(ws, w)
 		}
 	}()
-	return refusalOfRead(ws.run())
+	return readError(ws.run())
 }
 
 func (ws *watchStream) run() (err error) {
@@ -72,7 +77,7 @@ func (ws *watchStream) run() (err error) {
 		case <-ws.wake:
 			err = ws.round()
 		case <-progress.C:
-			ws.markQuiet()
+			ws.scheduleProgress()
 		case <-checks.C:
 			err = ws.check()
 		case err = <-failed:
@@ -83,7 +88,8 @@ func (ws *watchStream) run() (err error) {
 	return err
 }
 
-// receive passes requests on. It returns nil if the client has sent its last: the watchers go on then.
+// receive reads requests from the stream and sends them to the requests channel. It returns nil
+// when the client closes its side of the stream.
 func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 	for {
 		r, err := ws.stream.Recv()
@@ -100,7 +106,8 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 	}
 }
 
-// check says why the stream must end, so that its client goes on at another node.
+// check returns an error if this node should no longer serve the stream, so that the client
+// reconnects to another node.
 func (ws *watchStream) check() error {
 	switch s := ws.server; {
 	case s.node.Reads().Freshness().Doubts != ws.doubts:
@@ -137,7 +144,7 @@ func (ws *watchStream) signal() {
 	}
 }
 
-// markLocked puts a watcher into the next round. The caller holds hub.mu.
+// markLocked schedules a watcher for the stream's next read. The caller must hold hub.mu.
 func (ws *watchStream) markLocked(w *watcher) {
 	if !w.marked {
 		w.marked = true
@@ -146,36 +153,39 @@ func (ws *watchStream) markLocked(w *watcher) {
 	}
 }
 
-// markQuiet ends a period of progress.
-func (ws *watchStream) markQuiet() {
-	for _, w := range ws.watchers { // any order: each has its own response
-		if w.progress && !w.toldLately {
+// scheduleProgress runs at the end of each progress interval. It schedules a progress notification
+// for every watcher that requested them and received no events during the interval.
+func (ws *watchStream) scheduleProgress() {
+	for _, w := range ws.watchers { // order does not matter, because each watcher gets its own response
+		if w.progress && !w.sentEvents {
 			w.progressDue = true
 			ws.server.hub.schedule(ws, w)
 		}
-		w.toldLately = false
+		w.sentEvents = false
 	}
 }
 
-// round tells the marked watchers what is new.
+// round reads new events for the scheduled watchers and sends the responses.
 func (ws *watchStream) round() error {
 	s := ws.server
 	if ws.progressWanted {
 		s.hub.schedule(ws, slices.Collect(maps.Values(ws.watchers))...)
 	}
-	responses, err := ws.readInTurn()
+	responses, err := ws.acquireAndRead()
 	if err = cmp.Or(err, ws.check()); err != nil {
 		return err
 	}
 	return ws.send(responses)
 }
 
-// readInTurn waits for a turn and for memory. If that takes long it tries whether the round needs no more than a
-// connection is spared, so that watchers that keep up don't wait behind those that never read.
-func (ws *watchStream) readInTurn() ([]*pb.WatchResponse, error) {
+// acquireAndRead acquires the watchReads semaphore, waits for response memory, and reads the
+// pending events. If the wait exceeds briefWait, it checks whether the responses fit within the
+// connection's allowance, and if so reads them without waiting for memory. This prevents slow
+// consumers from delaying watchers that keep up.
+func (ws *watchStream) acquireAndRead() ([]*pb.WatchResponse, error) {
 	s := ws.server
 	marked := sync.OnceValue(func() []*watcher { return s.hub.poll(ws) })
-	read := func(ctx context.Context, t turns, b *budget) ([]*pb.WatchResponse, error) {
+	read := func(ctx context.Context, t semaphore, b *budget) ([]*pb.WatchResponse, error) {
 		if t.acquire(ctx, b) != nil {
 			return nil, cmp.Or(ws.ctx.Err(), errMustWait)
 		}
@@ -184,21 +194,23 @@ func (ws *watchStream) readInTurn() ([]*pb.WatchResponse, error) {
 	}
 	brief, cancel := context.WithTimeout(ws.ctx, briefWait)
 	defer cancel()
-	responses, err := read(brief, s.watchReads, s.answers)
-	if c := ws.caller.conn; errors.Is(err, errMustWait) && c.trial.acquire(ws.ctx, nil) == nil {
-		if c.answers.held() <= sparedBytes {
-			responses, err = read(ws.ctx, s.trialReads, nil)
+	responses, err := read(brief, s.watchReads, s.responses)
+	if c := ws.caller.conn; errors.Is(err, errMustWait) && c.dryRun.acquire(ws.ctx, nil) == nil {
+		if c.responses.held() <= allowanceBytes {
+			responses, err = read(ws.ctx, s.dryRunReads, nil)
 		}
-		c.trial.release()
+		c.dryRun.release()
 	}
 	if errors.Is(err, errMustWait) {
-		return read(ws.ctx, s.watchReads, s.answers)
+		return read(ws.ctx, s.watchReads, s.responses)
 	}
 	return responses, err
 }
 
-// read returns the responses of one round. Those watchers that have more are marked again, behind those
-// that got no turn.
+// read reads events for the given watchers from one view, up to about roundBytes, and returns the
+// responses. It reschedules the watchers that it did not reach, followed by those that have more
+// events. If onlySmall is set, it returns errMustWait unless the responses fit within
+// allowanceBytes.
 func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.WatchResponse, err error) {
 	if len(marked) == 0 {
 		return nil, nil
@@ -241,16 +253,18 @@ func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.
 	return ws.appendProgress(responses, batch.Revision), nil
 }
 
-// appendProgress answers a request for progress after a round that has brought every watcher to one
-// revision. A client takes that number for all of its watchers, so it must be the cursor of each: a higher
-// one would lose events when the client resumes, a lower one would repeat some. If a watcher waits for
-// a later revision there is no such number, and no answer, as in etcd.
+// appendProgress appends a stream-wide progress notification if the client has requested one and
+// all watchers are at the given revision.
+//
+// The client applies this revision to all of its watchers, so it must equal every cursor. A higher
+// revision would make the client miss events when it resumes, and a lower one would make it receive
+// duplicates. If a watcher is waiting for a future revision, no notification is sent, as in etcd.
 func (ws *watchStream) appendProgress(responses []*pb.WatchResponse, revision int64) []*pb.WatchResponse {
 	if !ws.progressWanted {
 		return responses
 	}
 	ws.progressWanted = false
-	for _, w := range ws.watchers { // any order
+	for _, w := range ws.watchers { // order does not matter
 		if w.Cursor != revision {
 			return responses
 		}
@@ -258,18 +272,20 @@ func (ws *watchStream) appendProgress(responses []*pb.WatchResponse, revision in
 	return append(responses, &pb.WatchResponse{Header: ws.server.header(revision), WatchId: noWatcher})
 }
 
-// send sends responses. Those that wait count as the connection's.
+// send sends the responses in order. Responses that are waiting to be sent are charged to the
+// connection's memory budget.
 func (ws *watchStream) send(responses []*pb.WatchResponse) (err error) {
 	if len(responses) == 0 {
 		return nil
 	}
-	ws.caller.conn.countWork(0) // it has not been idle, unlike one that never gets an event
-	answers, sizes := &ws.caller.conn.answers, each(responses, func(r *pb.WatchResponse) int { return proto.Size(r) })
+	ws.caller.conn.countWork(0) // reset the connection's idle time, because it is delivering events
+	share := &ws.caller.conn.responses
+	sizes := each(responses, func(r *pb.WatchResponse) int { return proto.Size(r) })
 	for _, size := range sizes {
-		answers.adjust(size)
+		share.adjust(size)
 	}
 	for i, r := range responses {
-		answers.adjust(-sizes[i])
+		share.adjust(-sizes[i])
 		if err == nil {
 			err = ws.stream.Send(r)
 		}

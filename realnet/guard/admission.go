@@ -10,11 +10,14 @@ import (
 	"time"
 )
 
-// Admission shares the connection slots of one port. While slots are free, every connection gets one.
-// When none is, a new connection evicts another: the one that has been idle longest, from the origin
-// with the most connections. A busy connection goes last, and never for a new one of the same origin.
-// So a flood of connections can't lock out clients, peers or operators. Origins that Slot.Trust has named
-// go after all others, unless they hold a large part of the slots.
+// Admission limits the number of connections to a port, in such a way that a connection flood
+// cannot lock out clients, peers or operators. It is safe for concurrent use.
+//
+// Each connection occupies a slot. When all slots are taken, a new connection evicts the
+// longest-idle connection of the origin (source address) that has the most connections. Busy
+// connections are evicted last, and never in favour of a new connection from the same origin.
+// Origins marked by Slot.Trust are evicted after all others, unless they hold a large share of the
+// slots.
 type Admission struct {
 	capacity int
 	warnings *Warnings
@@ -23,52 +26,57 @@ type Admission struct {
 	open      map[*Slot]struct{}
 	origins   map[netip.Prefix]*origin
 	trusted   map[netip.Prefix]bool
-	displaced uint64    // connections that lost their slot, since the start
-	refused   uint64    // newcomers that got none, since the start
-	refusedAt time.Time // the last of them
+	displaced uint64    // total number of evicted connections
+	refused   uint64    // total number of refused connections
+	refusedAt time.Time // time of the most recent refusal
 }
 
-// origin is a machine that has connections; see originOf.
+// An origin is a remote host that has open connections. See originOf for how addresses are grouped.
 type origin struct {
 	address netip.Prefix
 	slots   int
 	trusted bool
 }
 
-// Slot is one connection's entry in an Admission.
+// A Slot represents one connection in an Admission. It must be passed to Admission.Acquire before
+// use.
 type Slot struct {
 	admission *Admission
 	origin    *origin
-	evict     func()       // ends the connection; it must not block
-	idleSince atomic.Int64 // ns since processStart from which the node has waited for the client, or busy
+	evict     func() // closes the connection, must not block
+	// idleSince is the time at which the connection became idle, in nanoseconds since processStart,
+	// or the constant busy.
+	idleSince atomic.Int64
 }
 
-// processStart is the origin of Slot.idleSince.
+// processStart is the reference point for the timestamps in Slot.idleSince.
 var processStart = time.Now()
 
-// busy is later than any time, so that a connection with a request under way is the
-// last to go.
+// busy is the value of Slot.idleSince while a request is in flight. It is greater than any
+// timestamp, so busy connections are evicted last.
 const busy = math.MaxInt64
 
-// fewSlotsDivisor sets which origins count as equally small: those with up to capacity/fewSlotsDivisor
-// slots. A client with four connections must not lose them to a thousand strangers with one each.
+// fewSlotsDivisor determines which origins rank equally for eviction: all origins with at most
+// capacity/fewSlotsDivisor slots. Without this threshold, a client with four connections would be
+// evicted before a thousand attackers with one connection each.
 const fewSlotsDivisor = 64
 
-// Bounds of trust: an origin is spared while it has up to capacity/trustedSlotsDivisor slots, and so many
-// origins are remembered.
+// Limits for trusted origins. A trusted origin is protected from eviction only while it holds at
+// most capacity/trustedSlotsDivisor slots. At most maxTrusted origins are remembered.
 const (
 	trustedSlotsDivisor = 4
 	maxTrusted          = 4096
 )
 
-// NewAdmission returns an Admission with so many slots. The port's name appears in its warnings.
+// NewAdmission returns an Admission with the given number of slots. The port name is included in
+// its log messages.
 func NewAdmission(port string, slots int, log *slog.Logger) *Admission {
 	return &Admission{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
 		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
 }
 
-// originOf maps an address to its origin: an IPv4 address, or the first 64 bits of an IPv6 address,
-// because one machine can choose the other bits freely.
+// originOf returns the origin of an address, which is the full IPv4 address or the /64 prefix of an
+// IPv6 address. IPv6 addresses are grouped because a single host can choose the low 64 bits freely.
 func originOf(addr net.Addr) netip.Prefix {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {
@@ -82,7 +90,7 @@ func originOf(addr net.Addr) netip.Prefix {
 	return netip.PrefixFrom(ip, bits).Masked()
 }
 
-// originName formats an origin for people.
+// originName formats an origin for display, omitting the prefix length for a single address.
 func originName(p netip.Prefix) string {
 	if p.IsSingleIP() {
 		return p.Addr().String()
@@ -90,8 +98,9 @@ func originName(p netip.Prefix) string {
 	return p.String()
 }
 
-// Acquire gives a connection a slot, or returns false. If another connection gets the slot before
-// Release, evict is called; it must close the connection and must not block.
+// Acquire assigns the slot p to a new connection, and reports whether the connection was admitted.
+// If the connection is evicted before Release, evict is called. That function must close the
+// connection and must not block.
 func (a *Admission) Acquire(p *Slot, from net.Addr, evict func()) bool {
 	p.admission = a
 	p.evict = evict
@@ -99,11 +108,11 @@ func (a *Admission) Acquire(p *Slot, from net.Addr, evict func()) bool {
 	switch loser := a.add(p, originOf(from)); loser {
 	case nil:
 	case p:
-		a.warnings.Warn("connections are refused: all that are open have requests under way", "connections", a)
+		a.warnings.Warn("connection limit reached: refusing new connections because all open ones are busy", "connections", a)
 		return false
 	default:
 		loser.evict()
-		a.warnings.Warn("no more connections may be open: those that have been idle longest make way", "connections", a)
+		a.warnings.Warn("connection limit reached: evicting the connections that have been idle longest", "connections", a)
 	}
 	return true
 }
@@ -114,8 +123,8 @@ func (a *Admission) LogValue() slog.Value {
 	return slog.GroupValue(slog.Int("open", p.Open), slog.String("most_from", p.TopOrigin), slog.Int("these", p.TopOriginOpen))
 }
 
-// add inserts p. If that exceeds the capacity, it removes and returns the loser, which may be p
-// itself.
+// add inserts p. If the capacity is then exceeded, add removes and returns the slot to evict, which
+// may be p itself. Otherwise it returns nil.
 func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -130,7 +139,7 @@ func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 		return nil
 	}
 	loser = p
-	for q := range a.open { // the order decides only between equals
+	for q := range a.open { // map iteration order only breaks ties
 		if a.evictsBefore(q, loser) {
 			loser = q
 		}
@@ -145,10 +154,10 @@ func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	return loser
 }
 
-// evictsBefore reports whether p has to go before q. The caller holds mu.
+// evictsBefore reports whether p should be evicted before q. The caller must hold a.mu.
 func (a *Admission) evictsBefore(p, q *Slot) bool {
-	if a.spares(p.origin) != a.spares(q.origin) {
-		return a.spares(q.origin)
+	if a.protects(p.origin) != a.protects(q.origin) {
+		return a.protects(q.origin)
 	}
 	few := max(a.capacity/fewSlotsDivisor, 1)
 	if m, n := max(p.origin.slots, few), max(q.origin.slots, few); m != n {
@@ -157,17 +166,19 @@ func (a *Admission) evictsBefore(p, q *Slot) bool {
 	return p.idleSince.Load() < q.idleSince.Load()
 }
 
-// spares reports whether an origin's connections go after those of others. The caller holds mu.
-func (a *Admission) spares(o *origin) bool {
+// protects reports whether an origin's connections are evicted only after those of unprotected
+// origins. The caller must hold a.mu.
+func (a *Admission) protects(o *origin) bool {
 	return o.trusted && o.slots <= a.capacity/trustedSlotsDivisor
 }
 
-// Trust notes that the connection has proved an identity, which speaks for the next ones from its origin.
+// Trust marks the connection's origin as trusted, which gives its current and future connections
+// priority. It should be called once the connection has authenticated.
 func (p *Slot) Trust() {
 	a := p.admission
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for other := range a.trusted { // any will do
+	for other := range a.trusted { // if the set is full, drop an arbitrary origin
 		if len(a.trusted) < maxTrusted || p.origin.trusted {
 			break
 		}
@@ -177,17 +188,18 @@ func (p *Slot) Trust() {
 	p.origin.trusted = true
 }
 
-// Spared reports whether the connection's origin is trusted, and holds no large part of the slots.
-func (p *Slot) Spared() bool {
+// Protected reports whether the connection's origin is trusted and holds at most a quarter of the
+// slots.
+func (p *Slot) Protected() bool {
 	p.admission.mu.Lock()
 	defer p.admission.mu.Unlock()
-	return p.admission.spares(p.origin)
+	return p.admission.protects(p.origin)
 }
 
-// remove takes p out. The caller holds mu.
+// remove frees the slot p. The caller must hold a.mu.
 func (a *Admission) remove(p *Slot) {
 	if _, ok := a.open[p]; !ok {
-		return // it had to go before
+		return // already evicted or released
 	}
 	delete(a.open, p)
 	p.origin.slots--
@@ -203,42 +215,42 @@ func (p *Slot) Release() {
 	p.admission.remove(p)
 }
 
-// SetIdle records that the node waits for the client from now on, to send a request or to read an
-// answer.
+// SetIdle marks the connection as idle from now on. A connection is idle while the node is waiting
+// for the client to send a request or read a response.
 func (p *Slot) SetIdle() { p.idleSince.Store(int64(time.Since(processStart))) }
 
-// KeepIdle is SetIdle, except that a slot that is idle already keeps its earlier time.
+// KeepIdle is like SetIdle, but does not reset the idle time if the connection is already idle.
 func (p *Slot) KeepIdle() { p.idleSince.CompareAndSwap(busy, int64(time.Since(processStart))) }
 
-// SetBusy records that the node is working for the client.
+// SetBusy marks the connection as busy, meaning that the node is processing one of its requests.
 func (p *Slot) SetBusy() { p.idleSince.Store(busy) }
 
-// Busy reports whether the node is working for the client.
+// Busy reports whether the node is processing a request for this connection.
 func (p *Slot) Busy() bool { return p.idleSince.Load() == busy }
 
 // PortStats describes the connections to a port.
 type PortStats struct {
 	Open          int    `json:"open"`
-	Slots         int    `json:"places"`    // connections at a time
-	TopOrigin     string `json:"most"`      // the address that holds most of them
-	TopOriginOpen int    `json:"most_open"` // how many these are
-	Displaced     uint64 `json:"displaced"` // connections that lost their slot to others, since the start
-	Refused       uint64 `json:"refused"`   // connections that got none, since the start
+	Slots         int    `json:"places"`    // maximum number of concurrent connections
+	TopOrigin     string `json:"most"`      // source address with the most connections
+	TopOriginOpen int    `json:"most_open"` // number of connections from TopOrigin
+	Displaced     uint64 `json:"displaced"` // total number of evicted connections
+	Refused       uint64 `json:"refused"`   // total number of refused connections
 }
 
-// RefusedWithin reports whether a newcomer got no slot within the last d.
+// RefusedWithin reports whether a connection was refused less than d ago.
 func (a *Admission) RefusedWithin(d time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.refused > 0 && time.Since(a.refusedAt) < d
 }
 
-// Stats describes the port as it is now.
+// Stats returns the current connection statistics of the port.
 func (a *Admission) Stats() PortStats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := PortStats{Open: len(a.open), Slots: a.capacity, Displaced: a.displaced, Refused: a.refused}
-	for address, h := range a.origins { // the order decides only between equals
+	for address, h := range a.origins { // map iteration order only breaks ties
 		if h.slots > p.TopOriginOpen {
 			p.TopOrigin = originName(address)
 			p.TopOriginOpen = h.slots

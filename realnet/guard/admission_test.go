@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// visitors are connections to a port with few places; the test says how long each has been idle.
+// visitors are connections to a port with few slots. The test sets how long each has been idle.
 type visitors struct {
 	t    *testing.T
 	a    *Admission
-	left []string // those that had to make way, in this order
+	left []string // evicted connections, in order
 }
 
 func (v *visitors) enter(name, address string, idle int64) (*Slot, bool) {
@@ -29,7 +29,7 @@ func TestAdmission_EvictsFromTheLargestOrigin(t *testing.T) {
 	v.enter("busy", "10.0.0.2", busy)
 	v.enter("idle", "10.0.0.2", 7)
 	v.enter("idler", "10.0.0.2", 5)
-	require.Empty(t, v.left, "nobody goes while places are free")
+	require.Empty(t, v.left, "no connection is evicted while slots are free")
 	for _, next := range []struct{ from, loser string }{
 		{"10.0.0.1", "idler"}, // 10.0.0.2 held most
 		{"10.0.0.3", "few"},   // two held as many: the longest idle of both
@@ -42,7 +42,7 @@ func TestAdmission_EvictsFromTheLargestOrigin(t *testing.T) {
 		require.Equal(t, 4, v.a.Stats().Open)
 	}
 	_, in := v.enter("late", "10.0.0.4", 9)
-	require.False(t, in, "a request under way is not given up for another one of the same address")
+	require.False(t, in, "a request in flight is not given up for another one of the same address")
 	page := v.a.Stats()
 	page.TopOrigin = "" // four hold as many
 	require.Equal(t, PortStats{Open: 4, Slots: 4, TopOriginOpen: 1, Displaced: 4, Refused: 1}, page)
@@ -54,11 +54,11 @@ func TestAdmission_ManyAddressesDontPushOutAClientWithAFewConnections(t *testing
 		v.enter("client", "10.0.0.1", busy)
 	}
 	for i := range 10 * fewSlotsDivisor {
-		_, in := v.enter("stranger", net.IPv4(10, 1, byte(i>>8), byte(i)).String(), int64(i))
+		_, in := v.enter("untrusted", net.IPv4(10, 1, byte(i>>8), byte(i)).String(), int64(i))
 		require.True(t, in)
 	}
 	require.NotContains(t, v.left, "client")
-	require.True(t, slices.Contains(v.left, "stranger"))
+	require.True(t, slices.Contains(v.left, "untrusted"))
 }
 
 func TestAdmission_OneMachineIsOneOrigin(t *testing.T) {
@@ -77,13 +77,13 @@ func TestAdmission_LeavingTwiceCountsOnce(t *testing.T) {
 	v := &visitors{t: t, a: NewAdmission("test", 1, slog.New(slog.DiscardHandler))}
 	first, _ := v.enter("first", "10.0.0.1", 1)
 	second, _ := v.enter("second", "10.0.0.1", 2)
-	first.Release() // it had to make way already
+	first.Release() // it was already evicted
 	require.Equal(t, 1, v.a.Stats().Open)
 	second.Release()
 	require.Empty(t, v.a.origins)
 }
 
-func TestAdmission_SparesATrustedOriginThatHoldsFewSlots(t *testing.T) {
+func TestAdmission_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
 	v := &visitors{t: t, a: NewAdmission("test", 8, slog.New(slog.DiscardHandler))}
 	earlier, _ := v.enter("earlier", "10.0.0.1", 0)
 	earlier.Trust()
@@ -91,10 +91,10 @@ func TestAdmission_SparesATrustedOriginThatHoldsFewSlots(t *testing.T) {
 	v.enter("first", "10.0.0.1", 1)
 	second, _ := v.enter("second", "10.0.0.1", 2)
 	for i := range 20 {
-		v.enter("stranger", net.IPv4(10, 0, 1, byte(i)).String(), int64(10+i))
+		v.enter("untrusted", net.IPv4(10, 0, 1, byte(i)).String(), int64(10+i))
 	}
-	require.Equal(t, []string{"stranger"}, slices.Compact(v.left), "though it holds most, and has been idle longest")
-	require.True(t, second.Spared())
+	require.Equal(t, []string{"untrusted"}, slices.Compact(v.left), "though it holds most, and has been idle longest")
+	require.True(t, second.Protected())
 	v.left = nil
 	v.enter("third", "10.0.0.1", 100)
 	require.Equal(t, []string{"first"}, v.left, "beyond a quarter of the slots it is like any other")

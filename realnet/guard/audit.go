@@ -7,59 +7,62 @@ import (
 	"time"
 )
 
-// auditLines is how many lines a minute one user gets for one verb with one outcome. Without a bound,
-// repeated orders could fill the disk that the log shares with the data.
+// auditLines is the maximum number of audit lines per minute for each combination of user, action
+// and outcome. Without a limit, repeated requests could fill the disk, which the log file may share
+// with the data.
 const auditLines = 30
 
-// Outcome is what became of an order.
+// Outcome is the result of an audited admin request.
 type Outcome string
 
-// The outcomes of orders.
+// The possible outcomes of an admin request. The values appear in the audit log.
 const (
 	Done     Outcome = "done"
 	InFlight Outcome = "under way"
-	Failed   Outcome = "failed" // refused by the cluster, or of unknown outcome
-	Denied   Outcome = "denied" // for lack of an identity or a role
+	Failed   Outcome = "failed" // rejected by the cluster, or the result is unknown
+	Denied   Outcome = "denied" // the caller was not authenticated or lacked a role
 )
 
-// Order is one line of the audit. It must hold nothing secret.
+// An AuditEntry describes one admin request for the audit log. It must not contain secrets.
 type AuditEntry struct {
-	Verb    string // one of a fixed few
-	Object  string // what it is about; may be empty
-	User    string // as proved by a certificate or a token
+	Action  string // kind of request, from a small fixed set
+	Object  string // target of the request, may be empty
+	User    string // user name authenticated by a certificate or token
 	Remote  net.Addr
 	Outcome Outcome
-	Reason  string // may be empty
+	Reason  string // explanation of the outcome, may be empty
 }
 
-// Audit writes a line to a node's log for each order.
+// Audit records admin requests in a node's log, subject to a rate limit. It is safe for concurrent
+// use.
 type Audit struct {
 	log *slog.Logger
 	now func() time.Time
 
-	mu     sync.Mutex
-	minute time.Time // since when counts runs
-	counts map[auditKey]int
-	left   map[auditKey]int // orders without a line, until the next line tells of them
+	mu          sync.Mutex
+	windowStart time.Time // start of the minute that counts covers
+	counts      map[auditKey]int
+	suppressed  map[auditKey]int // number of entries dropped since the last logged line
 }
 
 type auditKey struct {
-	verb, user string
-	outcome    Outcome
+	action, user string
+	outcome      Outcome
 }
 
 // NewAudit returns an Audit that writes to log.
 func NewAudit(log *slog.Logger) *Audit {
-	return &Audit{log: log, now: time.Now, counts: map[auditKey]int{}, left: map[auditKey]int{}}
+	return &Audit{log: log, now: time.Now, counts: map[auditKey]int{}, suppressed: map[auditKey]int{}}
 }
 
-// Record logs an order, at the level of warnings so that log_level = warning keeps it.
+// Record logs an admin request, unless the rate limit is exceeded. It logs at warning level so that
+// the entry is kept with log_level = warning.
 func (a *Audit) Record(o AuditEntry) {
-	leftOut, ok := a.count(auditKey{o.Verb, o.User, o.Outcome})
+	leftOut, ok := a.count(auditKey{o.Action, o.User, o.Outcome})
 	if !ok {
 		return
 	}
-	text := o.Verb
+	text := o.Action
 	if o.Object != "" {
 		text += " " + cutText(o.Object)
 	}
@@ -73,20 +76,21 @@ func (a *Audit) Record(o AuditEntry) {
 	a.log.Warn("audit", args...)
 }
 
-// count reports whether an order gets a line, and how many like it got none since the last line.
+// count applies the rate limit to one entry. It reports whether the entry should be logged and, if
+// so, how many entries with the same key were suppressed since the last logged one.
 func (a *Audit) count(k auditKey) (leftOut int, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now := a.now(); now.Sub(a.minute) >= time.Minute {
-		a.minute = now
+	if now := a.now(); now.Sub(a.windowStart) >= time.Minute {
+		a.windowStart = now
 		clear(a.counts)
 	}
 	a.counts[k]++
 	if a.counts[k] > auditLines {
-		a.left[k]++
+		a.suppressed[k]++
 		return 0, false
 	}
-	leftOut = a.left[k]
-	delete(a.left, k)
+	leftOut = a.suppressed[k]
+	delete(a.suppressed, k)
 	return leftOut, true
 }

@@ -11,12 +11,12 @@ import (
 )
 
 // Limit: lines of the audit
-func TestAudit_AFloodHidesNoOtherOrder(t *testing.T) {
+func TestAudit_AFloodHidesNoOtherRequest(t *testing.T) {
 	var log strings.Builder
 	a, now := NewAudit(slog.New(slog.NewTextHandler(&log, nil))), time.Now()
 	a.now = func() time.Time { return now }
 	record := func(user string, outcome Outcome) {
-		a.Record(AuditEntry{Verb: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
+		a.Record(AuditEntry{Action: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
 	}
 	for range auditLines + 7 {
 		record("eve", Denied)

@@ -1,9 +1,9 @@
-// Package guard keeps connections from exhausting a node's memory, file descriptors or log.
-// The client, messaging and admin ports all use it.
+// Package guard prevents remote clients from exhausting a node's memory, file descriptors or log
+// space. It is used by the client, messaging and admin ports.
 //
 //	new connection --> Admission.Acquire --> Slot: busy or idle --> Release, or eviction
-//	bad input -------> Warnings.Warn ------> one log line per cause and minute
-//	order -----------> Audit.Record -------> one log line
+//	bad input -------> Warnings.Warn ------> at most one log line per cause per minute
+//	admin request ---> Audit.Record -------> one log line
 //
 // Reading order: limits, admission, warnings, audit, socket.
 package guard

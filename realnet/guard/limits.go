@@ -7,39 +7,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Limits bound the connections, memory and time that a node spends on others. Zero fields get the
-// default.
+// Limits bounds the connections, memory and time that a node spends on clients and peers.
+// SetDefaults replaces zero fields with their defaults.
 type Limits struct {
-	Connections   int // clients' connections at a time
-	Watchers      int // watchers at a time, beside these connections
-	MailboxCalls  int // client calls waiting for the loop
-	MailboxBytes  int // bytes of these calls, and bytes of peers' messages
-	PeerQueue     int // bytes waiting to be sent to one peer
-	PeerConnects  int // incoming peer connections at a time, before their handshake too
-	Handshakes    int // connections per port whose TLS handshake is under way; see ReserveDescriptors
+	Connections   int // concurrent client connections
+	Watchers      int // concurrent watchers, in addition to Connections
+	MailboxCalls  int // client calls queued for the event loop
+	MailboxBytes  int // bytes of client calls, and of peer messages, queued for the event loop
+	PeerQueue     int // bytes queued for sending to one peer
+	PeerConnects  int // concurrent incoming peer connections, including those still in their handshake
+	Handshakes    int // concurrent TLS handshakes per port
 	ConnRequests  int // requests queued per client connection
 	ConnBytes     int // bytes queued per client connection
-	ClientStallMS int // ms until a client that takes no answer is disconnected
-	Scarcity      int // wanted memory divided by available memory, rounded up; see Scale
-	HandshakeMS   int // ms in which a new connection must identify itself, on every port
+	ClientStallMS int // milliseconds after which a client that stops reading is disconnected
+	// MemoryDivisor is the ratio of desired to available memory, rounded up. Scale divides byte
+	// limits by this value.
+	MemoryDivisor int
+	HandshakeMS   int // milliseconds for a new connection to complete its handshake, on any port
 }
 
-// The defaults of Limits.
+// Default values for the fields of Limits.
 const (
-	DefaultConnections  = 1024      // connections
-	DefaultWatchers     = 16384     // connections
-	DefaultMailboxCalls = 1 << 16   // calls
-	DefaultMailboxBytes = 256 << 20 // bytes
-	DefaultPeerQueue    = 64 << 20  // bytes
-	DefaultPeerConnects = 256       // connections
-	DefaultHandshakes   = 256       // connections
-	DefaultConnRequests = 256       // requests
-	DefaultConnBytes    = 64 << 20  // bytes
-	DefaultClientStall  = 30_000    // milliseconds
-	DefaultHandshake    = 5_000     // milliseconds
+	DefaultConnections  = 1024
+	DefaultWatchers     = 16384
+	DefaultMailboxCalls = 1 << 16
+	DefaultMailboxBytes = 256 << 20
+	DefaultPeerQueue    = 64 << 20 // in bytes
+	DefaultPeerConnects = 256
+	DefaultHandshakes   = 256
+	DefaultConnRequests = 256
+	DefaultConnBytes    = 64 << 20
+	DefaultClientStall  = 30_000 // in milliseconds
+	DefaultHandshake    = 5_000  // in milliseconds
 )
 
-// SetDefaults fills in the zero fields and scales the bounds of bytes. It must be called only once.
+// SetDefaults replaces zero fields with their defaults and applies Scale to the byte limits. It
+// must be called only once, because a second call would scale the limits again.
 func (l *Limits) SetDefaults() {
 	orDefault(&l.Connections, DefaultConnections)
 	orDefault(&l.MailboxCalls, DefaultMailboxCalls)
@@ -51,9 +54,11 @@ func (l *Limits) SetDefaults() {
 	orDefault(&l.ConnBytes, DefaultConnBytes)
 	orDefault(&l.ClientStallMS, DefaultClientStall)
 	orDefault(&l.HandshakeMS, DefaultHandshake)
-	orDefault(&l.Scarcity, 1)
-	orDefault(&l.Watchers, DefaultWatchers/l.Scarcity)
-	l.MailboxBytes, l.PeerQueue, l.ConnBytes = l.Scale(l.MailboxBytes), l.Scale(l.PeerQueue), l.Scale(l.ConnBytes)
+	orDefault(&l.MemoryDivisor, 1)
+	orDefault(&l.Watchers, DefaultWatchers/l.MemoryDivisor)
+	l.MailboxBytes = l.Scale(l.MailboxBytes)
+	l.PeerQueue = l.Scale(l.PeerQueue)
+	l.ConnBytes = l.Scale(l.ConnBytes)
 }
 
 func orDefault(v *int, d int) {
@@ -62,30 +67,33 @@ func orDefault(v *int, d int) {
 	}
 }
 
-// HandshakeTimeout is how long a new connection may take to identify itself.
+// HandshakeTimeout returns the time within which a new connection must complete its handshake.
 func (l *Limits) HandshakeTimeout() time.Duration {
 	return time.Duration(l.HandshakeMS) * time.Millisecond
 }
 
-// minScaledBytes is the floor of Scale: enough for the largest update with its overhead.
+// minScaledBytes is the size below which Scale does not reduce a limit. It is enough for the
+// largest update plus its overhead.
 const minScaledBytes = 40 << 20
 
-// Scale shrinks a bound of bytes by Scarcity, for a node with little memory.
+// Scale divides a byte limit by l.MemoryDivisor to suit a node with little memory. It never reduces
+// a limit below the size needed for the largest update.
 func (l *Limits) Scale(bound int) int {
-	return max(bound/max(l.Scarcity, 1), min(bound, minScaledBytes))
+	return max(bound/max(l.MemoryDivisor, 1), min(bound, minScaledBytes))
 }
 
-// ReservedDescriptors is how many file descriptors a node keeps for itself: log and store,
-// connections to peers, the admin port, and clients that are being refused. Without one
-// the log can't go on, and the node ends.
+// ReservedDescriptors is the number of file descriptors that a node sets aside for its log and
+// store, connections to peers, the admin port, and clients that are being refused. The reserve is
+// necessary because the node exits if it cannot open a log file.
 const ReservedDescriptors = 192
 
-// ReserveDescriptors lets clients and strangers have no more connections than the process
-// has file descriptors for. tlsPorts is how many of the node's ports speak TLS.
+// ReserveDescriptors lowers the connection limits so that incoming connections cannot exhaust the
+// process's file descriptors (RLIMIT_NOFILE). The argument tlsPorts is the number of the node's
+// ports that use TLS.
 func (l *Limits) ReserveDescriptors(tlsPorts int) {
 	var r unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &r) != nil {
-		return // then there is nothing to go by
+		return // the descriptor limit is unknown, so keep the configured limits
 	}
 	all := int(min(r.Cur, math.MaxInt32))
 	l.PeerConnects = min(l.PeerConnects, max(all/8, 16))

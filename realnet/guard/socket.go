@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Socket returns the TCP socket of a connection, also from below TLS; nil if there is none.
+// Socket returns the underlying TCP connection of c, unwrapping layers such as TLS. It returns nil
+// if c is not a TCP connection.
 func Socket(c net.Conn) *net.TCPConn {
 	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
 		return Socket(wrapper.NetConn())
@@ -17,7 +18,8 @@ func Socket(c net.Conn) *net.TCPConn {
 	return tc
 }
 
-// RoundTrip is the kernel's estimate of a connection's round-trip time; 0 if it has none.
+// RoundTrip returns the kernel's estimate of a connection's round-trip time, or 0 if no estimate is
+// available.
 func RoundTrip(c net.Conn) (d time.Duration) {
 	if tc := Socket(c); tc != nil {
 		control(tc, func(fd int) { d = roundTrip(fd) })
@@ -25,22 +27,27 @@ func RoundTrip(c net.Conn) (d time.Duration) {
 	return d
 }
 
-// unsentBytes bounds what the kernel buffers for a client that doesn't read. By default it buffers
-// some MiB for each, until it has no memory left for any connection, those of peers included.
+// unsentBytes limits the data that the kernel buffers for a client that is not reading. By default
+// the kernel buffers several MiB per connection, so many such clients could exhaust the socket
+// memory that peer connections also need.
 const unsentBytes = 128 << 10
 
-// BoundUnsent limits the kernel's buffer of unsent bytes for a connection.
+// BoundUnsent limits the amount of unsent data that the kernel buffers for a connection.
 func BoundUnsent(c net.Conn) { setTCPOption(c, unix.TCP_NOTSENT_LOWAT, unsentBytes) }
 
-// setTCPOption sets a socket option. Errors are ignored: the connection works without the option.
+// setTCPOption sets a TCP socket option. Errors are ignored because the connection still works
+// without the option.
 func setTCPOption(c net.Conn, option, value int) {
 	if tc := Socket(c); tc != nil {
 		control(tc, func(fd int) { _ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, option, value) })
 	}
 }
 
-// WriteLast writes as much of b as the socket accepts at once; the connection must be closed next. It
-// never reaches below a wrapper, which may encrypt: that needs a method WriteLast of its own.
+// WriteLast writes as much of b as the socket accepts without blocking. The caller must close the
+// connection afterwards.
+//
+// WriteLast never unwraps a connection, because that could bypass encryption. A wrapper must
+// provide its own WriteLast method, or nothing is written.
 func WriteLast(c net.Conn, b []byte) {
 	switch c := c.(type) {
 	case interface{ WriteLast([]byte) }:
@@ -50,7 +57,7 @@ func WriteLast(c net.Conn, b []byte) {
 	}
 }
 
-// control calls f with the descriptor of a socket, unless it is closed.
+// control calls f with the file descriptor of c. It does nothing if c is closed.
 func control(c syscall.Conn, f func(fd int)) {
 	if raw, err := c.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { f(int(fd)) })

@@ -7,16 +7,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SetUserTimeout ends a connection whose other end has confirmed nothing for that long.
+// SetUserTimeout makes the kernel close the connection if transmitted data remains unacknowledged
+// for longer than d.
 func SetUserTimeout(c net.Conn, d time.Duration) {
-	setTCPOption(c, unix.TCP_RXT_CONNDROPTIME, int((d+time.Second-1)/time.Second)) // in whole seconds
+	setTCPOption(c, unix.TCP_RXT_CONNDROPTIME, int((d+time.Second-1)/time.Second)) // rounded up to whole seconds
 }
 
 // tcpEstablished is TCPS_ESTABLISHED, the state of a connection that neither side has closed.
 const tcpEstablished = 4
 
-// HungUp reports whether the other side of a socket has been closed, also behind bytes that
-// nobody has read yet.
+// HungUp reports whether the remote end has closed the socket, even if unread data remains in the
+// receive buffer.
 func HungUp(fd uintptr) bool {
 	info, err := unix.GetsockoptTCPConnectionInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_CONNECTION_INFO)
 	return err == nil && info.State != tcpEstablished

@@ -7,13 +7,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SetUserTimeout ends a connection whose other end has confirmed nothing for that long.
+// SetUserTimeout makes the kernel close the connection if transmitted data remains unacknowledged
+// for longer than d.
 func SetUserTimeout(c net.Conn, d time.Duration) {
 	setTCPOption(c, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
 }
 
-// HungUp reports whether the other side of a socket has been closed, also behind bytes that
-// nobody has read yet.
+// HungUp reports whether the remote end has closed the socket, even if unread data remains in the
+// receive buffer.
 func HungUp(fd uintptr) bool {
 	p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 	n, err := unix.Poll(p, 0)

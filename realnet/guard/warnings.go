@@ -8,16 +8,17 @@ import (
 )
 
 const (
-	warnEvery     = time.Minute // at most one line per cause in this time
-	maxValueBytes = 256         // bytes of a value in such a line; the rest is cut off
+	warnEvery     = time.Minute // minimum interval between log lines with the same cause
+	maxValueBytes = 256         // longer attribute values are truncated
 )
 
-// Cause is why a line is logged, and the text of that line. A cause must never contain bytes from a
-// connection: the number of causes bounds how much log strangers can make a node write.
+// A Cause is the message of a warning, and also the key by which the warning is rate-limited. It
+// must never contain data received from the network. Otherwise an unauthenticated client could
+// create unlimited distinct causes and flood the log.
 type Cause string
 
-// Warnings logs each cause at most once per warnEvery, however often it comes up. The line
-// says how often that was since the line before.
+// Warnings is a rate-limited logger that logs each cause at most once per minute. Each line
+// includes the number of occurrences since the previous line. It is safe for concurrent use.
 type Warnings struct {
 	log *slog.Logger
 	now func() time.Time
@@ -26,19 +27,20 @@ type Warnings struct {
 	causes map[Cause]*occurrences
 }
 
-// occurrences counts one cause.
+// occurrences holds the rate-limiting state of one cause.
 type occurrences struct {
 	loggedAt time.Time
-	times    int // since the last line
+	times    int // number of occurrences since loggedAt
 }
 
-// NewWarnings returns Warnings that write to log.
+// NewWarnings returns a Warnings that writes to log.
 func NewWarnings(log *slog.Logger) *Warnings {
 	return &Warnings{log: log, now: time.Now, causes: make(map[Cause]*occurrences)}
 }
 
-// Warn logs c with its attributes, keys and values in turn, unless it was logged less than
-// warnEvery ago. It reports whether it did. Values may be a stranger's: long ones are cut.
+// Warn logs c with the given alternating keys and values, unless c was logged within the last
+// minute. It reports whether a line was written. Long string and error values are truncated,
+// because they may come from an untrusted client.
 func (w *Warnings) Warn(c Cause, args ...any) bool {
 	times := w.due(c)
 	if times == 0 {
@@ -54,8 +56,8 @@ func (w *Warnings) Warn(c Cause, args ...any) bool {
 	return true
 }
 
-// due counts c once more. It returns how often c came up since the last line if there may
-// be another one now, else 0.
+// due records an occurrence of c. If c may be logged now, due returns the number of occurrences
+// since it was last logged. Otherwise it returns 0.
 func (w *Warnings) due(c Cause) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

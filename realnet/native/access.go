@@ -9,20 +9,22 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The store decides what a user may read and write, at the instance of each request (package kvstore/auth).
-// The service says in whose name a request comes, keeps denied updates out of the log, and decides about
-// orders to this node.
+// Access to keys is enforced by the state machine, using the policy in effect at the log position
+// of each request (see package kvstore/auth). This file attaches the user's identity to requests,
+// keeps denied updates out of the log, and authorizes admin commands for the local node.
 
-// signUpdate returns the update in the session's name. Before all nodes speak the version that has users,
-// there are none, and no name is needed; a change of users is refused then anyway.
+// signUpdate wraps u with the name of the session's user. The name is omitted while the cluster
+// runs a protocol version that predates users, because no users can exist yet. An update that
+// requires the newer version always carries the name, and is rejected until the cluster supports
+// it.
 func (s *session) signUpdate(u command.Update) command.Update {
-	if s.user == command.Anonymous || max(s.service.backend.Version(), command.NeedsVersion(u)) < command.UsersVersion {
+	if s.user == command.Anonymous || max(s.server.backend.Version(), command.NeedsVersion(u)) < command.UsersVersion {
 		return u
 	}
 	return command.UpdateAs{User: s.user, Update: u}
 }
 
-// signQuery returns the query in the session's name.
+// signQuery wraps q with the name of the session's user, unless the user is anonymous.
 func (s *session) signQuery(q command.Query) command.Query {
 	if s.user == command.Anonymous {
 		return q
@@ -30,11 +32,14 @@ func (s *session) signQuery(q command.Query) command.Query {
 	return command.QueryAs{User: s.user, Query: q}
 }
 
-// denial returns the store's denial of an update without a trip through the log, so that a client without
-// a role can't fill the disks. It is nil if the update is to be submitted. This node's newest policy only
-// gives the hint; the denial is a linearizable read, behind the connection's earlier updates.
-func (s *session) denial(u command.Update) (denied error, alive bool) {
-	if s.service.backend.Policy().CheckUpdate(s.user, u) == nil {
+// checkAccess returns an error if the session's user may not execute u. Rejecting the update before
+// it enters the log prevents unauthorized clients from filling the disks. alive is false if the
+// connection is closed.
+//
+// The node's local policy may be stale, so a denial is confirmed with a linearizable read after the
+// connection's earlier updates have completed.
+func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
+	if s.server.backend.Policy().CheckUpdate(s.user, u) == nil {
 		return nil, true
 	}
 	if !s.submitUpdates() || !s.waitIdle() {
@@ -51,62 +56,69 @@ func (s *session) denial(u command.Update) (denied error, alive bool) {
 	return view.Policy().CheckUpdate(s.user, u), true
 }
 
-// noteDenial tells the log of a denial, without the key. It returns the message for the client, which also
-// says why its certificate doesn't count, if that is so.
-func (s *session) noteDenial(message string) string {
-	s.service.warnings.Warn("denied a request: its user lacks a role", "port", "client", "user", s.user, "remote", s.nc.RemoteAddr().String())
+// logDenial logs a denied request without revealing its key, and returns the error message for the
+// client. If the client's certificate failed verification, the reason is appended to the message.
+func (s *session) logDenial(message string) string {
+	s.server.warnings.Warn("denied a request because the user does not have the required role", "port", "client", "user", s.user, "remote", s.nc.RemoteAddr().String())
 	if s.unverified == nil {
 		return message
 	}
-	return message + "; its certificate is ignored: " + s.unverified.Error()
+	return message + "; the client certificate was ignored: " + s.unverified.Error()
 }
 
-// orderNeeds has the commands that are orders to this node, each with the role that it needs on all keys.
-var orderNeeds = map[wire.Op]command.Role{
+// adminRoles maps each admin command to the role that its caller must have on all keys.
+var adminRoles = map[wire.Op]command.Role{
 	wire.OpGetDB: command.RoleRead, wire.OpBackup: command.RoleRead,
 	wire.OpFlushStore: command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
 	wire.OpOptDB: command.RoleAdmin, wire.OpDefragDB: command.RoleAdmin, wire.OpDropMaster: command.RoleAdmin,
 }
 
-// serveOrder carries out an order if the session's user may give it, and writes its line of the audit.
-func (s *session) serveOrder(r *wire.Request, do func(*wire.Request) bool) bool {
+// serveAdmin authorizes an admin command, executes it by calling do, and records the outcome in the
+// audit log.
+func (s *session) serveAdmin(r *wire.Request, do func(*wire.Request) bool) bool {
 	s.failure = nil
 	var alive bool
-	if err := s.mayOrder(r.Op); err != nil {
+	if err := s.authorizeAdmin(r.Op); err != nil {
 		alive = s.failWith(err)
-	} else if alive = do(r); !alive && s.failure == nil {
-		s.failure = errBrokenOff
+	} else {
+		alive = do(r)
+		if !alive && s.failure == nil {
+			s.failure = errConnectionClosed
+		}
 	}
 	s.audit(r.Op.String(), "", s.failure)
 	return alive
 }
 
-// mayOrder says why the session's user may not give an order now; nil if it may.
-func (s *session) mayOrder(op wire.Op) error {
-	if s.service.backend.PolicyPending() {
+// authorizeAdmin returns an error if the session's user may not run the admin command op, or if the
+// node cannot determine that yet.
+func (s *session) authorizeAdmin(op wire.Op) error {
+	if s.server.backend.PolicyPending() {
 		return &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}
 	}
-	return s.service.backend.Policy().Require(s.user, command.Grant{Role: orderNeeds[op]})
+	return s.server.backend.Policy().Require(s.user, command.Grant{Role: adminRoles[op]})
 }
 
-// MsgReplaying is the text of the refusal of an order, or of a local read, while Backend.PolicyPending.
+// MsgReplaying is the error message for admin commands and local reads that are rejected because
+// Backend.PolicyPending is true.
 const MsgReplaying = "this node has just started, and doesn't know the users yet: nothing was done, try again later"
 
-var errBrokenOff = errors.New("the connection ended first")
+var errConnectionClosed = errors.New("the connection was closed before the operation completed")
 
-// audit records an order that has ended with err.
+// audit writes an audit log entry for a completed operation. err is nil if the operation succeeded.
 func (s *session) audit(verb, object string, err error) {
-	o := guard.AuditEntry{Verb: verb, Object: object, User: s.user, Remote: s.nc.RemoteAddr(), Outcome: guard.Done}
+	o := guard.AuditEntry{Action: verb, Object: object, User: s.user, Remote: s.nc.RemoteAddr(), Outcome: guard.Done}
 	if err != nil {
-		o.Outcome, o.Reason = guard.Failed, err.Error()
+		o.Outcome = guard.Failed
+		o.Reason = err.Error()
 	}
 	if codeOf(err) == command.CodeDenied {
 		o.Outcome = guard.Denied
 	}
-	s.service.cfg.Audit.Record(o)
+	s.server.cfg.Audit.Record(o)
 }
 
-// auditOf returns the words of the audit for an update, if it is one that the audit tells of.
+// auditOf reports whether u must be recorded in the audit log and, if so, returns its description.
 func auditOf(u command.Update) (verb, object string, audited bool) {
 	switch u := u.(type) {
 	case command.UserChange:
@@ -119,7 +131,8 @@ func auditOf(u command.Update) (verb, object string, audited bool) {
 	}
 }
 
-// auditedUpdate serves a change of users, roles or features, and writes its line of the audit once it has an outcome.
+// auditedUpdate executes a change to users, roles or features, waits for its outcome, and records
+// it in the audit log.
 func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	if !s.submitUpdates() || !s.waitIdle() {
 		return false
@@ -136,30 +149,33 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 		alive = s.submitUpdates() && s.waitIdle()
 		s.failure = s.outcome(c)
 	}
-	if codeOf(s.failure) != command.CodeNotMaster { // else it is an order to another node
+	if codeOf(s.failure) != command.CodeNotMaster { // redirected requests are audited by the master instead
 		s.audit(verb, object, s.failure)
 	}
 	return alive
 }
 
-// checkFirstUser keeps a node from becoming the only admin. On a node's machine the command line shows that
-// node's certificate, and the operator may not know it.
+// checkFirstUser rejects an attempt to create the first user while authenticated with a node's
+// certificate, because that node would become the only admin. Operators can do this by accident,
+// since the command-line tool falls back to the node's certificate when it runs on a node's
+// machine.
 func (s *session) checkFirstUser(u command.Update) error {
-	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.service.backend.Policy().Open() {
+	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.server.backend.Policy().Open() {
 		return nil
 	}
-	if members := s.service.cfg.Members(); members.Find(s.user) == nil {
+	if members := s.server.cfg.Members(); members.Find(s.user) == nil {
 		return nil
 	}
-	return command.Errorf(command.CodeBadInput, "the caller becomes the first user and the admin, and this is the certificate of node %s: use a user's, such as admin.crt", s.user)
+	return command.Errorf(command.CodeBadInput, "cannot add the first user with the certificate of node %s, because the caller becomes the admin: use a user certificate, such as admin.crt", s.user)
 }
 
-// outcome returns what a submitted update has failed with; nil if it was executed.
+// outcome returns nil if the submitted update c succeeded, its error if it failed, or
+// errConnectionClosed if no result is available.
 func (s *session) outcome(c *Call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !c.done || c.answer.Err == nil && c.answer.Result == nil {
-		return errBrokenOff
+	if !c.done || c.response.Err == nil && c.response.Result == nil {
+		return errConnectionClosed
 	}
 	if r := c.result(); r.Code != command.CodeOK {
 		return &command.Error{Code: r.Code, Message: r.Message}

@@ -31,23 +31,23 @@ func (c *catchingUp) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 	return 6, io.NopCloser(strings.NewReader("secret")), nil
 }
 
-func TestOrders_AreNotJudgedByAPolicyFromBeforeTheUsers(t *testing.T) {
+func TestAdminCommands_AreRejectedWhileThePolicyIsPending(t *testing.T) {
 	node := &catchingUp{Backend: StartNode(t)}
 	var err error
 	node.users, err = node.users.Apply("root", command.AddUser{Name: "root"})
 	require.NoError(t, err)
 	addr := (&fakeBackend{Backend: node, t: t}).serve(nil)
-	order := func(op wire.Op) *command.Error {
+	admin := func(op wire.Op) *command.Error {
 		c := nettest.Connect(t, addr)
 		c.Send(wire.AppendCommand(nil, op))
 		return c.Receive(op).Err
 	}
 	node.replays.Store(true)
-	require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}, order(wire.OpFlushStore))
+	require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}, admin(wire.OpFlushStore))
 	c := nettest.Connect(t, addr)
 	c.Send(nettest.Dirty(command.Get{Key: "k"}))
 	require.Equal(t, &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}, c.Receive(wire.OpGet).Err)
 	node.replays.Store(false)
-	require.Nil(t, order(wire.OpFlushStore))
-	require.Equal(t, &command.Error{Code: command.CodeDenied, Message: "anonymous is no user, and lacks the role read on all keys"}, order(wire.OpGetDB))
+	require.Nil(t, admin(wire.OpFlushStore))
+	require.Equal(t, &command.Error{Code: command.CodeDenied, Message: "anonymous is not a known user and lacks the role read on all keys"}, admin(wire.OpGetDB))
 }

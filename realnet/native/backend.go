@@ -10,56 +10,64 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 )
 
-// Backend is the node as the service sees it. Any goroutine may call its methods. After each Flush of
-// its Replica the node must call Service.Published.
+// Backend is the interface through which a Server accesses its node. Its methods must be safe for
+// concurrent use. The node must call Server.Published after each Replica.Flush.
 type Backend interface {
-	// Submit queues all of the calls for the node's loop, or none: replica.ErrBusy, ErrStopped.
-	// The loop calls HandTo on each, and returns the answers through DeliverResponses.
+	// Submit queues calls for the node loop. It queues either all of them or none, and in the
+	// latter case returns replica.ErrBusy or ErrStopped. The node loop must call HandTo on each
+	// call and pass the responses to DeliverResponses.
 	Submit(calls []*Call) error
-	// Admit returns why an update may never be executed, or nil.
+	// Admit validates an encoded update. It returns an error if the update can never be executed.
 	Admit(update []byte) error
-	// Reads returns the published view and its lease, for reads that bypass the loop.
+	// Reads returns the published view of the state machine and its lease, which allow reads to
+	// bypass the node loop.
 	Reads() *replica.ReadView
-	// History returns what kvstore.Store.History does.
+	// History returns the change feed of the state machine. See kvstore.Store.History.
 	History() *changefeed.History
-	// Clock reads the clock by which leases end.
+	// Clock returns the current time on the clock that is used for lease expiry.
 	Clock() core.Time
-	// Status returns the newest published status, which may be some milliseconds old.
+	// Status returns the most recently published status of the replica, which may be a few
+	// milliseconds old.
 	Status() replica.Status
-	// Version returns the cluster's version from that status.
+	// Version returns the cluster's protocol version from the most recently published status.
 	Version() byte
-	// Policy returns the users and roles that the node has applied last.
+	// Policy returns the users and roles in the most recently applied state.
 	Policy() *auth.Policy
-	// PolicyPending reports whether those are too old to judge an order or a local read by.
+	// PolicyPending reports whether the result of Policy may be too stale to authorize an admin
+	// command or a local read, as is the case just after a restart.
 	PolicyPending() bool
 
 	Maintainer
 }
 
-// Maintainer carries out Arakoon's maintenance commands. The callbacks run on the loop's
-// goroutine, so they must not block.
+// Maintainer executes Arakoon's maintenance commands. The done and step callbacks run on the node
+// loop and must not block.
 type Maintainer interface {
-	// DropMaster makes a master hand over or step down.
+	// DropMaster makes the node transfer leadership or step down if it is the master.
 	DropMaster(done func(error))
-	// Checkpoint writes the applied state to the store's pages.
+	// Checkpoint writes the applied state to the store file.
 	Checkpoint(done func(error))
-	// Collapse shortens the log to keep files. The first call of step announces the number of steps.
+	// Collapse removes old log files, retaining keep of them. It reports progress by calling step,
+	// and the first call provides the total number of steps.
 	Collapse(keep int, step func(replica.Progress), done func(error))
-	// WriteHead writes head.db, and calls progress on the caller's goroutine. It gives up when cancel is closed.
+	// WriteHead writes a copy of the store to head.db. It calls progress on the caller's goroutine
+	// with the fraction completed, and aborts if cancel is closed.
 	WriteHead(cancel <-chan struct{}, progress func(part float64)) error
-	// Shrink gives the free space in the store's file back.
+	// Shrink returns the unused space in the store file to the file system.
 	Shrink(done func(error))
-	// BeginMaintenance keeps a preferred node from taking mastership back until end is called.
+	// BeginMaintenance prevents the node from reclaiming leadership as a preferred master until end
+	// is called.
 	BeginMaintenance() (end func())
-	// Backup returns a copy of the store. It gives up when cancel is closed.
+	// Backup returns the size of a copy of the store and a reader for its contents, which the
+	// caller must close. It aborts if cancel is closed.
 	Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
 }
 
-// ErrStopped is the answer to calls and orders that arrive after the node has stopped.
+// ErrStopped is returned for requests that are submitted after the node has stopped.
 var ErrStopped = errors.New("the server has stopped")
 
-// AwaitsReelection reports whether a master is being re-elected after a change of voters. Its clients
-// wait meanwhile, and are not sent elsewhere.
+// AwaitsReelection reports whether the node is a master that is being re-elected after a change of
+// voters. During that time, client requests wait on this node instead of being redirected.
 func AwaitsReelection(st *replica.Status) bool {
 	return st.AcceptsRequests && !st.Serving && st.Members.Epoch != 0 && st.Commit <= st.Members.Epoch
 }

@@ -6,67 +6,74 @@ import (
 	"time"
 )
 
-// Requests beyond smallRequest bytes are read only as far as largeRequests bytes of them, in
-// all connections together, fit in memory: a thousand clients that each announce a large one cost
-// no more than that.
+// Requests larger than smallRequest bytes are buffered only while their total size across all
+// connections is within requestBudgetBytes. This bounds memory use no matter how many clients start
+// to send a large request.
 const (
-	smallRequest  = 128 << 10
-	largeRequests = 128 << 20
-	// memoryWait is how long a request or an answer waits for memory before it is refused.
+	smallRequest       = 128 << 10
+	requestBudgetBytes = 128 << 20
+	// memoryWait is how long a request may wait for memory or for admission before it is rejected.
 	memoryWait = 10 * time.Second
 )
 
-// Answers take memory until their clients have taken them.
+// Limits on the memory used by responses that clients have not read yet.
 const (
-	// largeAnswers bounds the answers that are being read and written, in bytes, of all
-	// connections together.
-	largeAnswers = 128 << 20
-	// waitingAnswers bounds those to updates that wait for the ones before them on their
-	// connections: they can't be refused, for the updates were executed.
-	waitingAnswers = 64 << 20
-	// smallAnswer is how much each connection has besides: one that asks for little never waits.
-	smallAnswer = 64 << 10
-	// answerPatience is how long a connection may hold memory that others need, without
-	// finishing an answer or a request.
-	answerPatience = time.Second
-	// maxAnswerWait is how long the answer to an update waits for the one before it. It may
-	// keep pages of the store from being used again.
-	maxAnswerWait = time.Minute
+	// responseBudgetBytes limits the total size of the responses that are being built or written,
+	// across all connections.
+	responseBudgetBytes = 128 << 20
+	// backlogBudgetBytes limits the total size of the update responses that are queued after
+	// earlier responses on their connections. These cannot be replaced by an error, because the
+	// updates have been executed, so the limit is enforced by closing stalled connections.
+	backlogBudgetBytes = 64 << 20
+	// smallResponse is the number of bytes that each connection may use outside the budgets, so
+	// that small reads never wait for memory.
+	smallResponse = 64 << 10
+	// stallGracePeriod is how long a connection may hold memory without completing a request or
+	// response before it can be closed to free that memory for other connections.
+	stallGracePeriod = time.Second
+	// maxResponseWait is how long the response to an update may be queued after earlier responses
+	// before its connection is closed. The limit exists because a queued response can prevent pages
+	// of the store from being reused.
+	maxResponseWait = time.Minute
 )
 
-// MaxMemory is how many bytes the budgets and the fair queue allow all clients together.
-const MaxMemory = largeRequests + largeAnswers + waitingAnswers + largeMessages + maxCostInFlight
+// MaxMemory is the total number of bytes that the memory budgets and the fair queue allow all
+// clients to use.
+const MaxMemory = requestBudgetBytes + responseBudgetBytes + backlogBudgetBytes + watchBudgetBytes + maxCostInFlight
 
-var errRequestMemory = errors.New("too many large requests at once")
+var errRequestMemory = errors.New("too many concurrent large requests")
 
-var errAnswerMemory = errors.New("too many large answers at once: try again later, or ask for less at a time")
+var errResponseMemory = errors.New("too many concurrent large responses: try again later, or request less data at a time")
 
-// budget bounds the bytes that all connections together reserve for one purpose. When it is exhausted,
-// the stalled connection with the largest reservation is closed.
+// budget limits the total memory that all connections reserve for one purpose. When the budget is
+// exhausted, the stalled connection with the largest reservation is closed. A budget is safe for
+// concurrent use.
 type budget struct {
-	capacity     int
-	spared       int // bytes that a connection may use without a reservation, or reserve without being closed for it
+	capacity int
+	// allowance is the number of bytes that a connection may use without a reservation. A
+	// connection is never closed for a reservation of this size or less.
+	allowance    int
 	mu           sync.Mutex
 	available    int
 	reservations map[*session]reservation
-	released     chan struct{} // closed and replaced when bytes are given back
-	// turn is held by the connection that waits for bytes to be given back; the others wait for it,
-	// in their order. If all of them woke each time, a hundred clients that ask for much would
-	// keep the processors from everybody else.
-	turn chan struct{}
+	released     chan struct{} // closed and replaced whenever bytes are released
+	// waitLock is held by the one connection that is waiting for memory to be released. Other
+	// waiters queue for the lock in FIFO order. If every release woke all waiters, a hundred
+	// clients with large requests could starve all other clients of CPU.
+	waitLock chan struct{}
 }
 
-// reservation is one connection's part of a budget.
+// reservation records the memory that one connection holds in a budget.
 type reservation struct {
 	bytes int
-	since time.Time // when it last released bytes, or first reserved some
+	since time.Time // time of the most recent release, or of the first reservation
 }
 
 func newBudget(bytes int) *budget {
-	return &budget{capacity: bytes, spared: smallAnswer, available: bytes, reservations: map[*session]reservation{}, released: make(chan struct{}), turn: make(chan struct{}, 1)}
+	return &budget{capacity: bytes, allowance: smallResponse, available: bytes, reservations: map[*session]reservation{}, released: make(chan struct{}), waitLock: make(chan struct{}, 1)}
 }
 
-// tryAcquire reserves n bytes if they are available.
+// tryAcquire reserves n bytes for s without blocking, and reports whether it succeeded.
 func (b *budget) tryAcquire(s *session, n int) bool {
 	now := time.Now()
 	b.mu.Lock()
@@ -78,21 +85,21 @@ func (b *budget) tryAcquire(s *session, n int) bool {
 	return true
 }
 
-// acquire reserves n bytes. It waits up to memoryWait for them, and closes stalled connections
-// meanwhile.
+// acquire reserves n bytes for s, closing stalled connections to free memory if necessary. It
+// returns an error if the memory is not available within memoryWait or s is closed.
 func (b *budget) acquire(s *session, n int) error {
 	if b.tryAcquire(s, n) {
 		return nil
 	}
-	late := time.NewTimer(memoryWait)
-	defer late.Stop()
+	timeout := time.NewTimer(memoryWait)
+	defer timeout.Stop()
 	select {
-	case b.turn <- struct{}{}:
-		defer func() { <-b.turn }()
-	case <-late.C:
-		return errAnswerMemory
+	case b.waitLock <- struct{}{}:
+		defer func() { <-b.waitLock }()
+	case <-timeout.C:
+		return errResponseMemory
 	case <-s.closed:
-		return errAnswerMemory
+		return errResponseMemory
 	}
 	for !b.tryAcquire(s, n) {
 		b.mu.Lock()
@@ -105,17 +112,18 @@ func (b *budget) acquire(s *session, n int) error {
 		}
 		select {
 		case <-released:
-		case <-time.After(answerPatience / 10): // somebody may have lost patience by then
-		case <-late.C:
-			return errAnswerMemory
+		case <-time.After(stallGracePeriod / 10): // check again for connections that have become stalled
+		case <-timeout.C:
+			return errResponseMemory
 		case <-s.closed:
-			return errAnswerMemory
+			return errResponseMemory
 		}
 	}
 	return nil
 }
 
-// force accounts for n bytes that are allocated already, even beyond the capacity.
+// force charges n bytes that have already been allocated to s, even if this exceeds the capacity.
+// In that case it closes the stalled connection with the largest reservation, if there is one.
 func (b *budget) force(s *session, n int) {
 	now := time.Now()
 	b.mu.Lock()
@@ -130,7 +138,7 @@ func (b *budget) force(s *session, n int) {
 	}
 }
 
-// reserveLocked adds n bytes to a reservation. The caller holds mu.
+// reserveLocked adds n bytes to the reservation of s. b.mu must be held.
 func (b *budget) reserveLocked(s *session, n int, now time.Time) {
 	h := b.reservations[s]
 	if h.bytes == 0 {
@@ -141,14 +149,17 @@ func (b *budget) reserveLocked(s *session, n int, now time.Time) {
 	b.available -= n
 }
 
-// reclaim cancels the largest reservation that has been stalled for answerPatience, and returns its
-// session, which the caller must kill; nil if there is none. The caller holds mu.
+// reclaim cancels the largest reservation that has been stalled for at least stallGracePeriod. It
+// returns the session that held the reservation, which the caller must kill, or nil if no session
+// qualifies. b.mu must be held.
 func (b *budget) reclaim(now time.Time) *session {
 	var largest *session
-	for s, h := range b.reservations { // the largest, of these the oldest: any order will do
+	// Iteration order does not matter, because the loop selects the largest reservation and breaks
+	// ties by age.
+	for s, h := range b.reservations {
 		worst := b.reservations[largest]
 		worse := h.bytes > worst.bytes || h.bytes == worst.bytes && h.since.Before(worst.since)
-		if h.bytes > b.spared && !s.largeReceived.Load() && now.Sub(h.since) >= answerPatience && worse {
+		if h.bytes > b.allowance && !s.largeReceived.Load() && now.Sub(h.since) >= stallGracePeriod && worse {
 			largest = s
 		}
 	}
@@ -158,14 +169,15 @@ func (b *budget) reclaim(now time.Time) *session {
 	return largest
 }
 
-// release gives n bytes back, as far as the connection still holds them.
+// release returns n bytes from the reservation of s to the budget, or the whole reservation if it
+// is smaller than n.
 func (b *budget) release(s *session, n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.releaseLocked(s, n)
 }
 
-// releaseLocked is release for a caller that holds mu.
+// releaseLocked is like release, but requires b.mu to be held.
 func (b *budget) releaseLocked(s *session, n int) {
 	h, some := b.reservations[s]
 	if !some {
@@ -183,17 +195,18 @@ func (b *budget) releaseLocked(s *session, n int) {
 	b.released = make(chan struct{})
 }
 
-// releaseAll gives back all that a connection holds.
+// releaseAll returns the entire reservation of s to the budget.
 func (b *budget) releaseAll(s *session) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.releaseLocked(s, b.reservations[s].bytes)
 }
 
-// overdue reports whether a connection has held something for too long.
+// overdue reports whether s has held a reservation for longer than maxResponseWait without
+// releasing any of it.
 func (b *budget) overdue(s *session) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h, some := b.reservations[s]
-	return some && time.Since(h.since) > maxAnswerWait
+	return some && time.Since(h.since) > maxResponseWait
 }

@@ -11,37 +11,41 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Call is an update, or a request for a view, on its way through the node's loop.
+// Call is a request from a session to the node loop. It either carries an update or asks for a view
+// of the state machine on which to serve reads.
 type Call struct {
-	Update       []byte   // encoded, until it is answered; nil: a run of reads that waits for a view
-	size         int      // of the update, in bytes
-	cost         int      // charged to the fair queue until the answer
-	needsVersion byte     // the cluster must speak it; 0: any
-	functions    []string // the user functions that it calls
-	admitErr     error    // from Backend.Admit; if set, the update is refused
-	dirty        bool     // of reads: any view of this node will do, no lease is needed
+	// Update is the encoded update, or nil if the call requests a view. It is cleared when the
+	// response arrives.
+	Update       []byte
+	size         int      // length of the encoded update in bytes
+	cost         int      // cost charged to the fair queue until the response arrives
+	needsVersion byte     // minimum cluster protocol version, or 0 for any
+	functions    []string // names of the user functions that the update calls
+	admitErr     error    // result of Backend.Admit, non-nil if the update must be rejected
+	dirty        bool     // the requested view may be stale, so no lease is required
 	session      *session
 	op           wire.Op
-	valueBytes   int       // bytes of the value, for the statistics
-	receivedAt   time.Time // when it was received
-	mayClose     bool      // its answer may close the connection, so later requests wait for it
-	position     uint64    // of an update, in session.pipeline
+	valueBytes   int // length of the value, for the statistics
+	receivedAt   time.Time
+	mayClose     bool   // the response may close the connection, so later requests must wait
+	position     uint64 // position of the update in session.pipeline
 
-	// Set by the loop's goroutine, or by the reader if nothing was queued; under
-	// session.mu.
-	answer      replica.Response
-	answerBytes int // charged to Service.backlogBudget until the answer is written
-	done        bool
-	abandoned   bool // nobody waits for the view
+	// The fields below are guarded by session.mu. They are set by the node loop, or by the
+	// submitter if the call could not be queued.
+	response      replica.Response
+	responseBytes int // charged to Server.backlogBudget until the response is written
+	done          bool
+	abandoned     bool // the session has stopped waiting for the view
 }
 
-// MsgBusy is the text of the refusal when the node's queues are full.
+// MsgBusy is the error message sent to a client when the node's request queues are full.
 const MsgBusy = "too many requests are waiting: nothing was done, try again later"
 
-// HandTo gives the call to the Replica, with itself as the tag. It runs on the loop's goroutine.
+// HandTo submits the call to r, using the Call as the request's tag. It must be called from the
+// node loop.
 func (c *Call) HandTo(r *replica.Replica) {
 	switch {
-	case c.cancelled(): // an earlier answer closes its connection
+	case c.cancelled(): // an earlier response closes the connection
 	case c.Update == nil && c.dirty:
 		r.ReadLocal(c)
 	case c.Update == nil:
@@ -51,57 +55,61 @@ func (c *Call) HandTo(r *replica.Replica) {
 	}
 }
 
-// cancelled reports whether the call must not be executed any more, because a request
-// before it on the same connection got an answer that closes the connection. The
-// loop's goroutine asks once, before it hands the call over: a cancelled call also leaves the fair
-// queue here.
+// cancelled reports whether the call must be skipped because the response to an earlier request
+// closes the connection. If so, it also releases the call's cost in the fair queue. It must
+// therefore be called only once per call, by the node loop.
 func (c *Call) cancelled() bool {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	void := c.Update != nil && s.pipeline.Void(c.position)
 	if void {
-		s.service.fairQueue.leave(c.cost)
+		s.server.fairQueue.leave(c.cost)
 	}
 	return void
 }
 
-// pending returns the result if it has a value that is still to be read, else nil.
+// pending returns the call's result if it contains a value that has not been loaded from the store
+// yet, and nil otherwise.
 func (c *Call) pending() *kvstore.Pending {
-	p, _ := c.answer.Result.(*kvstore.Pending)
+	p, _ := c.response.Result.(*kvstore.Pending)
 	return p
 }
 
-// answerSize returns how many bytes the answer to an update takes while it waits.
-func answerSize(a *replica.Response) int {
+// responseSize returns the number of bytes to charge for an update's response while it is queued
+// for writing.
+func responseSize(a *replica.Response) int {
 	switch r := a.Result.(type) {
 	case command.Result:
 		return len(r.Message) + len(r.Option.Bytes)
 	case *kvstore.Pending:
-		return max(len(r.Memory()), 1) // one in the file takes no memory, and must not wait for ever
+		// A value that is still on disk uses no memory, but it pins pages of the store. Charge at
+		// least one byte so that maxResponseWait applies to it.
+		return max(len(r.Memory()), 1)
 	default:
 		return 0
 	}
 }
 
-// drop lets go of an answer that nobody gets.
+// drop releases the resources held by a response that will not be sent.
 func (c *Call) drop() {
-	core.ReleaseResult(c.answer.Result)
-	c.answer.Result = nil
+	core.ReleaseResult(c.response.Result)
+	c.response.Result = nil
 }
 
-// result is the answer to an update as the protocol has it, unless it is pending.
+// result returns the outcome of a completed update as a protocol result. It must not be called if
+// pending returns a non-nil value.
 func (c *Call) result() command.Result {
-	if c.answer.Err == nil {
-		return c.answer.Result.(command.Result)
+	if c.response.Err == nil {
+		return c.response.Result.(command.Result)
 	}
-	return c.failure(c.answer.Err)
+	return c.failure(c.response.Err)
 }
 
-// failure is the result of an update that the Replica has answered with an error.
+// failure converts an error from the Replica into the protocol result for the client.
 func (c *Call) failure(err error) command.Result {
 	var e *command.Error
-	var lacks *core.CallRefusedError
+	var refused *core.CallRefusedError
 	switch {
 	case errors.As(err, &e):
 		return command.Failed(e.Code, e.Message)
@@ -109,11 +117,12 @@ func (c *Call) failure(err error) command.Result {
 		return command.Failed(command.CodeNotMaster, wire.MsgNotMaster)
 	case errors.Is(err, replica.ErrBusy):
 		return command.Failed(command.CodeMaxConnections, MsgBusy)
-	case errors.As(err, &lacks):
-		return command.Failed(command.CodeBadInput, command.CallRefused(lacks.Function, "node "+lacks.Node+" lacks it: start a build that has it there"))
+	case errors.As(err, &refused):
+		return command.Failed(command.CodeBadInput, command.CallRefused(refused.Function, "node "+refused.Node+" does not have this function: restart that node with a binary that includes it"))
 	case errors.Is(err, replica.ErrOldVersion) && len(c.functions) > 0:
 		return command.Failed(command.CodeBadInput, command.CallRefused(c.functions[0], err.Error()))
-	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion): // the connection stays: other updates pass
+	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion):
+		// CodeBadInput keeps the connection open, because other updates may still succeed.
 		return command.Failed(command.CodeBadInput, err.Error())
 	case errors.Is(err, replica.ErrOutcomeUnknown):
 		return command.Failed(command.CodeNoLongerMaster, wire.MsgNoLongerMaster)
@@ -122,25 +131,27 @@ func (c *Call) failure(err error) command.Result {
 	}
 }
 
-// maxDirectWrites is how many sessions DeliverResponses writes to, at some microseconds each. Thousands would
-// delay the node's heartbeats.
+// maxDirectWrites is the maximum number of sockets that one call to DeliverResponses writes to
+// directly. Each write takes a few microseconds, so thousands of them would delay the node's
+// heartbeats.
 const maxDirectWrites = 512
 
-// DeliverResponses gives each answer whose tag is a *Call to its session. Then it writes the answers of those
-// at rest, and wakes the writers of the others. It runs on the loop's goroutine and does not block.
-func DeliverResponses(answers []replica.Response) {
+// DeliverResponses passes each response whose tag is a *Call to the session that submitted the
+// call. It writes responses directly to parked sessions, and wakes the writer goroutine of all
+// other sessions. It must be called from the node loop, and does not block.
+func DeliverResponses(responses []replica.Response) {
 	var touched *session
-	for i := range answers {
-		c, ok := answers[i].Tag.(*Call)
+	for i := range responses {
+		c, ok := responses[i].Tag.(*Call)
 		if !ok {
 			continue
 		}
 		s := c.session
-		c.answerBytes = answerSize(&answers[i])
-		if c.answerBytes > 0 {
-			s.service.backlogBudget.force(s, c.answerBytes)
+		c.responseBytes = responseSize(&responses[i])
+		if c.responseBytes > 0 {
+			s.server.backlogBudget.force(s, c.responseBytes)
 		}
-		s.settle(c, answers[i])
+		s.settle(c, responses[i])
 		if !s.touched {
 			s.touched = true
 			s.next = touched
@@ -151,30 +162,30 @@ func DeliverResponses(answers []replica.Response) {
 		next := s.next
 		s.touched = false
 		s.next = nil
-		if n >= maxDirectWrites || !s.answerAtRest() {
+		if n >= maxDirectWrites || !s.respondParked() {
 			s.wakeWriter()
 		}
 		s = next
 	}
 }
 
-// settle notes the answer to a call, on the loop's goroutine.
+// settle records the response to call c. It is called from the node loop.
 func (s *session) settle(c *Call, a replica.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.settleLocked(c, a)
 }
 
-// settleLocked is settle with mu held.
+// settleLocked is like settle, but requires s.mu to be held.
 func (s *session) settleLocked(c *Call, a replica.Response) {
-	c.answer = a
+	c.response = a
 	c.done = true
 	switch {
 	case c.Update != nil:
-		// it may wait long for those before it
+		// Free the encoded update now, because the response may be queued for a long time.
 		c.size = len(c.Update)
 		c.Update = nil
-		s.service.fairQueue.leave(c.cost)
+		s.server.fairQueue.leave(c.cost)
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {
 			c.drop()
@@ -184,20 +195,23 @@ func (s *session) settleLocked(c *Call, a replica.Response) {
 			releaseView(v)
 		}
 	default:
-		s.cond.Broadcast() // the reader waits for it
+		s.cond.Broadcast() // wake the reader, which is waiting for the view
 	}
 }
 
-// wakeWriter makes the writer look for answers, and starts it if there is none yet.
+// wakeWriter signals the writer goroutine that responses may be ready, starting the goroutine if
+// necessary.
 func (s *session) wakeWriter() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.hasWriter && !s.dead && s.queued > 0 {
 		s.hasWriter = true
-		s.service.wg.Go(s.writeLoop) // Close still waits for the reader
+		// Adding to the WaitGroup is safe during Close, because the reader of this session is still
+		// running.
+		s.server.wg.Go(s.writeLoop)
 	}
 	select {
 	case s.wake <- struct{}{}:
-	default: // it has not even begun to look since the last time
+	default: // a signal is already pending
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// arakoonVersion is the version of Arakoon whose protocol this is. PING and
-// VERSION tell it, because clients look at it.
+// arakoonVersion is the version of the OCaml Arakoon whose protocol this server implements. PING
+// and VERSION report it, because existing clients check it.
 var arakoonVersion = [3]int32{1, 9, 25}
 
-// handleCommand answers the commands that neither read nor change the state. The
-// connection is idle.
+// handleCommand serves a command that is neither a read nor an update. The responses to all earlier
+// updates on the connection must have been written.
 func (s *session) handleCommand(r *wire.Request) bool {
-	v := s.service
+	v := s.server
 	ok := wire.AppendOK(s.replies)
 	switch r.Op {
 	case wire.OpPing:
@@ -40,9 +40,9 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	case wire.OpGetTxID:
 		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
 	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpGetDB, wire.OpBackup, wire.OpOptDB, wire.OpDefragDB:
-		return s.serveOrder(r, s.maintain)
+		return s.serveAdmin(r, s.maintain)
 	case wire.OpDropMaster:
-		return s.serveOrder(r, s.dropMaster)
+		return s.serveAdmin(r, s.dropMaster)
 	case wire.OpWatch:
 		return s.serveWatch(r)
 	case wire.OpGetNurseryCfg, wire.OpGetRouting, wire.OpGetInterval:
@@ -50,7 +50,7 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	case wire.OpUserHook:
 		return s.userHook(r)
 	default:
-		panic("realnet: nobody serves " + r.Op.String())
+		panic("realnet: no handler for command " + r.Op.String())
 	}
 	return true
 }
@@ -71,8 +71,9 @@ func (v *Server) progressPossible() bool {
 	return AwaitsReelection(&st) || st.Applied > 0 && v.backend.Clock() < st.Protocol.ProgressUntil
 }
 
-// currentState names the node's state with the words that Arakoon's own tests and tools look for.
-// There a slave is steady unless it catches up or campaigns, also while it waits for a master.
+// currentState maps the node's state to the state names of the OCaml Arakoon, which its tests and
+// tools match on. As in that implementation, a follower is reported as steady unless it is catching
+// up or campaigning, even while it is waiting for a master.
 func (v *Server) currentState() string {
 	st := v.backend.Status()
 	switch {
@@ -86,29 +87,31 @@ func (v *Server) currentState() string {
 		return "Start_transition"
 	case st.Rebuilding || st.Install.Running || st.Applied+2*core.DefaultAlpha < st.HeardCommit:
 		return "Slave_discovered_other_master"
-	case st.Role == core.RoleAsking && st.Master == "":
+	case st.Role == core.RolePreCandidate && st.Master == "":
 		return "Election_suggest"
 	default:
 		return "Slave_steady_state"
 	}
 }
 
-// noNursery answers a question about the nursery as a master does that is part of none.
+// noNursery serves the commands that query Arakoon's nursery (sharding) configuration. It responds
+// like an OCaml Arakoon node that is not part of a nursery.
 func (s *session) noNursery(op wire.Op) bool {
-	if name, ok := s.service.checkMaster(); !ok && !s.service.cfg.ReadOnly {
+	if name, ok := s.server.checkMaster(); !ok && !s.server.cfg.ReadOnly {
 		return s.fail(command.CodeNotMaster, name)
 	}
 	if op != wire.OpGetInterval {
 		return s.fail(command.CodeNotFound, command.NotFoundText)
 	}
 	s.replies = wire.AppendOK(s.replies)
-	for range 4 { // neither the public interval nor the private one has a bound
+	for range 4 { // the public and private intervals are both unbounded at both ends
 		s.replies = wire.AppendOption(s.replies, command.None)
 	}
 	return true
 }
 
-// buildInfo is the text of VERSION, in the OCaml server's format.
+// buildInfo returns the build description for the VERSION response, in the format of the OCaml
+// Arakoon.
 var buildInfo = sync.OnceValue(func() string {
 	revision, at := "unknown", "unknown"
 	if b, ok := debug.ReadBuildInfo(); ok {
@@ -125,15 +128,16 @@ var buildInfo = sync.OnceValue(func() string {
 		command.Quote(at), command.Quote(runtime.Version()+" "+runtime.GOOS+" "+runtime.GOARCH))
 })
 
-// userHook serves USER_HOOK. The only hook returns the members.
+// userHook serves USER_HOOK. The only supported hook is wire.HookMembers, which returns the cluster
+// membership.
 func (s *session) userHook(r *wire.Request) bool {
 	switch r.Consistency.Strictness {
 	case wire.Consistent:
-		if name, ok := s.service.checkMaster(); !ok && !s.service.cfg.ReadOnly {
+		if name, ok := s.server.checkMaster(); !ok && !s.server.cfg.ReadOnly {
 			return s.fail(command.CodeNotMaster, name)
 		}
 	case wire.AtLeast:
-		if r.Consistency.Stamp > int64(s.service.backend.Reads().Applied()) {
+		if r.Consistency.Stamp > int64(s.server.backend.Reads().Applied()) {
 			return s.fail(command.CodeInconsistentRead, wire.MsgNotFresh)
 		}
 	default:
@@ -141,7 +145,7 @@ func (s *session) userHook(r *wire.Request) bool {
 	if r.Name != wire.HookMembers {
 		return s.fail(command.CodeUserHookNotFound, r.Name)
 	}
-	text, err := json.Marshal(s.service.cfg.Members())
+	text, err := json.Marshal(s.server.cfg.Members())
 	if err != nil {
 		return s.failWith(err)
 	}
@@ -149,12 +153,12 @@ func (s *session) userHook(r *wire.Request) bool {
 	return true
 }
 
-// dropMaster lets a master hand over, or step down if nobody takes over; on another
-// node it does nothing.
+// dropMaster serves DROP_MASTER. A master transfers leadership, or steps down if no other node
+// takes over. The command has no effect on other nodes.
 func (s *session) dropMaster(*wire.Request) bool {
-	v := s.service
+	v := s.server
 	if v.cfg.Singleton() {
 		return s.fail(command.CodeNotSupported, wire.MsgSingleton)
 	}
-	return s.order(v.backend.DropMaster)
+	return s.runAdmin(v.backend.DropMaster)
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// series is the running figures of one kind of operation (Welford's method).
+// series accumulates the count, minimum, maximum, mean and variance of a stream of values, using
+// Welford's online algorithm.
 type series struct {
 	n        int64
 	min, max float64
@@ -28,7 +29,7 @@ func (x *series) observe(v float64) {
 	x.m2 += d * (v - x.avg)
 }
 
-// merge adds another series (Chan's method).
+// merge adds the observations of y to x, using the parallel variance algorithm of Chan et al.
 func (x *series) merge(y *series) {
 	if y.n == 0 {
 		return
@@ -47,9 +48,10 @@ func (x *series) merge(y *series) {
 }
 
 func (x *series) field(name string) wire.Field {
-	least, variance := math.MaxFloat64, 0.0
+	least := math.MaxFloat64
+	variance := 0.0
 	if x.n > 0 {
-		// NaN after the first, as in the OCaml server
+		// With a single observation the variance is NaN, as in the OCaml Arakoon.
 		least = x.min
 		variance = x.m2 / float64(x.n-1)
 	}
@@ -57,7 +59,7 @@ func (x *series) field(name string) wire.Field {
 		wire.Float("m2", x.m2), wire.Float("avg", x.avg), wire.Float("var", variance))
 }
 
-// The operations that are timed, in the order of STATISTICS.
+// The kinds of operations whose latency is measured, in the order in which STATISTICS reports them.
 const (
 	timedSet = iota
 	timedGet
@@ -79,12 +81,12 @@ var timedNames = [timedKinds]string{"set_info", "get_info", "del_info", "seq_inf
 	"tas_info", "replace_info", "range_info", "range_entries_info", "rev_range_entries_info", "prefix_info",
 	"delete_prefix_info"}
 
-// timedOps name the kinds by their command, for the metrics.
+// timedOps maps each kind of timed operation to the opcode that labels it in the metrics.
 var timedOps = [timedKinds]wire.Op{wire.OpSet, wire.OpGet, wire.OpDelete, wire.OpSequence, wire.OpMultiGet, wire.OpMultiGetOption,
 	wire.OpTestAndSet, wire.OpReplace, wire.OpRange, wire.OpRangeEntries, wire.OpRevRangeEntries, wire.OpPrefixKeys,
 	wire.OpDeletePrefix}
 
-// The sizes that are averaged, in the order of STATISTICS.
+// The kinds of sizes that are averaged, in the order in which STATISTICS reports them.
 const (
 	sizeSet = iota
 	sizeGet
@@ -99,24 +101,24 @@ const (
 var sizeNames = [sizeKinds]string{"avg_set_size", "avg_get_size", "avg_range_size", "avg_range_entries_size",
 	"avg_rev_range_entries_size", "avg_prefix_size", "avg_del_prefix_size"}
 
-// counters are the statistics of one session, or the sum of several.
+// counters holds the request statistics of one session, or the sum for several sessions.
 type counters struct {
 	mu         sync.Mutex
 	times      [timedKinds]series
 	histograms [timedKinds]metrics.Histogram
 	sizes      [sizeKinds]series
 	last       time.Time
-	ok         [wire.OpEnd]uint64 // requests done, by command
+	ok         [wire.OpEnd]uint64 // number of successful requests, indexed by opcode
 	failed     map[Outcome]uint64
 }
 
-// Outcome is a command with the code of its answer.
+// Outcome is the combination of an opcode and a response code by which requests are counted.
 type Outcome struct {
 	Op   wire.Op
 	Code command.Code
 }
 
-// count counts a request. The caller holds mu.
+// count records one request with the given response code. t.mu must be held.
 func (t *counters) count(op wire.Op, code command.Code) {
 	if code == command.CodeOK {
 		t.ok[op]++
@@ -140,7 +142,7 @@ func (t *counters) merge(u *counters) {
 	for i := range t.ok {
 		t.ok[i] += u.ok[i]
 	}
-	for kind, n := range u.failed { // sums: any order
+	for kind, n := range u.failed { // order does not matter for sums
 		if t.failed == nil {
 			t.failed = map[Outcome]uint64{}
 		}
@@ -154,7 +156,8 @@ func (t *counters) merge(u *counters) {
 	}
 }
 
-// beginPeriod forgets the figures of STATISTICS, and keeps those of the metrics.
+// beginPeriod resets the values that STATISTICS reports. The cumulative values used for metrics are
+// kept.
 func (t *counters) beginPeriod() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -168,7 +171,8 @@ func (t *counters) observe(kind int, took time.Duration) {
 	t.last = time.Now()
 }
 
-// update counts an update, also one that failed.
+// update records a completed update, whether or not it succeeded. value is the length of the value
+// for a SET.
 func (t *counters) update(op wire.Op, value int, r command.Result, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -188,11 +192,12 @@ func (t *counters) update(op wire.Op, value int, r command.Result, took time.Dur
 	case wire.OpDeletePrefix:
 		t.observe(timedDeletePrefix, took)
 		t.sizes[sizeDeletePrefix].observe(float64(r.Count))
-	default: // not counted
+	default: // other updates are not timed
 	}
 }
 
-// query counts a read; a GET that finds nothing doesn't count.
+// query records a completed read. A GET that fails, for example because the key is missing, is
+// counted but not timed.
 func (t *counters) query(op wire.Op, a *command.QueryResult, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -219,6 +224,6 @@ func (t *counters) query(op wire.Op, a *command.QueryResult, took time.Duration)
 	case wire.OpPrefixKeys:
 		t.observe(timedPrefix, took)
 		t.sizes[sizePrefix].observe(float64(len(a.Keys)))
-	default: // not counted
+	default: // other reads are not timed
 	}
 }

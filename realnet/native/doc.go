@@ -1,33 +1,40 @@
-// Package native serves Arakoon's client protocol (package wire) for one node, which it knows as
-// a Backend. Each connection is a session with a reader goroutine and, once an answer to an
-// update can't be written directly, a writer goroutine.
+// Package native implements the server side of the Arakoon client protocol (see package wire). It
+// accesses the local node through the Backend interface.
 //
-//	socket --> reader --updates--> fair queue --> Backend.Submit --> loop: Call.HandTo
+// Each connection is represented by a session. A session has a reader goroutine, and starts a
+// writer goroutine the first time that the response to an update cannot be written directly. In
+// this package, "the node loop" is the goroutine that drives the node's replica.Replica.
+//
+//	socket --> reader --updates--> fair queue --> Backend.Submit --> node loop: Call.HandTo
 //	             |                                                     |
 //	             | reads: evaluated on a view from Backend.Reads       | chosen, applied
 //	socket <-----+                                                     v
 //	socket <-- writer <---------------------------------------- DeliverResponses
 //
-// The reader writes to the socket only when all earlier updates are answered, so answers keep the
-// order of their requests. Views are reference-counted and pin pages of the store; the reader
-// releases them before it writes.
+// The reader writes to the socket only after the responses to all earlier updates have been
+// written, so responses are always in request order. Reads are evaluated on views, which are
+// reference-counted snapshots that pin pages of the store. The reader releases its views before it
+// writes to the socket.
 //
-// Waking two goroutines costs more than a small request itself. So a session with nothing in its buffer
-// rests in an event loop, which serves small updates and reads of one key for many sessions at a time, and
-// DeliverResponses writes to its socket directly. Whatever is large, refused, incomplete or has to wait wakes
-// the session, and takes the way above.
+// # Fast path
+//
+// Waking two goroutines costs more than serving a small request. A session whose receive buffer is
+// empty is therefore parked in an epoll event loop, which serves small updates and single-key reads
+// for many sessions. DeliverResponses writes directly to the socket of a parked session. If a
+// request is large, incomplete, rejected or would block, the session is unparked and the request
+// takes the slow path shown above.
 //
 // # Reading order
 //
-//	backend, service, session    the node, the port, one connection
-//	reader, requests             from bytes to a submitted update
-//	call, writer                 through the loop and back to the socket
-//	rest, eventloop              the short way for small requests
-//	reads                        consistent and dirty reads
-//	access                       in whose name a request comes; orders and their audit
-//	commands, maintenance        PING, WHO_MASTER and the like; collapse and backup
-//	watch, watcher, hub          WATCH; the messages of one watcher; waking those that a change concerns
-//	budget                       memory for requests and answers
-//	fairqueue, quota             a fair share of the node for each connection's updates, and for its reads
-//	counters, statistics         STATISTICS and the figures for metrics
+//	backend, server, session     the node interface, the listener, and per-connection state
+//	reader, requests             decoding requests and submitting updates
+//	call, writer                 returning responses from the node loop to the socket
+//	fastpath, eventloop          the fast path for small requests
+//	reads                        consistent and local reads
+//	access                       authorization and audit logging
+//	commands, maintenance        informational commands such as PING, and collapse and backup
+//	watch, watcher, hub          the WATCH command, message generation, and change notification
+//	budget                       memory limits for requests and responses
+//	fairqueue, quota             fair scheduling of updates, and limits on expensive reads
+//	counters, statistics         the STATISTICS command and metrics
 package native

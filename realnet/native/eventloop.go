@@ -12,132 +12,139 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// eventLoop serves the sessions at rest. It takes small updates and reads of one key, and only if nothing
-// has to be waited for, refused or read from disk. For any other request it wakes the session, whose reader
-// finds that request in the buffer.
+// eventLoop implements the fast path for parked sessions. It serves small updates and single-key
+// reads, provided that they do not block, are not rejected and need no disk access. For any other
+// request it unparks the session, leaving the request in the buffer for the session's reader.
 type eventLoop struct {
-	service *Server
-	poller  *epoll.Poller
+	server *Server
+	poller *epoll.Poller
 
-	// mu is held for a whole round, and comes before any session's. It guards the readerState of the
-	// sessions in the map.
+	// mu is held while a batch of events is processed, and must be acquired before any session.mu.
+	// It guards the fields below and the readerState of every session in the map.
 	mu       sync.Mutex
-	sessions map[uint32]*session // by token
-	calls    []*Call             // begun in this round, and submitted together at its end
+	sessions map[uint32]*session // keyed by epoll token
+	calls    []*Call             // updates collected from the current batch of events
 }
 
-// startEventLoops starts one for each processor; none where there is no epoll.
+// startEventLoops starts one event loop per processor. It starts none on systems without epoll.
 func (v *Server) startEventLoops() {
 	for range runtime.GOMAXPROCS(0) {
 		p, err := epoll.New()
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
-				v.cfg.Log.Warn("an event loop can't be started: clients are served a little more slowly", "reason", err)
+				v.cfg.Log.Warn("failed to start an event loop, so client requests may be slightly slower", "reason", err)
 			}
 			return
 		}
-		l := &eventLoop{service: v, poller: p, sessions: map[uint32]*session{}}
+		l := &eventLoop{server: v, poller: p, sessions: map[uint32]*session{}}
 		v.loops = append(v.loops, l)
 		v.wg.Go(func() { p.Run(l.round) })
 	}
 }
 
-// enter makes a session known to the loop.
+// enter adds s to the event loop's session table.
 func (l *eventLoop) enter(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.sessions[s.token] != nil { // the tokens have wrapped around
+	for l.sessions[s.token] != nil { // the token counter has wrapped around
 		s.token++
 	}
 	l.sessions[s.token] = s
 }
 
-// leave gives a session back to its reader. It waits for the end of the round: until then the session's
-// updates are not submitted, and the reader's next ones would overtake them.
+// leave removes s from the event loop. It blocks until the current batch of events has been
+// processed and its updates have been submitted. Otherwise later updates from the session's reader
+// could overtake them.
 func (l *eventLoop) leave(s *session) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.sessions, s.token)
 }
 
-// round serves the sessions that have input.
+// round serves the sessions that have events, and then submits their updates as one batch.
 func (l *eventLoop) round(events []epoll.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range events {
-		if s := l.sessions[e.Token]; s != nil && (e.Unusual || !s.receiveAtRest() || !l.serve(s)) {
-			s.wakeUp()
+		if s := l.sessions[e.Token]; s != nil && (e.Exceptional || !s.receiveParked() || !l.serve(s)) {
+			s.unpark()
 		}
 	}
 	l.submit()
 }
 
-// serve handles a session's buffer. It returns false if it leaves anything to the reader, or the session
-// to another loop.
+// serve handles the requests in the receive buffer of s. It returns false if the session must be
+// unparked, either because a request needs the slow path or because the session should move to
+// another event loop.
 func (l *eventLoop) serve(s *session) bool {
 	for served := 0; s.consumed < len(s.buf); served++ {
 		var scanner wire.Scanner
 		n, err := scanner.Scan(s.buf[s.consumed:])
-		if n == 0 || err != nil || served == restRequests || !l.handle(s, s.buf[s.consumed:s.consumed+n]) {
+		if n == 0 || err != nil || served == maxFastRequests || !l.handle(s, s.buf[s.consumed:s.consumed+n]) {
 			return false
 		}
 		s.consumed += n
 	}
 	s.buf = s.buf[:0]
 	s.consumed = 0
-	s.servedAtRest++
-	return s.replyAtRest() && s.bestLoop() == l
+	s.fastRounds++
+	return s.flushRepliesParked() && s.bestLoop() == l
 }
 
-// handle serves one request, or does nothing and returns false.
+// handle serves one request on the fast path. It returns false without side effects if the request
+// needs the slow path.
 func (l *eventLoop) handle(s *session, request []byte) bool {
 	r, err := wire.DecodeRequest(request)
 	switch {
 	case err != nil:
 		return false
 	case r.Update != nil:
-		return len(s.replies) == 0 && l.handleUpdate(s, &r) // its answer must not leave before those
+		// If read responses are still buffered, the update's response could overtake them, so the
+		// update must take the slow path.
+		return len(s.replies) == 0 && l.handleUpdate(s, &r)
 	default:
 		return r.Query != nil && s.nothingQueued() && l.handleRead(s, &r)
 	}
 }
 
 func (l *eventLoop) handleUpdate(s *session, r *wire.Request) bool {
-	v := l.service
-	if _, _, audited := auditOf(r.Update); audited || v.refusal(r.Update) != nil || v.backend.Policy().CheckUpdate(s.user, r.Update) != nil {
+	v := l.server
+	if _, _, audited := auditOf(r.Update); audited || v.checkUpdate(r.Update) != nil || v.backend.Policy().CheckUpdate(s.user, r.Update) != nil {
 		return false
 	}
-	c := s.callOf(r)
-	if !s.beginAtRest(c) {
+	c := s.buildCall(r)
+	if !s.beginParked(c) {
 		return false
 	}
 	l.calls = append(l.calls, c)
-	s.updateLead = min(s.updateLead+1, maxLead)
+	s.updateBias = min(s.updateBias+1, maxBias)
 	return true
 }
 
 func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 	from := time.Now()
-	views := l.service.publishedViews(r)
+	views := l.server.publishedViews(r)
 	defer views.release()
-	view, _ := l.service.viewFor(r, &views)
+	view, _ := l.server.viewFor(r, &views)
 	if view == nil {
 		return false
 	}
-	a, ok := view.QueryInMemory(s.signQuery(r.Query), restAnswerBytes-len(s.replies))
+	a, ok := view.QueryInMemory(s.signQuery(r.Query), fastResponseBytes-len(s.replies))
 	if !ok || a.Code != command.CodeOK && a.Code != command.CodeNotFound {
 		return false
 	}
 	s.counters.query(r.Op, &a, time.Since(from))
 	s.replies = wire.AppendQueryResult(s.replies, r.Op, a)
-	s.updateLead = max(s.updateLead-1, -maxLead)
+	s.updateBias = max(s.updateBias-1, -maxBias)
 	return true
 }
 
-// errNoView stands for a view that only the node's loop could give.
+// errNoView indicates that no view is available without a request to the node loop. It is never
+// sent to a client.
 var errNoView = &command.Error{Code: command.CodeNotMaster}
 
-// publishedViews returns the view for a read if it can be had without waiting, and else a refusal.
+// publishedViews returns a view for serving r if one is available without blocking. Otherwise the
+// refusal field of the result is set.
 func (v *Server) publishedViews(r *wire.Request) readViews {
 	if v.needsLease(*r) {
 		if view, _, ok := v.backend.Reads().Serve(v.backend.Clock); ok {
@@ -151,12 +158,12 @@ func (v *Server) publishedViews(r *wire.Request) readViews {
 	return readViews{refusal: errNoView}
 }
 
-// submit hands the updates of the round to the node.
+// submit passes the collected updates to the node loop, or fails them if they cannot be queued.
 func (l *eventLoop) submit() {
 	if len(l.calls) == 0 {
 		return
 	}
-	if err := l.service.backend.Submit(l.calls); err != nil {
+	if err := l.server.backend.Submit(l.calls); err != nil {
 		for i, c := range l.calls {
 			c.session.reject(l.calls[i:i+1], err)
 		}

@@ -11,43 +11,44 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// What updates cost is counted in bytes: their own, and stepCost for each of their steps.
+// The cost of an update is its encoded size in bytes plus stepCost for each of its steps.
 const (
 	stepCost = 256
-	// maxCostInFlight is the cost of the updates that are under way together. One that is
-	// larger is let in all the same.
+	// maxCostInFlight is the total cost of in-flight updates at which further updates must wait. It
+	// is a soft limit: while the total is below it, an update of any cost is admitted.
 	maxCostInFlight = 4 << 20
 )
 
-// fairQueue orders updates while more arrive than can be executed, by fair queueing with virtual
-// finish times, as in routers. Each connection gets an equal share, so a client with small updates
-// hardly waits behind clients with large ones.
+// fairQueue schedules updates when they arrive faster than the node can execute them. It uses fair
+// queueing with virtual finish times, as network routers do. Every connection gets an equal share
+// of the throughput, so clients with large updates cause little delay for clients with small ones.
 type fairQueue struct {
 	mu          sync.Mutex
-	inFlight    int       // cost of the updates that are admitted and not yet answered
-	virtualTime int       // cost that a connection would have been served, had it always been waiting
+	inFlight    int       // total cost of admitted updates that have not completed
+	virtualTime int       // total cost served to a hypothetical connection that is always waiting
 	waiting     []*waiter // sorted by virtualFinish
 }
 
-// waiter is a connection that waits for its turn.
+// waiter represents a connection that is waiting for admission to the fair queue.
 type waiter struct {
 	cost          int
-	virtualFinish int           // the virtualTime at which it would finish under equal sharing
-	ready         chan struct{} // closed when it is admitted
+	virtualFinish int           // virtual time at which the updates would finish under equal sharing
+	ready         chan struct{} // closed on admission
 }
 
-// enter waits until a connection may have updates of this cost under way.
+// enter blocks until s may submit updates with the given total cost. It returns replica.ErrBusy if
+// memoryWait elapses or s is closed first.
 func (q *fairQueue) enter(s *session, cost int) error {
 	t := q.join(s, cost)
 	if t == nil {
 		return nil
 	}
-	late := time.NewTimer(memoryWait)
-	defer late.Stop()
+	timeout := time.NewTimer(memoryWait)
+	defer timeout.Stop()
 	select {
 	case <-t.ready:
 		return nil
-	case <-late.C:
+	case <-timeout.C:
 	case <-s.closed:
 	}
 	if q.withdraw(t) {
@@ -56,14 +57,14 @@ func (q *fairQueue) enter(s *session, cost int) error {
 	return nil
 }
 
-// tryEnter is enter if that needn't wait, and else does nothing and returns false.
+// tryEnter is like enter, but returns false instead of blocking.
 func (q *fairQueue) tryEnter(s *session, cost int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.tryEnterLocked(s, cost)
 }
 
-// tryEnterLocked is tryEnter for a caller that holds mu.
+// tryEnterLocked is like tryEnter, but requires q.mu to be held.
 func (q *fairQueue) tryEnterLocked(s *session, cost int) bool {
 	if len(q.waiting) > 0 || q.inFlight >= maxCostInFlight {
 		return false
@@ -73,7 +74,8 @@ func (q *fairQueue) tryEnterLocked(s *session, cost int) bool {
 	return true
 }
 
-// join lets a connection in, or returns the turn that it waits for.
+// join admits s immediately and returns nil if the queue has capacity. Otherwise it enqueues a
+// waiter and returns it.
 func (q *fairQueue) join(s *session, cost int) *waiter {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -88,14 +90,15 @@ func (q *fairQueue) join(s *session, cost int) *waiter {
 	return t
 }
 
-// admitLocked counts a waiter's cost as in flight. The caller holds mu.
+// admitLocked adds the cost of t to the in-flight total and advances the virtual time. q.mu must be
+// held.
 func (q *fairQueue) admitLocked(t *waiter) {
 	q.inFlight += t.cost
 	q.virtualTime += t.cost / (1 + len(q.waiting))
 }
 
-// correctCost charges the real cost of a large request. The caller then releases the estimate with
-// leaveLarge.
+// correctCost charges the actual cost of a large update that was admitted with an estimated cost.
+// The caller must then release the estimate by calling leaveLarge.
 func (q *fairQueue) correctCost(s *session, cost int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -103,7 +106,7 @@ func (q *fairQueue) correctCost(s *session, cost int) {
 	q.inFlight += cost
 }
 
-// leave notes that updates of this cost are answered.
+// leave releases the cost of completed updates and admits as many waiters as now fit.
 func (q *fairQueue) leave(cost int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -116,7 +119,7 @@ func (q *fairQueue) leave(cost int) {
 	}
 }
 
-// withdraw takes out a connection that waits no longer; false: its turn has come.
+// withdraw removes t from the queue. It returns false if t has already been admitted.
 func (q *fairQueue) withdraw(t *waiter) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -127,8 +130,8 @@ func (q *fairQueue) withdraw(t *waiter) bool {
 	return k >= 0
 }
 
-// enterLarge waits for a large request's turn before the request is decoded, because decoding
-// multiplies its memory.
+// enterLarge waits until a large request is admitted. It is called before the request is decoded,
+// because the decoded form uses several times as much memory.
 func (s *session) enterLarge(request []byte) bool {
 	if !s.submitUpdates() || !s.serveReads() || !s.flushReplies() {
 		return false
@@ -136,44 +139,46 @@ func (s *session) enterLarge(request []byte) bool {
 	if !wire.IsUpdate(request) {
 		return s.waitIdle() && s.enterLargeRead()
 	}
-	// Wait for this client before taking a turn, or a slow client would hold up all others.
+	// Wait for space in this connection's own queue before entering the fair queue. Otherwise a
+	// slow client could hold capacity and block all other clients.
 	if !s.wait(func() bool { return s.pipeline.MayBegin(false) && s.canQueueLocked(len(request)) }) {
 		return false
 	}
 	s.largeReceived.Store(true)
 	cost := maxCost(request)
-	if s.service.fairQueue.enter(s, cost) != nil {
+	if s.server.fairQueue.enter(s, cost) != nil {
 		return s.fail(command.CodeMaxConnections, MsgBusy)
 	}
 	s.largeCost = cost
 	return true
 }
 
-// maxCost returns what a request costs at most, before it is decoded: a megabyte may be tens of
-// thousands of steps, and several such sequences under way together hold up everybody else.
+// maxCost returns an upper bound on the cost of an update that has not been decoded yet. Size alone
+// would underestimate the cost, because a 1 MB sequence can contain tens of thousands of steps, and
+// a few of those in flight would delay all other clients.
 func maxCost(request []byte) int { return len(request) + stepCost*wire.MaxSteps(request) }
 
-// leaveLarge releases the estimated cost of a large update: it was submitted or refused, or the
-// session is about to wait for its client.
+// leaveLarge releases the estimated cost that enterLarge charged, if any. It is called when the
+// update has been submitted or rejected, and before the session blocks on its client.
 func (s *session) leaveLarge() {
 	if s.largeCost > 0 {
-		s.service.fairQueue.leave(s.largeCost)
+		s.server.fairQueue.leave(s.largeCost)
 		s.largeCost = 0
 	}
 }
 
-// waitTurn waits for the turn of updates that will be submitted.
+// waitTurn blocks until the fair queue admits the updates in batch.
 func (s *session) waitTurn(batch []*Call) error {
 	cost := 0
 	for _, c := range batch {
 		cost += c.cost
 	}
-	if s.largeCost > 0 { // enterLarge has waited for this batch already
-		s.service.fairQueue.correctCost(s, cost)
+	if s.largeCost > 0 { // already admitted by enterLarge
+		s.server.fairQueue.correctCost(s, cost)
 		s.leaveLarge()
 		return nil
 	}
-	err := s.service.fairQueue.enter(s, cost)
+	err := s.server.fairQueue.enter(s, cost)
 	if err != nil {
 		for _, c := range batch {
 			c.cost = 0

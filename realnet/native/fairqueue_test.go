@@ -86,7 +86,7 @@ func (f *flood) CloseWrite() error { return nil }
 
 // A connection that is refused, and goes on sending, takes the processors from nobody: one at a time is
 // read out.
-func TestService_ReadsOutOneClientAtATime(t *testing.T) {
+func TestServer_DrainsOneClientAtATime(t *testing.T) {
 	v := &Server{}
 	first := &flood{Conn: anyConn()}
 	v.linger(first)

@@ -12,27 +12,29 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 )
 
-// After it has woken watchers the hub pauses, for longer the more they are. Their next messages then have
-// more instances each, and writing them leaves most of the processors to updates.
+// After waking watchers, the hub sleeps for pausePerWatcher per watcher woken, up to maxHubPause.
+// The pause batches more instances into each message, which leaves most of the CPU time for
+// updates.
 const (
 	pausePerWatcher = 50 * time.Microsecond
 	maxHubPause     = 100 * time.Millisecond
 )
 
-// hub stands between the node's loop and the watchers. The loop only signals it, and so never waits for a
-// watcher nor does work for one.
+// hub notifies watchers of newly applied changes. It runs in its own goroutine, which the node loop
+// only has to signal, so the node loop never blocks on a watcher or does work on its behalf.
 type hub struct {
 	backend   Backend
-	published chan struct{} // capacity 1
+	published chan struct{} // signalled by Server.Published
 	closed    chan struct{}
-	count     atomic.Int64      // watchers.Len()
-	signalled replica.Freshness // at the last signal; it belongs to the loop
+	count     atomic.Int64      // watchers.Len(), readable without holding mu
+	signalled replica.Freshness // freshness at the last signal, accessed only by the node loop
 
 	mu       sync.Mutex
 	index    changefeed.Index
-	watchers list.List // of *watcher
-	woken    int       // by the running advance
-	// All watchers check whether they may go on when one of these changes.
+	watchers list.List // elements are of type *watcher
+	woken    int       // number of watchers woken by the current call to advance
+	// policy and doubts hold the values seen by the last call to advance. When either changes, all
+	// watchers are woken to check whether they may continue.
 	policy *auth.Policy
 	doubts uint64
 }
@@ -41,8 +43,8 @@ func newHub(backend Backend) *hub {
 	return &hub{backend: backend, published: make(chan struct{}, 1), closed: make(chan struct{})}
 }
 
-// Published tells the watchers that the Replica may have published something. The host's loop calls it
-// after each Flush. It never blocks, and does nothing if there are no watchers.
+// Published notifies the watchers that the Replica may have published new state. The node loop must
+// call it after each Replica.Flush. It never blocks, and does nothing if there are no watchers.
 func (v *Server) Published() {
 	h := v.hub
 	if h.count.Load() == 0 {
@@ -54,7 +56,7 @@ func (v *Server) Published() {
 	}
 }
 
-// signal fills a channel of capacity 1.
+// signal performs a non-blocking send on c, which must have capacity 1.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -62,7 +64,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// run is the hub's goroutine.
+// run wakes the affected watchers each time new state is published, until the hub is closed.
 func (h *hub) run() {
 	for {
 		select {
@@ -79,7 +81,8 @@ func (h *hub) run() {
 	}
 }
 
-// advance wakes the watchers that have something to do. The caller holds mu.
+// advance processes newly applied changes and wakes the watchers that they affect. It wakes all
+// watchers if the access policy has changed or the state may have diverged. h.mu must be held.
 func (h *hub) advance() {
 	f := h.backend.Reads().Freshness()
 	h.index.Advance(h.backend.History(), f.Applied)
@@ -92,7 +95,7 @@ func (h *hub) advance() {
 	}
 }
 
-// all yields the watchers. The caller holds mu.
+// all iterates over the subscribed watchers. h.mu must be held.
 func (h *hub) all(yield func(*watcher) bool) {
 	for e := h.watchers.Front(); e != nil && yield(e.Value.(*watcher)); e = e.Next() {
 	}
@@ -101,7 +104,9 @@ func (h *hub) all(yield func(*watcher) bool) {
 func (h *hub) subscribe(w *watcher) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.count.Add(1) // first, so that the loop signals whatever advance doesn't see
+	// Increment the count before calling advance, so that Published signals any change that advance
+	// misses.
+	h.count.Add(1)
 	h.advance()
 	w.entry = h.watchers.PushBack(w)
 	w.subscription = h.index.Subscribe(w.prefix, func() {
@@ -124,19 +129,23 @@ func (h *hub) poll(w *watcher) changefeed.Progress {
 	return h.index.Poll(w.subscription)
 }
 
-// WatchStats describes the watchers of a node.
+// WatchStats contains statistics about the watchers of a node.
 type WatchStats struct {
 	Watchers int `json:"watchers"`
 	Limit    int `json:"limit"`
-	// How far the slowest is behind: the instances that this node has applied since the last one that was
-	// written to it, and for how long it has had something to take.
+	// BehindInstances and BehindSeconds measure the lag of the slowest watcher: the number of
+	// applied instances that have not been written to it yet, and how long it has had changes
+	// pending.
 	BehindInstances uint64  `json:"behind_instances"`
 	BehindSeconds   float64 `json:"behind_seconds"`
-	KeptInstances   uint64  `json:"kept_instances"` // from so far back a watch can go on
-	Stalled         uint64  `json:"stalled"`        // watchers that were ended because they didn't read, since the start
+	// KeptInstances is the number of recent instances from which a watch can resume.
+	KeptInstances uint64 `json:"kept_instances"`
+	// Stalled is the number of watchers that have been disconnected since startup because they
+	// stopped reading.
+	Stalled uint64 `json:"stalled"`
 }
 
-// WatchStats describes the watchers as they are now.
+// WatchStats returns the current statistics about the node's watchers.
 func (v *Server) WatchStats() WatchStats {
 	kept := v.backend.History()
 	now := v.backend.Clock()

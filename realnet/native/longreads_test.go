@@ -17,7 +17,7 @@ import (
 // While others read much, a client that reads little is served.
 //
 // Limit: reads at a time that pass more than 1,000 entries
-func TestService_FewLongReadsAtATime(t *testing.T) {
+func TestServer_FewLongReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) { v = s })
@@ -37,7 +37,7 @@ func TestService_FewLongReadsAtATime(t *testing.T) {
 	require.Len(t, other.Receive(wire.OpRange).Keys, 10)
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a long read was answered though there is no place for it")
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a long read was answered though there is no slot for it")
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.long.release()
 	require.Len(t, p.Receive(wire.OpRange).Keys, len(many.Updates))
@@ -45,16 +45,16 @@ func TestService_FewLongReadsAtATime(t *testing.T) {
 
 // Clients that ask for everything hold up none that asks for some thousand keys.
 func TestQuota_VeryLongReadsHaveTheirOwnSlots(t *testing.T) {
-	v := &Server{long: newLongReads(), answerBudget: newBudget(largeAnswers)}
-	all, some := quota{budget: v.answerBudget, session: newSession(v, nil)}, quota{budget: v.answerBudget, session: newSession(v, nil)}
+	v := &Server{long: newLongReads(), responseBudget: newBudget(responseBudgetBytes)}
+	all, some := quota{budget: v.responseBudget, session: newSession(v, nil)}, quota{budget: v.responseBudget, session: newSession(v, nil)}
 	pass := func(r *quota, entries int) {
 		for range entries {
 			require.True(t, r.charge(1))
 		}
 	}
-	pass(&all, veryLongWalk+1)
+	pass(&all, veryLongScan+1)
 	require.Len(t, v.long.veryLong, 1)
-	pass(&some, veryLongWalk)
+	pass(&some, veryLongScan)
 	require.Len(t, v.long.long, 1)
 	all.releaseSlot()
 	some.releaseSlot()
@@ -65,7 +65,7 @@ func TestQuota_VeryLongReadsHaveTheirOwnSlots(t *testing.T) {
 // A list of keys is decoded when it is its turn: it takes much more memory then.
 //
 // Limit: reads at a time that list more than 1,000 keys, or take more than 128 KiB to ask for
-func TestService_FewLargeReadsAtATime(t *testing.T) {
+func TestServer_FewLargeReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) { v = s })
@@ -78,18 +78,18 @@ func TestService_FewLargeReadsAtATime(t *testing.T) {
 	require.Len(t, other.Receive(wire.OpMultiGetOption).Options, kvstore.LongWalk)
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a large read was answered though there is no place for it")
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a large read was answered though there is no slot for it")
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.large.release()
 	require.Len(t, p.Receive(wire.OpMultiGetOption).Options, kvstore.LongWalk+1)
 	for range cap(v.long.large) - 1 {
 		v.long.large.release()
 	}
-	nettest.Eventually(t, "the place is free again", func() bool { return len(v.long.large) == 0 })
+	nettest.Eventually(t, "the slot is free again", func() bool { return len(v.long.large) == 0 })
 }
 
 // What was received of a list must not be copied for each key that comes: this one would take minutes.
-func TestService_LongListsOfKeysComeAtOnce(t *testing.T) {
+func TestServer_LongListsOfKeysComeAtOnce(t *testing.T) {
 	const keys = 500_000
 	p := nettest.Connect(t, newFakeBackend(t).serve(nil))
 	p.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, keys)}))

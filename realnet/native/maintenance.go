@@ -13,29 +13,32 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The commands that look after a node's files:
+// This file implements the commands that maintain a node's files:
 //
-//	FLUSH_STORE       writes what was applied to the store's pages
-//	COLLAPSE_TLOGS    the same, then removes what the log no longer needs, then writes head.db
-//	COPY_DB_TO_HEAD   as COLLAPSE_TLOGS, in one answer
-//	OPT_DB, DEFRAG_DB as FLUSH_STORE, then shrinks the store's file
-//	GET_DB, BACKUP    as FLUSH_STORE, then streams a compact copy
+//	FLUSH_STORE        writes the applied state to the store file (a checkpoint)
+//	COLLAPSE_TLOGS     checkpoints, removes unneeded log files, and writes head.db
+//	COPY_DB_TO_HEAD    like COLLAPSE_TLOGS, but without progress frames
+//	OPT_DB, DEFRAG_DB  checkpoints and shrinks the store file
+//	GET_DB, BACKUP     checkpoints and streams a compacted copy of the store
 //
-// Arakoon leaves the last three lines to its slaves, and scripts tell the master by that refusal. They
-// cost no pause here, so BACKUP is served by any master, and all of them by one that is the only node with data.
+// The OCaml Arakoon rejects COPY_DB_TO_HEAD, OPT_DB, DEFRAG_DB and GET_DB on the master, and
+// existing scripts use that error to identify the master, so this server does the same. The
+// commands do not pause the node, however, so a master serves them if it is the only voter with
+// data, and always serves BACKUP.
 
-// maintain serves a maintenance command. The connection counts as idle meanwhile, so it can be
-// evicted: a command may take long, and strangers can send any number of them.
+// maintain serves a maintenance command. The connection counts as idle while the command runs, so
+// that it can be evicted. Otherwise unauthenticated clients could occupy all connection slots with
+// long-running commands.
 func (s *session) maintain(r *wire.Request) bool {
 	s.slot.SetIdle()
 	defer s.slot.SetBusy()
-	backend := s.service.backend
-	if refusal := s.service.maintenanceRefusal(r); refusal != nil {
+	backend := s.server.backend
+	if refusal := s.server.maintenanceRefusal(r); refusal != nil {
 		return s.failWith(refusal)
 	}
 	switch r.Op {
 	case wire.OpFlushStore:
-		return s.order(backend.Checkpoint)
+		return s.runAdmin(backend.Checkpoint)
 	case wire.OpGetDB, wire.OpBackup:
 		return s.backup()
 	case wire.OpCollapseTLogs:
@@ -45,11 +48,12 @@ func (s *session) maintain(r *wire.Request) bool {
 		return s.copyToHead(int(r.Keep))
 	default:
 		defer backend.BeginMaintenance()()
-		return s.order(backend.Shrink)
+		return s.runAdmin(backend.Shrink)
 	}
 }
 
-// maintenanceRefusal says why this node doesn't carry out a command, in Arakoon's order; nil if it does.
+// maintenanceRefusal returns an error if this node must reject the maintenance command r. The
+// checks run in the same order as in the OCaml Arakoon.
 func (v *Server) maintenanceRefusal(r *wire.Request) error {
 	switch {
 	case r.Op == wire.OpCollapseTLogs && r.Keep < 1:
@@ -67,42 +71,45 @@ func (v *Server) maintenanceRefusal(r *wire.Request) error {
 	}
 }
 
-// leadsOthersWithData reports whether this node is master, and another voter is no witness.
+// leadsOthersWithData reports whether this node is the master and at least one other voter is not a
+// witness.
 func (v *Server) leadsOthersWithData() bool {
 	st := v.backend.Status()
 	return st.Role == core.RoleMaster && slices.ContainsFunc(st.Members.Voters, func(m core.Member) bool { return m.Name != v.cfg.Name && !m.Witness })
 }
 
-// copyToHead answers COPY_DB_TO_HEAD.
+// copyToHead serves COPY_DB_TO_HEAD.
 func (s *session) copyToHead(keep int) bool {
-	backend := s.service.backend
+	backend := s.server.backend
 	err, alive := s.await(func(done func(error)) { backend.Collapse(keep, func(replica.Progress) {}, done) })
 	if alive && err == nil {
 		err = backend.WriteHead(s.closed, func(float64) {})
 	}
-	return alive && s.answerOrder(err)
+	return alive && s.respondAdmin(err)
 }
 
-// order has the node do something, waits, and answers.
-func (s *session) order(give func(done func(error))) bool {
-	err, alive := s.await(give)
-	return alive && s.answerOrder(err)
+// runAdmin starts an asynchronous operation on the node, waits for it to complete, and queues the
+// response.
+func (s *session) runAdmin(start func(done func(error))) bool {
+	err, alive := s.await(start)
+	return alive && s.respondAdmin(err)
 }
 
-// answerOrder answers a command that has no result.
-func (s *session) answerOrder(err error) bool {
+// respondAdmin queues the response to an admin command that has no result: success if err is nil,
+// and an error response otherwise.
+func (s *session) respondAdmin(err error) bool {
 	if err != nil {
-		return s.failWith(orderError(err))
+		return s.failWith(adminError(err))
 	}
 	s.replies = wire.AppendOK(s.replies)
 	return true
 }
 
-// await has the node do something and waits for the end of it; false: the
-// connection has ended.
-func (s *session) await(give func(done func(error))) (error, bool) {
+// await calls start and blocks until the operation passes its result to done. The boolean result is
+// false if the connection is closed first.
+func (s *session) await(start func(done func(error))) (error, bool) {
 	ended := make(chan error, 1)
-	give(func(err error) { ended <- err })
+	start(func(err error) { ended <- err })
 	select {
 	case err := <-ended:
 		return err, true
@@ -111,8 +118,9 @@ func (s *session) await(give func(done func(error))) (error, bool) {
 	}
 }
 
-// orderError translates an error of the node to the protocol's code.
-func orderError(err error) error {
+// adminError maps an error from the node to the corresponding protocol error. Errors without a
+// specific code are returned unchanged.
+func adminError(err error) error {
 	switch {
 	case errors.Is(err, ErrStopped):
 		return &command.Error{Code: command.CodeGoingDown, Message: wire.MsgClosing}
@@ -123,17 +131,17 @@ func orderError(err error) error {
 	}
 }
 
-// collapse answers COLLAPSE_TLOGS: it says how many frames follow, and sends one per
-// step. The count must be right: clients wait for every frame.
+// collapse serves COLLAPSE_TLOGS. It sends the number of progress frames, followed by one frame per
+// step. The number must be exact, because clients wait for every frame.
 func (s *session) collapse(keep int) bool {
 	began := time.Now()
-	news := s.startCollapse(keep)
+	states := s.startCollapse(keep)
 	announced := false
-	told := 0
+	reported := 0
 	for {
 		var c collapseState
 		select {
-		case c = <-news:
+		case c = <-states:
 		case <-s.closed:
 			return false
 		}
@@ -141,12 +149,12 @@ func (s *session) collapse(keep int) bool {
 			announced = true
 			s.replies = wire.AppendCollapseCount(s.replies, p.Steps+headSteps)
 		}
-		for ; c.progress != nil && told < c.progress.Step; told++ {
+		for ; c.progress != nil && reported < c.progress.Step; reported++ {
 			s.replies = wire.AppendCollapseStep(s.replies, time.Since(began).Microseconds())
 		}
 		switch {
 		case c.err != nil:
-			return s.failWith(orderError(c.err))
+			return s.failWith(adminError(c.err))
 		case c.ended:
 			return s.collapseIntoHead(began)
 		case !s.flushReplies():
@@ -155,70 +163,76 @@ func (s *session) collapse(keep int) bool {
 	}
 }
 
-// headSteps is how many frames of a collapse tell of head.db: clients give up after a minute without one.
+// headSteps is the number of progress frames that a collapse sends while it writes head.db. The
+// frames are needed because clients time out after a minute without one.
 const headSteps = 16
 
-// collapseIntoHead ends a collapse, after its files have gone and have made room. The last frame
-// leaves when head.db is there.
+// collapseIntoHead completes a collapse by writing head.db. It runs after the old log files have
+// been removed, so that their disk space is available. The last progress frame is sent only when
+// head.db is complete.
 func (s *session) collapseIntoHead(began time.Time) bool {
-	told := 0
-	tell := func(steps int) {
-		for ; told < steps; told++ {
+	reported := 0
+	report := func(steps int) {
+		for ; reported < steps; reported++ {
 			s.replies = wire.AppendCollapseStep(s.replies, time.Since(began).Microseconds())
 		}
 	}
-	err := s.service.backend.WriteHead(s.closed, func(part float64) {
-		tell(min(int(part*headSteps), headSteps-1))
+	err := s.server.backend.WriteHead(s.closed, func(part float64) {
+		report(min(int(part*headSteps), headSteps-1))
 		if !s.flushReplies() {
 			s.kill()
 		}
 	})
 	if err != nil {
-		return s.failWith(orderError(err))
+		return s.failWith(adminError(err))
 	}
-	tell(headSteps)
+	report(headSteps)
 	return true
 }
 
-// collapseState is how far a collapse has come.
+// collapseState describes the progress of a collapse.
 type collapseState struct {
-	progress *replica.Progress // nil: it hasn't begun
+	progress *replica.Progress // nil until the collapse has started
 	ended    bool
 	err      error
 }
 
-// startCollapse orders a collapse. The channel keeps only the newest state, so that the loop never
-// waits for a client and many collapses cost little memory.
+// startCollapse starts a collapse and returns a channel that reports its progress. The channel
+// holds only the latest state, so that the node loop never blocks on a client and concurrent
+// collapses use little memory.
 func (s *session) startCollapse(keep int) <-chan collapseState {
-	news := make(chan collapseState, 1)
+	states := make(chan collapseState, 1)
 	var now collapseState
-	tell := func() { // one at a time
+	// The send below cannot block, because the callbacks never run concurrently.
+	report := func() {
 		select {
-		case <-news:
+		case <-states:
 		default:
 		}
-		news <- now
+		states <- now
 	}
-	s.service.backend.Collapse(keep, func(p replica.Progress) { now.progress = &p; tell() },
+	s.server.backend.Collapse(keep, func(p replica.Progress) { now.progress = &p; report() },
 		func(err error) {
 			now.ended = true
 			now.err = err
-			tell()
+			report()
 		})
-	return news
+	return states
 }
 
-// backup answers GET_DB. Once the size is told a failure can only end the
-// connection. The work ends when the client closes its side.
+// backup serves GET_DB and BACKUP by streaming a copy of the store. Once the size has been sent, a
+// failure can only be reported by closing the connection. The backup is aborted if the client
+// closes its side of the connection.
 func (s *session) backup() bool {
 	defer s.watchHangUp(s.kill)()
-	size, from, err := s.service.backend.Backup(s.closed)
+	size, from, err := s.server.backend.Backup(s.closed)
 	if err != nil {
-		return s.failWith(orderError(err))
+		return s.failWith(adminError(err))
 	}
-	defer func() { _ = from.Close() }() // it was only read
-	// A node that catches up may have learnt of the users since the order came, and of the keys that they protect.
-	if err := s.mayOrder(wire.OpGetDB); err != nil {
+	defer func() { _ = from.Close() }() // errors from closing a reader do not matter
+	// Authorize again. A node that is catching up may have applied new users since the command
+	// arrived, along with keys that their roles protect.
+	if err := s.authorizeAdmin(wire.OpGetDB); err != nil {
 		return s.failWith(err)
 	}
 	s.replies = wire.AppendBackupSize(s.replies, size)
@@ -229,7 +243,7 @@ func (s *session) backup() bool {
 	for size > 0 {
 		n, err := io.ReadFull(from, piece[:min(size, writeChunk)])
 		if err != nil {
-			s.service.warnings.Warn("a backup is broken off", "client", s.nc.RemoteAddr().String(), "reason", err)
+			s.server.warnings.Warn("backup aborted", "client", s.nc.RemoteAddr().String(), "reason", err)
 			return false
 		}
 		if s.send(piece[:n]) != nil {
@@ -240,9 +254,9 @@ func (s *session) backup() bool {
 	return true
 }
 
-// watchHangUp calls gone, on another goroutine, when the client closes its side of the connection,
-// until the returned function is called. The reader must not read meanwhile; what the client
-// sends stays where it is.
+// watchHangUp starts a goroutine that calls gone if the client closes its side of the connection.
+// It does not consume any input. The caller must not read from the connection until it has called
+// stop.
 func (s *session) watchHangUp(gone func()) (stop func()) {
 	c := guard.Socket(s.nc)
 	if c == nil {
@@ -250,7 +264,7 @@ func (s *session) watchHangUp(gone func()) (stop func()) {
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return func() {} // it is closed
+		return func() {} // the connection is already closed
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -260,7 +274,9 @@ func (s *session) watchHangUp(gone func()) (stop func()) {
 		}
 	}()
 	return func() {
-		_ = s.nc.SetReadDeadline(time.Unix(0, 1)) // ends raw.Read; an error means that it has ended
+		// Interrupt raw.Read with a deadline in the past. This fails only if the connection is
+		// closed, which also ends the read.
+		_ = s.nc.SetReadDeadline(time.Unix(0, 1))
 		<-ended
 		s.setReadTimeout(0)
 	}

@@ -24,42 +24,42 @@ import (
 type maintenanceBackend struct {
 	*fakeBackend
 	step         func(replica.Progress) // of the collapse
-	ordered      chan string
+	started      chan string
 	begun, ended atomic.Int32 // pieces of maintenance
-	ends         chan error   // what the next order ends with
+	ends         chan error   // result of the next admin command
 	dump         string       // the backup
 	copying      chan bool    // if set, a backup tells when it begins (true), and goes on until it is given up (false)
 }
 
 func newMaintenanceBackend(t *testing.T) *maintenanceBackend {
-	c := &maintenanceBackend{fakeBackend: newFakeBackend(t), ordered: make(chan string, 16), ends: make(chan error, 16)}
+	c := &maintenanceBackend{fakeBackend: newFakeBackend(t), started: make(chan string, 16), ends: make(chan error, 16)}
 	c.slave = &replica.Status{Name: "n0", Role: core.RoleFollower, Master: "n1"}
 	return c
 }
 
-func (c *maintenanceBackend) order(what string, done func(error)) {
-	c.ordered <- what
+func (c *maintenanceBackend) start(what string, done func(error)) {
+	c.started <- what
 	go func() { done(<-c.ends) }()
 }
 
-func (c *maintenanceBackend) Checkpoint(done func(error)) { c.order("checkpoint", done) }
+func (c *maintenanceBackend) Checkpoint(done func(error)) { c.start("checkpoint", done) }
 
 func (c *maintenanceBackend) BeginMaintenance() func() {
 	c.begun.Add(1)
 	return func() { c.ended.Add(1) }
 }
 
-func (c *maintenanceBackend) Shrink(done func(error)) { c.order("shrink", done) }
+func (c *maintenanceBackend) Shrink(done func(error)) { c.start("shrink", done) }
 
 func (c *maintenanceBackend) Collapse(keep int, step func(replica.Progress), done func(error)) {
 	c.mu.Lock()
 	c.step = step
 	c.mu.Unlock()
-	c.order("collapse to "+strings.Repeat("i", keep), done)
+	c.start("collapse to "+strings.Repeat("i", keep), done)
 }
 
 // tell gives a step of the collapse.
-func (c *maintenanceBackend) tell(step, steps int) {
+func (c *maintenanceBackend) report(step, steps int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.step(replica.Progress{Step: step, Steps: steps})
@@ -72,7 +72,7 @@ func (c *maintenanceBackend) Backup(over <-chan struct{}) (int64, io.ReadCloser,
 		c.copying <- false
 	}
 	if c.dump == "" {
-		return 0, nil, errors.New("no room")
+		return 0, nil, errors.New("no free space")
 	}
 	return int64(len(c.dump)), io.NopCloser(strings.NewReader(c.dump)), nil
 }
@@ -103,7 +103,7 @@ func TestMaintenance_Refuses(t *testing.T) {
 		wire.AppendCommand(nil, wire.OpOptDB), wire.AppendCommand(nil, wire.OpDefragDB)} {
 		c.refusedWith(func(v *Server) { v.cfg.Witness = true }, request, command.CodeNotSupported, wire.MsgOnWitness)
 	}
-	require.Empty(t, c.ordered, "nothing was done")
+	require.Empty(t, c.started, "nothing was done")
 }
 
 // TestMaintenance_WaitsForTheNode: on the master too, for it may be the only node.
@@ -115,33 +115,33 @@ func TestMaintenance_WaitsForTheNode(t *testing.T) {
 		c.ends <- nil
 		p.Send(wire.AppendCommand(nil, op))
 		require.Nil(t, p.Receive(op).Err, op)
-		require.Equal(t, what, <-c.ordered)
+		require.Equal(t, what, <-c.started)
 	}
 	c.ends <- nil
 	p.Send(wire.AppendCopyDBToHead(nil, 2))
 	require.Nil(t, p.Receive(wire.OpCopyDBToHead).Err)
-	require.Equal(t, "collapse to ii", <-c.ordered)
+	require.Equal(t, "collapse to ii", <-c.started)
 	require.Equal(t, [2]int32{3, 3}, [2]int32{c.begun.Load(), c.ended.Load()}, "all but the flush let a preferred node come back")
 	c.ends <- errors.New("the disk is full")
 	c.refusedWith(nil, wire.AppendCommand(nil, wire.OpFlushStore), command.CodeUnknownFailure, "the disk is full")
 }
 
 // The count comes first; then a frame per step.
-func TestCollapse_TellsItsProgress(t *testing.T) {
+func TestCollapse_ReportsItsProgress(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	p := c.connect(nil)
 	p.Send(wire.AppendCollapse(nil, 3), wire.AppendCommand(nil, wire.OpWhoMaster))
-	require.Equal(t, "collapse to iii", <-c.ordered)
-	c.tell(0, 3)
+	require.Equal(t, "collapse to iii", <-c.started)
+	c.report(0, 3)
 	require.EqualValues(t, 3+headSteps, p.Receive(wire.OpCollapseTLogs).Count)
 	step := func() *command.Error {
 		_, failure, err := wire.ReadCollapseStep(p.Reader)
 		require.NoError(t, err)
 		return failure
 	}
-	c.tell(1, 3)
+	c.report(1, 3)
 	require.Nil(t, step())
-	c.tell(3, 3)
+	c.report(3, 3)
 	require.Nil(t, step())
 	require.Nil(t, step())
 	c.ends <- nil
@@ -151,15 +151,15 @@ func TestCollapse_TellsItsProgress(t *testing.T) {
 	require.Equal(t, "n1", string(p.Receive(wire.OpWhoMaster).Option.Bytes), "exactly as many frames as announced")
 
 	p.Send(wire.AppendCollapse(nil, 3))
-	<-c.ordered
-	c.tell(0, 2)
+	<-c.started
+	c.report(0, 2)
 	require.EqualValues(t, 2+headSteps, p.Receive(wire.OpCollapseTLogs).Count)
 	c.ends <- errors.New("broken")
 	require.Equal(t, "broken", step().Message)
 	require.Empty(t, p.ReadToEnd(), "a failure ends the connection")
 }
 
-// Any number of clients may order a collapse.
+// Any number of clients may request a collapse.
 func TestCollapse_TakesLittleMemory(t *testing.T) {
 	const clients = 50
 	c := newMaintenanceBackend(t)
@@ -169,7 +169,7 @@ func TestCollapse_TakesLittleMemory(t *testing.T) {
 	for range clients {
 		c.ends <- nil
 		p.Send(wire.AppendCollapse(nil, 1))
-		<-c.ordered
+		<-c.started
 	}
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(clients<<20), "bytes for %d collapses", clients)
@@ -177,7 +177,7 @@ func TestCollapse_TakesLittleMemory(t *testing.T) {
 
 func TestBackup_Streams(t *testing.T) {
 	c := newMaintenanceBackend(t)
-	c.refusedWith(nil, wire.AppendCommand(nil, wire.OpGetDB), command.CodeUnknownFailure, "no room")
+	c.refusedWith(nil, wire.AppendCommand(nil, wire.OpGetDB), command.CodeUnknownFailure, "no free space")
 	c.dump = strings.Repeat("page", 100_000)
 	p := c.connect(nil)
 	p.Send(wire.AppendCommand(nil, wire.OpGetDB), wire.AppendCommand(nil, wire.OpWhoMaster))
@@ -189,7 +189,7 @@ func TestBackup_Streams(t *testing.T) {
 	require.Equal(t, "n1", string(p.Receive(wire.OpWhoMaster).Option.Bytes), "the connection stays usable")
 }
 
-// Also while the copy is being made, and behind requests that wait for it.
+// Also while the copy is being made, and after requests that wait for it.
 func TestBackup_EndsWhenItsClientHasGone(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	c.copying = make(chan bool)
@@ -212,7 +212,7 @@ func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 	var v *Server
 	p := c.connect(func(s *Server) { v = s; s.cfg.Limits.Connections = 1 })
 	p.Send(wire.AppendCommand(nil, wire.OpFlushStore))
-	<-c.ordered
+	<-c.started
 	require.NoError(t, p.Close())
 	nettest.Eventually(t, "the node notices", func() bool {
 		v.mu.Lock()
@@ -229,11 +229,11 @@ func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 }
 
 // A half-closed client gets its answer all the same.
-func TestMaintenance_AnswersHalfClosedClients(t *testing.T) {
+func TestMaintenance_ResponsesHalfClosedClients(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	p := c.connect(nil)
 	p.Send(wire.AppendCommand(nil, wire.OpFlushStore))
-	<-c.ordered
+	<-c.started
 	require.NoError(t, p.Conn.(*net.TCPConn).CloseWrite())
 	c.ends <- nil
 	require.Nil(t, p.Receive(wire.OpFlushStore).Err)

@@ -10,22 +10,24 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// errLongAnswer refuses a read whose answer exceeds the whole budget.
-var errLongAnswer = errors.New("ask for less at a time")
+// errResponseTooLarge is wrapped in the error for a read whose response would exceed the entire
+// response budget.
+var errResponseTooLarge = errors.New("request less data at a time")
 
-// quota tracks what one read uses while it is evaluated: memory for its answer, and a slot if it
-// visits many entries.
+// quota tracks the resources that one read uses during evaluation: memory for its response and, if
+// it visits many entries, a concurrency slot.
 type quota struct {
 	budget         *budget
 	session        *session
 	reserved, used int
-	visited        int       // entries
-	slot           semaphore // for long reads; nil: it has none
-	err            error     // why the read must stop
+	visited        int       // number of entries visited
+	slot           semaphore // the semaphore on which a slot is held, or nil
+	err            error     // non-nil if the read must be aborted
 }
 
-// charge accounts for one entry of n bytes, or for skipped entries if n is kvstore.Passing. It may
-// wait for memory or a slot, and returns false if the read must stop.
+// charge accounts for one entry of n bytes, or for a run of skipped entries if n is
+// kvstore.Passing. It may block to wait for memory or a concurrency slot, and returns false if the
+// read must be aborted.
 func (r *quota) charge(n int) bool {
 	r.session.yield(1)
 	r.visited++
@@ -37,15 +39,16 @@ func (r *quota) charge(n int) bool {
 		r.err = r.acquireSlot()
 	}
 	r.used += n
-	limit := min(largeAnswers, r.budget.capacity)
-	switch want := r.used - r.reserved - r.budget.spared; {
+	limit := min(responseBudgetBytes, r.budget.capacity)
+	switch want := r.used - r.reserved - r.budget.allowance; {
 	case r.err != nil || want <= 0:
 	case r.used > limit:
-		r.err = fmt.Errorf("the answer would take more than %d MiB: %w", limit>>20, errLongAnswer)
+		r.err = fmt.Errorf("the response would exceed %d MiB: %w", limit>>20, errResponseTooLarge)
 	default:
-		want = min(max(want, smallAnswer), limit-r.reserved) // a list takes little at a time
+		// reserve in chunks, because list entries are often small
+		want = min(max(want, smallResponse), limit-r.reserved)
 		if !r.budget.tryAcquire(r.session, want) {
-			r.releaseSlot() // it may take time
+			r.releaseSlot() // do not hold the slot while waiting for memory
 			r.err = r.budget.acquire(r.session, want)
 		}
 		if r.err == nil {
@@ -55,9 +58,10 @@ func (r *quota) charge(n int) bool {
 	return r.err == nil
 }
 
-// acquireSlot switches to the kind of slot that the number of visited entries requires.
+// acquireSlot acquires the concurrency slot that corresponds to the number of entries visited so
+// far, releasing any other slot that the read holds.
 func (r *quota) acquireSlot() error {
-	slot := r.session.service.long.slotsFor(r.visited)
+	slot := r.session.server.long.slotsFor(r.visited)
 	if slot == r.slot {
 		return nil
 	}
@@ -69,7 +73,8 @@ func (r *quota) acquireSlot() error {
 	return err
 }
 
-// releaseSlot frees the read's slot. If the read goes on, the next charge acquires one again.
+// releaseSlot releases the read's concurrency slot, if it holds one. If the read continues, the
+// next call to charge acquires a slot again.
 func (r *quota) releaseSlot() {
 	if r.slot != nil {
 		r.slot.release()
@@ -77,74 +82,77 @@ func (r *quota) releaseSlot() {
 	}
 }
 
-// release returns the reserved bytes to the budget.
+// release returns the reserved memory to the budget.
 func (r *quota) release() {
 	if r.reserved > 0 {
 		r.budget.release(r.session, r.reserved)
 	}
 }
 
-// query evaluates a query, or refuses it if it exceeds the quota.
+// query evaluates q on view v. It returns an error result if the read exceeds its quota.
 func (r *quota) query(v *kvstore.View, q command.Query) command.QueryResult {
 	a := v.QueryWithin(q, r.charge)
 	r.releaseSlot()
 	switch {
 	case r.err == nil:
 		return a
-	case errors.Is(r.err, errLongAnswer):
+	case errors.Is(r.err, errResponseTooLarge):
 		return command.Refused(command.CodeBadInput, r.err.Error())
 	default:
 		return command.Refused(command.CodeMaxConnections, r.err.Error())
 	}
 }
 
-// longReads has the slots for expensive reads. Long and very long reads have separate slots, so that a
-// list of a few thousand keys doesn't wait behind scans of the whole store.
+// longReads limits the concurrency of expensive reads. Long and very long reads use separate
+// semaphores, so that a read of a few thousand keys does not have to wait for scans of the entire
+// store.
 type longReads struct {
 	long, veryLong semaphore
-	large          semaphore // for reads whose requests are large
+	large          semaphore // for reads with a large request, such as a long MULTI_GET
 }
 
 func newLongReads() longReads {
 	return longReads{newReadSlots(), newReadSlots(), make(semaphore, largeReads)}
 }
 
-// largeReads is how many large requests for reads there are at a time that are decoded: a list
-// of a million keys takes 20 MiB then, however short they are.
+// largeReads is the maximum number of large read requests that may exist in decoded form at the
+// same time. A decoded list of a million keys takes about 20 MiB, even if the keys are short.
 const largeReads = 2
 
-// veryLongWalk is how many entries a very long read passes.
-const veryLongWalk = 4 * kvstore.LongWalk
+// veryLongScan is the number of visited entries above which a read counts as very long.
+const veryLongScan = 4 * kvstore.LongWalk
 
-// slotsFor returns the slots for a read that has passed so many entries; nil: it needs none.
+// slotsFor returns the semaphore for a read that has visited the given number of entries, or nil if
+// the read is short enough to need none.
 func (l *longReads) slotsFor(passed int) semaphore {
 	switch {
 	case passed <= kvstore.LongWalk:
 		return nil
-	case passed <= veryLongWalk:
+	case passed <= veryLongScan:
 		return l.long
 	default:
 		return l.veryLong
 	}
 }
 
-// semaphore bounds how many expensive reads run at a time. With one per connection the processors
-// would have no time left even to renew the lease.
+// semaphore limits the number of expensive reads that run concurrently. If every connection could
+// run one, the node might not get enough CPU time to renew its lease.
 type semaphore chan struct{}
 
-var errLongReads = errors.New("too many long reads at once: try again later, or ask for less at a time")
+var errLongReads = errors.New("too many concurrent long reads: try again later, or request less data at a time")
 
-// newReadSlots returns a slot for every second processor.
+// newReadSlots returns a semaphore with one slot for every two processors, and at least one slot.
 func newReadSlots() semaphore { return make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1)) }
 
-// acquire waits for a slot.
+// acquire blocks until a slot is free. It returns errLongReads if memoryWait elapses or s is closed
+// first.
 func (p semaphore) acquire(s *session) error {
-	late := time.NewTimer(memoryWait)
-	defer late.Stop()
+	timeout := time.NewTimer(memoryWait)
+	defer timeout.Stop()
 	select {
 	case p <- struct{}{}:
 		return nil
-	case <-late.C:
+	case <-timeout.C:
 	case <-s.closed:
 	}
 	return errLongReads
@@ -152,32 +160,35 @@ func (p semaphore) acquire(s *session) error {
 
 func (p semaphore) release() { <-p }
 
-// enterLargeRead waits for a slot to decode a large read.
+// enterLargeRead waits for a slot to decode a large read request. If none becomes free, it sends an
+// error response that closes the connection.
 func (s *session) enterLargeRead() bool {
-	if s.service.long.large.acquire(s) != nil {
+	if s.server.long.large.acquire(s) != nil {
 		return s.fail(command.CodeMaxConnections, errLongReads.Error())
 	}
 	s.largeRead = true
 	return true
 }
 
-// leaveLargeRead releases that slot, if the session has one.
+// leaveLargeRead releases the slot acquired by enterLargeRead, if the session holds one.
 func (s *session) leaveLargeRead() {
 	if s.largeRead {
 		s.largeRead = false
-		s.service.long.large.release()
+		s.server.long.large.release()
 	}
 }
 
-// A reader yields the processor after yieldSteps entries or small requests. With hundreds of busy
-// connections the scheduler's own slices of 10 ms add up to seconds, which the loop would have to wait.
+// A reader goroutine yields the processor after yieldSteps units of work, where a unit is one entry
+// or one small request. With hundreds of busy connections, the scheduler's 10 ms time slices would
+// otherwise add up to delay the node loop by seconds.
 const (
 	yieldSteps   = 64
-	bytesPerStep = 128 // of a request that count as a step
-	fewSteps     = 8   // fewer are forgotten at the next read of the socket, which yields anyway
+	bytesPerStep = 128 // request bytes that count as one unit of work
+	fewSteps     = 8   // smaller counts are reset at the next socket read, which yields anyway
 )
 
-// yield counts the reader's work, and yields the processor every yieldSteps.
+// yield records units of work done by the reader, and yields the processor when they reach
+// yieldSteps.
 func (s *session) yield(steps int) {
 	s.steps += steps
 	if s.steps >= yieldSteps {

@@ -20,7 +20,7 @@ var everything = command.RangeEntries{First: command.Open(), Last: command.Open(
 // A client that asks for everything gets it as far as there is memory, which is given back.
 //
 // Limit: answer to one request
-func TestQuota_BoundsAnswers(t *testing.T) {
+func TestQuota_BoundsResponses(t *testing.T) {
 	d := newFakeBackend(t)
 	p := nettest.Connect(t, d.serve(nil))
 	p.Send(nettest.Set("a", "1"), nettest.Set("b", "2"))
@@ -29,13 +29,13 @@ func TestQuota_BoundsAnswers(t *testing.T) {
 	v := d.view().(*kvstore.View)
 	defer v.Release()
 
-	r := quota{budget: newBudget(2 * largeAnswers), session: newSession(&Server{}, nil)}
+	r := quota{budget: newBudget(2 * responseBudgetBytes), session: newSession(&Server{}, nil)}
 	require.Len(t, r.query(v, everything).Entries, 2)
 	require.Zero(t, r.reserved, "a small answer waits for nobody")
-	require.True(t, r.charge(largeAnswers-1000))
-	require.Equal(t, command.Refused(command.CodeBadInput, "the answer would take more than 128 MiB: ask for less at a time"), r.query(v, command.MultiGet{Keys: make([]string, 100)}))
+	require.True(t, r.charge(responseBudgetBytes-1000))
+	require.Equal(t, command.Refused(command.CodeBadInput, "the response would exceed 128 MiB: request less data at a time"), r.query(v, command.MultiGet{Keys: make([]string, 100)}))
 	r.release()
-	require.Equal(t, 2*largeAnswers, r.budget.available)
+	require.Equal(t, 2*responseBudgetBytes, r.budget.available)
 }
 
 // anyConn returns a connection that nobody uses.
@@ -49,7 +49,7 @@ func idler(t *testing.T, b *budget, bytes int) *session {
 	s := newSession(&Server{}, anyConn())
 	require.NoError(t, b.acquire(s, bytes))
 	h := b.reservations[s]
-	h.since = h.since.Add(-2 * answerPatience)
+	h.since = h.since.Add(-2 * stallGracePeriod)
 	b.reservations[s] = h
 	return s
 }
@@ -61,9 +61,9 @@ func idler(t *testing.T, b *budget, bytes int) *session {
 func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 	const all = 100 << 20
 	b := newBudget(all)
-	small, most, some := idler(t, b, smallAnswer), idler(t, b, all/2), idler(t, b, all/4)
+	small, most, some := idler(t, b, smallResponse), idler(t, b, all/2), idler(t, b, all/4)
 	busy := newSession(&Server{}, anyConn())
-	require.NoError(t, b.acquire(busy, all-all/2-all/4-smallAnswer))
+	require.NoError(t, b.acquire(busy, all-all/2-all/4-smallResponse))
 	require.NoError(t, b.acquire(busy, 1000))
 	require.True(t, most.dead)
 	for _, s := range []*session{small, some, busy} {
@@ -81,7 +81,7 @@ func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 // are there, for the updates were executed.
 //
 // Limit: answers to updates that wait for the ones before them
-func TestBudget_CountsAnswersThatWait(t *testing.T) {
+func TestBudget_CountsResponsesThatWait(t *testing.T) {
 	v := &Server{backlogBudget: newBudget(10 << 20)}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, anyConn())
@@ -98,7 +98,7 @@ func TestBudget_CountsAnswersThatWait(t *testing.T) {
 	}
 	require.False(t, s.dead, "the connection may still get on")
 	h := v.backlogBudget.reservations[s]
-	h.since = time.Now().Add(-2 * answerPatience)
+	h.since = time.Now().Add(-2 * stallGracePeriod)
 	v.backlogBudget.reservations[s] = h
 	answer()
 	require.True(t, s.dead)
@@ -108,7 +108,7 @@ func TestBudget_CountsAnswersThatWait(t *testing.T) {
 // Nor may the system keep much for a client that takes nothing: it has the same memory for all connections.
 //
 // Limit: what the system keeps of answers that a client doesn't take
-func TestService_TheSystemKeepsLittleOfAnswers(t *testing.T) {
+func TestServer_TheSystemKeepsLittleOfResponses(t *testing.T) {
 	var v *Server
 	addr := newFakeBackend(t).serve(func(s *Server) { v = s })
 	nc, err := net.Dial("tcp", addr.String())

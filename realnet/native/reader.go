@@ -12,40 +12,41 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The buffer of what a client sent: it starts small, because there are many
-// connections, and grows for those that send much at a time.
+// Sizes of a session's receive buffer. The buffer starts small because there may be many
+// connections, and grows for clients that send a lot of data at once.
 const (
 	minBuffer = 4 << 10
-	maxBuffer = 64 << 10 // unless one request is larger
+	maxBuffer = 64 << 10 // exceeded only to hold a single larger request
 )
 
-// readLoop is the reader goroutine: it handles requests until the connection ends, and then releases
-// all that the session has reserved.
+// readLoop is the main function of the reader goroutine. It handles requests until the connection
+// is closed, and then releases the session's resources.
 func (s *session) readLoop() {
 	defer func() {
 		s.kill()
 		s.leaveLarge()
 		s.leaveLargeRead()
-		s.dropAnswers()
-		s.service.requestBudget.releaseAll(s)
+		s.dropResponses()
+		s.server.requestBudget.releaseAll(s)
 		s.slot.Release()
-		s.service.forget(s)
+		s.server.forget(s)
 	}()
 	if s.prologue() {
-		for s.consume() && (s.rest() || s.fill()) {
+		for s.consume() && (s.park() || s.fill()) {
 		}
 	}
 	s.mu.Lock()
 	ending := s.ending
 	s.mu.Unlock()
 	if ending {
-		s.service.linger(s.nc)
+		s.server.linger(s.nc)
 	}
 }
 
-// prologue reads and checks the first bytes of the connection, within the handshake timeout.
+// prologue reads and validates the protocol prologue, which must arrive within the handshake
+// timeout.
 func (s *session) prologue() bool {
-	s.setReadTimeout(s.service.cfg.Limits.HandshakeTimeout())
+	s.setReadTimeout(s.server.cfg.Limits.HandshakeTimeout())
 	defer s.setReadTimeout(0)
 	for {
 		if !s.fill() {
@@ -54,7 +55,7 @@ func (s *session) prologue() bool {
 		if certs.BeginsTLS(s.buf[0]) {
 			return s.refuseTLS()
 		}
-		n, err := wire.ReadPrologue(s.buf, s.service.cfg.ClusterID)
+		n, err := wire.ReadPrologue(s.buf, s.server.cfg.ClusterID)
 		if err == nil {
 			s.consumed = n
 			return true
@@ -66,19 +67,19 @@ func (s *session) prologue() bool {
 	}
 }
 
-// refuseTLS ends a connection that begins a TLS handshake on a port that speaks clear text.
+// refuseTLS logs a warning and closes a connection that starts a TLS handshake on a plaintext port.
 func (s *session) refuseTLS() bool {
-	s.service.warnings.Warn("refused a connection to the client port: "+guard.Cause(certs.SpeaksTLS.String()),
-		"remote", s.nc.RemoteAddr().String(), "next", certs.SpeaksTLS.Next())
-	return s.protocolError(&wire.ProtocolError{Reason: "TLS", Answer: []byte(certs.ClearTextAnswer)})
+	s.server.warnings.Warn("refused a connection to the client port: "+guard.Cause(certs.PeerUsesTLS.String()),
+		"remote", s.nc.RemoteAddr().String(), "next", certs.PeerUsesTLS.Next())
+	return s.protocolError(&wire.ProtocolError{Reason: "TLS", Response: []byte(certs.PlaintextResponse)})
 }
 
-// TLSRefusal is what a client port that speaks TLS answers to clear text. Every client reads it as the
-// answer to its first request.
+// TLSRefusal returns the error response that a TLS-only client port sends to a plaintext client.
+// The client reads it as the response to its first request.
 func TLSRefusal() []byte { return wire.AppendError(nil, command.CodeNotSupported, wire.MsgTLSOnly) }
 
-// consume handles the complete requests that are in the buffer. False: the
-// connection ends.
+// consume handles all complete requests in the receive buffer. It returns false if the connection
+// must be closed.
 func (s *session) consume() bool {
 	for {
 		n, err := s.scanner.Scan(s.buf[s.consumed:])
@@ -89,7 +90,9 @@ func (s *session) consume() bool {
 			break
 		}
 		large := n > smallRequest || wire.Keys(s.buf[s.consumed:s.consumed+n]) > kvstore.LongWalk
-		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) { // wait before decoding, which multiplies its memory
+		// Wait for admission before decoding a large request, because the decoded form uses several
+		// times as much memory.
+		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) {
 			return false
 		}
 		s.yield(1 + n/bytesPerStep)
@@ -107,7 +110,8 @@ func (s *session) consume() bool {
 	return s.submitUpdates() && s.serveReads() && s.flushReplies()
 }
 
-// fill reads more bytes into buf. It returns false at the end of input, or if the buffer can't grow.
+// fill reads more data from the socket into s.buf. It returns false at the end of the input, or if
+// no memory is available to grow the buffer.
 func (s *session) fill() bool {
 	if !s.growBuffer() {
 		return false
@@ -134,8 +138,8 @@ func (s *session) fill() bool {
 	return false
 }
 
-// setReceiving notes whether the reader waits for the client, and tells whether the connection
-// has ended, or ends.
+// setReceiving records whether the reader is waiting for input from the client. It reports whether
+// the connection is closed or closing.
 func (s *session) setReceiving(on bool) (ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +147,8 @@ func (s *session) setReceiving(on bool) (ended bool) {
 	return s.ending || s.dead
 }
 
-// setReceivingLocked is setReceiving for a caller that holds mu.
+// setReceivingLocked records whether the reader is waiting for input, and marks the connection slot
+// as idle or busy accordingly. s.mu must be held.
 func (s *session) setReceivingLocked(on bool) {
 	s.receiving = on
 	if on && s.queued == 0 {
@@ -153,23 +158,24 @@ func (s *session) setReceivingLocked(on bool) {
 	}
 }
 
-// setReadTimeout bounds the wait for the client; 0: no bound.
+// setReadTimeout sets the read deadline to d from now, or clears it if d is 0.
 func (s *session) setReadTimeout(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ending {
-		return // closeGracefully's bound stays
+		return // keep the deadline set by closeGracefully
 	}
 	var at time.Time
 	if d > 0 {
 		at = time.Now().Add(d)
 	}
-	_ = s.nc.SetReadDeadline(at) // an error shows at the read
+	_ = s.nc.SetReadDeadline(at) // any error is reported by the next read
 }
 
-// growBuffer drops the consumed bytes and sizes the buffer: for the whole of a small request, and for
-// a multiple of what has arrived of a large one. So a client can't claim memory just by announcing a
-// length.
+// growBuffer discards the consumed bytes and resizes the receive buffer for the next read. A small
+// request gets its full size immediately. For a large request, the buffer grows in proportion to
+// the data received so far, so that a client cannot reserve memory just by sending a large length
+// field.
 func (s *session) growBuffer() bool {
 	rest := len(s.buf) - s.consumed
 	full := len(s.buf) == cap(s.buf)
@@ -181,20 +187,22 @@ func (s *session) growBuffer() bool {
 		want = max(want, min(2*want, maxBuffer))
 	}
 	need := s.scanner.Need()
-	if rest == cap(s.buf) { // how long a list is shows only at its end: it must not be copied for each key
+	// The total size of a list is unknown until its last element arrives. Grow geometrically to
+	// avoid copying the buffer for every key.
+	if rest == cap(s.buf) {
 		need = max(need, rest+rest/2)
 	}
 	if need > smallRequest {
 		need = min(need, s.largeBufferSize(rest))
 	}
-	if need <= smallRequest && s.reserved > 0 { // the large request is done with
+	if need <= smallRequest && s.reserved > 0 { // the large request has been processed
 		s.largeReceived.Store(false)
-		s.service.requestBudget.release(s, s.reserved)
+		s.server.requestBudget.release(s, s.reserved)
 		s.reserved = 0
 		want = maxBuffer
 	}
 	if need > smallRequest && need > s.reserved {
-		if s.service.requestBudget.acquire(s, need-s.reserved) != nil {
+		if s.server.requestBudget.acquire(s, need-s.reserved) != nil {
 			return s.fail(command.CodeMaxConnections, errRequestMemory.Error())
 		}
 		s.reserved = need
@@ -209,8 +217,8 @@ func (s *session) growBuffer() bool {
 	return true
 }
 
-// largeBufferSize returns the size of the buffer for a large request of which received bytes are
-// there.
+// largeBufferSize returns the maximum buffer size for a large request, given the number of bytes
+// received so far.
 func (s *session) largeBufferSize(received int) int {
 	size := max(s.reserved, smallRequest)
 	if received >= size {
@@ -219,31 +227,32 @@ func (s *session) largeBufferSize(received int) int {
 	return size
 }
 
-// endOfFile answers what is still to be answered when the client has closed its
-// side.
+// endOfFile handles a failed read, typically because the client has closed its side of the
+// connection. It waits for the outstanding responses to be written and then closes the connection.
 func (s *session) endOfFile(err error) {
 	pending := len(s.buf) - s.consumed
 	if pending > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
 		s.protocolError(s.scanner.EOF(pending))
 		return
 	}
-	s.slot.SetIdle() // it may be gone
+	s.slot.SetIdle() // allow eviction, because the client may have disconnected
 	if s.waitIdle() {
 		s.closeGracefully()
 	}
 }
 
-// protocolError ends the connection because of what the client sent.
+// protocolError closes the connection after invalid input. It first completes the earlier requests
+// and sends the response in err, which must be a *wire.ProtocolError. It always returns false.
 func (s *session) protocolError(err error) bool {
 	var p *wire.ProtocolError
 	if !errors.As(err, &p) {
 		panic("realnet: " + err.Error())
 	}
-	s.service.cfg.Log.Debug("client connection ends", "client", s.nc.RemoteAddr().String(), "reason", p.Reason)
+	s.server.cfg.Log.Debug("closing client connection", "client", s.nc.RemoteAddr().String(), "reason", p.Reason)
 	if !s.submitUpdates() || !s.serveReads() || !s.waitIdle() {
 		return false
 	}
-	s.replies = append(s.replies, p.Answer...)
+	s.replies = append(s.replies, p.Response...)
 	if s.flushReplies() {
 		s.closeGracefully()
 	}

@@ -13,34 +13,35 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// readViews are what the reads of one run are served from: the consistent ones from
-// a view under the lease, the others from the newest view of this node. The views
-// are counted: while one is held the store can't use the pages again that it shows.
+// readViews holds the snapshots from which a batch of reads is served. Consistent reads use a view
+// acquired under the master lease, and other reads use the node's latest local view. Views are
+// reference-counted and must be released promptly, because the store cannot reuse the pages that
+// they reference.
 type readViews struct {
 	consistent *kvstore.View
 	local      *kvstore.View
-	applied    core.Instance  // of local
-	refusal    *command.Error // why consistent reads are refused, if they are
+	applied    core.Instance  // last instance applied in the local view
+	refusal    *command.Error // non-nil if a required view could not be acquired
 	acquired   bool
 }
 
-// release gives the views back. What comes after takes new ones.
+// release releases both views and resets the struct, so that later reads acquire new ones.
 func (views *readViews) release() {
 	releaseView(views.consistent)
 	releaseView(views.local)
 	*views = readViews{}
 }
 
-// releaseView gives a view back, if there is one.
+// releaseView releases v if it is not nil.
 func releaseView(v *kvstore.View) {
 	if v != nil {
 		v.Release()
 	}
 }
 
-// serveReads answers the batched reads. They share views that are acquired after the last read arrived
-// and after all earlier updates were answered. The views are released before any write to the socket,
-// so a slow client never pins pages of the store.
+// serveReads serves the current batch of reads. The reads share views, which are acquired after the
+// last read has arrived and all earlier updates have completed. The views are released before any
+// write to the socket, so that a slow client cannot pin pages of the store.
 func (s *session) serveReads() bool {
 	if len(s.reads) == 0 {
 		return true
@@ -58,10 +59,12 @@ func (s *session) serveReads() bool {
 		}
 		s.yield(1)
 		r := &s.reads[i]
-		q := quota{budget: s.service.answerBudget, session: s}
+		q := quota{budget: s.server.responseBudget, session: s}
 		r.Query = s.signQuery(r.Query)
-		a := s.service.evaluate(r, &views, &q)
-		r.Query = nil // it may be large, and the client may take its answer slowly
+		a := s.server.evaluate(r, &views, &q)
+		// Release the query before writing, because it may be large and the client may be slow to
+		// read.
+		r.Query = nil
 		s.counters.query(r.Op, &a, time.Since(from)/time.Duration(len(s.reads)))
 		alive := false
 		switch {
@@ -69,9 +72,9 @@ func (s *session) serveReads() bool {
 			alive = s.fail(a.Code, a.Message)
 		case q.used > keepBuffer/2:
 			views.release()
-			alive = s.sendAnswer(r.Op, a)
+			alive = s.sendLargeResponse(r.Op, a)
 		default:
-			alive = s.appendAnswer(r.Op, a, views.release)
+			alive = s.appendResponse(r.Op, a, views.release)
 		}
 		q.release()
 		if !alive {
@@ -81,10 +84,11 @@ func (s *session) serveReads() bool {
 	return true
 }
 
-// acquireViews acquires the views that the reads need.
+// acquireViews acquires the consistent view, the local view, or both, as required by the reads in
+// run. It returns false if the connection is closed.
 func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 	views.acquired = true
-	consistent := s.service.needsLease
+	consistent := s.server.needsLease
 	if slices.ContainsFunc(run, consistent) {
 		views.consistent, views.refusal = s.leasedView()
 		if views.consistent == nil && views.refusal == nil {
@@ -99,18 +103,18 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 	if views.local == nil && busy == nil {
 		return false
 	}
-	if busy != nil { // the mailbox is full, or this node is a witness
+	if busy != nil { // for example, the node's queue is full or the node is a witness
 		views.refusal = busy
 	}
 	return true
 }
 
-// needsLease reports whether a read must be linearizable.
+// needsLease reports whether r is a linearizable read, which must be served under the master lease.
 func (v *Server) needsLease(r wire.Request) bool {
 	return r.Consistency.Strictness == wire.Consistent && !v.cfg.ReadOnly
 }
 
-// evaluate evaluates one read.
+// evaluate executes the read r on the appropriate view, within the limits of quota q.
 func (v *Server) evaluate(r *wire.Request, views *readViews, q *quota) command.QueryResult {
 	view, refusal := v.viewFor(r, views)
 	if view == nil {
@@ -119,7 +123,7 @@ func (v *Server) evaluate(r *wire.Request, views *readViews, q *quota) command.Q
 	return q.query(view, r.Query)
 }
 
-// viewFor returns the one of the views that a read is served from, or else why it is refused.
+// viewFor selects the view on which to serve r, or returns the error with which r must be rejected.
 func (v *Server) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *command.Error) {
 	needsLease := v.needsLease(*r)
 	switch {
@@ -129,42 +133,46 @@ func (v *Server) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *com
 		return views.consistent, nil
 	case !v.cfg.ReadOnly && r.Consistency.Strictness == wire.AtLeast && r.Consistency.Stamp > int64(views.applied):
 		return nil, &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgNotFresh}
-	case views.local.Policy().Open() && v.backend.PolicyPending(): // these keys may be protected by now
+	case views.local.Policy().Open() && v.backend.PolicyPending():
+		// The local state has no users yet, but access control may have been enabled in entries
+		// that have not been applied.
 		return nil, &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}
 	default:
 		return views.local, nil
 	}
 }
 
-// leasedView returns a view that is linearizable now, or a refusal. Both are nil if the connection has
-// ended. Without a lease it asks the loop, which answers once it has a lease or can't get one.
+// leasedView returns a view for linearizable reads, or the error to send to the client. Both
+// results are nil if the connection is closed. If the node holds no lease, leasedView waits until
+// the node loop either obtains one or reports that it cannot.
 func (s *session) leasedView() (*kvstore.View, *command.Error) {
-	b := s.service.backend
+	b := s.server.backend
 	if view, _, ok := b.Reads().Serve(b.Clock); ok {
 		return view.(*kvstore.View), nil
 	}
-	if name, ok := s.service.checkMaster(); !ok {
+	if name, ok := s.server.checkMaster(); !ok {
 		return nil, &command.Error{Code: command.CodeNotMaster, Message: name}
 	}
 	view, _, refusal := s.requestView(&Call{session: s})
 	return view, refusal
 }
 
-// localView returns this node's newest view, for dirty reads, or a refusal. Both are nil if the
-// connection has ended.
+// localView returns the node's latest view and its applied instance for reads that may be stale, or
+// the error to send to the client. The view and the error are both nil if the connection is closed.
 func (s *session) localView() (*kvstore.View, core.Instance, *command.Error) {
-	if s.service.cfg.Witness {
+	if s.server.cfg.Witness {
 		return nil, 0, &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
 	}
-	if view, applied, ok := s.service.backend.Reads().Local(); ok {
+	if view, applied, ok := s.server.backend.Reads().Local(); ok {
 		return view.(*kvstore.View), applied, nil
 	}
 	return s.requestView(&Call{session: s, dirty: true})
 }
 
-// requestView has the loop answer with a view, and waits for it.
+// requestView asks the node loop for a view and waits for the response. The view and the error are
+// both nil if the connection is closed or the node has stopped.
 func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.Error) {
-	if err := s.service.backend.Submit([]*Call{c}); err != nil {
+	if err := s.server.backend.Submit([]*Call{c}); err != nil {
 		if errors.Is(err, ErrStopped) {
 			return nil, 0, nil
 		}
@@ -174,9 +182,9 @@ func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.E
 		s.abandon(c)
 		return nil, 0, nil
 	}
-	switch err := c.answer.Err; {
+	switch err := c.response.Err; {
 	case err == nil:
-		return c.answer.View.(*kvstore.View), c.answer.Instance, nil
+		return c.response.View.(*kvstore.View), c.response.Instance, nil
 	case errors.Is(err, replica.ErrBusy):
 		return nil, 0, &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}
 	case errors.Is(err, replica.ErrNoView) && c.dirty:
@@ -186,19 +194,20 @@ func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.E
 	}
 }
 
-// abandon gives a view back that nobody waits for any more, now or when it comes.
+// abandon records that the session is no longer waiting for the view requested by c. The view is
+// released now if it has already arrived, and on arrival otherwise.
 func (s *session) abandon(c *Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.abandoned = true
-	if v, ok := c.answer.View.(*kvstore.View); ok {
+	if v, ok := c.response.View.(*kvstore.View); ok {
 		releaseView(v)
 	}
 }
 
-// appendAnswer adds an answer to s.replies, and flushes whenever they grow large. It calls writing
-// before each flush.
-func (s *session) appendAnswer(op wire.Op, a command.QueryResult, writing func()) bool {
+// appendResponse appends a read response to s.replies and flushes the buffer whenever it grows
+// large. It calls writing before each flush, so that the caller can release its views.
+func (s *session) appendResponse(op wire.Op, a command.QueryResult, writing func()) bool {
 	s.replies = wire.StreamQueryResult(s.replies, op, a, func(b []byte) []byte {
 		writing()
 		s.replies = b
@@ -214,14 +223,15 @@ func (s *session) appendAnswer(op wire.Op, a command.QueryResult, writing func()
 	return s.flushReplies()
 }
 
-// answerBuffers has the buffers for large answers. None is ever outgrown: wire.StreamQueryResult adds at most
-// keepBuffer bytes between two flushes.
-var answerBuffers = sync.Pool{New: func() any { return new([2*keepBuffer + minBuffer]byte) }}
+// responseBuffers is a pool of buffers for large responses. The buffers never need to grow, because
+// wire.StreamQueryResult appends at most keepBuffer bytes between checks for a flush.
+var responseBuffers = sync.Pool{New: func() any { return new([2*keepBuffer + minBuffer]byte) }}
 
-// sendAnswer writes s.replies and a large answer behind them, through a buffer that is used again.
-func (s *session) sendAnswer(op wire.Op, a command.QueryResult) bool {
-	buf := answerBuffers.Get().(*[2*keepBuffer + minBuffer]byte)
-	defer answerBuffers.Put(buf)
+// sendLargeResponse writes the contents of s.replies followed by a large read response, using a
+// pooled buffer.
+func (s *session) sendLargeResponse(op wire.Op, a command.QueryResult) bool {
+	buf := responseBuffers.Get().(*[2*keepBuffer + minBuffer]byte)
+	defer responseBuffers.Put(buf)
 	b := append(buf[:0], s.replies...)
 	s.replies = s.replies[:0]
 	b = wire.StreamQueryResult(b, op, a, func(b []byte) []byte {

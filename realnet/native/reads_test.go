@@ -20,7 +20,7 @@ import (
 
 // A client that takes its time holds no view: it is given back before the first
 // byte of an answer is written.
-func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
+func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{}
 	v.cfg.Limits.SetDefaults()
@@ -32,7 +32,7 @@ func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		ok := s.appendAnswer(wire.OpRangeEntries, command.QueryResult{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
+		ok := s.appendResponse(wire.OpRangeEntries, command.QueryResult{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
 		_ = near.Close() // the reader below sees the end
 		done <- ok
 	}()
@@ -47,7 +47,7 @@ func TestService_GivesViewsBackBeforeItWrites(t *testing.T) {
 
 // The view that the loop answers with, after the connection has ended, is given
 // back: by whoever comes last.
-func TestService_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
+func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	for _, first := range []string{"the answer", "the end"} {
 		s := newSession(&Server{}, nil)
@@ -66,21 +66,21 @@ func TestService_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 }
 
 // A client may ask for many large values at once: each is written before the next is added.
-func TestService_GathersNoLargeValues(t *testing.T) {
+func TestServer_GathersNoLargeValues(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, near)
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	for range 50 {
-		require.True(t, s.appendAnswer(wire.OpGet, command.QueryResult{Value: make([]byte, 1<<20)}, func() {}))
+		require.True(t, s.appendResponse(wire.OpGet, command.QueryResult{Value: make([]byte, 1<<20)}, func() {}))
 		require.Less(t, cap(s.replies), 2<<20)
 	}
 	require.NoError(t, near.Close())
 }
 
 // A thousand clients may each send thousands of small reads at once.
-func TestService_ManySmallReadsTakeLittleMemory(t *testing.T) {
+func TestServer_ManySmallReadsTakeLittleMemory(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	p := nettest.Connect(t, d.serve(func(s *Server) { v = s }))

@@ -11,12 +11,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// maxReadBatch is how many reads are served together. Each takes more memory than the bytes that
-// asked for it.
+// maxReadBatch is the maximum number of reads that are served as one batch. It limits memory use,
+// because a decoded read is larger than its encoding.
 const maxReadBatch = 256
 
-// handle dispatches one request. Consecutive updates are batched, and so are consecutive reads; a
-// request of another kind first finishes the open batch, which keeps the order.
+// handle dispatches one request. Consecutive updates are batched, as are consecutive reads. To
+// preserve request order, the current batch is completed before a request of a different kind is
+// handled.
 func (s *session) handle(r *wire.Request) bool {
 	switch {
 	case s.forOperators && (r.Update != nil || r.Query != nil):
@@ -31,11 +32,12 @@ func (s *session) handle(r *wire.Request) bool {
 	}
 }
 
-// newCall makes the call for an update. It is nil if the update is refused, or the connection has ended.
+// newCall validates and authorizes an update and returns its Call. If the update is rejected,
+// newCall sends the error response and returns nil. alive is false if the connection is closed.
 func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
-	err := s.service.refusal(r.Update)
+	err := s.server.checkUpdate(r.Update)
 	if err == nil {
-		err, alive = s.denial(r.Update)
+		err, alive = s.checkAccess(r.Update)
 		if !alive {
 			return nil, false
 		}
@@ -46,23 +48,24 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 		}
 		return nil, s.failWith(err)
 	}
-	return s.callOf(r), true
+	return s.buildCall(r), true
 }
 
-// callOf makes the call for an update that is not refused.
-func (s *session) callOf(r *wire.Request) *Call {
+// buildCall encodes an accepted update and returns the Call that submits it.
+func (s *session) buildCall(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
 	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
 	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
-	r.Update = nil // free the much larger decoded form before the call waits
-	c.admitErr = s.service.backend.Admit(c.Update)
+	r.Update = nil // release the much larger decoded form before the call is queued
+	c.admitErr = s.server.backend.Admit(c.Update)
 	return c
 }
 
-// refusal says why this node doesn't take an update; nil if it does. The checks have Arakoon's order: the
-// value's size and the user functions' names, the master, the update's size.
-func (v *Server) refusal(u command.Update) error {
+// checkUpdate returns an error if this node must reject u. The checks run in the same order as in
+// the OCaml Arakoon: user function names and value size, then whether this node is the master, then
+// the total size of the update.
+func (v *Server) checkUpdate(u command.Update) error {
 	if err := v.cfg.Functions.Check(u); err != nil {
 		return err
 	}
@@ -81,7 +84,8 @@ func (v *Server) refusal(u command.Update) error {
 	return limitErr
 }
 
-// queueUpdate adds an update to the batch, or refuses it.
+// queueUpdate adds an update to the current batch, or sends an error response if it is rejected. It
+// blocks while the connection's queue is full.
 func (s *session) queueUpdate(r *wire.Request) bool {
 	if verb, object, audited := auditOf(r.Update); audited {
 		return s.auditedUpdate(r, verb, object)
@@ -98,23 +102,24 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 	return !c.mayClose || s.submitUpdates()
 }
 
-// canQueue reports whether the connection may queue an update of so many bytes behind the
-// batch now.
+// canQueue reports whether an update of the given size can be added to the current batch without
+// exceeding the per-connection limits.
 func (s *session) canQueue(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.canQueueLocked(bytes)
 }
 
-// canQueueLocked is canQueue for a caller that holds mu. A single update always fits.
+// canQueueLocked is like canQueue, but requires s.mu to be held. An update of any size is allowed
+// if the queue is empty.
 func (s *session) canQueueLocked(bytes int) bool {
-	l := &s.service.cfg.Limits
+	l := &s.server.cfg.Limits
 	requests := s.queued + len(s.batch)
 	return requests == 0 || requests < l.ConnRequests && s.queuedBytes+s.batchBytes+bytes <= l.ConnBytes
 }
 
-// submitUpdates hands the updates gathered so far to the loop. False: the connection
-// has ended.
+// submitUpdates submits the current batch of updates to the node loop. It returns false if the
+// connection is closed or closing.
 func (s *session) submitUpdates() bool {
 	if len(s.batch) == 0 {
 		return true
@@ -132,23 +137,26 @@ func (s *session) submitUpdates() bool {
 	s.batchBytes = 0
 	err := s.waitTurn(batch)
 	if err == nil {
-		err = s.service.backend.Submit(batch)
+		err = s.server.backend.Submit(batch)
 	}
 	if err != nil {
 		s.reject(batch, err)
-		return s.waitIdle() // the refusal ends the connection: nothing behind it may be submitted
+		// The error response closes the connection. Wait for that, so that no later request is
+		// submitted.
+		return s.waitIdle()
 	}
 	return true
 }
 
-// beginLocked gives an update its position among the session's. The caller holds mu.
+// beginLocked appends an update to the session's pipeline. s.mu must be held.
 func (s *session) beginLocked(c *Call) {
 	c.position = s.pipeline.Begin(c, c.mayClose)
 	s.queued++
 	s.queuedBytes += len(c.Update)
 }
 
-// reject answers calls that could not be queued.
+// reject fails a batch of calls that could not be submitted. If the node has stopped, it closes the
+// connection instead.
 func (s *session) reject(batch []*Call, err error) {
 	if errors.Is(err, ErrStopped) {
 		s.kill()
@@ -162,7 +170,7 @@ func (s *session) reject(batch []*Call, err error) {
 	s.wakeWriter()
 }
 
-// valueBytes is the size of the value that SET counts in the statistics.
+// valueBytes returns the length of the value if u is a Set, and 0 otherwise.
 func valueBytes(u command.Update) int {
 	if set, ok := u.(command.Set); ok {
 		return len(set.Value)
@@ -186,8 +194,8 @@ func (s *session) failWith(err error) bool {
 	return s.fail(e.Code, e.Message)
 }
 
-// checkMaster reports whether this node accepts updates and consistent reads. If not, it returns the
-// master's name.
+// checkMaster reports whether this node accepts updates and consistent reads. If it does not, name
+// is the name of the master, or wire.MsgNone if the master is unknown.
 func (v *Server) checkMaster() (name string, ok bool) {
 	if v.cfg.Singleton() {
 		return "", true
@@ -203,8 +211,8 @@ func (v *Server) checkMaster() (name string, ok bool) {
 	}
 }
 
-// serving reports whether this node is the master and has a lease, at this
-// moment: the status is a little older.
+// serving reports whether this node is the master and holds a valid lease. Unlike Backend.Status,
+// which can be slightly stale, it checks the lease against the current time.
 func (v *Server) serving() bool {
 	return v.backend.Reads().Leased(v.backend.Clock)
 }

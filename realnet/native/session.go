@@ -13,69 +13,74 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// session is one client's connection. Its methods that handle requests return false when the
-// connection has ended or must end.
+// session holds the state of one client connection. By convention, its request handling methods
+// return false if the connection is closed or must be closed.
 type session struct {
-	service    *Server
+	server     *Server
 	nc         net.Conn
-	user       string // by its certificate; command.Anonymous without one
-	unverified error  // why the certificate that it has shown doesn't count; nil as a rule
+	user       string // user name from the client certificate, or command.Anonymous
+	unverified error  // non-nil if the client presented a certificate that failed verification
 	stall      time.Duration
-	wake       chan struct{} // capacity 1: for the writer
+	wake       chan struct{} // signals the writer that responses may be ready
 	closed     chan struct{} // closed when dead is set
-	// largeReceived is set while a large update has fully arrived and waits for the node.
-	// The delay is not the client's fault, so no budget closes the connection for it.
+	// largeReceived is set while a large update has been fully received and is waiting to be
+	// processed. The client is not responsible for that delay, so the memory budgets do not treat
+	// the connection as stalled.
 	largeReceived atomic.Bool
 	counters      counters
 	slot          *guard.Slot
-	// forOperators is set if the port was full and the session has one of the operatorSlots.
+	// forOperators is true if the connection limit was reached and the session uses one of the
+	// overflow slots reserved for operators.
 	forOperators bool
 
-	restingPlace
+	fastPathState
 	readerState
 
-	// Owned by the loop's goroutine.
-	touched bool // in the list that DeliverResponses makes
+	// DeliverResponses uses these fields to build a linked list of the sessions that have new
+	// responses. They are accessed only by the node loop.
+	touched bool
 	next    *session
 
-	virtualFinish int // of its last updates in the fair queue; guarded by fairQueue.mu
+	// virtualFinish is the virtual finish time of the session's latest updates in the fair queue.
+	// It is guarded by fairQueue.mu.
+	virtualFinish int
 
 	mu          sync.Mutex
-	cond        *sync.Cond // of the reader
+	cond        *sync.Cond // wakes the reader goroutine
 	readerWaits bool
-	receiving   bool                      // the reader waits for the client's next bytes
-	pipeline    connorder.Pipeline[*Call] // updates submitted and not yet answered; reads wait for all of them
-	queued      int                       // updates in the pipeline or being written
+	receiving   bool                      // the reader is waiting for input from the client
+	pipeline    connorder.Pipeline[*Call] // submitted updates whose responses have not been taken for writing
+	queued      int                       // number of updates in the pipeline or being written
 	queuedBytes int
-	writing     bool   // the writer has popped answers and not yet written them
-	ending      bool   // the last answer has been written
+	writing     bool   // the writer is writing a batch of responses
+	ending      bool   // the final response has been written
 	dead        bool   // the socket is closed
-	resting     bool   // see rest.go; never while writing, ending or dead
-	hasWriter   bool   // the writer has been started
-	answers     []byte // buffer of answerAtRest
+	parked      bool   // on the fast path, which excludes writing, ending and dead
+	hasWriter   bool   // the writer goroutine has been started
+	responseBuf []byte // reusable buffer for respondParked
 }
 
-// readerState is the part of a session that only its reader goroutine uses, or its event loop while the
-// reader sleeps.
+// readerState holds the fields of a session that are owned by its reader goroutine. While the
+// session is parked, the event loop owns them instead.
 type readerState struct {
-	buf          []byte // received
-	consumed     int    // buf[:consumed] has been handled
-	reserved     int    // bytes reserved in Service.requestBudget
-	scanner      wire.Scanner
-	batch        []*Call // updates to be submitted together
-	batchBytes   int
-	largeCost    int            // estimated cost of the large update that the fair queue has admitted; 0: none
-	largeRead    bool           // has one of the slots for large reads
-	steps        int            // see yield
-	reads        []wire.Request // reads to be served together
-	replies      []byte         // encoded answers that the reader writes itself: all but those of submitted updates
-	failure      error          // what fail was last called with, for the audit
-	staysAwake   int            // reads of the socket before it may rest again
-	servedAtRest int            // rounds of the event loop, in this rest
+	buf           []byte // receive buffer
+	consumed      int    // buf[:consumed] has been processed
+	reserved      int    // bytes reserved in Server.requestBudget
+	scanner       wire.Scanner
+	batch         []*Call // updates that will be submitted together
+	batchBytes    int
+	largeCost     int            // estimated cost of a large update admitted by the fair queue, or 0
+	largeRead     bool           // the session holds a slot for decoding a large read
+	steps         int            // units of work done since the reader last yielded the processor
+	reads         []wire.Request // reads that will be served together
+	replies       []byte         // encoded responses for the reader to write (excludes submitted updates)
+	failure       error          // most recent error sent to the client, for the audit log
+	slowReadsLeft int            // socket reads remaining before the session may be parked again
+	fastRounds    int            // event loop iterations that served the session since it was parked
 }
 
 func newSession(v *Server, nc net.Conn) *session {
-	s := &session{service: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
+	s := &session{server: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
 		slot: new(guard.Slot), wake: make(chan struct{}, 1), closed: make(chan struct{})}
 	c := tlslistener.Describe(nc)
 	s.user = command.UserNamed(c.Identity.Name)
@@ -84,28 +89,28 @@ func newSession(v *Server, nc net.Conn) *session {
 	return s
 }
 
-// kill closes the connection at once.
+// kill closes the connection immediately, without sending pending responses.
 func (s *session) kill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.killLocked()
 }
 
-// killLocked is kill for callers that hold mu.
+// killLocked is like kill, but requires s.mu to be held.
 func (s *session) killLocked() {
 	if s.dead {
 		return
 	}
-	s.wakeUpLocked()
+	s.unparkLocked()
 	s.dead = true
 	close(s.closed)
-	_ = s.nc.Close() // nobody is left to tell
+	_ = s.nc.Close()
 	s.cond.Broadcast()
 }
 
-// evict closes the connection because another one needs its slot. An idle client is sent "too many
-// clients" first, and reads that as the answer to its next request. That request is never executed,
-// even if it is already on its way.
+// evict closes the connection to free its slot for a new client. An idle client is first sent a
+// "too many clients" error, which it reads as the response to its next request. That request is
+// never executed, even if it is already in transit.
 func (s *session) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,36 +120,40 @@ func (s *session) evict() {
 	s.killLocked()
 }
 
-// dropAnswers lets go of the answers that have not left, when the connection has ended.
-func (s *session) dropAnswers() {
+// dropResponses releases the unsent responses of a closed connection and the memory reserved for
+// them.
+func (s *session) dropResponses() {
 	s.mu.Lock()
 	for c := range s.pipeline.InFlight {
 		c.drop()
 	}
 	s.mu.Unlock()
-	s.service.backlogBudget.releaseAll(s)
-	s.service.answerBudget.releaseAll(s)
+	s.server.backlogBudget.releaseAll(s)
+	s.server.responseBudget.releaseAll(s)
 }
 
-// closeGracefully lets the reader end the connection when the client has had a moment to
-// take the last answer.
+// closeGracefully shuts down the write side of the connection. The reader closes the socket after
+// giving the client up to lingerTime to read the last response.
 func (s *session) closeGracefully() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ending = true
 	if h, ok := s.nc.(interface{ CloseWrite() error }); ok {
-		_ = h.CloseWrite() // an error means that the client is gone
+		_ = h.CloseWrite() // fails only if the client has already disconnected
 	}
-	_ = s.nc.SetReadDeadline(time.Now().Add(lingerTime)) // an error shows at the read
+	_ = s.nc.SetReadDeadline(time.Now().Add(lingerTime)) // any error is reported by the next read
 	s.cond.Broadcast()
 }
 
-// fail gives a failure as an answer; false if that ends the connection.
+// fail sends an error response once all earlier updates have completed. It returns false if the
+// connection is closed, which some error codes require.
 func (s *session) fail(code command.Code, message string) bool {
 	if code == command.CodeDenied {
-		message = s.noteDenial(message)
+		message = s.logDenial(message)
 	}
-	if code != command.CodeNotFound { // no order fails so, and reads often do
+	// Skip the allocation for CodeNotFound, which is frequent for reads and never occurs for admin
+	// commands.
+	if code != command.CodeNotFound {
 		s.failure = &command.Error{Code: code, Message: message}
 	}
 	if !s.submitUpdates() || !s.waitIdle() {
@@ -160,8 +169,8 @@ func (s *session) fail(code command.Code, message string) bool {
 	return false
 }
 
-// flushReplies writes s.replies. It can't interleave with the writer, because replies are only added after
-// waitIdle.
+// flushReplies writes the buffered responses in s.replies. It cannot interleave with the writer
+// goroutine, because responses are added to the buffer only after waitIdle has returned.
 func (s *session) flushReplies() bool {
 	if len(s.replies) == 0 {
 		return true
@@ -174,7 +183,8 @@ func (s *session) flushReplies() bool {
 	return alive
 }
 
-// sendReplies is the reader's write.
+// sendReplies writes b from the reader goroutine, and closes the connection if that fails. It first
+// releases any slots held for a large request, because the write may block on a slow client.
 func (s *session) sendReplies(b []byte) bool {
 	s.leaveLarge()
 	s.leaveLargeRead()
@@ -185,8 +195,8 @@ func (s *session) sendReplies(b []byte) bool {
 	return true
 }
 
-// wait blocks the reader until ready, which is asked under mu. False: the
-// connection has ended.
+// wait blocks the reader until ready returns true. ready is called with s.mu held. wait returns
+// false if the connection is closed or closing.
 func (s *session) wait(ready func() bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,7 +209,8 @@ func (s *session) wait(ready func() bool) bool {
 	return !s.dead && !s.ending
 }
 
-// waitIdle blocks until the answers to all earlier updates have been written.
+// waitIdle blocks until the responses to all earlier updates have been written. It returns false if
+// the connection is closed or closing.
 func (s *session) waitIdle() bool {
 	return s.wait(func() bool { return s.pipeline.MayBegin(true) && !s.writing })
 }

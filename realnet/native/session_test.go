@@ -15,7 +15,7 @@ import (
 )
 
 // Limit: time for a connection to say who it is
-func TestService_EndsConnectionsThatSayNothing(t *testing.T) {
+func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
 	d := newFakeBackend(t)
 	// The limit must be long enough for the idle client's prologue to be read on a busy machine.
 	addr := d.serve(func(v *Server) { v.cfg.Limits.HandshakeMS = 2000 })
@@ -42,7 +42,7 @@ func TestService_EndsConnectionsThatSayNothing(t *testing.T) {
 const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
 
 // Limit: clients' connections
-func TestService_IdleConnectionsMakeWay(t *testing.T) {
+func TestServer_IdleConnectionsMakeWay(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) {
@@ -61,14 +61,14 @@ func TestService_IdleConnectionsMakeWay(t *testing.T) {
 		})
 	}
 	for _, p := range all[:3] {
-		require.Equal(t, tooMany, p.ReadToEnd(), "who loses the place is told why")
+		require.Equal(t, tooMany, p.ReadToEnd(), "an evicted client receives the reason")
 	}
 	all[4].Send(nettest.Get("nope"))
 	all[4].Receive(wire.OpGet)
 }
 
 // Limit: connections of operators beyond the clients'
-func TestService_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
+func TestServer_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
 	var v *Server
@@ -87,23 +87,23 @@ func TestService_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	operator := nettest.Connect(t, addr)
 	operator.Send(wire.AppendCommand(nil, wire.OpCurrentState))
 	require.Equal(t, "Stable_master", string(operator.Receive(wire.OpCurrentState).Bytes))
-	nettest.Eventually(t, "the operator is at rest", v.operatorsIdle) // else the next one may count as idle for longer
+	nettest.Eventually(t, "the operator is idle", v.operatorsIdle) // else the next one may count as idle for longer
 	for range operatorSlots {
 		next := nettest.Connect(t, addr)
 		next.Send(wire.AppendCommand(nil, wire.OpCurrentState))
 		next.Receive(wire.OpCurrentState)
 	}
-	require.Equal(t, tooMany, operator.ReadToEnd(), "there are %d places for operators, and the idlest makes way", operatorSlots)
+	require.Equal(t, tooMany, operator.ReadToEnd(), "there are %d slots for operators, and the idlest makes way", operatorSlots)
 	require.EqualValues(t, 3+operatorSlots, v.slots.Stats().Refused)
 
 	d.answer(calls, nil)
 	for _, p := range busy {
-		require.Nil(t, p.Receive(wire.OpSet).Err, "a request under way is answered")
+		require.Nil(t, p.Receive(wire.OpSet).Err, "a request in flight is answered")
 	}
 }
 
-// A client that closes its side of the connection, or is cut off, keeps no place.
-func TestService_SlotsAreReleased(t *testing.T) {
+// A client that closes its side of the connection, or is cut off, keeps no slot.
+func TestServer_SlotsAreReleased(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) { v = s })
@@ -112,11 +112,11 @@ func TestService_SlotsAreReleased(t *testing.T) {
 		p.Send(nettest.Get("nope"))
 		require.NoError(t, p.Close())
 	}
-	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a place when it is answered
+	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a slot when it is answered
 	last.Send(nettest.Get("nope"))
 	last.Receive(wire.OpGet)
 	require.NoError(t, last.Close())
-	nettest.Eventually(t, "all places are free again", func() bool {
+	nettest.Eventually(t, "all slots are free again", func() bool {
 		stats := v.slots.Stats()
 		return stats.Open+stats.TopOriginOpen == 0
 	})
@@ -128,10 +128,10 @@ func (v *Server) operatorsIdle() bool {
 }
 
 // The reader begins to wait for the client while the writer still writes the last answer.
-func TestService_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
+func TestServer_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
 	s := newSession(&Server{}, nil)
 	s.queued, s.writing = 1, true
 	s.setReceiving(true)
-	s.written([]*Call{{}}, false)
+	s.finishWrite([]*Call{{}}, false)
 	require.False(t, s.slot.Busy())
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// total adds up what all sessions have counted, and returns how many are open. It does so
-// once for all requests that come meanwhile, and holds up no connection: anybody may ask at any rate.
+// total returns the sum of the counters of all open and closed sessions, and the number of open
+// sessions. Any client can trigger it at any rate, so concurrent callers share one computation, and
+// the server's lock is not held while summing. The caller must not modify the result.
 func (v *Server) total() (sum *counters, sessions int) {
 	type total struct {
 		sum      counters
@@ -27,7 +28,7 @@ func (v *Server) total() (sum *counters, sessions int) {
 		t := &total{}
 		open := v.openSessions(&t.sum)
 		t.sessions = len(open)
-		for _, s := range open { // sums: any order
+		for _, s := range open { // order does not matter for sums
 			t.sum.merge(&s.counters)
 		}
 		return t, nil
@@ -36,7 +37,7 @@ func (v *Server) total() (sum *counters, sessions int) {
 	return &t.sum, t.sessions
 }
 
-// openSessions returns the sessions there are, and adds what all others have counted to past.
+// openSessions returns the open sessions, and adds the counters of all closed sessions to past.
 func (v *Server) openSessions(past *counters) []*session {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -44,11 +45,12 @@ func (v *Server) openSessions(past *counters) []*session {
 	return slices.Collect(maps.Keys(v.sessions))
 }
 
-// statistics is the answer to STATISTICS: thirty fields, in the order by which
-// some clients decode them.
+// statistics returns the response to STATISTICS. The order of its 30 fields must not change,
+// because some clients decode them by position.
 func (v *Server) statistics() wire.Field {
 	sum, _ := v.total()
-	last, p := sum.last, v.period.Load()
+	last := sum.last
+	p := v.period.Load()
 	if last.Before(p.start) {
 		last = p.start
 	}
@@ -72,7 +74,8 @@ func (v *Server) statistics() wire.Field {
 	return wire.List("arakoon_stats", append(fields, v.nodeIs(st.Protocol.LastHeard))...)
 }
 
-// nodeIs lists how far the nodes are. A node that is alone lists nobody, as in Arakoon.
+// nodeIs returns the node_is field of STATISTICS, which lists the last known log position of each
+// node. As in the OCaml Arakoon, the list is empty for a single-node cluster.
 func (v *Server) nodeIs(heard []replica.NodeInstance) wire.Field {
 	var nodes []wire.Field
 	if len(heard) > 1 || !v.cfg.Singleton() {
@@ -83,15 +86,16 @@ func (v *Server) nodeIs(heard []replica.NodeInstance) wire.Field {
 	return wire.List("node_is", nodes...)
 }
 
-// period is the time that STATISTICS tells of. The metrics count from the start of the process.
+// period is the reporting interval that STATISTICS covers. Metrics, in contrast, are cumulative
+// since the process started.
 type period struct {
 	start  time.Time
-	before replica.Counters // at start
+	before replica.Counters // replica counters at the start of the period
 }
 
-// reportUntil ends a period after each Config.Reporting.
+// reportUntil logs and resets the statistics every Config.Reporting until stop is closed.
 func (v *Server) reportUntil(stop <-chan struct{}) {
-	for due := time.Tick(v.cfg.Reporting); ; { // nil for 0
+	for due := time.Tick(v.cfg.Reporting); ; { // time.Tick returns nil if the interval is 0
 		select {
 		case <-due:
 			v.report()
@@ -101,7 +105,7 @@ func (v *Server) reportUntil(stop <-chan struct{}) {
 	}
 }
 
-// report logs the statistics and begins a new period.
+// report logs the statistics and starts a new reporting period.
 func (v *Server) report() {
 	v.cfg.Log.Info("stats", "node", v.cfg.Name, "figures", fieldText(v.statistics()))
 	for _, s := range v.openSessions(&counters{}) {
@@ -111,7 +115,7 @@ func (v *Server) report() {
 	v.period.Store(&period{time.Now(), v.backend.Status().Counters})
 }
 
-// fieldText prints a field on one line.
+// fieldText formats f and its nested fields as a single line.
 func fieldText(f wire.Field) string {
 	switch f.Type {
 	case wire.FieldList:
@@ -129,14 +133,15 @@ func fieldText(f wire.Field) string {
 
 func seconds(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }
 
-// memoryFields translate the OCaml server's figures: minor collections are what the
-// collector has finished, major ones those that were forced. Reading them stops nobody:
-// any client may ask as often as it likes.
+// memoryFields returns the Go equivalents of the OCaml Arakoon's memory statistics. All completed
+// GC cycles are reported as minor collections, and forced cycles as major collections. It uses
+// runtime/metrics, which does not stop the world, because any client can request statistics at any
+// rate.
 func memoryFields() []wire.Field {
 	m := []rtmetrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/cycles/forced:gc-cycles"}}
 	rtmetrics.Read(m)
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // can't fail with these arguments
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // cannot fail with these arguments
 	return []wire.Field{
 		wire.Float("mem_allocated", float64(m[0].Value.Uint64())/1024),
 		wire.Int32("mem_maxrss", int32(usage.Maxrss)),
@@ -146,14 +151,14 @@ func memoryFields() []wire.Field {
 	}
 }
 
-// Stats is what the service has done since its start, for the metrics.
+// Stats contains the cumulative request statistics of a Server, for export as metrics.
 type Stats struct {
-	Sessions  int                           // open now
-	Durations map[wire.Op]metrics.Histogram // of the timed commands that have occurred
+	Sessions  int                           // number of open connections
+	Durations map[wire.Op]metrics.Histogram // latency of each timed command that has been used
 	Requests  map[Outcome]uint64
 }
 
-// Stats adds up the counters of all sessions, open and ended.
+// Stats returns the statistics accumulated by all open and closed sessions.
 func (v *Server) Stats() Stats {
 	sum, sessions := v.total()
 	stats := Stats{Sessions: sessions, Durations: map[wire.Op]metrics.Histogram{}, Requests: map[Outcome]uint64{}}
@@ -171,7 +176,8 @@ func (v *Server) Stats() Stats {
 	return stats
 }
 
-// Totals returns the updates and the reads that all sessions have answered since the start.
+// Totals returns the total counts and latencies of the updates and reads served since the Server
+// started.
 func (v *Server) Totals() (updates, reads metrics.Total) {
 	sum, _ := v.total()
 	for kind := range sum.histograms {
@@ -187,5 +193,5 @@ func (v *Server) Totals() (updates, reads metrics.Total) {
 	return updates, reads
 }
 
-// Slots returns the admission of the client port. It exists from Start on.
+// Slots returns the admission controller of the client port. It returns nil before Start.
 func (v *Server) Slots() *guard.Admission { return v.slots }

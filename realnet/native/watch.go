@@ -15,7 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// serveWatch serves WATCH until the connection ends.
+// serveWatch serves a WATCH command. Once the watch has started, it occupies the connection until
+// the connection is closed.
 func (s *session) serveWatch(r *wire.Request) bool {
 	w, err := s.admitWatcher(r)
 	if err != nil {
@@ -27,27 +28,30 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	s.buf = nil
 	s.consumed = 0
 	s.replies = nil
-	s.service.requestBudget.releaseAll(s)
-	s.service.wg.Go(s.awaitEnd)
+	s.server.requestBudget.releaseAll(s)
+	s.server.wg.Go(s.awaitEnd)
 	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
 		s.failWatch(err)
 	}
-	s.kill() // no input is unread, so the last answer arrives
+	s.kill() // there is no unread input, so closing does not discard the last response
 	return false
 }
 
-// awaitEnd closes a watcher's connection when anything comes from the client, as a rule its end.
+// awaitEnd closes the connection of a watch as soon as a read returns, which normally means that
+// the client has disconnected.
 func (s *session) awaitEnd() {
-	if _, err := s.nc.Read(make([]byte, 1)); errors.Is(err, syscall.ETIMEDOUT) { // the kernel tells the reader or the writer
-		s.service.noteStall(err)
+	// The kernel reports a TCP timeout to either the reader or the writer, so both must count it.
+	if _, err := s.nc.Read(make([]byte, 1)); errors.Is(err, syscall.ETIMEDOUT) {
+		s.server.countStall(err)
 	}
 	s.kill()
 }
 
-// admitWatcher moves the connection to the slots of watchers, so that these and other clients don't crowd
-// each other out.
+// admitWatcher creates the watcher for a WATCH request and moves the connection from the client
+// slots to the watcher slots. The separate limits prevent watchers and other clients from starving
+// each other.
 func (s *session) admitWatcher(r *wire.Request) (*watcher, error) {
-	from, err := watch.ParseResumeToken(r.Place)
+	from, err := watch.ParseResumeToken(r.ResumeToken)
 	if err != nil {
 		return nil, &command.Error{Code: command.CodeBadInput, Message: err.Error()}
 	}
@@ -57,14 +61,15 @@ func (s *session) admitWatcher(r *wire.Request) (*watcher, error) {
 	}
 	s.slot.Release()
 	s.slot = new(guard.Slot)
-	if !s.service.watcherSlots.Acquire(s.slot, s.nc.RemoteAddr(), s.kill) {
-		return nil, command.Errorf(command.CodeMaxConnections, "this node has %d watchers, and takes no more: ask another node", s.service.cfg.Limits.Watchers)
+	if !s.server.watcherSlots.Acquire(s.slot, s.nc.RemoteAddr(), s.kill) {
+		return nil, command.Errorf(command.CodeMaxConnections, "this node has reached its limit of %d watchers: try another node", s.server.cfg.Limits.Watchers)
 	}
-	s.slot.SetBusy() // for good: a newcomer from the same machine never takes its slot
+	// Stay busy permanently, so that a new connection from the same host cannot evict this watcher.
+	s.slot.SetBusy()
 	return w, nil
 }
 
-// failWatch gives a failure as the last answer of the connection.
+// failWatch sends err as the final response and closes the connection. It always returns false.
 func (s *session) failWatch(err error) bool {
 	if s.failWith(err) && s.flushReplies() {
 		s.closeGracefully()
@@ -72,9 +77,10 @@ func (s *session) failWatch(err error) bool {
 	return false
 }
 
-// sendMessage writes one answer to WATCH. Only a small message is copied, to leave in one write.
+// sendMessage writes one WATCH response. A small message is copied after its header so that both
+// are sent in a single write. A large message is written separately to avoid the copy.
 func (s *session) sendMessage(message []byte) error {
-	head := wire.AppendWatchHead(nil, s.service.backend.Reads().Freshness().LeasePeriod, len(message))
+	head := wire.AppendWatchHeader(nil, s.server.backend.Reads().Freshness().LeasePeriod, len(message))
 	if len(message) <= smallMessage {
 		head = append(head, message...)
 		message = nil
@@ -83,14 +89,15 @@ func (s *session) sendMessage(message []byte) error {
 	if err == nil {
 		err = s.write(message)
 	}
-	s.service.noteStall(err)
+	s.server.countStall(err)
 	return err
 }
 
-// write is send for a watcher, whose slot stays busy.
+// write writes b to a watcher's connection. Unlike send, it leaves the connection slot marked as
+// busy.
 func (s *session) write(b []byte) error {
 	for piece := range slices.Chunk(b, writeChunk) {
-		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // an error shows at the write
+		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // any error is reported by Write
 		if _, err := s.nc.Write(piece); err != nil {
 			return err
 		}
@@ -98,40 +105,46 @@ func (s *session) write(b []byte) error {
 	return nil
 }
 
-// noteStall counts a watcher that is ended because it doesn't read.
-func (v *Server) noteStall(err error) {
+// countStall increments the count of stalled watchers if err indicates that the client stopped
+// reading.
+func (v *Server) countStall(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT) {
 		v.stalledWatchers.Add(1)
 	}
 }
 
-// Watch serves a watch for another port, in the name of user. It calls deliver with the batches of each
-// message until that fails, ctx ends or the watch must end, and returns why: a *command.Error if the node
-// has ended it. It closes nc if the client holds memory that others need.
+// Watch runs a watch on behalf of user for a client that is connected to another port, such as the
+// admin port. It passes each group of batches to deliver until deliver fails, ctx is done, or the
+// node ends the watch. It returns the reason, which is a *command.Error if the node ended the
+// watch.
+//
+// nc is the client's connection. Watch closes it when ctx is done, or if the client stalls while
+// holding memory that other clients need.
 func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.ResumeToken, deliver func([]watch.Batch) error) error {
 	s := newSession(v, nc)
 	s.user = user
 	defer context.AfterFunc(ctx, s.kill)()
-	defer v.answerBudget.releaseAll(s)
+	defer v.responseBudget.releaseAll(s)
 	w, err := s.newWatcher(prefix, from)
 	if err != nil {
 		return err
 	}
 	receiver := watch.NewReceiver(from)
 	return w.run(func(message []byte) error {
-		if err := v.answerBudget.acquire(s, decodedSize*len(message)); err != nil {
+		if err := v.responseBudget.acquire(s, decodedSize*len(message)); err != nil {
 			return &command.Error{Code: command.CodeMaxConnections, Message: err.Error()}
 		}
 		batches, err := receiver.Receive(message)
 		if err != nil || len(batches) == 0 {
 			return err
 		}
-		defer v.answerBudget.releaseAll(s)
+		defer v.responseBudget.releaseAll(s)
 		err = deliver(batches)
-		v.noteStall(err)
+		v.countStall(err)
 		return err
 	})
 }
 
-// decodedSize is how many times its own size a message takes while it is gathered and decoded, about.
+// decodedSize is the approximate ratio of the memory needed to buffer and decode a watch message to
+// its encoded size.
 const decodedSize = 3

@@ -16,110 +16,120 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A watcher has one message at a time. It may always have a small one, so watchers that don't read can make
-// the messages of others smaller, but hold up none of their changes.
+// Sizes of watch messages, in bytes. Each watcher buffers one message at a time, and can always
+// send a small message without using the shared budget. Slow consumers that exhaust the budget
+// therefore reduce the message size for other watchers, but do not block their changes.
 const (
-	smallMessage  = 2 << 10
-	largeMessage  = 32 << 10
-	largeMessages = 32 << 20 // bytes, of all watchers together
+	smallMessage     = 2 << 10
+	largeMessage     = 32 << 10
+	watchBudgetBytes = 32 << 20 // shared by all watchers
 )
 
 func newWatchBudget() *budget {
-	b := newBudget(largeMessages)
-	b.spared = smallMessage
+	b := newBudget(watchBudgetBytes)
+	b.allowance = smallMessage
 	return b
 }
 
-// watcher drives a changefeed.Watcher, and is its changefeed.Store.
+// watcher produces the messages for one watch. It drives a changefeed.Watcher and implements
+// changefeed.Store for it.
 type watcher struct {
 	session      *session
 	prefix       string
 	cursor       *changefeed.Watcher
 	subscription *changefeed.Subscription
-	entry        *list.Element // in hub.watchers
-	doubts       uint64        // the node's when the watch began
-	wake         chan struct{} // capacity 1
-	quota        quota         // of the message that is being made or written
+	entry        *list.Element // position in hub.watchers
+	doubts       uint64        // value of Freshness.Doubts when the watch started
+	wake         chan struct{} // signalled when the watcher may have work to do
+	quota        quota         // resources held for the current message
 
-	// For WatchStats.
-	busySince atomic.Int64  // a core.Time; Never: it waits for changes
-	written   atomic.Uint64 // the instance up to which its changes have left
+	// The fields below are read by WatchStats.
+	busySince atomic.Int64  // core.Time at which the watcher became busy, or core.Never if idle
+	written   atomic.Uint64 // last instance whose changes have been written
 }
 
-// newWatcher returns a watcher, or why this node doesn't serve it.
+// newWatcher returns a watcher for prefix that starts at from, or an error if this node cannot
+// serve the watch.
 func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, error) {
-	v := s.service
+	v := s.server
 	if len(prefix) > wire.MaxWatchPrefix {
-		return nil, command.Errorf(command.CodeBadInput, "the prefix of a watch has %d bytes at most", wire.MaxWatchPrefix)
+		return nil, command.Errorf(command.CodeBadInput, "a watch prefix must not exceed %d bytes", wire.MaxWatchPrefix)
 	}
-	master := v.serving() // before the freshness, whose Last then covers all that was chosen
+	// Check the lease before reading the freshness. If this node is the master, f.Last then covers
+	// every instance that was chosen before the request.
+	master := v.serving()
 	f := v.backend.Reads().Freshness()
 	w := &watcher{session: s, prefix: prefix, cursor: changefeed.NewWatcher(prefix, from, f.Cluster), doubts: f.Doubts, wake: make(chan struct{}, 1)}
 	w.busySince.Store(int64(core.Never))
-	switch err, told := w.check(), w.cursor.Told(); {
+	switch err, reported := w.check(), w.cursor.SentThrough(); {
 	case err != nil:
 		return nil, err
-	case master && told > f.Last:
-		return nil, command.Errorf(command.CodeBadInput, "the cluster has never been at instance %d: watch without a place", told)
-	case told > f.Applied:
-		return nil, command.Errorf(command.CodeInconsistentRead, "this node is at instance %d, behind the place: ask another node", f.Applied)
+	case master && reported > f.Last:
+		return nil, command.Errorf(command.CodeBadInput, "the resume token refers to instance %d, which the cluster has not reached: restart the watch without a token", reported)
+	case reported > f.Applied:
+		return nil, command.Errorf(command.CodeInconsistentRead, "this node is at instance %d, which is behind the resume token: try another node", f.Applied)
 	}
 	return w, nil
 }
 
-// check says why the watch can't go on at this node; nil if it can. It is called between the making and
-// the writing of each message, so no change gets past the revocation of a role.
+// check returns an error if this node can no longer serve the watch. It runs after each message is
+// built and before it is sent, so that no change is delivered after the user's role has been
+// revoked.
 func (w *watcher) check() error {
-	v := w.session.service
-	policy := v.backend.Policy() // before the freshness: a store that has been reset has no users
+	v := w.session.server
+	// Read the policy before the freshness. A store that has just been reset has no users and would
+	// permit everything, but the later freshness check detects the reset.
+	policy := v.backend.Policy()
 	switch f := v.backend.Reads().Freshness(); {
 	case v.cfg.Witness:
 		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
 	case f.Doubts != w.doubts:
 		return &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgInDoubt}
 	case v.backend.Clock() >= f.Until:
-		return &command.Error{Code: command.CodeInconsistentRead, Message: "this node hears no master, or lags behind it: ask another node"}
+		return &command.Error{Code: command.CodeInconsistentRead, Message: "this node has lost contact with the master or lags behind it: try another node"}
 	case policy.Open() && v.backend.PolicyPending():
 		return &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}
 	}
 	return policy.Require(w.session.user, command.Grant{Role: command.RoleRead, Prefix: w.prefix})
 }
 
-// run passes messages to send until that fails or the watch must end, and returns why. The first message
-// comes at once, the next at least twice per lease period.
+// run passes watch messages to send until send fails or the watch must end, and returns the reason.
+// The first message is sent immediately, and later messages at least twice per lease period.
 func (w *watcher) run(send func(message []byte) error) error {
-	v := w.session.service
+	v := w.session.server
 	v.hub.subscribe(w)
 	defer v.hub.unsubscribe(w)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for placeDue := time.Now(); ; {
-		sent, more, err := w.step(send, !time.Now().Before(placeDue))
+	for tokenDue := time.Now(); ; {
+		sent, more, err := w.step(send, !time.Now().Before(tokenDue))
 		if err != nil {
 			return err
 		}
 		f := v.backend.Reads().Freshness()
 		if sent {
-			placeDue = time.Now().Add(f.LeasePeriod / 2)
+			tokenDue = time.Now().Add(f.LeasePeriod / 2)
 		}
 		if more {
 			runtime.Gosched()
 			continue
 		}
 		w.busySince.Store(int64(core.Never))
-		timer.Reset(min(time.Until(placeDue), f.Until.Sub(v.backend.Clock())))
+		timer.Reset(min(time.Until(tokenDue), f.Until.Sub(v.backend.Clock())))
 		select {
 		case <-w.wake:
 		case <-timer.C:
 		case <-w.session.closed:
-			return errBrokenOff
+			return errConnectionClosed
 		}
 	}
 }
 
-// step makes one message, and sends it unless it is empty and no place is due.
-func (w *watcher) step(send func([]byte) error, placeDue bool) (sent, more bool, err error) {
-	v := w.session.service
+// step builds the next message and sends it. If there are no changes, it sends a message only if
+// tokenDue is set, to deliver the current resume token. more reports whether further changes are
+// ready.
+func (w *watcher) step(send func([]byte) error, tokenDue bool) (sent, more bool, err error) {
+	v := w.session.server
 	progress := v.hub.poll(w)
 	if w.busySince.CompareAndSwap(int64(core.Never), int64(v.backend.Clock())) {
 		w.written.Store(uint64(progress.QuietThrough))
@@ -131,20 +141,21 @@ func (w *watcher) step(send func([]byte) error, placeDue bool) (sent, more bool,
 	if err := cmp.Or(w.check(), w.readError(err)); err != nil {
 		return false, false, err
 	}
-	if len(message) == 0 && placeDue {
-		message = w.cursor.AppendPlace(nil)
+	if len(message) == 0 && tokenDue {
+		message = w.cursor.AppendResumeToken(nil)
 	}
-	sent = len(message) > 0 || placeDue
+	sent = len(message) > 0 || tokenDue
 	if sent {
 		err = send(message)
 	}
-	w.written.Store(uint64(w.cursor.Told()))
+	w.written.Store(uint64(w.cursor.SentThrough()))
 	return sent, more, err
 }
 
-// reserveMessage returns how many bytes the next message may have.
+// reserveMessage tries to reserve memory for a large message, and returns the maximum size of the
+// next message in bytes.
 func (w *watcher) reserveMessage() int {
-	w.quota = quota{budget: w.session.service.watchBudget, session: w.session}
+	w.quota = quota{budget: w.session.server.watchBudget, session: w.session}
 	if !w.quota.budget.tryAcquire(w.session, largeMessage) {
 		return smallMessage
 	}
@@ -152,20 +163,21 @@ func (w *watcher) reserveMessage() int {
 	return largeMessage
 }
 
-// readError returns the failure that ends a watch whose content could not be read.
+// readError converts a failure to read the watched entries into the error that ends the watch. It
+// returns nil if there was no failure.
 func (w *watcher) readError(err error) error {
 	switch {
 	case w.quota.err != nil:
 		return &command.Error{Code: command.CodeMaxConnections, Message: w.quota.err.Error()}
 	case err != nil && codeOf(err) == command.CodeOK:
-		return &command.Error{Code: command.CodeUnknownFailure, Message: fmt.Sprint("this node can't read its store: ", err)}
+		return &command.Error{Code: command.CodeUnknownFailure, Message: fmt.Sprint("this node cannot read its store: ", err)}
 	default:
 		return err
 	}
 }
 
 // History implements changefeed.Store.
-func (w *watcher) History() *changefeed.History { return w.session.service.backend.History() }
+func (w *watcher) History() *changefeed.History { return w.session.server.backend.History() }
 
 // View implements changefeed.Store.
 func (w *watcher) View() (changefeed.View, error) {
@@ -179,9 +191,12 @@ func (w *watcher) View() (changefeed.View, error) {
 	}
 }
 
-// Reserve implements changefeed.Store. A watcher that may have to wait for a large entry's memory holds none
-// meanwhile, or many that begin at once would wait for each other. Copying such an entry counts as a long
-// read: it can't be interrupted, and on all processors at once it would keep the loop waiting.
+// Reserve implements changefeed.Store.
+//
+// Before waiting for the memory for a large entry, the watcher releases its current reservation.
+// Otherwise many watchers that start at the same time could deadlock. Copying a large entry also
+// counts as a long read, because the copy cannot be preempted and would delay the node loop if it
+// ran on all processors at once.
 func (w *watcher) Reserve(bytes int) bool {
 	if bytes <= largeMessage {
 		return w.quota.charge(bytes)

@@ -14,7 +14,7 @@ func TestWatcher_ThoseThatHoldTheBudgetDelayNoChangesAndMakeWayForContent(t *tes
 		nc, _ := net.Pipe()
 		return &watcher{session: newSession(v, nc)}
 	}
-	for range largeMessages / largeMessage {
+	for range watchBudgetBytes / largeMessage {
 		require.Equal(t, largeMessage, watcherOf().reserveMessage())
 	}
 	w := watcherOf()

@@ -10,14 +10,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// writeChunk bounds one write. Each write has its own deadline.
+// writeChunk is the maximum number of bytes in one socket write. Each write has its own deadline.
 const writeChunk = 256 << 10
 
-// keepBuffer is the largest buffer that an idle connection keeps.
+// keepBuffer is the capacity in bytes of the largest output buffer that an idle connection retains.
 const keepBuffer = 64 << 10
 
-// writeLoop is the writer goroutine. It writes the answers to updates in order; answers that arrived
-// together leave in one write.
+// writeLoop is the main function of the writer goroutine. It writes the responses to updates in
+// request order, combining responses that are ready at the same time into one write.
 func (s *session) writeLoop() {
 	var buf []byte
 	var batch []*Call
@@ -29,13 +29,13 @@ func (s *session) writeLoop() {
 			return
 		}
 		for {
-			batch, closes = s.popAnswered(batch[:0])
+			batch, closes = s.popCompleted(batch[:0])
 			if len(batch) == 0 {
 				break
 			}
 			var err error
-			buf, err = s.writeAnswers(buf[:0], batch)
-			s.written(batch, closes)
+			buf, err = s.writeResponses(buf[:0], batch)
+			s.finishWrite(batch, closes)
 			if err != nil {
 				s.kill()
 				return
@@ -52,12 +52,14 @@ func (s *session) writeLoop() {
 	}
 }
 
-// popAnswered takes the calls whose answers may leave, and says whether the last of them
-// closes the connection.
-func (s *session) popAnswered(batch []*Call) (_ []*Call, closes bool) {
+// popCompleted removes the completed calls from the head of the pipeline and appends them to batch.
+// closes reports whether the last of their responses closes the connection.
+func (s *session) popCompleted(batch []*Call) (_ []*Call, closes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answerAtRestLocked() || s.dead { // dropAnswers has those of a dead one
+	// A parked session writes its responses directly, and those of a closed session are released by
+	// dropResponses.
+	if s.respondParkedLocked() || s.dead {
 		return batch, false
 	}
 	for c, last, ok := s.pipeline.Next(); ok; c, last, ok = s.pipeline.Next() {
@@ -68,11 +70,13 @@ func (s *session) popAnswered(batch []*Call) (_ []*Call, closes bool) {
 	return batch, closes
 }
 
-// writeAnswers writes the answers of a batch. It returns buf, which it uses, empty.
-func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
+// writeResponses encodes and writes the responses for batch, using buf as scratch space. It returns
+// the emptied buffer for reuse.
+func (s *session) writeResponses(buf []byte, batch []*Call) ([]byte, error) {
 	var err error
 	flush := func(b []byte) []byte {
-		if err = s.send(b); err == nil && s.service.backlogBudget.overdue(s) {
+		err = s.send(b)
+		if err == nil && s.server.backlogBudget.overdue(s) {
 			err = errSlow
 		}
 		if err != nil {
@@ -88,7 +92,7 @@ func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
 			buf = flush(buf)
 		}
 		if taken > 0 {
-			s.service.answerBudget.release(s, taken)
+			s.server.responseBudget.release(s, taken)
 		}
 		if err != nil {
 			for _, c := range batch[i+1:] {
@@ -100,32 +104,36 @@ func (s *session) writeAnswers(buf []byte, batch []*Call) ([]byte, error) {
 	return flush(buf), err
 }
 
-// loadResult returns a call's result, reading its value from the store if necessary, and the bytes that
-// it has reserved in answerBudget for that.
+// loadResult returns the result of c, loading its value from the store if necessary. taken is the
+// number of bytes reserved in responseBudget for the value, which the caller must release.
 func (s *session) loadResult(c *Call) (r command.Result, taken int) {
 	p := c.pending()
 	if p == nil {
 		r = c.result()
 	} else {
-		if n := p.Len(); n > smallAnswer && s.service.answerBudget.acquire(s, n) == nil {
+		if n := p.Len(); n > smallResponse && s.server.responseBudget.acquire(s, n) == nil {
 			taken = n
 		}
-		if p.Len() > smallAnswer && taken == 0 { // no answer is better than a wrong one
+		// There is no memory for the value. Close the connection instead of returning an error,
+		// because the update has been executed.
+		if p.Len() > smallResponse && taken == 0 {
 			s.kill()
 			c.drop()
 			return command.Result{}, 0
 		}
 		r = kvstore.ResultOf(p)
 	}
-	if c.answerBytes > 0 {
-		s.service.backlogBudget.release(s, c.answerBytes)
+	if c.responseBytes > 0 {
+		s.server.backlogBudget.release(s, c.responseBytes)
 	}
 	return r, taken
 }
 
-// written removes a written batch from the session's queue. It sets ending under the same lock, or the
-// reader could see an empty queue and execute a request behind an answer that closes the connection.
-func (s *session) written(batch []*Call, closes bool) {
+// finishWrite removes a batch from the session's queue after its responses have been written.
+//
+// The ending flag must be set in the same critical section. Otherwise the reader could observe an
+// empty queue and execute a request after a response that closes the connection.
+func (s *session) finishWrite(batch []*Call, closes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writing = false
@@ -136,7 +144,9 @@ func (s *session) written(batch []*Call, closes bool) {
 	s.queued -= len(batch)
 	if s.queued > 0 {
 		s.slot.SetBusy()
-	} else if s.receiving { // the reader may have found updates queued, and left the slot busy
+	} else if s.receiving {
+		// The reader leaves the slot marked as busy if it starts waiting for input while updates
+		// are still queued.
 		s.slot.KeepIdle()
 	}
 	if s.readerWaits {
@@ -144,19 +154,21 @@ func (s *session) written(batch []*Call, closes bool) {
 	}
 }
 
-var errSlow = errors.New("the client takes its answers too slowly")
+var errSlow = errors.New("the client is reading its responses too slowly")
 
-// send writes b. It fails if the client reads nothing for the stall timeout.
+// send writes b to the socket. It fails if the client accepts no data for the duration of the stall
+// timeout.
 func (s *session) send(b []byte) error {
 	for len(b) > 0 {
-		s.slot.SetIdle() // from here on it is for the client to take it
+		s.slot.SetIdle() // time spent waiting for the client to read counts as idle
 		chunk := b[:min(len(b), writeChunk)]
-		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // an error shows at the write
+		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // any error is reported by Write
 		n, err := s.nc.Write(chunk)
 		b = b[n:]
 		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
 			return err
 		}
 	}
-	return s.nc.SetWriteDeadline(time.Time{}) // TLS answers key updates by itself, at any time
+	// Clear the deadline, because crypto/tls may write at any time to respond to a key update.
+	return s.nc.SetWriteDeadline(time.Time{})
 }

@@ -15,21 +15,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// RawClient speaks the client protocol byte by byte, and never retries.
+// RawClient is a minimal client for testing the client protocol at the byte level. It never
+// retries, and its methods fail the test on any I/O error.
 type RawClient struct {
 	net.Conn
 	t      *testing.T
 	Reader *bufio.Reader
 }
 
-// Connect dials a client port and sends the prologue for the cluster "ricky".
+// Connect dials the client port at addr and sends the prologue for the test cluster "ricky". The
+// connection is closed when the test ends.
 func Connect(t *testing.T, addr net.Addr) *RawClient {
 	nc, err := net.Dial("tcp", addr.String())
 	require.NoError(t, err)
 	return Begin(t, nc)
 }
 
-// Begin is Connect on a connection that is open.
+// Begin is like Connect, but uses an existing connection.
 func Begin(t *testing.T, nc net.Conn) *RawClient {
 	t.Cleanup(func() { _ = nc.Close() })
 	require.NoError(t, nc.SetDeadline(time.Now().Add(Timeout)))
@@ -38,13 +40,13 @@ func Begin(t *testing.T, nc net.Conn) *RawClient {
 	return p
 }
 
-// Send writes requests in one piece.
+// Send concatenates parts and sends them in a single write.
 func (p *RawClient) Send(parts ...[]byte) {
 	_, err := p.Write(bytes.Join(parts, nil))
 	require.NoError(p.t, err)
 }
 
-// Receive reads the reply to a command.
+// Receive reads and decodes the response to a command with opcode op.
 func (p *RawClient) Receive(op wire.Op) wire.Reply {
 	p.t.Helper()
 	reply, err := wire.ReadReply(p.Reader, op)
@@ -52,7 +54,7 @@ func (p *RawClient) Receive(op wire.Op) wire.Reply {
 	return reply
 }
 
-// ReadToEnd reads what is left until the server closes, as hex.
+// ReadToEnd reads until the server closes the connection, and returns the data in hexadecimal.
 func (p *RawClient) ReadToEnd() string {
 	p.t.Helper()
 	rest, err := io.ReadAll(p.Reader)
@@ -60,17 +62,18 @@ func (p *RawClient) ReadToEnd() string {
 	return hex.EncodeToString(rest)
 }
 
-// Set encodes a SET.
+// Set returns an encoded SET command.
 func Set(key, value string) []byte {
 	return wire.AppendUpdate(nil, command.Set{Key: key, Value: []byte(value)})
 }
 
-// Get encodes a consistent GET.
+// Get returns an encoded GET command for a consistent read.
 func Get(key string) []byte {
 	return wire.AppendQuery(nil, wire.Consistency{}, command.Get{Key: key})
 }
 
-// Dirty encodes a query that needs no lease.
+// Dirty returns the encoded command for q as a local read, which any node may serve from stale
+// state.
 func Dirty(q command.Query) []byte {
 	return wire.AppendQuery(nil, wire.Consistency{Strictness: wire.NoGuarantees}, q)
 }

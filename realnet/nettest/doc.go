@@ -6,7 +6,7 @@
 //
 //   - Wait for a condition with Eventually instead of sleeping. A node publishes its status and
 //     writes its log asynchronously, so both may lag behind a response that it has already sent.
-//   - Use Patience for every timeout that the test does not expect to expire.
+//   - Use Timeout for every timeout that the test does not expect to expire.
 //   - Give a cluster a lease period of several seconds, unless the test tolerates a change of
 //     master. Even the only node of a cluster steps down if a sync takes longer than that period.
 //   - Get ports from Listen or ReservePort, so that no other test takes them during a restart.

@@ -14,16 +14,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Patience is how long a condition may take to come true.
+// Timeout is the time limit for operations that a test expects to succeed. It is generous so that
+// tests pass on a busy machine.
 const Timeout = 20 * time.Second
 
-// Eventually waits for a condition, and prints what on failure.
+// Eventually polls cond until it returns true. If that takes longer than Timeout, it fails the test
+// with the message what.
 func Eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	require.Eventually(t, cond, Timeout, 2*time.Millisecond, what)
 }
 
-// LogBuffer collects a log.
+// LogBuffer is an io.Writer that captures log output in memory. It is safe for concurrent use.
 type LogBuffer struct {
 	mu sync.Mutex
 	b  strings.Builder
@@ -36,7 +38,7 @@ func (l *LogBuffer) Write(p []byte) (int, error) {
 	return l.b.Write(p)
 }
 
-// String returns all that was logged so far.
+// String returns the output captured so far.
 func (l *LogBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,7 +69,8 @@ func RequireClosed(t *testing.T, conn net.Conn, msgAndArgs ...any) {
 // PortOf returns the port of a TCP listener.
 func PortOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 
-// HTTPGet requests a path of an admin port, on a connection of its own.
+// HTTPGet sends a GET request for path to addr on a new connection, and returns the status code and
+// body of the response.
 func HTTPGet(t *testing.T, addr net.Addr, path string) (code int, body string) {
 	t.Helper()
 	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}

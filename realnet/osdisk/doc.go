@@ -1,10 +1,10 @@
-// Package osdisk is the disk.Disk on real files, for one node under one root
-// directory. It runs the same conformance suite as the memory disk
-// (core/disk/disktest); the fault model that both keep to stands in core/disk.
+// Package osdisk implements disk.Disk using the operating system's file system, under one root
+// directory per node. It passes the same conformance suite as the in-memory disk
+// (core/disk/disktest). Package core/disk documents the durability guarantees of both.
 //
-// Files are made with mode 0600, directories with 0700. Paths can't leave the
-// root by name; symbolic links below it are the operator's business.
+// Files are created with mode 0600 and directories with mode 0700. A path name cannot escape the
+// root, but symbolic links below the root are followed and are the operator's responsibility.
 //
-// Read osdisk.go (Disk and its files), then sync_linux.go and sync_other.go (the sync call) and
-// openfiles.go (files that vanish while they are open).
+// Read osdisk.go first (Disk and its files), then sync_linux.go and sync_other.go (the sync system
+// call) and openfiles.go (detection of files that are removed while open).
 package osdisk

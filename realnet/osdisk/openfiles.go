@@ -7,15 +7,15 @@ import (
 	"sync"
 )
 
-// openFiles tracks the path of every open file, so that the disk notices when another process
-// removes or moves one, or mounts another disk over it. Writes to such a file still succeed, but
-// the next start would not find them.
+// openFiles tracks the path of every open file in order to detect when another process removes or
+// moves the file, or mounts a file system over it. Writes to such a file still succeed, but the
+// data would be missing after a restart.
 type openFiles struct {
 	mu    sync.Mutex
 	paths map[*os.File]string
 }
 
-// open opens a file and notes its path.
+// open opens a file and starts tracking its path.
 func (p *openFiles) open(path string, flags int) (*os.File, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -30,7 +30,7 @@ func (p *openFiles) open(path string, flags int) (*os.File, error) {
 	return f, nil
 }
 
-// close forgets a file and closes it.
+// close stops tracking f and closes it.
 func (p *openFiles) close(f *os.File) error {
 	p.mu.Lock()
 	delete(p.paths, f)
@@ -38,7 +38,8 @@ func (p *openFiles) close(f *os.File) error {
 	return f.Close()
 }
 
-// rename renames a file. An open file that it replaces is no longer tracked.
+// rename renames a file and updates the tracked paths. Any open file that the rename replaces is no
+// longer tracked.
 func (p *openFiles) rename(from, to string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +56,7 @@ func (p *openFiles) rename(from, to string) error {
 	return nil
 }
 
-// remove removes a file by the given call.
+// remove deletes a file using unlink and stops tracking its open handles.
 func (p *openFiles) remove(path string, unlink func(path string) error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +67,7 @@ func (p *openFiles) remove(path string, unlink func(path string) error) error {
 	return err
 }
 
-// forget forgets the open files of a path. The caller holds mu.
+// forget stops tracking all open files with the given path. The caller must hold p.mu.
 func (p *openFiles) forget(path string) {
 	for f, at := range p.paths {
 		if at == path {
@@ -75,7 +76,8 @@ func (p *openFiles) forget(path string) {
 	}
 }
 
-// firstMissing returns the lowest path that no longer leads to its open file; "" if all do.
+// firstMissing returns the lexically first tracked path that no longer refers to its open file, or
+// "" if there is none.
 func (p *openFiles) firstMissing() (first string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,22 +15,21 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Disk is a directory of the file system. Its methods may be called from several
-// goroutines.
+// Disk implements disk.Disk on a directory of the file system. It is safe for concurrent use.
 type Disk struct {
 	root      string
 	space     atomic.Pointer[Space]
 	openFiles openFiles
 }
 
-// New returns the disk under root, a directory that it makes if it is absent.
+// New returns a Disk for the directory root, creating the directory if it does not exist.
 func New(root string) (*Disk, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, err
 	}
 	if err := makeDirs(root); err != nil {
-		return nil, fmt.Errorf("make %s: %w", root, translated(err))
+		return nil, fmt.Errorf("create directory %s: %w", root, translateError(err))
 	}
 	return &Disk{root: root}, nil
 }
@@ -38,7 +37,7 @@ func New(root string) (*Disk, error) {
 // Root returns the absolute path of the root directory.
 func (d *Disk) Root() string { return d.root }
 
-// resolve returns the place of a path in the file system.
+// resolve validates the disk-relative path p and returns the absolute file system path.
 func (d *Disk) resolve(p string) (string, error) {
 	if err := disk.CheckPath(p); err != nil {
 		return "", err
@@ -46,8 +45,9 @@ func (d *Disk) resolve(p string) (string, error) {
 	return filepath.Join(d.root, filepath.FromSlash(p)), nil
 }
 
-// translated replaces what callers branch on by the sentinels of package disk.
-func translated(err error) error {
+// translateError wraps an operating system error in the corresponding sentinel error of package
+// disk, if there is one.
+func translateError(err error) error {
 	switch {
 	case err == nil, err == io.EOF:
 		return err
@@ -64,8 +64,8 @@ func translated(err error) error {
 	}
 }
 
-// Lock implements disk.Disk by an advisory lock on the directory itself. It ends
-// with the process at the latest.
+// Lock implements disk.Disk using an advisory lock (flock) on the directory. The lock is released
+// automatically when the process exits.
 func (d *Disk) Lock(dir string) (disk.Unlocker, error) {
 	p, err := d.resolve(dir)
 	if err != nil {
@@ -73,10 +73,10 @@ func (d *Disk) Lock(dir string) (disk.Unlocker, error) {
 	}
 	f, err := os.Open(p)
 	if err != nil {
-		return nil, translated(err)
+		return nil, translateError(err)
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close() // nothing was written through it
+		_ = f.Close() // a close error is harmless, because nothing was written
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, fmt.Errorf("%w: %s", disk.ErrLocked, p)
 		}
@@ -105,7 +105,7 @@ func (d *Disk) open(p string, flags int) (disk.File, error) {
 	}
 	f, err := d.openFiles.open(full, flags)
 	if err != nil {
-		return nil, translated(err)
+		return nil, translateError(err)
 	}
 	return &file{f: f, openFiles: &d.openFiles}, nil
 }
@@ -121,9 +121,9 @@ func (d *Disk) Rename(oldPath, newPath string) error {
 		return err
 	}
 	if path.Dir(oldPath) != path.Dir(newPath) {
-		return fmt.Errorf("%w: rename from %s to %s moves between directories", disk.ErrPath, oldPath, newPath)
+		return fmt.Errorf("%w: cannot rename %s to %s because they are in different directories", disk.ErrPath, oldPath, newPath)
 	}
-	return translated(d.openFiles.rename(from, to))
+	return translateError(d.openFiles.rename(from, to))
 }
 
 // Remove implements disk.Disk.
@@ -132,8 +132,9 @@ func (d *Disk) Remove(p string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.openFiles.remove(full, unix.Unlink); err != nil { // os.Remove would take a directory too
-		return translated(&os.PathError{Op: "remove", Path: full, Err: err})
+	// unlike os.Remove, Unlink does not remove directories
+	if err := d.openFiles.remove(full, unix.Unlink); err != nil {
+		return translateError(&os.PathError{Op: "remove", Path: full, Err: err})
 	}
 	return nil
 }
@@ -144,9 +145,9 @@ func (d *Disk) List(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(p) // ascending by name
+	entries, err := os.ReadDir(p) // sorted by name
 	if err != nil {
-		return nil, translated(err)
+		return nil, translateError(err)
 	}
 	var names []string
 	for _, e := range entries {
@@ -163,10 +164,11 @@ func (d *Disk) MkdirAll(dir string) error {
 	if err != nil {
 		return err
 	}
-	return translated(makeDirs(p))
+	return translateError(makeDirs(p))
 }
 
-// makeDirs makes a directory and its parents, each durable in its parent.
+// makeDirs creates a directory and any missing parents, and syncs the parent of each directory that
+// it creates.
 func makeDirs(p string) error {
 	if info, err := os.Stat(p); err == nil {
 		if !info.IsDir() {
@@ -192,7 +194,7 @@ func (d *Disk) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return translated(syncDir(p))
+	return translateError(syncDir(p))
 }
 
 func syncDir(p string) error {
@@ -207,12 +209,13 @@ func syncDir(p string) error {
 	return err
 }
 
-// minFreeInodes is the number of free inodes below which the disk counts as full: without inodes
-// the log can't start its next segment, however many bytes are free.
+// minFreeInodes is the number of free inodes below which the disk is considered full. Without
+// inodes, the log cannot create its next segment, no matter how many bytes are free.
 const minFreeInodes = 16
 
-// Free implements disk.Disk: the bytes available to ordinary users, or 0 if inodes are short. A
-// file system that reports no inode count allocates inodes on demand.
+// Free implements disk.Disk. It returns the number of bytes available to unprivileged users, or 0
+// if the file system is running out of inodes. A file system that reports no inode count is assumed
+// to allocate inodes on demand. Free also updates the result of Space.
 func (d *Disk) Free() (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(d.root, &st); err != nil {
@@ -227,13 +230,17 @@ func (d *Disk) Free() (uint64, error) {
 	return d.Space().Free, nil
 }
 
-// Space is what a file system has for ordinary users, in bytes.
+// Space describes the free space and total size of a file system in bytes, excluding blocks
+// reserved for the superuser.
 type Space struct {
-	Free, Size  uint64
-	MissingFile string // an open file that somebody else has removed or moved; "": none
+	Free, Size uint64
+	// MissingFile is the path of an open file that another process has removed or moved, or "" if
+	// there is none.
+	MissingFile string
 }
 
-// Space is what the last call of Free saw; zero: there was none. It never waits.
+// Space returns the values recorded by the last successful call to Free, or the zero value if there
+// has been none. It never blocks.
 func (d *Disk) Space() Space {
 	if r := d.space.Load(); r != nil {
 		return *r
@@ -241,12 +248,12 @@ func (d *Disk) Space() Space {
 	return Space{}
 }
 
-// file is an open file.
+// file implements disk.File.
 type file struct {
 	f         *os.File
 	openFiles *openFiles
-	// syncErr is the first error of a sync. The kernel may forget it and call the
-	// next one a success; this handle doesn't.
+	// syncErr is the first sync error, which every later Sync also returns. The kernel may report a
+	// writeback error only once and let the next sync succeed even though data was lost.
 	syncErr error
 	closed  bool
 }
@@ -254,7 +261,8 @@ type file struct {
 // ReadAt implements disk.File.
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.f.ReadAt(p, off)
-	if err = translated(err); errors.Is(err, disk.ErrIO) {
+	err = translateError(err)
+	if errors.Is(err, disk.ErrIO) {
 		err = fmt.Errorf("%w, at offset %d", err, off)
 	}
 	return n, err
@@ -263,29 +271,29 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 // WriteAt implements disk.File.
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.f.WriteAt(p, off)
-	return n, translated(err)
+	return n, translateError(err)
 }
 
 // Truncate implements disk.File.
-func (f *file) Truncate(size int64) error { return translated(f.f.Truncate(size)) }
+func (f *file) Truncate(size int64) error { return translateError(f.f.Truncate(size)) }
 
 // Size implements disk.File.
 func (f *file) Size() (int64, error) {
 	info, err := f.f.Stat()
 	if err != nil {
-		return 0, translated(err)
+		return 0, translateError(err)
 	}
 	return info.Size(), nil
 }
 
-// Sync implements disk.File. It leaves out what isn't needed to read the bytes
-// back (times), so it is cheapest where the size hasn't changed.
+// Sync implements disk.File. On Linux it uses fdatasync, which skips metadata such as timestamps,
+// so it is cheapest when the file size has not changed.
 func (f *file) Sync() error {
 	if f.closed {
 		return fmt.Errorf("%w: %s", disk.ErrClosed, f.f.Name())
 	}
 	if f.syncErr == nil {
-		f.syncErr = translated(syncData(f.f))
+		f.syncErr = translateError(syncData(f.f))
 	}
 	return f.syncErr
 }
@@ -293,5 +301,5 @@ func (f *file) Sync() error {
 // Close implements disk.File.
 func (f *file) Close() error {
 	f.closed = true
-	return translated(f.openFiles.close(f.f))
+	return translateError(f.openFiles.close(f.f))
 }

@@ -83,7 +83,7 @@ func TestFailedSyncStaysFailed(t *testing.T) {
 
 // TestADriveThatFails: callers learn from the sentinel that it is the drive.
 func TestADriveThatFails(t *testing.T) {
-	err := translated(&os.PathError{Op: "read", Path: "/data/log/003.tlog", Err: syscall.EIO})
+	err := translateError(&os.PathError{Op: "read", Path: "/data/log/003.tlog", Err: syscall.EIO})
 	require.ErrorIs(t, err, disk.ErrIO)
 	require.ErrorContains(t, err, "/data/log/003.tlog")
 }

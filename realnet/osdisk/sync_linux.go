@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData makes a file's bytes and size durable.
+// syncData makes the contents and size of f durable using fdatasync.
 func syncData(f *os.File) error {
 	conn, err := f.SyscallConn()
 	if err != nil {

@@ -4,6 +4,6 @@ package osdisk
 
 import "os"
 
-// syncData makes a file's bytes and size durable. On macOS Sync is F_FULLFSYNC, which also empties
-// the drive's cache.
+// syncData makes the contents and size of f durable. On macOS, os.File.Sync uses F_FULLFSYNC, which
+// also flushes the drive's write cache.
 func syncData(f *os.File) error { return f.Sync() }

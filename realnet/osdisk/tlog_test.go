@@ -149,7 +149,7 @@ func largeLog(b *testing.B, n int) *Disk {
 }
 
 // BenchmarkOpen opens a log of about 260 MiB: all of it is verified, and the
-// newest segment written anew.
+// newest segment written again.
 func BenchmarkOpen(b *testing.B) {
 	const n = 28000
 	d := largeLog(b, n)

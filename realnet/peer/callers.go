@@ -6,8 +6,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// addCaller registers an incoming connection in the peer's name until removeCaller, or returns why it
-// is refused.
+// addCaller registers an incoming connection that claims to be from this peer. It returns
+// handshake.Accepted or the reason why the connection is refused.
 func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -22,7 +22,8 @@ func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	return refusal
 }
 
-// setProven notes that a connection has brought a message for this node's present incarnation.
+// setProven records that a connection has delivered a message addressed to this node's current
+// incarnation.
 func (p *Peer) setProven(in *incoming) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,31 +37,32 @@ func (p *Peer) removeCaller(in *incoming) {
 	delete(p.callers, in)
 }
 
-// dismissCallers ends the connections that wouldn't be let in any more; their next handshake tells
-// them why. The caller holds mu.
-func (p *Peer) dismissCallers() {
-	for in := range p.callers { // any order
+// closeRejectedCallers closes the incoming connections that would no longer be admitted. The remote
+// end learns the reason from its next handshake. The caller must hold mu.
+func (p *Peer) closeRejectedCallers() {
+	for in := range p.callers { // iteration order does not matter
 		if p.routes.Admit(&in.caller) != handshake.Accepted {
 			_ = in.conn.Close()
 		}
 	}
 }
 
-// duplicate is the last caller that was refused because the name is in use.
+// duplicate records the last incoming connection that was refused because another process was using
+// the peer's name.
 type duplicate struct {
-	addresses string // of both
+	addresses string // addresses of both processes
 	refusedAt time.Time
 }
 
-// duplicates returns the addresses of two processes that both say that they are the peer, "" if there is
-// only one, as it should be.
+// duplicates returns the addresses of two processes that both claim to be this peer, or "" if there
+// is no such conflict.
 func (p *Peer) duplicates() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.duplicate.refusedAt) < refusalLasts {
 		return p.duplicate.addresses
 	}
-	for a := range p.callers { // any pair will do
+	for a := range p.callers { // any overlapping pair is sufficient
 		for b := range p.callers {
 			if a.overlaps(b) {
 				return a.conn.RemoteAddr().String() + " and " + b.conn.RemoteAddr().String()
@@ -70,13 +72,13 @@ func (p *Peer) duplicates() string {
 	return ""
 }
 
-// watchDuplicates warns when two processes use the name of one peer, because only one of them gets
-// answers.
+// watchDuplicates periodically logs a warning if two processes use the same peer name, because only
+// one of them receives responses.
 func (t *Transport) watchDuplicates() {
 	for t.sleep(time.Second) {
 		for _, p := range t.Peers() {
 			if both := p.duplicates(); both != "" {
-				p.warnings.Warn(p.duplicateCause, "addresses", both, "next", "end the one that should not run")
+				p.warnings.Warn(p.duplicateCause, "addresses", both, "next", "stop the process that should not be running")
 			}
 		}
 	}

@@ -14,26 +14,27 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// Config is what a Transport needs of the node's configuration.
+// Config holds the settings of a Transport.
 type Config struct {
 	ClusterID   string
-	Name        string // of this node; one of Nodes
-	Nodes       Nodes  // ordered by seat
+	Name        string // name of this node, which must be listed in Nodes
+	Nodes       Nodes  // ordered by peer index
 	LeasePeriod time.Duration
-	Dialer      certs.Dialer // of connections to peers; the listeners bring their own TLS
-	Limits      guard.Limits // with the defaults filled in
+	Dialer      certs.Dialer // used for outgoing connections only
+	Limits      guard.Limits // defaults must already be filled in
 	Log         *slog.Logger
 }
 
-// Nodes are the nodes of the configuration file. The members, which the log defines, may differ.
+// Nodes lists the nodes in the configuration file. It may differ from the cluster membership, which
+// is defined by the replicated log.
 type Nodes []Node
 
-// Index returns the position of the named node, or -1 if the file lacks it.
+// Index returns the index of the named node, or -1 if it is not listed.
 func (ns Nodes) Index(name string) int {
 	return slices.IndexFunc(ns, func(n Node) bool { return n.Name == name })
 }
 
-// Find returns the named node, or nil if the file lacks it.
+// Find returns the named node, or nil if it is not listed.
 func (ns Nodes) Find(name string) *Node {
 	if i := ns.Index(name); i >= 0 {
 		return &ns[i]
@@ -41,21 +42,24 @@ func (ns Nodes) Find(name string) *Node {
 	return nil
 }
 
-// Node is one node of the cluster file.
+// Node describes one node in the configuration file.
 type Node struct {
-	Name          string
-	IPs           []string // or host names; it listens on each, peers try them in turn
-	ClientPort    int      // 0: any free port (this node only)
-	MessagingPort int      // 0: any free port (this node only)
-	AdminPort     int      // 0: no admin listener
-	AdminIP       string   // empty: 127.0.0.1
-	EtcdPort      int      // 0: no listener for etcd's clients
+	Name string
+	// IPs holds the node's IP addresses or host names. The node listens on all of them, and peers
+	// try them in order.
+	IPs           []string
+	ClientPort    int    // 0 selects a free port (local node only)
+	MessagingPort int    // 0 selects a free port (local node only)
+	AdminPort     int    // 0 disables the admin port
+	AdminIP       string // defaults to 127.0.0.1
+	EtcdPort      int    // 0 disables the etcd port
 	Datacentre    string
-	Learner       bool // is none of the founding voters
-	Witness       bool // votes and keeps the log, serves no data
+	Learner       bool // true if the node is not one of the initial voters
+	Witness       bool // true if the node votes and keeps a log but serves no data
 }
 
-// Addresses are where others reach one of a node's ports.
+// Addresses returns the host:port addresses at which other machines can reach the given port of the
+// node.
 func (n *Node) Addresses(port int) []string {
 	var a []string
 	for _, ip := range n.IPs {
@@ -64,7 +68,8 @@ func (n *Node) Addresses(port int) []string {
 	return a
 }
 
-// LogAddress is the node's address for the replicated log; "" if it would be of no use to others.
+// LogAddress returns the node's address in the form stored in the replicated log. It returns "" if
+// other nodes could not use the address, for example because it contains a wildcard IP.
 func (n *Node) LogAddress() string {
 	if n.MessagingPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard) {
 		return ""
@@ -72,7 +77,8 @@ func (n *Node) LogAddress() string {
 	return validText(address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP})
 }
 
-// announcement is what a node that listens at an address tells its peers in the handshake.
+// announcement returns the address that the node sends to its peers in the handshake. If no
+// messaging port is configured, it uses the port of listens.
 func (n *Node) announcement(listens net.Addr) string {
 	a := address.Address{IPs: n.IPs, MessagingPort: n.MessagingPort}
 	if tcp, ok := listens.(*net.TCPAddr); ok && n.MessagingPort == 0 {
@@ -81,8 +87,9 @@ func (n *Node) announcement(listens net.Addr) string {
 	return validText(a)
 }
 
-// validText formats an address, or returns "" if other nodes would refuse to parse it. A node with a
-// very long list of names is then still reached through its peers' files.
+// validText formats an address, or returns "" if other nodes would fail to parse it. A node whose
+// list of host names is too long then remains reachable at the addresses in its peers'
+// configuration files.
 func validText(a address.Address) string {
 	if _, err := address.Parse(a.String()); err != nil {
 		return ""
@@ -90,9 +97,9 @@ func validText(a address.Address) string {
 	return a.String()
 }
 
-// ListenAddresses returns where the node listens for one of its ports. With a host name other than
-// localhost it listens on all interfaces, because a machine may resolve its own name to an address
-// that others can't reach.
+// ListenAddresses returns the addresses on which the node listens for the given port. If the node
+// has a host name other than localhost, it listens on all interfaces, because a machine may resolve
+// its own name to an address that other machines cannot reach.
 func (n *Node) ListenAddresses(port int) []string {
 	if slices.ContainsFunc(n.IPs, listensEverywhere) {
 		return []string{net.JoinHostPort("", strconv.Itoa(port))}
@@ -105,7 +112,8 @@ func listensEverywhere(host string) bool {
 	return err != nil && host != "localhost"
 }
 
-// EtcdListenAddresses returns where the node listens for etcd's clients, if it does.
+// EtcdListenAddresses returns the addresses on which the node listens for etcd clients, or nil if
+// it has no etcd port.
 func (n *Node) EtcdListenAddresses() []string {
 	if n.EtcdPort == 0 {
 		return nil
@@ -113,9 +121,10 @@ func (n *Node) EtcdListenAddresses() []string {
 	return n.ListenAddresses(n.EtcdPort)
 }
 
-// AdminListenAddresses returns where the admin port listens, if there is one. Under one of the node's
-// own names it listens like the other ports. Any other name may stand for a closed network, so the port
-// is bound to its address.
+// AdminListenAddresses returns the address on which the admin port listens, or nil if the node has
+// none. If AdminIP is one of the node's own host names, the port listens on all interfaces like the
+// other ports. Any other name may refer to a private network, so the port is bound only to that
+// name's address.
 func (n *Node) AdminListenAddresses() []string {
 	if n.AdminPort == 0 {
 		return nil

@@ -19,18 +19,20 @@ import (
 type link struct {
 	route.Link
 	conn    net.Conn
-	version byte // that both ends speak
+	version byte // negotiated protocol version
 }
 
-// start dials the peer until it leaves the table. Each source of addresses has its own goroutine, so
-// that a dead address doesn't delay a live one.
+// start starts the goroutines that dial the peer until it is removed from the peer table. Each
+// address source has its own goroutine, so that an unreachable address does not delay a working
+// one.
 func (p *Peer) start() {
 	for source := range route.NumOrigins {
 		p.t.wg.Go(func() { p.dialLoop(source) })
 	}
 }
 
-// dialLoop dials the addresses of a source in turn, whenever they may give a better link.
+// dialLoop dials the addresses from one source in rotation, whenever they could provide a better
+// link than the current one.
 func (p *Peer) dialLoop(source route.Origin) {
 	wait := reconnectFirst
 	for attempt := 0; p.ctx.Err() == nil; {
@@ -47,8 +49,9 @@ func (p *Peer) dialLoop(source route.Origin) {
 	}
 }
 
-// candidates lists what is worth dialling. A node that isn't expected, such as a removed one, is
-// dialled only while it calls or while there is something to tell it.
+// candidates returns the addresses from source that should be dialled now. A peer that is not
+// expected to be running, such as a removed node, is dialled only while it has an incoming
+// connection or there are messages to send to it.
 func (p *Peer) candidates(source route.Origin) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +61,7 @@ func (p *Peer) candidates(source route.Origin) []string {
 	return p.routes.Candidates(source, time.Now())
 }
 
-// tryAddress dials an address, and keeps the connection if there is no better one.
+// tryAddress dials addr and keeps the connection unless a better one exists.
 func (p *Peer) tryAddress(source route.Origin, addr string) {
 	l, err := p.dial(addr)
 	switch {
@@ -73,19 +76,19 @@ func (p *Peer) tryAddress(source route.Origin, addr string) {
 	}
 }
 
-// causeOf gives refusals their own cause, so that an earlier failure to connect doesn't suppress their
-// warning.
+// causeOf returns the warning category for a dial error. Refusals and TLS errors have their own
+// categories, so that rate limiting of ordinary connection failures does not suppress them.
 func causeOf(err error) guard.Cause {
 	if r, ok := errors.AsType[*Refusal](err); ok && !r.Temporary() {
-		return "a peer doesn't let this node in"
+		return "a peer refused this node's connection"
 	}
 	if e, ok := errors.AsType[*certs.Error](err); ok {
-		return "can't connect to a peer: " + guard.Cause(e.Mistake.String())
+		return "cannot connect to a peer: " + guard.Cause(e.Reason.String())
 	}
-	return "can't connect to a peer"
+	return "cannot connect to a peer"
 }
 
-// dialFailed records a failed attempt, and reports whether another link exists.
+// dialFailed records a failed dial and reports whether the peer is connected through another link.
 func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,13 +100,16 @@ func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 		p.tlsError = e
 		p.tlsErrorAt = time.Now()
 	}
-	if r == nil || !p.voter.IsZero() && r.disk != handshake.FingerprintOf(p.voter) { // a refusal from the voter's own disk shows that the address is right
+	// Record that the voter was not found at this address, unless the refusal came from the voter's
+	// own disk, which shows that the address is correct.
+	if r == nil || !p.voter.IsZero() && r.disk != handshake.FingerprintOf(p.voter) {
 		p.routes.Miss(addr)
 	}
 	return p.link != nil
 }
 
-// adoptLink makes l the link if it is better than the present one, which then ends.
+// adoptLink makes l the current link if it is better than the existing one, which is then closed.
+// It reports whether l was adopted.
 func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,13 +122,13 @@ func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	p.link = l
 	p.refusal = nil
 	p.tlsError = nil
-	p.dismissCallers()
+	p.closeRejectedCallers()
 	return true
 }
 
-// runLink serves a link until it ends.
+// runLink writes messages to a link until the link is closed or fails.
 func (p *Peer) runLink(l *link, source route.Origin) {
-	p.writerMu.Lock() // until the writer of the link before has ended
+	p.writerMu.Lock() // wait for the previous link's writer to exit
 	defer p.writerMu.Unlock()
 	if p.failureLogged.Swap(false) || p.loggedSource != source {
 		p.t.log.Info("connected to a peer", "peer", p.name, "address", l.conn.RemoteAddr().String(), "address_from", source.String(), "version", l.version)
@@ -133,12 +139,15 @@ func (p *Peer) runLink(l *link, source route.Origin) {
 	if p.dropLink(l) {
 		p.logFailure("lost the connection to a peer", err)
 	}
-	if time.Since(since) > reconnectFirst { // else it may be dropped again and again: no hurry
+	// Redial immediately only if the link lasted for a while. A link that fails at once is likely
+	// to fail again, so the normal backoff applies.
+	if time.Since(since) > reconnectFirst {
 		p.dialNow()
 	}
 }
 
-// dropLink records the end of a link. It returns false if a better link has replaced it.
+// dropLink records that a link has closed. It returns false if a better link had already replaced
+// it.
 func (p *Peer) dropLink(l *link) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,19 +158,19 @@ func (p *Peer) dropLink(l *link) bool {
 	return true
 }
 
-// logFailure logs trouble with a peer that should be there.
+// logFailure logs a connection failure if the peer is expected to be running.
 func (p *Peer) logFailure(c guard.Cause, err error) {
 	args := []any{"reason", err}
 	if e, ok := errors.AsType[*certs.Error](err); ok {
-		args = []any{"detail", e.Detail, "next", e.Mistake.Next()}
+		args = []any{"detail", e.Detail, "next", e.Reason.Next()}
 	}
 	if p.ctx.Err() == nil && p.expected.Load() && p.warnings.Warn(c, args...) {
 		p.failureLogged.Store(true)
 	}
 }
 
-// backOff waits about d, or until dialNow. A stranger can trigger dialNow, so a minimum wait always
-// applies.
+// backOff sleeps for a random time between d/2 and d, or until dialNow is called. It first sleeps
+// for a fixed minimum time, because an unauthenticated client can trigger dialNow.
 func (p *Peer) backOff(source route.Origin, d time.Duration) {
 	if !p.t.sleep(reconnectFirst / 2) {
 		return
@@ -175,8 +184,9 @@ func (p *Peer) backOff(source route.Origin, d time.Duration) {
 	}
 }
 
-// dialNow ends the pauses: there is news of the peer. Claimed addresses keep their pace, or a
-// stranger could have this node dial any machine a hundred times a second.
+// dialNow interrupts the dial backoff because new information about the peer is available. It does
+// not affect unverified (route.Claimed) addresses. Otherwise an unauthenticated client could make
+// this node dial an arbitrary machine a hundred times per second.
 func (p *Peer) dialNow() {
 	for _, kick := range p.kicks[:route.Claimed] {
 		select {
@@ -186,7 +196,7 @@ func (p *Peer) dialNow() {
 	}
 }
 
-// dial connects and shakes hands.
+// dial connects to addr and performs the handshake.
 func (p *Peer) dial(addr string) (*link, error) {
 	conn, err := p.connect(addr)
 	if err != nil {
@@ -204,12 +214,12 @@ func (p *Peer) dial(addr string) (*link, error) {
 		_ = conn.Close()
 		return nil, err
 	}
-	_ = conn.SetDeadline(time.Time{}) // an error means that it is closed: the first write says so
+	_ = conn.SetDeadline(time.Time{}) // if this fails, the first write reports the closed connection
 	return l, nil
 }
 
-// connect makes a connection, with TLS if the node speaks it: then the other side has shown the peer's
-// certificate before this node says anything.
+// connect opens a connection to addr, using TLS if it is enabled. With TLS, the remote end must
+// present the peer's certificate before this node sends any application data.
 func (p *Peer) connect(addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout+handshakeTimeout)
 	defer cancel()
@@ -218,7 +228,8 @@ func (p *Peer) connect(addr string) (net.Conn, error) {
 	return d.Dial(ctx, p.name, addr)
 }
 
-// sendHello says hello and returns the version that both ends speak.
+// sendHello sends the hello message, reads the response, and returns the negotiated protocol
+// version.
 func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err error) {
 	if _, err := conn.Write(handshake.AppendHello(nil, h)); err != nil {
 		return 0, err
@@ -226,7 +237,7 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 	msg, first, err := handshake.Read(conn)
 	if err != nil {
 		if what := handshake.ForeignProtocol(first); what != "" {
-			return 0, fmt.Errorf("%w: %s speaks %s: is it the messaging port?", handshake.ErrMalformed, conn.RemoteAddr(), what)
+			return 0, fmt.Errorf("%w: %s responded with %s: check that this is the messaging port", handshake.ErrMalformed, conn.RemoteAddr(), what)
 		}
 		return 0, fmt.Errorf("handshake: %w", certs.Explain(err))
 	}
@@ -235,19 +246,20 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 	case err != nil:
 		return 0, err
 	case version == 0 && reason == reasonTLS:
-		return 0, &certs.Error{Mistake: certs.SpeaksTLS}
+		return 0, &certs.Error{Reason: certs.PeerUsesTLS}
 	case version == 0 && reason == reasonCertificate:
-		return 0, &certs.Error{Mistake: certs.OwnRefused, Detail: "it is not that of node " + h.From}
+		return 0, &certs.Error{Reason: certs.OwnRefused, Detail: "the certificate does not belong to node " + h.From}
 	case version == 0:
 		p.recordOutdated(reason)
 		return 0, fmt.Errorf("refused by the peer: %s", reason)
 	case version < h.Oldest || version > h.Newest:
-		return 0, fmt.Errorf("%w: it chose version %d", handshake.ErrMalformed, version)
+		return 0, fmt.Errorf("%w: the peer chose unsupported protocol version %d", handshake.ErrMalformed, version)
 	}
 	return version, nil
 }
 
-// introduce says which process this is, and returns which one has answered.
+// introduce exchanges introductions with the remote process and returns its identity. If the peer
+// refuses the connection, the error is a *Refusal.
 func (p *Peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, error) {
 	own := handshake.Introduction{Identity: p.t.identity}
 	known := p.t.table.Load()
@@ -262,7 +274,8 @@ func (p *Peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, 
 	return answer.Identity, err
 }
 
-// incarnation is the peer's as far as it is known: the voter's, else the one last spoken to.
+// incarnation returns the peer's incarnation from the membership if the peer is a voter, and
+// otherwise the incarnation to which the last message was addressed.
 func (p *Peer) incarnation() core.Incarnation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -272,35 +285,36 @@ func (p *Peer) incarnation() core.Incarnation {
 	return p.voter
 }
 
-// Refusal is a peer's negative answer to this node's introduction.
+// Refusal is the error returned when a peer rejects this node's introduction during the handshake.
 type Refusal struct {
 	reason     handshake.Refusal
 	node, peer string
-	member     bool                  // this node is a member according to its own log
-	disk       handshake.Fingerprint // of the peer
+	member     bool                  // true if this node is a member according to its own log
+	disk       handshake.Fingerprint // fingerprint of the peer's disk
 	receivedAt time.Time
 }
 
-// refusalLasts is how long a refusal is reported. If it still applies, the next dial renews it within
-// that time.
+// refusalLasts is how long a refusal is reported in the status. If the peer keeps refusing, a new
+// dial refreshes the refusal within this time.
 const refusalLasts = 3 * reconnectCap
 
-// Temporary reports whether the refusal ends by itself once both nodes know the same members.
+// Temporary reports whether the refusal will resolve itself once both nodes have learned the same
+// membership.
 func (r *Refusal) Temporary() bool { return r.reason == handshake.UnknownName && r.member }
 
-// Error explains the refusal to an operator.
+// Error returns an explanation of the refusal for operators.
 func (r *Refusal) Error() string {
 	if r.Temporary() {
-		return r.peer + " doesn't know this node: one of the two has yet to learn of a change of members"
+		return r.peer + " does not recognize this node: one of the two has not yet learned of a membership change"
 	}
 	switch r.reason {
 	case handshake.UnknownName:
-		return fmt.Sprintf("%s knows no member %s. Next, if this node is new to the cluster: arakoon member add %[2]s", r.peer, r.node)
+		return fmt.Sprintf("%s does not recognize %s as a member. Next, if this node is new to the cluster: arakoon member add %[2]s", r.peer, r.node)
 	case handshake.NameInUse:
-		return fmt.Sprintf("%s is connected to another process called %s: this one waits until that one is gone. Next: end the one that should not run", r.peer, r.node)
+		return fmt.Sprintf("%s is connected to another process called %s, and this process must wait until that one exits. Next: stop the process that should not be running", r.peer, r.node)
 	case handshake.Replaced:
-		return fmt.Sprintf("%s says that this disk was replaced: another machine is %s now. Next: switch this one off", r.peer, r.node)
+		return fmt.Sprintf("%s reports that this disk was replaced: another machine is now %s. Next: shut this node down", r.peer, r.node)
 	default:
-		return fmt.Sprintf("refused by %s: its own log says why", r.peer)
+		return fmt.Sprintf("refused by %s: see that node's log for the reason", r.peer)
 	}
 }

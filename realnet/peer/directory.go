@@ -9,23 +9,25 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
-// Directory is what the Replica knows of the other nodes. It never changes once it is handed over.
+// Directory is the Replica's information about the other nodes. It must not be modified after it is
+// passed to SetDirectory.
 type Directory struct {
 	Seats   []core.Peer
-	Cluster core.Incarnation // zero while this node is blank
+	Cluster core.Incarnation // zero until this node has joined a cluster
 	Retired []core.Incarnation
 }
 
-// peerTable is a Directory with a Peer for each seat. This node's seat has nil.
+// peerTable is a Directory with a Peer for each entry. The entry for the local node is nil.
 type peerTable struct {
 	Directory
 	peers []*Peer
 }
 
-// SetDirectory starts, updates and stops peers to match d. It must run on the goroutine that calls
-// Send.
+// SetDirectory starts, updates and stops peers to match d. It must be called on the same goroutine
+// as Send.
 func (t *Transport) SetDirectory(d Directory) {
-	was, is := t.table.Load(), &peerTable{d, make([]*Peer, len(d.Seats))}
+	was := t.table.Load()
+	is := &peerTable{d, make([]*Peer, len(d.Seats))}
 	for seat, s := range d.Seats {
 		switch {
 		case core.Seat(seat) == t.self:
@@ -46,19 +48,20 @@ func (t *Transport) SetDirectory(d Directory) {
 	}
 }
 
-// SetNewcomers gives the addresses of nodes that the file has gained since the start. They count from
-// the next SetDirectory on, on whose goroutine it must run.
+// SetNewcomers provides the addresses of nodes that were added to the configuration file after
+// startup. They take effect at the next call to SetDirectory. Both methods must be called on the
+// same goroutine.
 func (t *Transport) SetNewcomers(nodes Nodes) { t.newcomers = nodes }
 
-// without lists the peers of all that others lacks.
+// without returns the non-nil peers in all that are not in others.
 func without(all, others []*Peer) []*Peer {
 	return slices.DeleteFunc(slices.Clone(all), func(p *Peer) bool { return p == nil || slices.Contains(others, p) })
 }
 
-// Peers lists the peers.
+// Peers returns all current peers, excluding the local node.
 func (t *Transport) Peers() []*Peer { return without(t.table.Load().peers, nil) }
 
-// Peer returns the peer of a name; nil if there is none.
+// Peer returns the peer with the given name, or nil if there is none.
 func (t *Transport) Peer(name string) *Peer {
 	for _, p := range t.table.Load().peers {
 		if p != nil && p.name == name {
@@ -68,10 +71,10 @@ func (t *Transport) Peer(name string) *Peer {
 	return nil
 }
 
-// update applies what the log and the file say about the peer: its addresses, its disk, and whether it
-// is expected.
+// update refreshes the peer's addresses and incarnation, and whether it is expected to be running,
+// from the membership and the configuration file.
 func (p *Peer) update(s core.Peer, d *Directory) {
-	logged, _ := address.Parse(s.Address) // what can't be read is no address
+	logged, _ := address.Parse(s.Address) // an invalid address is treated as empty
 	k := route.Known{Log: logged.Messaging(), Member: s.Member && !d.Cluster.IsZero(), Voter: handshake.FingerprintOf(s.Incarnation)}
 	for _, disk := range d.Retired {
 		k.Retired = append(k.Retired, handshake.FingerprintOf(disk))
@@ -87,6 +90,6 @@ func (p *Peer) update(s core.Peer, d *Directory) {
 	defer p.mu.Unlock()
 	p.voter = s.Incarnation
 	p.routes.Learn(k)
-	p.dismissCallers()
+	p.closeRejectedCallers()
 	p.dialNow()
 }

@@ -1,27 +1,32 @@
-// Package peer carries the core's messages between nodes over TCP. Two nodes have two connections:
-// each node writes on the one that it dialled, and reads from the one that it accepted.
+// Package peer transports consensus messages between nodes over TCP. Each pair of nodes uses two
+// connections. A node writes to the connection that it dialled and reads from the connection that
+// it accepted.
 //
 //	loop --Send--> Peer: queue of frames --> dialled connection ---> other node
 //	loop <--deliver-- reader <-- handshake <-- accepted connection <-- other node
-//	loop --SetDirectory, SetVersion--> which peers exist, and what they must speak
+//	loop --SetDirectory, SetVersion--> peer table and minimum protocol version
 //
-// Send never blocks. Without a connection, or with a full queue, it drops the message and counts it:
-// consensus tolerates loss. An accepted connection is unproven until it brings a message for this
-// node's incarnation; until then it is throttled, and is among the first to be evicted.
+// Send never blocks. If there is no connection or the queue is full, the message is counted and
+// dropped, which the consensus protocol tolerates.
 //
-// Under TLS both ends have shown certificates before the handshake, and each must be that of the node
-// that the hello names.
+// An accepted connection is "unproven" until it delivers a message addressed to this node's
+// incarnation, which outsiders do not know. Unproven connections are throttled and are the first to
+// be evicted.
 //
-// Packages handshake and core/frame define the bytes; package route chooses among a peer's addresses.
+// With TLS, both ends present certificates before the handshake, and each certificate must belong
+// to the node named in the hello message.
+//
+// Packages handshake and core/frame define the wire format. Package route chooses among a peer's
+// addresses.
 //
 // # Reading order
 //
-//	config, transport     the nodes of the file; start, Send and Close
-//	directory             peers come and go with the Replica's table of seats
-//	peer, dialer          outgoing: the queue and its writer; dialling and the handshake
-//	moved                 an outgoing connection ends when an address at its ends is gone
-//	listener, incoming    incoming: the handshake and the reader; unproven connections
-//	callers               two processes that use one name
-//	version               which protocol version a connection speaks
-//	status                what the admin port reads
+//	config, transport     configured nodes, Start, Send and Close
+//	directory             adding and removing peers to match the Replica's peer table
+//	peer, dialer          outgoing connections: send queue, writer, dialling and handshake
+//	moved                 closing an outgoing connection when an IP address changes
+//	listener, incoming    incoming connections: handshake, reader and throttling
+//	callers               detecting two processes that use the same node name
+//	version               protocol version negotiation
+//	status                connection status for the admin port
 package peer

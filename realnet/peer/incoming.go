@@ -10,55 +10,63 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
-// Limits of an unproven connection: one that has not yet sent a message for this node's present
-// incarnation, which strangers don't know. Only blank nodes and the peers of a replaced disk have
-// a reason to send other messages first, and those are few and short.
+// These limits apply to unproven connections. A connection is unproven until it delivers a message
+// addressed to this node's current incarnation, which outsiders do not know. Only nodes that have
+// not joined a cluster and the peers of a node with a replaced disk legitimately send other
+// messages first, and those messages are few and small.
 const (
-	unprovenFrame    = 64 << 10              // bytes of a frame that is looked into
-	unprovenMessages = 16                    // of such a frame that are delivered
-	unprovenAtOnce   = 16                    // frames that are read without a pause
-	unprovenPause    = 50 * time.Millisecond // behind each further one
-	unprovenTurn     = 2 * time.Millisecond  // before each: all such connections take turns, for they may be many
-	unprovenPiece    = 1 << 20               // bytes of a longer frame that are passed over in a turn
+	unprovenFrame    = 64 << 10              // size in bytes of the largest frame that is decoded
+	unprovenMessages = 16                    // maximum number of messages delivered per frame
+	unprovenBurst    = 16                    // number of frames read before unprovenPause applies
+	unprovenPause    = 50 * time.Millisecond // pause after each frame beyond the initial burst
+	// unprovenDelay is the delay before each frame. The delays of all unproven connections are
+	// serialized, which limits their combined rate.
+	unprovenDelay = 2 * time.Millisecond
+	unprovenPiece = 1 << 20 // bytes of an oversized frame discarded per unprovenDelay
 )
 
-// duplicateAfter is how long two connections in the name of one node must be open side by side
-// before they count as two processes. A node ends its connection before it makes the next;
-// where that can't be heard, TCP finds it dead in less time (see peerKeepIdle).
+// duplicateAfter is how long two connections with the same node name must coexist before they are
+// attributed to different processes. A node closes its connection before opening a new one. If the
+// close is lost, TCP keep-alive detects the dead connection in less than this time (see
+// peerKeepIdle).
 const duplicateAfter = 15 * time.Second
 
-// processStart is the origin of incoming.firstMessageAt.
+// processStart is the reference time for incoming.firstMessageAt.
 var processStart = time.Now()
 
-// incoming is a connection to the messaging port. Several may use one peer's name at a time: if the
-// newest closed the others, any stranger that knows a name could cut nodes apart. TCP keep-alive ends
-// the dead ones.
+// incoming is a connection accepted on the messaging port. Several connections may use the same
+// peer name at once. If a new connection closed the older ones, any client that knew a node name
+// could partition the cluster. Dead connections are closed by TCP keep-alive instead.
 type incoming struct {
-	conn           net.Conn
-	evicted        chan struct{} // closed when the connection is evicted
-	peer           *Peer         // as its hello says; nil before that
-	version        byte
-	caller         route.Caller // guarded by the peer's mu
-	slot           *guard.Slot
-	firstMessageAt atomic.Int64 // when it brought its first message, in ns since the process started; 0: none yet
+	conn    net.Conn
+	evicted chan struct{} // closed when the connection is evicted
+	peer    *Peer         // peer named in the hello, or nil if not yet known
+	version byte
+	caller  route.Caller // guarded by peer.mu
+	slot    *guard.Slot
+	// firstMessageAt is the arrival time of the first message in nanoseconds since processStart, or
+	// 0 if no message has arrived.
+	firstMessageAt atomic.Int64
 }
 
-// recordMessage notes that the connection brought messages.
+// recordMessage records the arrival time of the connection's first message.
 func (in *incoming) recordMessage() {
 	if in.firstMessageAt.Load() == 0 {
 		in.firstMessageAt.Store(int64(time.Since(processStart)))
 	}
 }
 
-// overlaps reports whether a younger connection has been in use beside this one for duplicateAfter.
+// overlaps reports whether younger delivered its first message after this connection did, and more
+// than duplicateAfter ago.
 func (in *incoming) overlaps(younger *incoming) bool {
 	first := in.firstMessageAt.Load()
 	second := younger.firstMessageAt.Load()
 	return first != 0 && first < second && int64(time.Since(processStart))-second > int64(duplicateAfter)
 }
 
-// readUnproven reads a connection until the next frame begins with a message for this node's present
-// incarnation. What comes before is delivered as far as the limits above allow.
+// readUnproven reads from a connection until the next frame starts with a message addressed to this
+// node's current incarnation. Earlier frames are delivered subject to the limits for unproven
+// connections.
 func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 	for n := 0; ; n++ {
 		size, to, err := fr.Addressee()
@@ -76,26 +84,26 @@ func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 		if err != nil {
 			return err
 		}
-		if n >= unprovenAtOnce && !t.sleep(unprovenPause) {
+		if n >= unprovenBurst && !t.sleep(unprovenPause) {
 			return net.ErrClosed
 		}
 	}
 }
 
-// waitTurn waits until an unproven connection may be read again. It returns false if the connection
-// has ended.
+// waitTurn blocks until the shared rate limit allows an unproven connection to proceed. It returns
+// false if the connection was evicted or the transport was closed.
 func (t *Transport) waitTurn(in *incoming) bool {
 	select {
-	case t.unprovenTurns <- struct{}{}:
-		defer func() { <-t.unprovenTurns }()
-		return t.sleep(unprovenTurn)
+	case t.unprovenSem <- struct{}{}:
+		defer func() { <-t.unprovenSem }()
+		return t.sleep(unprovenDelay)
 	case <-in.evicted:
 	case <-t.ctx.Done():
 	}
 	return false
 }
 
-// deliverFirst delivers the first messages of a frame.
+// deliverFirst reads one frame and delivers at most unprovenMessages of its messages.
 func (t *Transport) deliverFirst(in *incoming, fr *frame.Reader) error {
 	envs, size, err := t.nextFrame(nil, fr, in)
 	if err != nil {
@@ -108,7 +116,7 @@ func (t *Transport) deliverFirst(in *incoming, fr *frame.Reader) error {
 	return nil
 }
 
-// sleep waits; false if the transport closes.
+// sleep waits for d. It returns false if the transport is closed first.
 func (t *Transport) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):

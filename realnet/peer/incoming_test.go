@@ -51,7 +51,7 @@ func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
 	require.NoError(t, err)
 }
 
-// A stranger that knows the names can shake hands as often as it likes: the peer's own connection
+// An outsider that knows the names can shake hands as often as it likes: the peer's own connection
 // goes on, so the nodes don't lose each other.
 func TestIncoming_AHandshakeEndsNobodysConnection(t *testing.T) {
 	e := oneEndpoint(t)
@@ -71,7 +71,7 @@ func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 	for i := range flood {
 		flood[i] = core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}}
 	}
-	for range unprovenAtOnce {
+	for range unprovenBurst {
 		say(t, conn, flood...)
 	}
 	long := core.Envelope{From: 1, To: 0, Msg: &core.Accept{Values: []core.Value{make(core.Value, 8<<20)}}}
@@ -81,23 +81,23 @@ func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 		got := e.received()
 		return len(got) > 0 && got[len(got)-1].Msg.Kind() == core.KindAccept
 	})
-	require.Len(t, e.received(), unprovenAtOnce*unprovenMessages+2)
+	require.Len(t, e.received(), unprovenBurst*unprovenMessages+2)
 }
 
-// However many connections strangers make, a node is busy with them now and then, and hears its peers.
+// However many connections outsiders make, a node is busy with them now and then, and hears its peers.
 //
 // Limit: what connections to the messaging port say that haven't shown yet that they are a peer's
-func TestIncoming_StrangersTakeTurns(t *testing.T) {
+func TestIncoming_UnprovenConnectionsShareARateLimit(t *testing.T) {
 	e := oneEndpoint(t)
-	e.unprovenTurns <- struct{}{} // another one's
-	stranger, peer := connectAs(t, e), connectAs(t, e)
-	say(t, stranger, core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}})
+	e.unprovenSem <- struct{}{} // another one's
+	outsider, peer := connectAs(t, e), connectAs(t, e)
+	say(t, outsider, core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}})
 	say(t, peer, chosen(1, 0, 1))
 	nettest.Eventually(t, "delivery of the peer's message", func() bool { return len(e.received()) == 1 })
 	time.Sleep(20 * time.Millisecond) // none can come: not too short on a busy machine
 	require.Len(t, e.received(), 1)
-	<-e.unprovenTurns
-	nettest.Eventually(t, "delivery of the stranger's", func() bool { return len(e.received()) == 2 })
+	<-e.unprovenSem
+	nettest.Eventually(t, "delivery of the outsider's", func() bool { return len(e.received()) == 2 })
 }
 
 func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
@@ -114,13 +114,13 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 		in.firstMessageAt.Add(-int64(2 * duplicateAfter))
 	}
 	e.Transport.mu.Unlock()
-	want := `msg="two processes say that they are n1" peer=n1 addresses="` + older.LocalAddr().String() + " and " + younger.LocalAddr().String()
+	want := `msg="two processes claim to be n1" peer=n1 addresses="` + older.LocalAddr().String() + " and " + younger.LocalAddr().String()
 	nettest.Eventually(t, want, func() bool { return strings.Contains(e.logs.String(), want) })
 	_ = younger.Close()
 	nettest.Eventually(t, "one is left", func() bool { return e.Peer("n1").duplicates() == "" })
 }
 
-// A peer shows at once that it is one, also if it has nothing to say: strangers don't take its
+// A peer shows at once that it is one, also if it has nothing to say: outsiders don't take its
 // place.
 func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	es := endpoints(t, 2, nil)
@@ -143,11 +143,11 @@ func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	nettest.Eventually(t, "the next connection is known, too", func() bool { return knownBesides(first) != nil })
 }
 
-// Whatever strangers send, from however many ports and in whatever names, they can't fill the
+// Whatever outsiders send, from however many ports and in whatever names, they can't fill the
 // log: each kind of refusal is one line.
 //
 // Limit: lines of a node's log about what strangers and peers do wrong
-func TestTransport_StrangersCannotFillTheLog(t *testing.T) {
+func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
 	})

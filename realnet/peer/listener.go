@@ -18,12 +18,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
-// closeOnDone closes conn when ctx ends, until the returned function is called.
+// closeOnDone arranges for conn to be closed when ctx is done. Calling the returned function
+// cancels the arrangement.
 func closeOnDone(ctx context.Context, conn net.Conn) func() bool {
 	return context.AfterFunc(ctx, func() { _ = conn.Close() })
 }
 
-// accept accepts connections of peers until the listener closes.
+// accept accepts peer connections until the listener is closed.
 func (t *Transport) accept(l net.Listener) {
 	for {
 		conn, err := l.Accept()
@@ -31,8 +32,9 @@ func (t *Transport) accept(l net.Listener) {
 			if t.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return
 			}
-			t.warnings.Warn("can't accept a peer's connection", "reason", err)
-			select { // out of file descriptors, say
+			t.warnings.Warn("cannot accept a peer connection", "reason", err)
+			// Back off before retrying, because the process may be out of file descriptors.
+			select {
 			case <-time.After(reconnectFirst):
 			case <-t.ctx.Done():
 			}
@@ -50,8 +52,9 @@ func (t *Transport) accept(l net.Listener) {
 	}
 }
 
-// admit registers a new connection, or returns nil if it gets no slot or the transport is closed.
-// Proven connections are few and all others can be evicted, so a peer finds a slot.
+// admit registers a new connection. It returns nil if no connection slot is available or the
+// transport is closed. A legitimate peer can get a slot even under load, because there are few
+// proven connections and all others can be evicted.
 func (t *Transport) admit(conn net.Conn) *incoming {
 	in := &incoming{conn: conn, evicted: make(chan struct{}), slot: &guard.Slot{}}
 	admitted := t.slots.Acquire(in.slot, conn.RemoteAddr(), func() {
@@ -79,55 +82,61 @@ func (t *Transport) forget(in *incoming) {
 	delete(t.incoming, in)
 }
 
-// receive serves one incoming connection: handshake, then frames.
+// receive performs the handshake on an incoming connection and then reads frames until the
+// connection fails.
 func (t *Transport) receive(in *incoming) {
 	setSocketOptions(in.conn)
-	if why := t.shakeHands(in); why != nil {
+	if why := t.acceptHandshake(in); why != nil {
 		t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
 		return
 	}
 	defer closeOnDone(in.peer.ctx, in.conn)()
-	if err := t.read(in); t.stats.countFrameError(err) {
+	err := t.read(in)
+	malformed := t.stats.countFrameError(err)
+	if malformed {
 		in.peer.warnings.Warn("dropped a peer's connection: malformed messages",
 			"remote", in.conn.RemoteAddr().String(), "reason", err)
 	}
 }
 
-// rejection is why a connection to the messaging port is refused. The detail is for the log
-// of this node only.
+// rejection describes why a connection to the messaging port was refused. The detail is logged
+// locally and is never sent to the remote end.
 type rejection struct {
 	cause  guard.Cause
 	detail string
 }
 
-// refusedText is the whole answer to a wrong hello: a stranger must not learn from it which
-// names would be accepted.
-const refusedText = "this node expects another peer at this port: its own log says what is wrong"
+// refusedText is the response to any hello with a wrong cluster or node name. It is deliberately
+// vague, so that an unauthenticated client cannot discover valid names.
+const refusedText = "this node expects a different peer on this port: see its log for details"
 
-// Two reasons in a welcome are part of the format: the dialler compares them, and has its own sentence for
-// each. An older build prints them as they are.
+// These refusal reasons are part of the wire format and must not change. The dialling node compares
+// them to produce its own error messages, and older versions print them verbatim.
 const (
 	reasonTLS         = "this port speaks TLS only"
 	reasonCertificate = "the certificate is not that of the node in the hello"
 )
 
-// TLSRefusal is what a messaging port that speaks TLS answers to clear text.
+// TLSRefusal returns the response that a TLS-only messaging port sends to a plaintext connection.
 func TLSRefusal() []byte { return handshake.AppendWelcome(nil, 0, reasonTLS) }
 
-// checkCertificate refuses an encrypted connection unless its certificate is that of the node in whose
-// name it speaks. Otherwise any user, or any one node, could forge the messages of all nodes.
+// checkCertificate rejects an encrypted connection unless its certificate belongs to the node named
+// from. Without this check, any user or node with a valid certificate could forge messages from
+// every node.
 func checkCertificate(conn net.Conn, from string) *rejection {
 	c := tlslistener.Describe(conn)
 	if e, wrong := errors.AsType[*certs.Error](c.Identity.CheckNode(from)); wrong && c.Encrypted {
-		return &rejection{"refused a peer: " + guard.Cause(e.Mistake.String()), e.Detail + ". Next: " + e.Mistake.Next()}
+		return &rejection{"refused a peer: " + guard.Cause(e.Reason.String()), e.Detail + ". Next: " + e.Reason.Next()}
 	}
 	return nil
 }
 
-// shakeHands runs the accepting side of the handshake. It returns nil if the connection is accepted.
-func (t *Transport) shakeHands(in *incoming) *rejection {
+// acceptHandshake runs the listener's side of the handshake. It returns nil if the connection is
+// accepted.
+func (t *Transport) acceptHandshake(in *incoming) *rejection {
 	_ = in.conn.SetDeadline(time.Now().Add(t.cfg.Limits.HandshakeTimeout()))
-	defer func() { _ = in.conn.SetDeadline(time.Time{}) }() // an error means that it is closed: the next read says so
+	// if this fails, the next read reports the closed connection
+	defer func() { _ = in.conn.SetDeadline(time.Time{}) }()
 	msg, first, err := handshake.Read(in.conn)
 	if err != nil {
 		return t.rejectForeign(in.conn, first, err)
@@ -140,14 +149,14 @@ func (t *Transport) shakeHands(in *incoming) *rejection {
 		return t.writeHandshake(in, handshake.AppendWelcome(nil, 0, reasonCertificate), why)
 	}
 	in.peer = t.Peer(h.From)
-	if why := t.answerHello(in, h); why != nil {
+	if why := t.handleHello(in, h); why != nil {
 		return why
 	}
-	return t.answerIntroduction(in, h)
+	return t.handleIntroduction(in, h)
 }
 
-// answerHello answers a hello.
-func (t *Transport) answerHello(in *incoming, h handshake.Hello) *rejection {
+// handleHello validates a hello, negotiates the protocol version, and sends the welcome message.
+func (t *Transport) handleHello(in *incoming, h handshake.Hello) *rejection {
 	version, reason := t.version.agree(h)
 	why := t.checkHello(h)
 	if why == nil && in.peer == nil && version == 0 {
@@ -157,13 +166,14 @@ func (t *Transport) answerHello(in *incoming, h handshake.Hello) *rejection {
 		version = 0
 		reason = refusedText
 	} else if version == 0 {
-		why = &rejection{"refused a peer of another version", fmt.Sprintf("%s: %s", h.From, reason)}
+		why = &rejection{"refused a peer with an incompatible protocol version", fmt.Sprintf("%s: %s", h.From, reason)}
 	}
 	in.version = version
 	return t.writeHandshake(in, handshake.AppendWelcome(nil, version, reason), why)
 }
 
-// writeHandshake writes this node's part of a handshake, and returns why the connection ends there, if it does.
+// writeHandshake sends the handshake message b. It returns why if that is not nil, a new rejection
+// if the write failed, and nil otherwise.
 func (t *Transport) writeHandshake(in *incoming, b []byte, why *rejection) *rejection {
 	if why != nil {
 		t.stats.refused.Add(1)
@@ -174,29 +184,35 @@ func (t *Transport) writeHandshake(in *incoming, b []byte, why *rejection) *reje
 	return why
 }
 
-// answerIntroduction reads which process has connected, and accepts or refuses it.
-func (t *Transport) answerIntroduction(in *incoming, h handshake.Hello) (why *rejection) {
-	said, err := handshake.ReadIntroduction(in.conn)
+// handleIntroduction reads the identity of the remote process, decides whether to accept it, and
+// responds with this node's introduction.
+func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *rejection) {
+	intro, err := handshake.ReadIntroduction(in.conn)
 	if err != nil {
 		return t.rejectForeign(in.conn, [4]byte{}, err)
 	}
-	announced, _ := address.Parse(said.Address) // it was checked when it was read
-	in.caller = route.Caller{Identity: said.Identity, Announced: announced.SeenFrom(in.conn.RemoteAddr()).Messaging(),
-		Proven: said.Signed(h, t.table.Load().Cluster, t.incarnation)}
+	announced, _ := address.Parse(intro.Address) // already validated by ReadIntroduction
+	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.SeenFrom(in.conn.RemoteAddr()).Messaging(),
+		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
 	if in.peer == nil && in.caller.Proven {
 		in.peer = t.requestSeat(in, h.From)
 	}
 	own := handshake.Introduction{Identity: t.identity}
 	if in.peer == nil {
-		own.Refusal, why = handshake.UnknownName, t.rejectUnknown(h)
-	} else if own.Refusal = in.peer.addCaller(in); own.Refusal != handshake.Accepted {
-		why = &rejection{"refused a second process in the name of a peer", fmt.Sprintf("it says that it is %s at %s", h.From, said.Address)}
+		own.Refusal = handshake.UnknownName
+		why = t.rejectUnknown(h)
+	} else {
+		own.Refusal = in.peer.addCaller(in)
+		if own.Refusal != handshake.Accepted {
+			why = &rejection{"refused a second process that uses a peer's name", fmt.Sprintf("the process claims to be %s at %s", h.From, intro.Address)}
+		}
 	}
 	return t.writeHandshake(in, handshake.AppendIntroduction(nil, own), why)
 }
 
-// requestSeat asks for a seat for an unknown node of this cluster, and returns nil if it gets none.
-// That node may have joined while this one was away, and may be the only one left to learn from.
+// requestSeat asks the Replica to add an unknown node of this cluster to the peer table, and
+// returns its Peer, or nil on failure. The node may have joined while this node was down, and may
+// be the only remaining node from which to catch up.
 func (t *Transport) requestSeat(in *incoming, name string) *Peer {
 	if !t.waitTurn(in) {
 		return nil
@@ -210,19 +226,20 @@ func (t *Transport) requestSeat(in *incoming, name string) *Peer {
 }
 
 func (t *Transport) rejectUnknown(h handshake.Hello) *rejection {
-	return &rejection{"refused a node that is neither a member nor in the configuration: arakoon member add lets it in",
-		fmt.Sprintf("node %q is no peer of %q", h.From, t.cfg.Name)}
+	return &rejection{"refused a node that is neither a member nor in the configuration: use arakoon member add to admit it",
+		fmt.Sprintf("node %q is not a peer of %q", h.From, t.cfg.Name)}
 }
 
-// checkHello says why a hello is not for this node; nil if it is.
+// checkHello returns a rejection if the hello names the wrong cluster or addressee or has an
+// invalid sender, and nil otherwise.
 func (t *Transport) checkHello(h handshake.Hello) *rejection {
 	if h.Cluster != t.cfg.ClusterID {
 		return &rejection{"refused a peer of another cluster: check cluster_id in both configurations",
-			fmt.Sprintf("this node belongs to cluster %q, %q to %q", t.cfg.ClusterID, h.From, h.Cluster)}
+			fmt.Sprintf("this node belongs to cluster %q, but %q belongs to %q", t.cfg.ClusterID, h.From, h.Cluster)}
 	}
 	if h.To != t.cfg.Name {
-		return &rejection{"refused a peer that looks for another node here: check ip and messaging_port in its configuration",
-			fmt.Sprintf("this node is %q, %q looks for %q", t.cfg.Name, h.From, h.To)}
+		return &rejection{"refused a peer that expects a different node at this address: check ip and messaging_port in its configuration",
+			fmt.Sprintf("this node is %q, but %q expects %q", t.cfg.Name, h.From, h.To)}
 	}
 	if h.From == t.cfg.Name || h.From == "" {
 		return t.rejectUnknown(h)
@@ -230,29 +247,31 @@ func (t *Transport) checkHello(h handshake.Hello) *rejection {
 	return nil
 }
 
-// rejectForeign counts a connection that sent no valid handshake, and gives a hint if it speaks a
-// known protocol.
+// rejectForeign counts and rejects a connection that did not send a valid handshake. If the client
+// is using TLS or HTTP, it is sent a hint.
 func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *rejection {
 	what := handshake.ForeignProtocol(first)
 	if what == "" {
 		t.stats.badHandshake.Add(1)
-		return &rejection{"refused a connection to the messaging port: no peer's handshake", err.Error()}
+		return &rejection{"refused a connection to the messaging port: invalid handshake", err.Error()}
 	}
 	t.stats.foreign.Add(1)
 	if what == "TLS" {
-		_, _ = io.WriteString(conn, certs.ClearTextAnswer) // an error means that the caller is gone
-		return &rejection{"refused a connection to the messaging port: " + guard.Cause(certs.SpeaksTLS.String()), "Next: " + certs.SpeaksTLS.Next()}
+		_, _ = io.WriteString(conn, certs.PlaintextResponse) // the hint is best effort
+		return &rejection{"refused a connection to the messaging port: " + guard.Cause(certs.PeerUsesTLS.String()), "Next: " + certs.PeerUsesTLS.Next()}
 	}
 	if what == "HTTP" {
 		const hint = "this is the messaging port of an Arakoon node; clients use its client_port"
 		_, _ = fmt.Fprintf(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s\n",
 			len(hint)+1, hint)
 	}
-	return &rejection{"refused a connection to the messaging port: it speaks " + guard.Cause(what), // one of two
-		fmt.Sprintf("only nodes connect here; clients use port %d", t.cfg.Nodes[t.self].ClientPort)}
+	// HTTP or the Arakoon client protocol
+	return &rejection{"refused a connection to the messaging port: the client uses " + guard.Cause(what),
+		fmt.Sprintf("this port is only for nodes, and clients must use port %d", t.cfg.Nodes[t.self].ClientPort)}
 }
 
-// read delivers what arrives, all messages of one read of the socket together.
+// read delivers incoming messages until the connection fails. Frames that are already buffered are
+// delivered together in one batch.
 func (t *Transport) read(in *incoming) error {
 	fr := frame.NewReader(in.conn, frame.MaxBody)
 	if err := t.readUnproven(in, fr); err != nil {
@@ -282,7 +301,8 @@ func (t *Transport) read(in *incoming) error {
 	}
 }
 
-// nextFrame appends the messages of the next frame to envs, and returns its size in bytes.
+// nextFrame reads the next frame and appends its messages to envs. It also returns the size of the
+// frame in bytes.
 func (t *Transport) nextFrame(envs []core.Envelope, fr *frame.Reader, in *incoming) ([]core.Envelope, int, error) {
 	b, err := fr.Next(in.version)
 	if err == nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// movePeriod is how often a link is checked for an address that is gone.
+// movePeriod is the interval at which a link's addresses are checked for changes.
 const movePeriod = 500 * time.Millisecond
 
-// serveWatched serves a link until it breaks, or one of its ends has moved.
+// serveWatched writes to a link until the connection fails or the IP address of either end changes.
 func (p *Peer) serveWatched(l *link) error {
 	ctx, cancel := context.WithCancel(p.ctx)
 	moved := make(chan error)
@@ -27,8 +27,9 @@ func (p *Peer) serveWatched(l *link) error {
 	return cmp.Or(<-moved, err)
 }
 
-// watchAddresses closes a link when the address of either end is gone, and returns why; nil if ctx ends
-// first. TCP would take peerUserTimeout to find out, which costs a master its lease.
+// watchAddresses closes a link when the IP address of either end is no longer valid, and returns
+// the reason. It returns nil if ctx is done first. TCP would need peerUserTimeout to detect the
+// failure, which is long enough for a master to lose its lease.
 func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 	for {
 		select {
@@ -43,36 +44,38 @@ func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 	}
 }
 
-// checkOwnAddress returns an error if this machine no longer has an address.
+// checkOwnAddress returns an error if ip is no longer assigned to this machine.
 func checkOwnAddress(ip netip.Addr) error {
 	socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 0)))
 	if err == nil {
-		_ = socket.Close() // nothing was sent
+		_ = socket.Close() // nothing was written to the socket
 	} else if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("this machine no longer has the address %s", ip)
 	}
 	return nil
 }
 
-// checkName returns an error if the name that was dialled no longer means the link's address. It looks
-// the name up only while the peer calls from another address, so a cluster at rest asks no DNS server.
+// checkName returns an error if the dialled host name no longer resolves to the link's remote
+// address. The name is resolved only while the peer has an incoming connection from a different
+// address, so a stable cluster makes no DNS queries.
 func (p *Peer) checkName(ctx context.Context, l *link) error {
-	host, _, _ := net.SplitHostPort(l.Dialled) // it was dialled
+	host, _, _ := net.SplitHostPort(l.Dialled) // valid, because the dial succeeded
 	ip := ipOf(l.conn.RemoteAddr())
 	if !address.IsName(host) || !p.callsFromElsewhere(ip) {
 		return nil
 	}
 	if now, err := p.t.resolver.Lookup(ctx, host); err == nil && !slices.Contains(now, ip) {
-		return fmt.Errorf("%s means %s now, no longer %s", host, now[0], ip)
+		return fmt.Errorf("%s now resolves to %s instead of %s", host, now[0], ip)
 	}
 	return nil
 }
 
-// callsFromElsewhere reports whether a connection in the peer's name comes from another address than ip.
+// callsFromElsewhere reports whether the peer has an incoming connection from an address other than
+// ip.
 func (p *Peer) callsFromElsewhere(ip netip.Addr) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for in := range p.callers { // any order
+	for in := range p.callers { // iteration order does not matter
 		if ipOf(in.conn.RemoteAddr()) != ip {
 			return true
 		}
@@ -81,6 +84,6 @@ func (p *Peer) callsFromElsewhere(ip netip.Addr) bool {
 }
 
 func ipOf(a net.Addr) netip.Addr {
-	tcp, _ := a.(*net.TCPAddr) // nil gives the zero address
+	tcp, _ := a.(*net.TCPAddr) // a nil *net.TCPAddr yields the zero address
 	return tcp.AddrPort().Addr().Unmap()
 }

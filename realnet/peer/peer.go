@@ -17,62 +17,69 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
-// Peer is this node's state for one other node: goroutines that dial it (dialer.go), a queue of
-// encoded frames with the goroutine that writes them, and the incoming connections in its name
-// (callers.go).
+// Peer manages the connections to one other node. It consists of the goroutines that dial the node
+// (dialer.go), a queue of encoded frames and its writer goroutine, and the incoming connections
+// that use the node's name (callers.go).
 type Peer struct {
-	t        *Transport
-	name     string
-	seat     core.Seat
-	ctx      context.Context // ends when the peer leaves the table, and its connections with it
+	t    *Transport
+	name string
+	seat core.Seat
+	// ctx is cancelled when the peer is removed from the peer table, which closes all of its
+	// connections.
+	ctx      context.Context
 	cancel   context.CancelFunc
-	warnings *guard.Warnings // about this peer
-	// duplicateCause is what the log says when two processes speak in this peer's name.
+	warnings *guard.Warnings // rate-limited warnings about this peer
+	// duplicateCause is the warning logged when two processes use this peer's name.
 	duplicateCause guard.Cause
 
-	outdated      atomic.Pointer[string] // why this build is too old for the peer; nil: it isn't, as far as it said
-	expected      atomic.Bool            // it should be there: a member, a founder, a learner of the file
-	failureLogged atomic.Bool            // a failure was logged, so the next connection is logged too
+	// outdated holds the peer's explanation if it refused this node's protocol version as too old,
+	// and is nil otherwise.
+	outdated      atomic.Pointer[string]
+	expected      atomic.Bool // true if the peer should be running
+	failureLogged atomic.Bool // true if a failure was logged and the reconnect should be too
 
-	writerMu     sync.Mutex   // held by the writer
-	loggedSource route.Origin // of the last link's address; guarded by serving
+	writerMu     sync.Mutex   // held by the writer goroutine
+	loggedSource route.Origin // address source of the last link, guarded by writerMu
 
 	mu         sync.Mutex
 	routes     *route.Table
-	link       *link                  // the one that routes has; nil: none
-	voter      core.Incarnation       // the disk with which the peer votes; zero: it is no voter
-	callers    map[*incoming]struct{} // incoming connections in the peer's name
+	link       *link                  // current outgoing link, or nil
+	voter      core.Incarnation       // the peer's incarnation, or zero if it is not a voter
+	callers    map[*incoming]struct{} // incoming connections that use the peer's name
 	duplicate  duplicate
 	refusal    *Refusal
-	tlsError   *certs.Error // why the last dial failed, at tlsErrorAt; nil: not for a mistake of TLS
+	tlsError   *certs.Error // most recent TLS dial error, or nil
 	tlsErrorAt time.Time
-	unsentAt   time.Time // when a message last found no connection
-	detachedAt time.Time // when the last outgoing connection ended; zero: none has
+	unsentAt   time.Time // last time a message was dropped for lack of a connection
+	detachedAt time.Time // time at which the last outgoing connection closed
 	sendQueue
 
-	wake  chan struct{}                   // capacity 1: frames are there, or the connection broke
-	kicks [route.NumOrigins]chan struct{} // capacity 1: dial now
+	wake  chan struct{}                   // wakes the writer goroutine (capacity 1)
+	kicks [route.NumOrigins]chan struct{} // interrupt the backoff of each dial loop (capacity 1)
 }
 
-// sendQueue is the outgoing connection with the frames that wait for it. Peer.mu guards it.
+// sendQueue holds the outgoing connection and the frames waiting to be written to it. It is guarded
+// by Peer.mu.
 type sendQueue struct {
-	header        core.Envelope   // of the newest message that named the peer's incarnation; no Msg
-	version       byte            // that both ends of conn speak
-	conn          net.Conn        // nil while there is none: what is sent then is dropped
-	raw           syscall.RawConn // of conn, for writes that must not wait; nil under TLS
-	buf           []byte          // frames to be written
-	frameStart    int             // start of the frame being built in buf; -1: none
-	frameMessages int             // messages in it
-	spare         []byte          // a written buffer, for reuse
-	writing       bool            // the writer has taken frames and not yet written them
-	signalled     bool            // wake has a token that the writer has not yet acted on
+	// header is the most recent envelope that specified the peer's incarnation, with Msg set to
+	// nil. It is used to address probes.
+	header        core.Envelope
+	version       byte            // protocol version negotiated for conn
+	conn          net.Conn        // nil while disconnected, in which case messages are dropped
+	raw           syscall.RawConn // used for non-blocking writes to conn, nil with TLS
+	buf           []byte          // encoded frames waiting to be written
+	frameStart    int             // offset in buf of the unfinished frame, or -1 if none
+	frameMessages int             // number of messages in the unfinished frame
+	spare         []byte          // previously written buffer, kept for reuse
+	writing       bool            // true while the writer is writing dequeued frames
+	signalled     bool            // true from signalling wake until the writer dequeues
 }
 
-const keepPeerBuffer = 1 << 20 // bytes of a written buffer worth keeping
+const keepPeerBuffer = 1 << 20 // capacity in bytes of the largest buffer kept for reuse
 
 func newPeer(t *Transport, name string, seat core.Seat) *Peer {
 	p := &Peer{t: t, name: name, seat: seat, sendQueue: sendQueue{frameStart: -1}, loggedSource: route.NumOrigins,
-		warnings: guard.NewWarnings(t.log.With("peer", name)), duplicateCause: guard.Cause("two processes say that they are " + name),
+		warnings: guard.NewWarnings(t.log.With("peer", name)), duplicateCause: guard.Cause("two processes claim to be " + name),
 		routes: route.New(time.Now(), t.cfg.LeasePeriod), callers: map[*incoming]struct{}{}, wake: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
 	for source := range p.kicks {
@@ -81,8 +88,8 @@ func newPeer(t *Transport, name string, seat core.Seat) *Peer {
 	return p
 }
 
-// enqueue encodes a message into the frame being built. Without a connection, or
-// with too much waiting, it is dropped: an old message helps nobody.
+// enqueue encodes a message into the current frame. If there is no connection or the queue is full,
+// the message is dropped, because it would be stale by the time it could be delivered.
 func (p *Peer) enqueue(e *core.Envelope) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,13 +107,13 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	e.Version = p.version
 	allowed := p.t.version.allows(p.version) == nil
 	if !allowed {
-		_ = p.conn.Close() // the next handshake tells the peer why
+		_ = p.conn.Close() // the peer learns the reason from the next handshake
 	}
-	said := e.SaidIn(p.version)
-	if !said {
-		p.warnings.Warn("a peer's build is too old for what the log holds: start the newer one there again", "peer", p.name, "speaks", p.version)
+	encodable := e.EncodableIn(p.version)
+	if !encodable {
+		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "peer", p.name, "speaks", p.version)
 	}
-	if !allowed || !said {
+	if !allowed || !encodable {
 		p.t.stats.dropped.Add(1)
 		return
 	}
@@ -122,15 +129,16 @@ func (p *Peer) enqueue(e *core.Envelope) {
 		p.buf = p.buf[:at]
 		p.frameMessages--
 		p.t.stats.dropped.Add(1)
-		p.warnings.Warn("message to a peer is longer than a frame", "bytes", size)
+		p.warnings.Warn("dropped a message to a peer because it exceeds the maximum frame size", "bytes", size)
 	}
 	if size > frame.SoftLimit {
 		p.endFrame()
 	}
 }
 
-// sendProbe opens a connection with a message that names the peer's incarnation, if that is known.
-// This proves the connection to the peer, which would otherwise throttle it and might evict it.
+// sendProbe sends a message addressed to the peer's incarnation, if that is known, as the first
+// message on a new connection. This makes the peer treat the connection as proven. The peer would
+// otherwise throttle the connection and might evict it.
 func (p *Peer) sendProbe() {
 	p.mu.Lock()
 	e := p.header
@@ -142,7 +150,7 @@ func (p *Peer) sendProbe() {
 	}
 }
 
-// endFrame completes the frame being built. The caller holds mu.
+// endFrame completes the current frame. The caller must hold mu.
 func (p *Peer) endFrame() {
 	if p.frameStart >= 0 && p.frameMessages == 0 {
 		p.buf = p.buf[:p.frameStart]
@@ -155,8 +163,9 @@ func (p *Peer) endFrame() {
 	p.frameMessages = 0
 }
 
-// flush completes the current frame and writes as much as the socket accepts without blocking, which
-// saves a goroutine switch for every vote. The writer goroutine writes the rest.
+// flush completes the current frame and writes as much as the socket accepts without blocking,
+// which saves a goroutine switch for every vote. Any remaining data is left to the writer
+// goroutine.
 func (p *Peer) flush() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -169,16 +178,17 @@ func (p *Peer) flush() {
 	}
 }
 
-// directWrite is how many bytes may be written without the writer: the copying of
-// more would keep the loop too long.
+// directWrite is the maximum number of bytes that flush writes directly to the socket. Copying more
+// would block the event loop for too long.
 const directWrite = 64 << 10
 
-// writeNow writes what the socket takes at once. The caller holds mu, and nobody
-// else is writing. An error is left for the writer to find.
+// writeNow writes as much of the buffer as the socket accepts without blocking. The caller must
+// hold mu, and no other write may be in progress. Errors are ignored because the writer goroutine
+// will encounter them too.
 func (p *Peer) writeNow() {
 	n := 0
-	_ = p.raw.Write(func(fd uintptr) bool { // an error means that the connection is closed
-		n, _ = syscall.Write(int(fd), p.buf) // as above, or the socket is full
+	_ = p.raw.Write(func(fd uintptr) bool { // fails only if the connection is closed
+		n, _ = syscall.Write(int(fd), p.buf) // fails if the socket is closed or its buffer is full
 		return true
 	})
 	if n > 0 {
@@ -187,7 +197,7 @@ func (p *Peer) writeNow() {
 	}
 }
 
-// signal wakes the writer. The caller holds mu.
+// signal wakes the writer goroutine. The caller must hold mu.
 func (p *Peer) signal() {
 	if !p.signalled {
 		p.signalled = true
@@ -195,14 +205,16 @@ func (p *Peer) signal() {
 	}
 }
 
-// serve writes what is queued until the connection breaks.
+// serve writes queued frames to conn until the connection fails.
 func (p *Peer) serve(conn net.Conn, version byte) error {
 	broken := make(chan error, 1)
-	p.t.wg.Go(func() { // the peer says nothing here: a byte or an end is an end
+	// The peer never writes to this connection after the handshake, so any result from Read means
+	// that the connection is no longer usable.
+	p.t.wg.Go(func() {
 		var b [1]byte
 		_, err := conn.Read(b[:])
 		if err == nil {
-			err = fmt.Errorf("%w: bytes where none belong", frame.ErrMessage)
+			err = fmt.Errorf("%w: unexpected data from the peer on a send-only connection", frame.ErrMessage)
 		}
 		broken <- err
 		p.wakeWriter()
@@ -235,7 +247,7 @@ func (p *Peer) write(conn net.Conn, broken <-chan error) error {
 	}
 }
 
-// describeEOF says in words that the other side closed.
+// describeEOF replaces io.EOF with a more descriptive error.
 func describeEOF(err error) error {
 	if err == io.EOF {
 		return fmt.Errorf("the peer closed the connection")
@@ -243,19 +255,19 @@ func describeEOF(err error) error {
 	return err
 }
 
-// attach makes conn the connection that messages are queued for.
+// attach makes conn the peer's outgoing connection.
 func (p *Peer) attach(conn net.Conn, version byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.conn = conn
 	p.version = version
 	p.writing = false
-	if tc, ok := conn.(*net.TCPConn); ok { // not guard.Socket: that would write past TLS
-		p.raw, _ = tc.SyscallConn() // nil: then the writer writes everything
+	if tc, ok := conn.(*net.TCPConn); ok { // guard.Socket would unwrap TLS and bypass encryption
+		p.raw, _ = tc.SyscallConn() // on error, all writes go through the writer goroutine
 	}
 }
 
-// detach drops what was queued for a connection that is gone.
+// detach clears the outgoing connection and discards its queued frames.
 func (p *Peer) detach() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -267,8 +279,8 @@ func (p *Peer) detach() {
 	p.frameMessages = 0
 }
 
-// dequeue returns the frames that wait, or nothing while one is being built: flush
-// comes then, and wakes the writer again.
+// dequeue removes and returns the queued frames. It returns nil while a frame is unfinished,
+// because flush will complete that frame and wake the writer again.
 func (p *Peer) dequeue() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -283,7 +295,7 @@ func (p *Peer) dequeue() []byte {
 	return b
 }
 
-// written ends a write and keeps its buffer for reuse.
+// written marks the current write as complete and keeps its buffer for reuse.
 func (p *Peer) written(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

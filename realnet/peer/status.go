@@ -17,10 +17,10 @@ func (t *Transport) Connected(name string) bool {
 	return p != nil && p.Connected()
 }
 
-// PortStats describes the connections to the messaging port.
+// PortStats returns connection statistics for the messaging port.
 func (t *Transport) PortStats() guard.PortStats { return t.slots.Stats() }
 
-// transportStats count since the start.
+// transportStats holds traffic and error counters, which are cumulative since startup.
 type transportStats struct {
 	framesIn, framesOut, bytesIn, bytesOut atomic.Uint64
 	messagesIn, messagesOut, dropped       atomic.Uint64
@@ -29,7 +29,7 @@ type transportStats struct {
 	badHandshake, refused, foreign         atomic.Uint64
 }
 
-// Counters returns the counts of traffic and errors since the start, by name.
+// Counters returns the traffic and error counts since startup, keyed by name.
 func (t *Transport) Counters() map[string]uint64 {
 	s := &t.stats
 	return map[string]uint64{
@@ -43,8 +43,8 @@ func (t *Transport) Counters() map[string]uint64 {
 	}
 }
 
-// countFrameError counts an error that malformed bytes caused. It returns false for other errors, such
-// as the end of the connection.
+// countFrameError increments the matching counter and returns true if err was caused by malformed
+// input. It returns false for other errors, such as a closed connection.
 func (s *transportStats) countFrameError(err error) bool {
 	for _, c := range []struct {
 		err   error
@@ -64,7 +64,8 @@ func (s *transportStats) countFrameError(err error) bool {
 // Name returns the peer's node name.
 func (p *Peer) Name() string { return p.name }
 
-// Expected reports whether the peer should be running: it is a member, a founder, or a learner of the file.
+// Expected reports whether the peer should be running. This is the case for members, for learners
+// in the configuration file, and for all configured nodes before the cluster is bootstrapped.
 func (p *Peer) Expected() bool { return p.expected.Load() }
 
 // Dialled returns the address of the outgoing connection, or "" if there is none.
@@ -77,7 +78,8 @@ func (p *Peer) Dialled() string {
 	return p.link.Dialled
 }
 
-// Outdated returns why the peer has refused this build as too old, or "" if it hasn't.
+// Outdated returns the peer's explanation if it refused this node's protocol version as too old,
+// and "" otherwise.
 func (p *Peer) Outdated() string {
 	if why := p.outdated.Load(); why != nil {
 		return *why
@@ -85,7 +87,8 @@ func (p *Peer) Outdated() string {
 	return ""
 }
 
-// DuplicateWarning returns a sentence for operators if two processes use the peer's name, else "".
+// DuplicateWarning returns a warning for operators if two processes are using the peer's name, and
+// "" otherwise.
 func (p *Peer) DuplicateWarning() string {
 	if both := p.duplicates(); both != "" {
 		return fmt.Sprintf("%s: %s", p.duplicateCause, both)
@@ -93,21 +96,23 @@ func (p *Peer) DuplicateWarning() string {
 	return ""
 }
 
-// Connected reports whether messages have somewhere to go.
+// Connected reports whether there is an outgoing connection to the peer.
 func (p *Peer) Connected() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.conn != nil
 }
 
-// LastDisconnect returns when the last connection to the peer ended; zero if none has.
+// LastDisconnect returns the time at which the last outgoing connection to the peer closed, or the
+// zero time if none has closed.
 func (p *Peer) LastDisconnect() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.detachedAt
 }
 
-// RoundTrip is how long a packet to the peer and its confirmation take; false if nobody knows.
+// RoundTrip returns the TCP round-trip time of the outgoing connection. ok is false if no
+// measurement is available.
 func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +120,8 @@ func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	return d, d > 0
 }
 
-// LastRefusal returns why the peer doesn't let this node in; nil if it does, or hasn't said.
+// LastRefusal returns the reason why the peer recently refused this node's connection, or nil if
+// there was no recent refusal.
 func (p *Peer) LastRefusal() *Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,8 +131,8 @@ func (p *Peer) LastRefusal() *Refusal {
 	return p.refusal
 }
 
-// TLSTrouble returns a sentence for operators if a mistake in the set-up of TLS keeps this node from the
-// peer, else "".
+// TLSTrouble returns a warning for operators if a TLS misconfiguration is preventing connections to
+// the peer, and "" otherwise.
 func (p *Peer) TLSTrouble() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

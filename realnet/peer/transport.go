@@ -15,27 +15,27 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// Times of the peer transport.
+// These constants define the timeouts and retry intervals of the transport.
 const (
-	dialTimeout      = 2 * time.Second       // for a connection to be made
-	handshakeTimeout = 5 * time.Second       // for a peer to answer our hello
-	reconnectFirst   = 20 * time.Millisecond // wait after the first failure; doubles
-	reconnectCap     = time.Second           // and stays below this
-	peerUserTimeout  = 10 * time.Second      // unacknowledged bytes mean a dead peer
-	peerKeepIdle     = 5 * time.Second       // silence before the first probe
+	dialTimeout      = 2 * time.Second       // timeout for establishing a TCP connection
+	handshakeTimeout = 5 * time.Second       // timeout for the handshake on an outgoing connection
+	reconnectFirst   = 20 * time.Millisecond // initial reconnect backoff, doubled after each attempt
+	reconnectCap     = time.Second           // maximum reconnect backoff
+	peerUserTimeout  = 10 * time.Second      // how long sent data may remain unacknowledged
+	peerKeepIdle     = 5 * time.Second       // idle time before the first keep-alive probe
 	peerKeepInterval = 2 * time.Second
 	peerKeepCount    = 3
 )
 
-// Transport carries envelopes between this node and its peers: per peer one
-// connection dialled by us, to send, and one dialled by it, to receive.
+// Transport exchanges messages between this node and its peers. For each peer, it sends on a
+// connection that this node dialled and receives on a connection that the peer dialled.
 type Transport struct {
 	cfg         *Config
 	self        core.Seat
-	incarnation core.Incarnation // of this node's log directory
+	incarnation core.Incarnation // incarnation of this node's log directory
 	identity    handshake.Identity
-	deliver     func(from string, envs []core.Envelope, size int) bool // may block; false: stopped
-	meet        func(name string) (done <-chan struct{})               // asks for a seat in the table
+	deliver     func(from string, envs []core.Envelope, size int) bool // see NewTransport
+	meet        func(name string) (done <-chan struct{})               // see NewTransport
 	log         *slog.Logger
 	warnings    *guard.Warnings
 	resolver    *address.Resolver
@@ -49,32 +49,35 @@ type Transport struct {
 	wg        sync.WaitGroup
 	stats     transportStats
 
-	slots         *guard.Admission // of incoming connections
-	unprovenTurns chan struct{}    // capacity 1: one unproven connection is read at a time
+	slots       *guard.Admission // limits the number of incoming connections
+	unprovenSem chan struct{}    // serializes the delays of unproven connections
 
 	mu       sync.Mutex
-	incoming map[*incoming]struct{} // all that are open
+	incoming map[*incoming]struct{} // all open incoming connections
 	closed   bool
 }
 
-// NewTransport returns a Transport without peers; SetDirectory adds them. Received messages go to
-// deliver, which may block, and returns false once the node has stopped. meet asks the node to give an
-// unknown name a seat, and closes its channel when the directory shows the outcome.
+// NewTransport returns a Transport that has no peers until SetDirectory is called.
+//
+// Received messages are passed to deliver, which may block and must return false once the node has
+// stopped. The Transport calls meet to request a peer table entry for an unknown node name. The
+// channel returned by meet must be closed once the request has been processed and any new entry has
+// been passed to SetDirectory.
 func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Listener,
 	deliver func(string, []core.Envelope, int) bool, meet func(string) <-chan struct{}) *Transport {
 	t := &Transport{cfg: cfg, self: core.Seat(cfg.Nodes.Index(cfg.Name)), incarnation: incarnation, deliver: deliver, meet: meet, log: cfg.Log,
 		identity: handshake.Identity{Disk: handshake.FingerprintOf(incarnation), Address: cfg.Nodes.Find(cfg.Name).announcement(listeners[0].Addr())},
 		warnings: guard.NewWarnings(cfg.Log), listeners: listeners,
-		slots:         guard.NewAdmission("messaging", cfg.Limits.PeerConnects, cfg.Log),
-		unprovenTurns: make(chan struct{}, 1),
-		incoming:      make(map[*incoming]struct{})}
+		slots:       guard.NewAdmission("messaging", cfg.Limits.PeerConnects, cfg.Log),
+		unprovenSem: make(chan struct{}, 1),
+		incoming:    make(map[*incoming]struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.resolver = address.NewResolver(t.ctx)
 	t.table.Store(&peerTable{})
 	return t
 }
 
-// Start begins to accept connections, and returns at once.
+// Start starts accepting connections in the background.
 func (t *Transport) Start() {
 	for _, l := range t.listeners {
 		t.wg.Go(func() { t.accept(l) })
@@ -82,15 +85,16 @@ func (t *Transport) Start() {
 	t.wg.Go(t.watchDuplicates)
 }
 
-// Send queues messages for the peers that they are addressed to, those of one
-// peer in one frame as far as it goes. It never blocks.
+// Send queues messages for delivery, combining messages to the same peer into as few frames as
+// possible. It never blocks, and drops messages to a peer that is disconnected or whose queue is
+// full.
 func (t *Transport) Send(envs []core.Envelope) {
 	peers := t.table.Load().peers
 	var touched core.SeatSet
 	for i := range envs {
 		e := &envs[i]
 		if int(e.To) >= len(peers) || peers[e.To] == nil {
-			panic(fmt.Sprintf("realnet: message to seat %d of %d", e.To, len(peers)))
+			panic(fmt.Sprintf("realnet: message to invalid peer index %d (peer table has %d entries)", e.To, len(peers)))
 		}
 		peers[e.To].enqueue(e)
 		touched = touched.With(e.To)
@@ -102,7 +106,7 @@ func (t *Transport) Send(envs []core.Envelope) {
 	}
 }
 
-// Close ends every connection and waits for its goroutines.
+// Close closes all listeners and connections and waits for the Transport's goroutines to exit.
 func (t *Transport) Close() {
 	t.cancel()
 	for _, l := range t.listeners {
@@ -117,7 +121,8 @@ func (t *Transport) Close() {
 	t.wg.Wait()
 }
 
-// setSocketOptions makes a dead or stopped peer noticed. Go sets TCP_NODELAY.
+// setSocketOptions enables TCP keep-alive and the user timeout, so that dead peers are detected. Go
+// already sets TCP_NODELAY by default.
 func setSocketOptions(c net.Conn) {
 	tc := guard.Socket(c)
 	if tc == nil {

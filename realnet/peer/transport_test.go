@@ -222,7 +222,7 @@ func dialRaw(t *testing.T, e *endpoint) net.Conn {
 	return c
 }
 
-// A stranger learns no name from refusals; the operator finds the reason in the log.
+// An outsider learns no name from refusals; the operator finds the reason in the log.
 func TestTransport_RefusalsNameNothing(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
@@ -231,9 +231,9 @@ func TestTransport_RefusalsNameNothing(t *testing.T) {
 		h      handshake.Hello
 		logged string
 	}{
-		{hello(2, 2, "other", "n1", "n0"), `belongs to cluster \"ricky\", \"n1\" to \"other\"`},
-		{hello(2, 2, "ricky", "n1", "n1"), `this node is \"n0\", \"n1\" looks for \"n1\"`},
-		{hello(2, 2, "ricky", "n7", "n0"), `node \"n7\" is no peer`},
+		{hello(2, 2, "other", "n1", "n0"), `belongs to cluster \"ricky\", but \"n1\" belongs to \"other\"`},
+		{hello(2, 2, "ricky", "n1", "n1"), `this node is \"n0\", but \"n1\" expects \"n1\"`},
+		{hello(2, 2, "ricky", "n7", "n0"), `node \"n7\" is not a peer`},
 	} {
 		conn := dialRaw(t, es[0])
 		_, err := conn.Write(handshake.AppendHello(nil, c.h))
@@ -332,14 +332,14 @@ func TestTransport_WrongProtocolGetsAHint(t *testing.T) {
 		require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	}
 	nettest.Eventually(t, "hints in the log", func() bool {
-		return strings.Contains(es[0].logs.String(), "the other side speaks TLS") &&
-			strings.Contains(es[0].logs.String(), "it speaks Arakoon client protocol")
+		return strings.Contains(es[0].logs.String(), "the remote side uses TLS") &&
+			strings.Contains(es[0].logs.String(), "the client uses Arakoon client protocol")
 	})
 	require.EqualValues(t, 3, es[0].stats.foreign.Load())
 }
 
 // Limit: incoming connections to the messaging port
-func TestTransport_PeersGetInWhateverStrangersHold(t *testing.T) {
+func TestTransport_PeersConnectWhenOutsidersHoldAllSlots(t *testing.T) {
 	es := endpoints(t, 2, func(_ int, c *Config) { c.Limits.PeerConnects = 4 })
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
 	es[1].Send([]core.Envelope{chosen(1, 0, 1)})
@@ -349,7 +349,7 @@ func TestTransport_PeersGetInWhateverStrangersHold(t *testing.T) {
 		dialRaw(t, es[0])
 	}
 	_, err := first.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF, "the stranger that came first makes way")
+	require.ErrorIs(t, err, io.EOF, "the outsider that came first makes way")
 	es[1].Send([]core.Envelope{chosen(1, 0, 2)})
 	nettest.Eventually(t, "delivery on the old connection", func() bool { return len(es[0].received()) == 2 })
 	require.Zero(t, es[1].stats.dropped.Load(), "the peer's connection was taken away")
@@ -366,7 +366,7 @@ func TestTransport_PeersGetInWhateverStrangersHold(t *testing.T) {
 	require.LessOrEqual(t, es[0].slots.Stats().Open, 4)
 }
 
-func TestTransport_StrangersThatSayNothingAreGivenUp(t *testing.T) {
+func TestTransport_SilentConnectionsTimeOut(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) { c.Limits.HandshakeMS = 50 })
 	_, err := dialRaw(t, es[0]).Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)

@@ -9,20 +9,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// clusterVersion is the version that the cluster speaks, as far as this node knows. A peer
-// that speaks only lower ones couldn't read what is in the log, so it gets no connection.
+// clusterVersion tracks the cluster's protocol version as known to this node. Peers that support
+// only older versions are refused, because they could not decode the log.
 type clusterVersion struct {
-	current atomic.Pointer[core.NewerError] // nil: the first
+	current atomic.Pointer[core.NewerError] // nil while the cluster is at version 1
 }
 
-// advance records the cluster's version, which never decreases.
+// advance records the cluster's protocol version. The recorded version never decreases.
 func (c *clusterVersion) advance(version byte, since core.Instance) {
 	if now := c.current.Load(); version > 1 && (now == nil || now.Cluster < version) {
 		c.current.Store(&core.NewerError{Cluster: version, Since: since})
 	}
 }
 
-// oldest is the lowest version that a peer must speak.
+// oldest returns the lowest protocol version that a connection may use.
 func (c *clusterVersion) oldest() byte {
 	if now := c.current.Load(); now != nil {
 		return max(now.Cluster, core.OldestVersion)
@@ -30,35 +30,38 @@ func (c *clusterVersion) oldest() byte {
 	return core.OldestVersion
 }
 
-// allows says why a connection of a version is of no more use; nil if it is.
+// allows returns an error if version is older than the cluster's protocol version.
 func (c *clusterVersion) allows(version byte) error {
 	now := c.current.Load()
 	if now == nil || version >= now.Cluster {
 		return nil
 	}
-	return &core.NewerError{Cluster: now.Cluster, Since: now.Since, Speaks: version}
+	return &core.NewerError{Cluster: now.Cluster, Since: now.Since, MaxVersion: version}
 }
 
-// agree returns the version of a connection, or why there can't be one.
+// agree negotiates the protocol version of a connection. If there is no acceptable version, it
+// returns 0 and the reason.
 func (c *clusterVersion) agree(h handshake.Hello) (version byte, reason string) {
 	if err := c.allows(h.Newest); err != nil {
 		return 0, outdatedPrefix + err.Error()
 	}
 	version = handshake.Agree(h, c.oldest())
 	if version == 0 {
-		return 0, fmt.Sprintf("this node speaks versions %d to %d, the other %d to %d: replace builds one version at a time",
+		return 0, fmt.Sprintf("this node supports protocol versions %d to %d, but the other node supports %d to %d: upgrade one version at a time",
 			c.oldest(), core.Version, h.Oldest, h.Newest)
 	}
 	return version, ""
 }
 
-// SetVersion records the protocol version that the cluster speaks, and since which instance.
+// SetVersion records the cluster's protocol version and the instance at which it took effect.
 func (t *Transport) SetVersion(version byte, since core.Instance) { t.version.advance(version, since) }
 
-// outdatedPrefix is how a refusal begins that tells a peer to use a newer build.
+// outdatedPrefix starts a refusal reason which indicates that the dialling node must be upgraded.
+// It is part of the wire format.
 const outdatedPrefix = "too old: "
 
-// recordOutdated records whether a refusal says that this build is too old.
+// recordOutdated records whether the peer refused this node because its protocol version is too
+// old.
 func (p *Peer) recordOutdated(reason string) {
 	if why, ok := strings.CutPrefix(reason, outdatedPrefix); ok {
 		p.outdated.Store(&why)

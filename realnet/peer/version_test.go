@@ -24,7 +24,7 @@ func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason
 
 // A peer of an older build is welcome until the cluster has gone on; then it hears what
 // to do, also one that was connected.
-func TestTransport_AnOldBuildIsWelcomeUntilTheClusterGoesOn(t *testing.T) {
+func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
 	})
@@ -42,7 +42,7 @@ func TestTransport_AnOldBuildIsWelcomeUntilTheClusterGoesOn(t *testing.T) {
 
 	version, reason, _, _ := greeted(t, es[0], old)
 	require.Zero(t, version)
-	require.Equal(t, outdatedPrefix+(&core.NewerError{Cluster: core.Version, Since: 17, Speaks: core.OldestVersion}).Error(), reason)
+	require.Equal(t, outdatedPrefix+(&core.NewerError{Cluster: core.Version, Since: 17, MaxVersion: core.OldestVersion}).Error(), reason)
 	_, reason, _, _ = greeted(t, es[0], hello(core.Version+1, core.Version+2, "ricky", "n1", "n0"))
-	require.Contains(t, reason, "replace builds one version at a time")
+	require.Contains(t, reason, "upgrade one version at a time")
 }

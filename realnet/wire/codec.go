@@ -6,13 +6,13 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// AppendInt32 appends an i32.
+// AppendInt32 appends v to b as a little-endian 32-bit integer.
 func AppendInt32(b []byte, v int32) []byte { return binary.LittleEndian.AppendUint32(b, uint32(v)) }
 
-// AppendInt64 appends an i64.
+// AppendInt64 appends v to b as a little-endian 64-bit integer.
 func AppendInt64(b []byte, v int64) []byte { return binary.LittleEndian.AppendUint64(b, uint64(v)) }
 
-// AppendBool appends a bool.
+// AppendBool appends v to b as a single byte, 0 or 1.
 func AppendBool(b []byte, v bool) []byte {
 	if v {
 		return append(b, 1)
@@ -20,13 +20,14 @@ func AppendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// AppendString appends a string: its length and its bytes.
+// AppendString appends s to b, preceded by its length as a 32-bit integer.
 func AppendString[T ~string | ~[]byte](b []byte, s T) []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(s)))
 	return append(b, s...)
 }
 
-// AppendOption appends an option<string>.
+// AppendOption appends an optional string to b: a 0 byte if o has no value, or a 1 byte followed by
+// the string.
 func AppendOption(b []byte, o command.Option) []byte {
 	if !o.Some {
 		return append(b, 0)
@@ -34,19 +35,19 @@ func AppendOption(b []byte, o command.Option) []byte {
 	return AppendString(append(b, 1), o.Bytes)
 }
 
-// Strictness is how fresh the answer to a read must be.
+// Strictness is the consistency level of a read.
 type Strictness uint8
 
-// The consistencies that a read can ask for.
+// The supported consistency levels.
 const (
-	Consistent   Strictness = iota // the newest chosen state: only the master may answer
-	NoGuarantees                   // the local state of any node, however stale
+	Consistent   Strictness = iota // linearizable, served only by the master
+	NoGuarantees                   // served by any node, possibly stale
 	//archcheck:allow words because Arakoon's protocol calls it so
-	AtLeast // any node that has applied the log up to a stamp
+	AtLeast // served by any node that has applied Consistency.Stamp
 )
 
-// Consistency is the field that most reads begin with. Stamp is an instance of
-// the log, as GET_TXID tells it, and counts for AtLeast only.
+// Consistency is the first field of most read commands. Stamp is an instance (log index) as
+// returned by GET_TXID, and is used only if Strictness is AtLeast.
 type Consistency struct {
 	Strictness Strictness
 	Stamp      int64
@@ -60,8 +61,8 @@ func appendConsistency(b []byte, c Consistency) []byte {
 	return b
 }
 
-// requestReader reads the fields of a command that a Scanner has found complete, so it
-// checks nothing again. What it returns are slices of the command.
+// requestReader decodes the fields of a command that a Scanner has already validated, so it
+// performs no checks of its own. The byte slices that it returns alias the input.
 type requestReader struct{ b []byte }
 
 func (c *requestReader) int32() int32 {

@@ -1,43 +1,48 @@
-// Package wire is the Arakoon client protocol, byte for byte, for both sides of
-// a connection.
+// Package wire implements the client and server sides of the Arakoon client protocol. The encoding
+// is byte-for-byte compatible with the original OCaml implementation.
 //
-// A connection begins with a prologue (magic, version 1, cluster id) that has no
-// answer. Then the client sends commands and the server answers them one by one,
-// in order; a client may send the next command before the answer to the last.
+// A connection starts with a prologue (magic number, protocol version 1, cluster ID), to which the
+// server does not respond. The client then sends commands, and the server responds to them in
+// order. A client may pipeline commands without waiting for earlier responses.
 //
-//	command   := word i32 (opcode | 0xb1ff0000), then the fields of that opcode
-//	answer    := code i32 = 0, then the result   |   code i32 > 0, message string
-//	i32, i64  := little endian, signed
-//	string    := length i32, bytes
-//	bool      := 00 | 01
-//	option T  := 00 | 01 T
-//	list T    := count i32, T ...   (the order of the elements differs, see below)
+//	command     := word i32 (opcode | 0xb1ff0000), then the fields of that opcode
+//	response    := code i32 = 0, then the result   |   code i32 > 0, message string
+//	i32, i64    := little endian, signed
+//	string      := length i32, bytes
+//	bool        := 00 | 01
+//	option T    := 00 | 01 T
+//	list T      := count i32, T ...   (see "List order" below)
 //	consistency := 00 (consistent) | 01 (no guarantees) | 02 stamp i64 (at least)
 //
-// The way of an update (queries have AppendQuery and AppendQueryResult):
+// An update passes through the following functions. Queries use AppendQuery and AppendQueryResult
+// instead.
 //
-//	client                     server
-//	AppendUpdate ── command ─► Scanner.Scan ─► DecodeRequest
-//	ReadReply    ◄─ answer ─── AppendResult ◄─ command.Result
+//	client                      server
+//	AppendUpdate ── command ──► Scanner.Scan ─► DecodeRequest
+//	ReadReply    ◄─ response ── AppendResult ◄─ command.Result
 //
-// The files, in reading order:
+// # List order
 //
-//	op.go          opcodes, and the table of their fields
-//	messages.go    the fixed messages of failures
-//	prologue.go    the first bytes; hints for clients of other protocols
-//	scan.go        Scanner: where a command ends, while its bytes arrive
-//	request.go     commands decoded           encode.go    commands encoded
-//	sequence.go    the payload of SEQUENCE, both ways
-//	response.go    answers encoded            reply.go     answers decoded, by replyreader.go
-//	users.go       our own commands, about users
-//	features.go    and about features
-//	watch.go       our own command that follows a prefix
-//	stats.go       the STATISTICS payload: named fields
-//	codec.go       the primitives
+// Most lists are transmitted in reverse, and all existing clients depend on this. The results of
+// RANGE, PREFIX_KEYS and RANGE_ENTRIES and the keys of a range assertion are sent in descending
+// order. REV_RANGE_ENTRIES results are sent in ascending order, and MULTI_GET results in reverse
+// request order. Only MULTI_GET_OPTION results are sent in request order. This package reverses the
+// lists as needed, so the types of package command always use the natural order.
 //
-// Orders that surprise, kept because every existing client relies on them: RANGE,
-// PREFIX_KEYS and RANGE_ENTRIES travel in descending order, REV_RANGE_ENTRIES in
-// ascending order, MULTI_GET back to front, MULTI_GET_OPTION as asked, the keys
-// of a range assertion in descending order. All of that is turned round here: the
-// types of package command have the order that a reader wants.
+// # Reading order
+//
+//	op.go           opcodes and the field layout of each command
+//	messages.go     fixed error messages
+//	prologue.go     the connection prologue, and the hint for HTTP clients
+//	scan.go         Scanner, which finds command boundaries in a byte stream
+//	request.go      command decoding
+//	encode.go       command encoding
+//	sequence.go     encoding and decoding of the SEQUENCE payload
+//	response.go     response encoding
+//	reply.go        response decoding, using replyreader.go
+//	users.go        protocol extension for users and roles
+//	features.go     protocol extension for optional features
+//	watch.go        protocol extension for watches
+//	stats.go        the STATISTICS payload
+//	codec.go        primitive types
 package wire

@@ -6,39 +6,42 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The encoders of commands append one whole command to b.
+// Each exported Append function in this file appends one complete command to b and returns the
+// extended buffer.
 
 func appendWord(b []byte, op Op) []byte { return AppendInt32(b, int32(Magic|uint32(op))) }
 
-// AppendCommand appends a command without fields.
+// AppendCommand appends a command that has no arguments.
 func AppendCommand(b []byte, op Op) []byte { return appendWord(b, op) }
 
-// AppendPing appends PING; the server compares the cluster id with its own.
+// AppendPing appends a PING command. The server rejects it if cluster differs from its own cluster
+// ID.
 func AppendPing(b []byte, client, cluster string) []byte {
 	return AppendString(AppendString(appendWord(b, OpPing), client), cluster)
 }
 
-// AppendCollapse appends COLLAPSE_TLOGS; keep is how many log files stay.
+// AppendCollapse appends a COLLAPSE_TLOGS command. keep is the number of log files to retain.
 func AppendCollapse(b []byte, keep int32) []byte {
 	return AppendInt32(appendWord(b, OpCollapseTLogs), keep)
 }
 
-// AppendCopyDBToHead appends COPY_DB_TO_HEAD.
+// AppendCopyDBToHead appends a COPY_DB_TO_HEAD command. keep is the number of log files to retain.
 func AppendCopyDBToHead(b []byte, keep int32) []byte {
 	return AppendInt32(appendWord(b, OpCopyDBToHead), keep)
 }
 
-// HookMembers is the only user hook. It answers with a string: the cluster's members, as JSON. A
-// hook is Arakoon's own way to extend the protocol, so any server can say that it has none.
+// HookMembers is the name of the only user hook that the server implements. Its response is a
+// string containing the cluster membership as JSON. Hooks are Arakoon's standard extension
+// mechanism, so a server without this hook returns a well-defined error.
 const HookMembers = "arakoon-go.members"
 
-// AppendUserHook appends USER_HOOK.
+// AppendUserHook appends a USER_HOOK command that calls the named hook.
 func AppendUserHook(b []byte, c Consistency, name string) []byte {
 	return AppendString(appendConsistency(appendWord(b, OpUserHook), c), name)
 }
 
-// UpdateOp is the command that carries u: an assertion has none of its own as an
-// update and travels in a sequence.
+// UpdateOp returns the opcode used to send u. Assertions have no update command of their own and
+// are sent as a sequence. UpdateOp panics if u cannot be sent in this protocol.
 func UpdateOp(u command.Update) Op {
 	switch u.(type) {
 	case command.Set:
@@ -68,7 +71,7 @@ func UpdateOp(u command.Update) Op {
 	}
 }
 
-// AppendUpdate appends the command that carries u.
+// AppendUpdate appends the command for update u.
 func AppendUpdate(b []byte, u command.Update) []byte {
 	b = appendWord(b, UpdateOp(u))
 	switch u := u.(type) {
@@ -99,7 +102,7 @@ func AppendUpdate(b []byte, u command.Update) []byte {
 	}
 }
 
-// QueryOp is the command that carries q.
+// QueryOp returns the opcode used to send q. It panics if q cannot be sent in this protocol.
 func QueryOp(q command.Query) Op {
 	switch q.(type) {
 	case command.Get:
@@ -133,8 +136,8 @@ func QueryOp(q command.Query) Op {
 	}
 }
 
-// AppendQuery appends the command that carries q. GET_KEY_COUNT has no
-// consistency: it is always consistent.
+// AppendQuery appends the command for query q with consistency c. For GET_KEY_COUNT, c is ignored,
+// because that command is always consistent.
 func AppendQuery(b []byte, c Consistency, q command.Query) []byte {
 	b = appendWord(b, QueryOp(q))
 	if _, ok := q.(command.KeyCount); ok {

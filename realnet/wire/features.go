@@ -2,12 +2,15 @@ package wire
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// These two commands are ours. No command carries a command.MVCCUpdate.
+// The following commands are extensions to the Arakoon protocol. They manage optional features,
+// such as the etcd key space. That key space itself cannot be updated through this protocol,
+// because no command carries a command.MVCCUpdate.
 //
-//	ENABLE_FEATURE  string: its name  ->  nothing
-//	LIST_FEATURES   consistency       ->  list of the names of those that are on
+//	ENABLE_FEATURE  name string  ->  no result
+//	LIST_FEATURES   consistency  ->  names of the enabled features
 
-// maxFeatureName is how much of a name is kept, in bytes. No feature has one as long.
+// maxFeatureName is the length in bytes to which a requested feature name is truncated. All valid
+// names are shorter.
 const maxFeatureName = 100
 
 func enableFeature(name []byte) command.EnableFeature {

@@ -41,7 +41,7 @@ func TestMaintenanceCommands(t *testing.T) {
 	}
 }
 
-func TestCollapseAndBackupAnswersHaveSeveralParts(t *testing.T) {
+func TestCollapseAndBackupResponsesHaveSeveralParts(t *testing.T) {
 	b := AppendCollapseStep(AppendCollapseCount(nil, 2), 184)
 	require.Equal(t, "00000000"+"02000000"+"00000000"+"b800000000000000", hex.EncodeToString(b))
 	b = AppendError(b, command.CodeUnknownFailure, "no")

@@ -30,7 +30,7 @@ func refused(t *testing.T, b []byte) string {
 	var p *ProtocolError
 	require.ErrorAs(t, err, &p)
 	require.NotEmpty(t, p.Reason)
-	return hex.EncodeToString(p.Answer)
+	return hex.EncodeToString(p.Response)
 }
 
 const unknownFailure = "ff0000000f000000756e6b6e6f776e206661696c757265"
@@ -143,7 +143,7 @@ func TestEndOfFileWithinACommand(t *testing.T) {
 		n, err := s.Scan(b)
 		require.NoError(t, err)
 		require.Zero(t, n)
-		require.Equal(t, want, hex.EncodeToString(s.EOF(len(b)).Answer), in)
+		require.Equal(t, want, hex.EncodeToString(s.EOF(len(b)).Response), in)
 	}
 }
 
@@ -169,8 +169,8 @@ func TestPrologue(t *testing.T) {
 		_, err := ReadPrologue([]byte(tc.in), "ricky")
 		var p *ProtocolError
 		require.ErrorAs(t, err, &p, name)
-		require.True(t, strings.HasPrefix(string(p.Answer), tc.answer), name)
-		require.Equal(t, tc.answer == "", len(p.Answer) == 0, name)
+		require.True(t, strings.HasPrefix(string(p.Response), tc.answer), name)
+		require.Equal(t, tc.answer == "", len(p.Response) == 0, name)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestSequence_TooManySteps(t *testing.T) {
 	}
 	_, err := DecodeRequest(steps(command.MaxSteps))
 	require.NoError(t, err)
-	text := "a sequence of 65537 steps, at most 65536 are allowed: send it in parts"
+	text := "the sequence has 65537 steps, but at most 65536 are allowed: split it into smaller sequences"
 	require.Equal(t, hex.EncodeToString(AppendError(nil, command.CodeBadInput, text)), refused(t, steps(command.MaxSteps+1)))
 	half := command.Sequence{Updates: slices.Repeat([]command.Update{command.Nop{}}, command.MaxSteps/2)}
 	err = command.DefaultLimits().Check(command.Sequence{Updates: []command.Update{half, half}})

@@ -1,9 +1,10 @@
 package wire
 
-// Messages of the protocol that are not the state machine's.
+// Error messages that originate in the server rather than in the state machine. Clients may match
+// on this text, so it must not change.
 const (
-	MsgNone           = "None"       // CodeNotMaster: no master is known
-	MsgNotMaster      = "Not_Master" // CodeNotMaster, found out after the request was queued
+	MsgNone           = "None"       // sent with CodeNotMaster if no master is known
+	MsgNotMaster      = "Not_Master" // sent with CodeNotMaster for a request that was already queued
 	MsgNoLongerMaster = "lost master role during wait_for_accepteds while handling client request"
 	MsgNotASequence   = "should have been a sequence"
 	MsgEndOfFile      = "end of file because the client disconnected"
@@ -15,10 +16,11 @@ const (
 	MsgOnWitness      = "Operation not supported on witness nodes"
 )
 
-// MsgTLSOnly, with CodeNotSupported, is the answer of a port that speaks TLS to clear text. Clients compare
-// it, so it can't change.
+// MsgTLSOnly is sent with CodeNotSupported when a client connects without TLS to a port that
+// requires it. Clients match on this text, so it must not change.
 const MsgTLSOnly = "this port speaks TLS only: give the client the cluster's CA (tls_ca_cert)"
 
-// Arakoon's clients know no code for a denial. It travels as CodeBadInput, the nearest that all of them
-// know and that keeps the connection, with this tag before its message. The tag is part of the format.
+// deniedTag is the message prefix that marks a permission error. Existing Arakoon clients have no
+// error code for this case, so it is sent as CodeBadInput, the closest code that all of them
+// support and that leaves the connection open. The prefix is part of the wire format.
 const deniedTag = "denied: "

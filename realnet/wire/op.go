@@ -2,17 +2,20 @@ package wire
 
 import "fmt"
 
-// Magic marks the prologue (compared for equality) and every command word
-// (tested bit by bit, as the OCaml Arakoon does).
+// Magic is the magic number in the prologue and in every command word. The prologue must contain
+// exactly this value. A command word only needs to have all of its bits set, as in the OCaml
+// Arakoon.
 const Magic uint32 = 0xb1ff0000
 
-// Version is the only protocol version there is.
+// Version is the version number sent in the prologue. No other version of the client protocol
+// exists.
 const Version int32 = 1
 
 // Op is the opcode of a command.
 type Op uint16
 
-// The commands.
+// Opcodes of all known commands. Those from OpBackup onwards are extensions that the OCaml Arakoon
+// does not support.
 const (
 	OpPing                   Op = 0x01
 	OpWhoMaster              Op = 0x02
@@ -63,18 +66,19 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpBackup        Op = 0x5f // ours: GET_DB, which a master serves too
-	OpChangeUser    Op = 0x60 // ours, like the next; see users.go
+	OpBackup        Op = 0x5f // like GET_DB, but also allowed on the master
+	OpChangeUser    Op = 0x60 // see users.go
 	OpListUsers     Op = 0x61
-	OpEnableFeature Op = 0x62 // ours, like the next; see features.go
+	OpEnableFeature Op = 0x62 // see features.go
 	OpListFeatures  Op = 0x63
-	OpWatch         Op = 0x68 // ours; see watch.go
+	OpWatch         Op = 0x68 // see watch.go
 
-	// OpEnd is above all commands.
+	// OpEnd is one more than the highest opcode.
 	OpEnd = OpWatch + 1
 )
 
-// String returns the command's name as Arakoon's texts spell it.
+// String returns the name of the command as used in the Arakoon documentation, such as
+// "TEST_AND_SET".
 func (o Op) String() string {
 	if l := layoutOf(o); l != nil {
 		return l.name
@@ -82,17 +86,18 @@ func (o Op) String() string {
 	return fmt.Sprintf("OP_%x", uint16(o))
 }
 
-// Known reports whether Arakoon has the command.
+// Known reports whether o is the opcode of an Arakoon command or of one of this package's
+// extensions.
 func (o Op) Known() bool { return layoutOf(o) != nil }
 
-// Supported reports whether this implementation serves the command; the others
-// that are known are refused with CodeNotSupported as soon as their word is read.
+// Supported reports whether this implementation serves the command. A command that is known but
+// unsupported is rejected with CodeNotSupported as soon as its opcode is read.
 func (o Op) Supported() bool {
 	l := layoutOf(o)
 	return l != nil && l.served
 }
 
-// field is the type of one field of a command.
+// field identifies the wire type of a command argument.
 type field uint8
 
 const (
@@ -100,25 +105,25 @@ const (
 	fieldOption            // option<string>
 	fieldBool              // 00 or 01
 	fieldInt32             // i32
-	fieldConsistency       // 00, 01, or 02 and a stamp
+	fieldConsistency       // 00, 01, or 02 followed by a stamp
 	fieldStrings           // list<string>
 )
 
-// layout says how a command looks and what becomes of a malformed one.
+// layout describes the wire format of a command and how malformed input is handled.
 type layout struct {
 	name   string
 	served bool
-	// answersMalformed: a malformed field is answered with an error before the connection
-	// closes; else it closes without a word. (The OCaml Arakoon parses some commands
-	// inside its error handler and some outside.)
-	answersMalformed bool
+	// reportsMalformed is true if the server sends an error response for a malformed field before
+	// closing the connection, and false if it closes silently. The difference mirrors the OCaml
+	// Arakoon, which parses only some commands inside its error handler.
+	reportsMalformed bool
 	fields           []field
 }
 
 var rangeFields = []field{fieldConsistency, fieldOption, fieldBool, fieldOption, fieldBool, fieldInt32}
 
-// layouts has one line per command that Arakoon knows. The fields of commands
-// that are not served are not read.
+// layouts describes every known command. Unsupported commands have no field list, because their
+// fields are never read.
 var layouts = map[Op]*layout{
 	OpPing:                   {"PING", true, true, []field{fieldString, fieldString}},
 	OpWhoMaster:              {"WHO_MASTER", true, true, nil},
@@ -177,9 +182,10 @@ var layouts = map[Op]*layout{
 	OpLastEntries3:    {name: "LAST_ENTRIES3"},
 }
 
-// byOp is layouts as an array: it is looked up for every command.
+// byOp holds the contents of layouts in an array indexed by opcode, to avoid a map lookup for every
+// command.
 var byOp = func() (a [OpEnd]*layout) {
-	for op, l := range layouts { // each writes its own slot: order can't matter
+	for op, l := range layouts { // order does not matter: each entry has its own index
 		a[op] = l
 	}
 	return a

@@ -7,23 +7,25 @@ import (
 	"fmt"
 )
 
-// MaxClusterID bounds the cluster id that a prologue may carry.
+// MaxClusterID is the maximum length in bytes of the cluster ID in a prologue.
 const MaxClusterID = 1 << 10
 
-// ErrShort says that the bytes so far are a beginning only.
-var ErrShort = errors.New("wire: more bytes are needed")
+// ErrShort is returned by ReadPrologue if its input is an incomplete prologue.
+var ErrShort = errors.New("wire: incomplete prologue")
 
-// AppendPrologue appends what a client sends first.
+// AppendPrologue appends the prologue that a client must send at the start of a connection.
 func AppendPrologue(b []byte, cluster string) []byte {
 	b = binary.LittleEndian.AppendUint32(b, Magic)
 	b = binary.LittleEndian.AppendUint32(b, uint32(Version))
 	return AppendString(b, cluster)
 }
 
-// ReadPrologue checks the first bytes of a connection and returns how many they
-// are. ErrShort asks for more. Any other error ends the connection, as soon as
-// the offending field is complete: without a word for a client of Arakoon, with
-// a hint for a client that speaks HTTP.
+// ReadPrologue validates the prologue at the start of b and returns its length. It returns ErrShort
+// if more input is needed.
+//
+// As soon as a field is complete and invalid, ReadPrologue returns a *ProtocolError, and the caller
+// must close the connection. The error contains a response only if the client appears to be using
+// HTTP.
 func ReadPrologue(b []byte, cluster string) (int, error) {
 	if len(b) < 4 {
 		return 0, ErrShort
@@ -35,40 +37,41 @@ func ReadPrologue(b []byte, cluster string) (int, error) {
 		return 0, ErrShort
 	}
 	if v := int32(binary.LittleEndian.Uint32(b[4:])); v != Version {
-		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue of version %d, this is version %d", v, Version)}
+		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue has protocol version %d, expected %d", v, Version)}
 	}
 	if len(b) < 12 {
 		return 0, ErrShort
 	}
 	size := int(int32(binary.LittleEndian.Uint32(b[8:])))
 	if size < 0 || size > MaxClusterID {
-		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue with a cluster id of %d bytes", size)}
+		return 0, &ProtocolError{Reason: fmt.Sprintf("invalid cluster ID length %d in prologue", size)}
 	}
 	if len(b) < 12+size {
 		return 0, ErrShort
 	}
 	if id := string(b[12 : 12+size]); id != cluster {
-		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue of cluster %q, this is cluster %q", id, cluster)}
+		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue has cluster ID %q, expected %q", id, cluster)}
 	}
 	return 12 + size, nil
 }
 
-// httpHint is what somebody with a browser gets to see.
-const httpHint = "This is the client port of an Arakoon node. It speaks the Arakoon protocol, not HTTP;\n" +
-	"the status pages are on the admin port.\n"
+// httpHint is the response body for HTTP requests that are sent to the client port by mistake.
+const httpHint = "This is the client port of an Arakoon node. It uses the Arakoon protocol, not HTTP.\n" +
+	"The status pages are on the admin port.\n"
 
-var httpWords = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "}
+var httpPrefixes = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "}
 
-// foreignProtocolError names the protocol that begins with b, if it is a known one.
+// foreignProtocolError returns the error for a connection that does not start with Magic. If b
+// looks like an HTTP request, the error includes an HTTP response that explains the mistake.
 func foreignProtocolError(b []byte, magic uint32) *ProtocolError {
-	for _, w := range httpWords {
+	for _, w := range httpPrefixes {
 		if bytes.HasPrefix(b, []byte(w)) {
 			return &ProtocolError{
-				Reason: "HTTP on the client port",
-				Answer: fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n"+
+				Reason: "received an HTTP request on the client port",
+				Response: fmt.Appendf(nil, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n"+
 					"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(httpHint), httpHint),
 			}
 		}
 	}
-	return &ProtocolError{Reason: fmt.Sprintf("prologue with magic %08x", magic)}
+	return &ProtocolError{Reason: fmt.Sprintf("invalid magic number %08x in prologue", magic)}
 }

@@ -9,30 +9,30 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// MaxReply bounds the bytes of one answer that a client takes.
+// MaxReply is the size in bytes of the largest response that ReadReply accepts.
 const MaxReply = 1 << 30
 
-// ErrReply says that the bytes of a server are no answer to the command.
-var ErrReply = errors.New("wire: malformed answer")
+// ErrReply indicates that the server sent data that is not a valid response to the command.
+var ErrReply = errors.New("wire: malformed response")
 
-// Reply is an answer as a client has decoded it. Which fields count depends on
-// the command:
+// Reply is a decoded response. The command determines which fields are set:
 //
 //	PING, GET, CURRENT_STATE, STATISTICS                Bytes
 //	WHO_MASTER, TEST_AND_SET, REPLACE, USER_FUNCTION    Option
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
-//	COLLAPSE_TLOGS, GET_DB                              Count, of steps or bytes that follow
+//	COLLAPSE_TLOGS, GET_DB                              Count (frames or bytes that follow)
 //	RANGE, PREFIX_KEYS                                  Keys
 //	RANGE_ENTRIES, REV_RANGE_ENTRIES                    Entries
 //	MULTI_GET                                           Values
 //	MULTI_GET_OPTION                                    Options
 //	VERSION                                             Version, Bytes
-//	WATCH                                               Count, the lease period in ms; Bytes
+//	WATCH                                               Count (lease period in ms), Bytes
 //
-// Lists are in the order of command.QueryResult, not in that of the wire.
+// Lists are in the same order as in command.QueryResult, which may differ from the order on the
+// wire.
 type Reply struct {
-	Err     *command.Error // nil: done
+	Err     *command.Error // nil if the command succeeded
 	Bytes   []byte
 	Option  command.Option
 	Found   bool
@@ -44,9 +44,11 @@ type Reply struct {
 	Version [3]int32
 }
 
-// ReadReply reads the answer to the command op. Memory grows with the bytes that
-// arrive, not with the lengths that they claim. Errors are ErrReply, or those of
-// the reader; io.EOF only if not a byte of the answer came.
+// ReadReply reads the response to a command with opcode op. It allocates memory as data arrives, so
+// a bogus length field cannot cause a large allocation.
+//
+// An error response from the server is returned in Reply.Err. The returned error either wraps
+// ErrReply or comes from r. It is io.EOF only if no part of the response was read.
 func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 	var a Reply
 	if _, err := r.Peek(1); err != nil {
@@ -86,7 +88,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 		a.Count = int64(d.int32())
 	case OpGetTxID:
 		if d.byte() != byte(AtLeast) {
-			d.fail("GET_TXID without a stamp")
+			d.fail("GET_TXID response has no stamp")
 		}
 		a.Count = d.int64()
 	case OpRange, OpPrefixKeys, OpListFeatures:
@@ -101,17 +103,19 @@ func (d *replyReader) result(a *Reply, op Op) {
 		a.Entries = list(d, d.entry)
 		reverse(a.Entries)
 	case OpWatch:
-		a.Count, a.Bytes = int64(d.int32()), d.string()
+		a.Count = int64(d.int32())
+		a.Bytes = d.string()
 	case OpVersion:
 		a.Version = [3]int32{d.int32(), d.int32(), d.int32()}
 		a.Bytes = d.string()
 	default:
-		d.fail("no answer is known to " + op.String())
+		d.fail("no response format is defined for " + op.String())
 	}
 }
 
-// ReadCollapseStep reads one of the frames that follow the answer to
-// COLLAPSE_TLOGS: a time in microseconds, or a failure, which ends them.
+// ReadCollapseStep reads one of the progress frames that follow the initial response to
+// COLLAPSE_TLOGS. It returns the elapsed time in microseconds, or the server's error, after which
+// no more frames follow.
 func ReadCollapseStep(r *bufio.Reader) (micros int64, failure *command.Error, err error) {
 	d := replyReader{r: r, budget: MaxReply}
 	if code := command.Code(d.int32()); code != command.CodeOK {
@@ -126,11 +130,11 @@ func reverse[T any](s []T) {
 	}
 }
 
-// list reads a list in the wire's order.
+// list reads a count followed by that many elements, and returns them in wire order.
 func list[T any](d *replyReader, element func() T) []T {
 	n := int(d.int32())
 	if n < 0 || n > d.budget {
-		d.fail(fmt.Sprintf("a list of %d elements", n))
+		d.fail(fmt.Sprintf("invalid list length %d", n))
 		return nil
 	}
 	l := make([]T, 0, min(n, 1024))

@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// replyReader reads fields; after the first error everything is zero.
+// replyReader decodes the fields of a response. It records the first error, after which all reads
+// return zero values.
 type replyReader struct {
 	r      *bufio.Reader
 	budget int
@@ -22,13 +23,14 @@ func (d *replyReader) fail(what string) {
 	}
 }
 
-// take returns the next n bytes of the stream in a slice of their own.
+// take reads the next n bytes into a newly allocated slice. The slice grows as data arrives, in
+// case n is bogus.
 func (d *replyReader) take(n int) []byte {
 	if d.err != nil {
 		return nil
 	}
 	if n < 0 || n > d.budget {
-		d.fail(fmt.Sprintf("a field of %d bytes", n))
+		d.fail(fmt.Sprintf("invalid field length %d", n))
 		return nil
 	}
 	const step = 64 << 10
@@ -53,10 +55,11 @@ func (d *replyReader) take(n int) []byte {
 	}
 }
 
-// zero is what fixed returns after an error. Nothing writes to it.
+// zero backs the slices that replyReader.fixed returns after an error. It must not be modified.
 var zero [8]byte
 
-// fixed returns the next n bytes, 8 at most unless they are buffered and within the budget, valid until the next read.
+// fixed returns the next n bytes without copying them. The slice is valid until the next read. n
+// must be at most 8, unless the bytes are already buffered and fit in the remaining budget.
 func (d *replyReader) fixed(n int) []byte {
 	if d.err != nil {
 		return zero[:n]
@@ -71,10 +74,11 @@ func (d *replyReader) fixed(n int) []byte {
 	}
 	d.budget -= n
 	if d.budget < 0 {
-		d.fail("an answer that does not end")
+		d.fail("response exceeds the size limit")
 		return zero[:n]
 	}
-	_, _ = d.r.Discard(n) // can't fail: the bytes are buffered, and b stays valid
+	// Discard cannot fail and does not invalidate b, because the bytes are already buffered.
+	_, _ = d.r.Discard(n)
 	return b
 }
 
@@ -85,7 +89,7 @@ func (d *replyReader) byte() byte   { return d.fixed(1)[0] }
 func (d *replyReader) bool() bool {
 	b := d.byte()
 	if b > 1 {
-		d.fail(fmt.Sprintf("bool byte %02x", b))
+		d.fail(fmt.Sprintf("invalid bool byte %02x", b))
 	}
 	return b == 1
 }
@@ -94,7 +98,8 @@ func (d *replyReader) string() []byte { return d.take(int(d.int32())) }
 
 func (d *replyReader) text() string {
 	n := int(d.int32())
-	if d.err == nil && 0 <= n && n <= min(d.r.Buffered(), d.budget) { // as a rule: then it is copied once
+	// In the common case the string is already buffered and needs to be copied only once.
+	if d.err == nil && 0 <= n && n <= min(d.r.Buffered(), d.budget) {
 		return string(d.fixed(n))
 	}
 	return string(d.take(n))

@@ -2,32 +2,34 @@ package wire
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// Request is a decoded command. Values inside Update are slices of the bytes it
-// was decoded from; everything else is a copy.
+// Request is a decoded command. The values in Update alias the buffer from which the command was
+// decoded. All other fields are copies.
 type Request struct {
-	Op            Op
-	Consistency   Consistency    // of Query and of USER_HOOK
-	Update        command.Update // of the commands that go through the log
-	Query         command.Query  // of the commands that read the state
-	Cluster       string         // of PING
-	Name          string         // of USER_HOOK
-	Keep          int32          // of COLLAPSE_TLOGS and COPY_DB_TO_HEAD: log files that stay
-	Prefix, Place string         // of WATCH
+	Op                  Op
+	Consistency         Consistency    // set for queries and USER_HOOK
+	Update              command.Update // set for commands that are replicated through the log
+	Query               command.Query  // set for commands that read the state machine
+	Cluster             string         // cluster ID, for PING
+	Name                string         // hook name, for USER_HOOK
+	Keep                int32          // log files to retain, for COLLAPSE_TLOGS and COPY_DB_TO_HEAD
+	Prefix, ResumeToken string         // arguments of WATCH
 }
 
-// DecodeRequest decodes a whole command, as a Scanner has found it. A sequence's
-// payload may still be wrong: then the error is a *ProtocolError.
+// DecodeRequest decodes a complete command that a Scanner has validated. Because the Scanner does
+// not inspect the payloads of sequences and user changes, DecodeRequest returns a *ProtocolError if
+// such a payload is malformed.
 func DecodeRequest(frame []byte) (Request, error) {
 	c := requestReader{b: frame}
 	r := Request{Op: Op(uint32(c.int32()))}
 	switch r.Op {
 	case OpPing:
-		c.string() // the client's name for itself
+		c.string() // skip the client name
 		r.Cluster = c.text()
 	case OpCollapseTLogs, OpCopyDBToHead:
 		r.Keep = c.int32()
 	case OpWatch:
-		r.Prefix, r.Place = c.text(), c.text()
+		r.Prefix = c.text()
+		r.ResumeToken = c.text()
 	case OpUserHook:
 		r.Consistency = c.consistency()
 		r.Name = c.text()
@@ -49,12 +51,13 @@ func DecodeRequest(frame []byte) (Request, error) {
 		var err error
 		r.Update, err = decodeUserChange(c.string())
 		return r, err
-	default: // no fields
+	default: // the command has no arguments
 	}
 	return r, nil
 }
 
-// IsUpdate reports whether a command, as a Scanner has found it, goes through the log.
+// IsUpdate reports whether frame contains a command that is replicated through the log. The frame
+// must have been validated by a Scanner.
 func IsUpdate(frame []byte) bool {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser, OpEnableFeature:
@@ -64,9 +67,10 @@ func IsUpdate(frame []byte) bool {
 	}
 }
 
-// MaxSteps returns how many steps a command may have, by its length, before it is decoded.
+// MaxSteps returns an upper bound on the number of steps in the update in frame. The bound is
+// derived from the length of the frame, without decoding it.
 func MaxSteps(frame []byte) int {
-	const shortest = 4 // bytes of a step: its tag
+	const shortest = 4 // the smallest step consists of only a 4-byte tag
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSequence, OpSyncedSequence:
 		return min(len(frame)/shortest, command.MaxSteps)
@@ -75,7 +79,8 @@ func MaxSteps(frame []byte) int {
 	}
 }
 
-// Keys returns how many keys a command lists, as a Scanner has found it.
+// Keys returns the number of keys in a MULTI_GET or MULTI_GET_OPTION command, and 0 for any other
+// command. The frame must have been validated by a Scanner.
 func Keys(frame []byte) int {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpMultiGet, OpMultiGetOption:
@@ -107,7 +112,7 @@ func (c *requestReader) update(op Op) command.Update {
 	case OpNop:
 		return command.Nop{}
 	default:
-		panic("wire: " + op.String() + " is no update")
+		panic("wire: " + op.String() + " is not an update")
 	}
 }
 
@@ -138,6 +143,6 @@ func (c *requestReader) query(op Op) command.Query {
 	case OpListUsers:
 		return command.ListUsers{}
 	default:
-		panic("wire: " + op.String() + " is no query")
+		panic("wire: " + op.String() + " is not a query")
 	}
 }

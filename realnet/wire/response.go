@@ -6,9 +6,11 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The encoders of answers append one whole answer to b.
+// The exported functions in this file append a response, or one part of a response, to b and return
+// the extended buffer.
 
-// AppendError appends a failure. CodeNoMagic travels without its message.
+// AppendError appends an error response. CodeDenied is encoded as CodeBadInput with a tagged
+// message, and CodeNoMagic is encoded without a message.
 func AppendError(b []byte, code command.Code, message string) []byte {
 	if code == command.CodeDenied {
 		code = command.CodeBadInput
@@ -21,15 +23,16 @@ func AppendError(b []byte, code command.Code, message string) []byte {
 	return AppendString(b, message)
 }
 
-// AppendOK appends the code of success; the result follows it.
+// AppendOK appends the success code. The caller appends the result, if the command has one.
 func AppendOK(b []byte) []byte { return AppendInt32(b, int32(command.CodeOK)) }
 
-// AppendResult appends the answer to the update op.
+// AppendResult appends the response to an update with opcode op.
 func AppendResult(b []byte, op Op, r command.Result) []byte {
 	return StreamResult(b, op, r, noFlush)
 }
 
-// StreamResult appends as AppendResult does, and calls flush as StreamQueryResult does.
+// StreamResult is like AppendResult, but passes a large response to flush in chunks, as described
+// for StreamQueryResult.
 func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) []byte {
 	if r.Code != command.CodeOK {
 		return AppendError(b, r.Code, r.Message)
@@ -45,20 +48,20 @@ func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) 
 	}
 }
 
-// AppendQueryResult appends the answer to the query op.
+// AppendQueryResult appends the response to a query with opcode op.
 func AppendQueryResult(b []byte, op Op, a command.QueryResult) []byte {
 	return StreamQueryResult(b, op, a, noFlush)
 }
 
-// noFlush is the flush function that keeps the whole answer in the buffer.
+// noFlush is a flush function that leaves the entire response in the buffer.
 func noFlush(b []byte) []byte { return b }
 
-// flushBytes is how many bytes of an answer StreamQueryResult gathers.
+// flushBytes is the buffer size at which a streamed response is flushed.
 const flushBytes = 64 << 10
 
-// StreamQueryResult appends as AppendQueryResult does, but calls flush whenever b has
-// grown large; flush returns the slice to go on with, or nil to give up. So an
-// answer of any size needs little memory.
+// StreamQueryResult is like AppendQueryResult, but calls flush whenever the buffer reaches 64 KiB,
+// so that a response of any size can be encoded in bounded memory. flush returns the buffer to
+// continue with, or nil to abort, in which case StreamQueryResult returns nil.
 func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte) []byte) []byte {
 	if a.Code != command.CodeOK {
 		return AppendError(b, a.Code, a.Message)
@@ -77,7 +80,7 @@ func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte
 		return streamReversed(b, a.Keys, streamString[string], flush)
 	case OpRangeEntries, OpRevRangeEntries:
 		return streamReversed(b, a.Entries, streamEntry, flush)
-	case OpMultiGetOption: // the only list that is not reversed
+	case OpMultiGetOption: // the only list that is not sent in reverse
 		b = AppendInt32(b, int32(len(a.Options)))
 		for _, o := range a.Options {
 			b = streamOption(b, o, flush)
@@ -86,12 +89,13 @@ func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte
 			}
 		}
 		return b
-	default: // the assertions
+	default: // assertions have no result
 		return b
 	}
 }
 
-// streamString appends a string piece by piece, so that a large one isn't copied whole.
+// streamString appends s in chunks and flushes between them, so that a large string is never copied
+// in full. It returns nil if flush aborts.
 func streamString[T string | []byte](b []byte, s T, flush func([]byte) []byte) []byte {
 	b = AppendInt32(b, int32(len(s)))
 	for {
@@ -125,7 +129,7 @@ func streamEntry(b []byte, e command.Entry, flush func([]byte) []byte) []byte {
 	return streamString(b, e.Value, flush)
 }
 
-// streamReversed appends a list back to front.
+// streamReversed appends list in reverse order, using element to encode each item.
 func streamReversed[T any](b []byte, list []T, element func([]byte, T, func([]byte) []byte) []byte, flush func([]byte) []byte) []byte {
 	b = AppendInt32(b, int32(len(list)))
 	for i := len(list) - 1; i >= 0 && b != nil; i-- {
@@ -134,12 +138,13 @@ func streamReversed[T any](b []byte, list []T, element func([]byte, T, func([]by
 	return b
 }
 
-// AppendStamp appends the answer to GET_TXID: always "at least", with a stamp.
+// AppendStamp appends the response to GET_TXID, which is encoded as an AtLeast consistency with the
+// given stamp.
 func AppendStamp(b []byte, stamp int64) []byte {
 	return AppendInt64(append(AppendOK(b), byte(AtLeast)), stamp)
 }
 
-// AppendVersion appends the answer to VERSION.
+// AppendVersion appends the response to VERSION.
 func AppendVersion(b []byte, version [3]int32, info string) []byte {
 	b = AppendOK(b)
 	for _, v := range version {
@@ -148,13 +153,14 @@ func AppendVersion(b []byte, version [3]int32, info string) []byte {
 	return AppendString(b, info)
 }
 
-// AppendCollapseCount appends the first frame of the answer to COLLAPSE_TLOGS: how
-// many follow.
+// AppendCollapseCount appends the first frame of the response to COLLAPSE_TLOGS, which contains the
+// number of progress frames that follow.
 func AppendCollapseCount(b []byte, count int) []byte { return AppendInt32(AppendOK(b), int32(count)) }
 
-// AppendCollapseStep appends one of the frames that follow, with a time in
-// microseconds. A failure ends the answer: AppendError instead.
+// AppendCollapseStep appends a progress frame of the response to COLLAPSE_TLOGS, containing the
+// elapsed time in microseconds. To end the response with an error, use AppendError instead.
 func AppendCollapseStep(b []byte, micros int64) []byte { return AppendInt64(AppendOK(b), micros) }
 
-// AppendBackupSize appends the head of the answer to GET_DB: the bytes follow it.
+// AppendBackupSize appends the header of the response to GET_DB or BACKUP. The caller must send
+// size bytes of data after it.
 func AppendBackupSize(b []byte, size int64) []byte { return AppendInt64(AppendOK(b), size) }

@@ -7,39 +7,41 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Limits of one command.
+// Limits on the size of a command.
 const (
-	// MaxFrame bounds the bytes of one command. It lies above the limit of an update,
-	// so that one that is too large can still be read, described and refused.
+	// MaxFrame is the maximum size of a command in bytes. It is larger than the maximum size of an
+	// update, so that the server can read an oversized update and reject it with a descriptive
+	// error.
 	MaxFrame = 64 << 20
-	// MaxKeys bounds the elements of one list.
+	// MaxKeys is the maximum number of elements in a list argument.
 	MaxKeys = 1 << 20
 )
 
-// ProtocolError ends a connection whose bytes are no valid command. Answer, if not empty, is sent
-// before the close.
+// ProtocolError describes invalid input from a client, after which the connection must be closed.
+// If Response is not empty, the server sends it before closing.
 type ProtocolError struct {
-	Reason string
-	Answer []byte
+	Reason   string
+	Response []byte
 }
 
-// Error returns the reason.
+// Error implements the error interface.
 func (e *ProtocolError) Error() string { return "wire: " + e.Reason }
 
-// Scanner finds the end of a command while its bytes arrive. It reads no field
-// twice, so that a command that comes in a million pieces costs no more than one
-// that comes at once. The zero value is ready; it resets itself after a command.
+// Scanner finds the end of a command in a stream that arrives incrementally. It keeps its position
+// between calls, so the total cost is linear even if a command arrives in many small pieces.
+//
+// The zero value is ready to use. A Scanner resets itself after each complete command.
 type Scanner struct {
-	layout       *layout // nil: the command word is not read yet
-	fieldIndex   int     // the field being scanned, in layout.fields
-	elementsLeft int     // of that field, if it is a list
-	off          int     // bytes passed
-	need         int     // no use in scanning before the command has so many bytes
+	layout       *layout // nil until the opcode has been read
+	fieldIndex   int     // index in layout.fields of the current field
+	elementsLeft int     // remaining elements, if the current field is a list
+	off          int     // number of bytes scanned so far
+	need         int     // input length required for scanning to make progress
 }
 
-// Scan looks at buf, which starts with a command and holds at least what it held
-// at the last call. It returns the size of the command once it is complete, and
-// 0 while it isn't. Errors are *ProtocolError.
+// Scan returns the size of the command at the start of buf, or 0 if the command is incomplete.
+// After a result of 0, the next call must pass the same bytes followed by any new input. If the
+// command is invalid, Scan returns a *ProtocolError.
 func (s *Scanner) Scan(buf []byte) (int, error) {
 	if s.layout == nil {
 		if len(buf) < 4 {
@@ -62,16 +64,15 @@ func (s *Scanner) Scan(buf []byte) (int, error) {
 	return n, nil
 }
 
-// Need returns how many bytes the command will have at least.
+// Need returns a lower bound on the size of the incomplete command, in bytes.
 func (s *Scanner) Need() int { return s.need }
 
-// EOF is the error of a stream that ends here, with pending bytes of a command
-// not yet complete.
+// EOF returns the error for a stream that ended after pending bytes of an incomplete command.
 func (s *Scanner) EOF(pending int) *ProtocolError {
 	e := &ProtocolError{Reason: "the client disconnected"}
-	if pending >= 4 && s.layout != nil && s.layout.answersMalformed {
-		e.Reason = "the client disconnected within " + s.layout.name
-		e.Answer = AppendError(nil, command.CodeUnknownFailure, MsgEndOfFile)
+	if pending >= 4 && s.layout != nil && s.layout.reportsMalformed {
+		e.Reason = "the client disconnected in the middle of a " + s.layout.name + " command"
+		e.Response = AppendError(nil, command.CodeUnknownFailure, MsgEndOfFile)
 	}
 	return e
 }
@@ -79,8 +80,8 @@ func (s *Scanner) EOF(pending int) *ProtocolError {
 func (s *Scanner) word(w uint32) error {
 	if w&Magic != Magic {
 		return &ProtocolError{
-			Reason: fmt.Sprintf("command word %08x lacks the magic", w),
-			Answer: binary.LittleEndian.AppendUint32(nil, uint32(command.CodeNoMagic)),
+			Reason:   fmt.Sprintf("command word %08x does not contain the magic number", w),
+			Response: binary.LittleEndian.AppendUint32(nil, uint32(command.CodeNoMagic)),
 		}
 	}
 	op := Op(w)
@@ -88,10 +89,10 @@ func (s *Scanner) word(w uint32) error {
 	switch {
 	case l == nil:
 		msg := fmt.Sprintf("%x: command not found", uint16(op))
-		return &ProtocolError{Reason: msg, Answer: AppendError(nil, command.CodeNotFound, msg)}
+		return &ProtocolError{Reason: msg, Response: AppendError(nil, command.CodeNotFound, msg)}
 	case !l.served:
 		msg := l.name + " is not supported: there is no nursery, and no log is streamed to nodes of the OCaml Arakoon"
-		return &ProtocolError{Reason: msg, Answer: AppendError(nil, command.CodeNotSupported, msg)}
+		return &ProtocolError{Reason: msg, Response: AppendError(nil, command.CodeNotSupported, msg)}
 	}
 	s.layout = l
 	s.off = 4
@@ -99,7 +100,7 @@ func (s *Scanner) word(w uint32) error {
 	return nil
 }
 
-// field passes one field and reports whether it is complete.
+// field advances over the current field and reports whether buf contains all of it.
 func (s *Scanner) field(buf []byte) (bool, error) {
 	switch s.layout.fields[s.fieldIndex] {
 	case fieldString:
@@ -115,14 +116,14 @@ func (s *Scanner) field(buf []byte) (bool, error) {
 		case 1:
 			return s.str(buf, 1)
 		default:
-			return false, s.malformed(fmt.Sprintf("option byte %02x", buf[s.off]))
+			return false, s.malformed(fmt.Sprintf("invalid option byte %02x", buf[s.off]))
 		}
 	case fieldBool:
 		if !s.has(buf, 1) {
 			return false, nil
 		}
 		if buf[s.off] > 1 {
-			return false, s.malformed(fmt.Sprintf("bool byte %02x", buf[s.off]))
+			return false, s.malformed(fmt.Sprintf("invalid bool byte %02x", buf[s.off]))
 		}
 		s.off++
 		return true, nil
@@ -137,7 +138,7 @@ func (s *Scanner) field(buf []byte) (bool, error) {
 	case fieldStrings:
 		return s.strings(buf)
 	default:
-		panic("wire: a field of no type")
+		panic("wire: unknown field type")
 	}
 }
 
@@ -154,19 +155,20 @@ func (s *Scanner) consistency(buf []byte) (bool, error) {
 		}
 		s.off += 9
 	default:
-		return false, s.malformed(fmt.Sprintf("consistency byte %02x", b))
+		return false, s.malformed(fmt.Sprintf("invalid consistency byte %02x", b))
 	}
 	return true, nil
 }
 
-// str passes skip bytes and then a string.
+// str advances over a prefix of skip bytes and the string that follows, and reports whether buf
+// contains all of the string.
 func (s *Scanner) str(buf []byte, skip int) (bool, error) {
 	if !s.has(buf, skip+4) {
 		return false, nil
 	}
 	size := int(int32(binary.LittleEndian.Uint32(buf[s.off+skip:])))
 	if size < 0 || size > MaxFrame-s.off-skip-4 {
-		return false, s.malformed(fmt.Sprintf("string of %d bytes", size))
+		return false, s.malformed(fmt.Sprintf("invalid string length %d", size))
 	}
 	if !s.has(buf, skip+4+size) {
 		return false, nil
@@ -182,7 +184,7 @@ func (s *Scanner) strings(buf []byte) (bool, error) {
 		}
 		count := int(int32(binary.LittleEndian.Uint32(buf[s.off:])))
 		if count < 0 || count > MaxKeys {
-			return false, s.malformed(fmt.Sprintf("list of %d elements", count))
+			return false, s.malformed(fmt.Sprintf("invalid list length %d", count))
 		}
 		s.off += 4
 		s.elementsLeft = count
@@ -197,8 +199,8 @@ func (s *Scanner) strings(buf []byte) (bool, error) {
 	return true, nil
 }
 
-// has reports whether the command has n more bytes in buf, and else notes how
-// many it will have at least.
+// has reports whether buf contains n bytes after the current offset. If not, it records the
+// required length in s.need.
 func (s *Scanner) has(buf []byte, n int) bool {
 	if len(buf)-s.off >= n {
 		return true
@@ -209,8 +211,8 @@ func (s *Scanner) has(buf []byte, n int) bool {
 
 func (s *Scanner) malformed(what string) error {
 	e := &ProtocolError{Reason: fmt.Sprintf("malformed %s: %s at byte %d", s.layout.name, what, s.off)}
-	if s.layout.answersMalformed {
-		e.Answer = AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText)
+	if s.layout.reportsMalformed {
+		e.Response = AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText)
 	}
 	return e
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The payload of SEQUENCE and SYNCED_SEQUENCE is a string that holds one update
-// with tag 5 (for both commands).
+// Tags of the updates in a sequence. The payload of both SEQUENCE and SYNCED_SEQUENCE is a string
+// that contains a single update with tag 5. A question mark denotes an optional string.
 //
 //	update := tag i32, then
 //	  1 Set           key, value           8 Assert        key, value?
@@ -19,10 +19,11 @@ import (
 //	  6 Nop                               16 Replace       key, wanted?
 //	  7 UserFunction  name, argument?     17 AssertRange   prefix, 1 i32, keys
 //
-// The keys of AssertRange travel in descending order. AdminSet writes to a space
-// of its own that no client can see; here it is accepted and does nothing. The
-// tags 4 (MasterSet) and 10 to 12 (nursery) are refused: 4 lets a client plant a
-// master's name. Bytes behind the update are ignored, as the OCaml Arakoon does.
+// The keys of AssertRange are sent in descending order. In the OCaml Arakoon, AdminSet writes to a
+// separate key space that clients cannot read, so this implementation accepts it as a no-op. Tag 4
+// (MasterSet) is rejected because it would let a client set the name of the master, and tags 10 to
+// 12 are rejected because Arakoon's nursery (sharding) is not supported. As in the OCaml Arakoon,
+// trailing bytes after the update are ignored.
 const (
 	tagSet            = 1
 	tagDelete         = 2
@@ -41,8 +42,8 @@ const (
 	containsExactly = 1 // the only kind of range assertion
 )
 
-// decodeSequence decodes a payload. Its errors close the connection, with an
-// answer.
+// decodeSequence decodes the payload of a SEQUENCE command. On failure it returns a *ProtocolError
+// that contains the error response for the client.
 func decodeSequence(payload []byte) (command.Sequence, error) {
 	d := stepReader{b: payload, stepsLeft: command.MaxSteps}
 	tag := d.int32()
@@ -51,28 +52,28 @@ func decodeSequence(payload []byte) (command.Sequence, error) {
 	switch {
 	case d.refusedSteps > 0:
 		e := command.TooManySteps(d.refusedSteps)
-		return command.Sequence{}, &ProtocolError{Reason: e.Message, Answer: AppendError(nil, e.Code, e.Message)}
+		return command.Sequence{}, &ProtocolError{Reason: e.Message, Response: AppendError(nil, e.Code, e.Message)}
 	case d.problem != "":
 		return command.Sequence{}, &ProtocolError{
-			Reason: "malformed sequence: " + d.problem,
-			Answer: AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText),
+			Reason:   "malformed sequence: " + d.problem,
+			Response: AppendError(nil, command.CodeUnknownFailure, command.UnknownFailureText),
 		}
 	case tag != tagSequence:
 		return command.Sequence{}, &ProtocolError{
-			Reason: fmt.Sprintf("a sequence with outermost tag %d", tag),
-			Answer: AppendError(nil, command.CodeUnknownFailure, MsgNotASequence),
+			Reason:   fmt.Sprintf("SEQUENCE payload has tag %d instead of the sequence tag", tag),
+			Response: AppendError(nil, command.CodeUnknownFailure, MsgNotASequence),
 		}
 	}
 	return u.(command.Sequence), nil
 }
 
-// stepReader decodes the unchecked payload of a sequence. After the first problem all reads return
-// zero values.
+// stepReader decodes the payload of a sequence, which the Scanner has not validated. It records the
+// first error, after which all reads return zero values.
 type stepReader struct {
 	b            []byte
-	stepsLeft    int    // how many more steps the limit allows
-	refusedSteps int    // the number of steps that exceeded the limit; 0: it holds
-	problem      string // the first problem; "": none
+	stepsLeft    int    // number of further steps that the limit allows
+	refusedSteps int    // total number of steps if the limit was exceeded, otherwise 0
+	problem      string // description of the first error, or empty
 }
 
 func (d *stepReader) fail(format string, args ...any) {
@@ -84,7 +85,7 @@ func (d *stepReader) fail(format string, args ...any) {
 
 func (d *stepReader) take(n int) []byte {
 	if n < 0 || n > len(d.b) {
-		d.fail("%d bytes announced, %d left", n, len(d.b))
+		d.fail("invalid length %d with %d bytes remaining", n, len(d.b))
 		return nil
 	}
 	v := d.b[:n:n]
@@ -110,21 +111,22 @@ func (d *stepReader) option() command.Option {
 	case b[0] == 1:
 		return command.Some(d.bytes())
 	default:
-		d.fail("option byte %02x", b[0])
+		d.fail("invalid option byte %02x", b[0])
 		return command.None
 	}
 }
 
-// count reads how many elements of at least 4 bytes each follow.
+// count reads the length of a list and charges it against the step limit. Every element takes at
+// least 4 bytes, so a length that cannot fit in the remaining input is an error.
 func (d *stepReader) count() int {
 	n := d.int32()
 	if n < 0 || n > len(d.b)/4 {
-		d.fail("%d elements in %d bytes", n, len(d.b))
+		d.fail("invalid element count %d with %d bytes remaining", n, len(d.b))
 		return 0
 	}
 	if n > d.stepsLeft {
 		d.refusedSteps = command.MaxSteps - d.stepsLeft + n
-		d.fail("%d steps", d.refusedSteps)
+		d.fail("too many steps: %d", d.refusedSteps)
 		return 0
 	}
 	d.stepsLeft -= n
@@ -160,7 +162,7 @@ func (d *stepReader) step(depth int) command.Update {
 	case tagAssertRange:
 		return d.assertRange()
 	default:
-		d.fail("update tag %d", tag)
+		d.fail("unsupported update tag %d", tag)
 		return command.Nop{}
 	}
 }
@@ -181,7 +183,7 @@ func (d *stepReader) sequence(depth int) command.Update {
 func (d *stepReader) assertRange() command.Update {
 	a := command.AssertRange{Prefix: d.text()}
 	if kind := d.int32(); kind != containsExactly {
-		d.fail("range assertion of kind %d", kind)
+		d.fail("unknown range assertion kind %d", kind)
 	}
 	n := d.count()
 	a.Keys = make([]string, 0, n)
@@ -192,7 +194,7 @@ func (d *stepReader) assertRange() command.Update {
 	return a
 }
 
-// appendPayload appends a sequence's payload with its length before it.
+// appendPayload appends the encoding of s as a length-prefixed string.
 func appendPayload(b []byte, s command.Sequence) []byte {
 	at := len(b)
 	b = appendStep(AppendInt32(b, 0), s)
@@ -204,7 +206,8 @@ func appendStep(b []byte, u command.Update) []byte {
 	switch u := u.(type) {
 	case command.Set:
 		return AppendString(AppendString(AppendInt32(b, tagSet), u.Key), u.Value)
-	case command.Confirm: // has no tag; within a sequence Set does the same
+	case command.Confirm:
+		// Confirm has no tag of its own. Inside a sequence, Set has the same effect.
 		return AppendString(AppendString(AppendInt32(b, tagSet), u.Key), u.Value)
 	case command.Delete:
 		return AppendString(AppendInt32(b, tagDelete), u.Key)

@@ -7,20 +7,21 @@ import (
 	"math"
 )
 
-// FieldType is the type of a named field, the encoding that only STATISTICS uses:
-// type i32, name string, then the value.
+// FieldType is the type of a [Field]. Fields are used only in the STATISTICS response, where each
+// is encoded as a 32-bit type, a name string and a value.
 type FieldType int32
 
-// The types of named fields.
+// The possible types of a Field.
 const (
 	FieldInt32  FieldType = 1
 	FieldInt64  FieldType = 2
 	FieldFloat  FieldType = 3
 	FieldString FieldType = 4
-	FieldList   FieldType = 5 // count i32, then named fields, in forward order
+	FieldList   FieldType = 5 // a 32-bit count followed by the nested fields, in order
 )
 
-// Field is a named field. Which of the values counts depends on Type.
+// Field is a named value in the STATISTICS response. Type determines which of Int, Float, String
+// and List holds the value.
 type Field struct {
 	Type   FieldType
 	Name   string
@@ -30,21 +31,21 @@ type Field struct {
 	List   []Field
 }
 
-// Float returns a field of type f64.
+// Float returns a Field that holds a 64-bit floating-point number.
 func Float(name string, v float64) Field { return Field{Type: FieldFloat, Name: name, Float: v} }
 
-// Int32 returns a field of type i32.
+// Int32 returns a Field that holds a 32-bit integer.
 func Int32(name string, v int32) Field { return Field{Type: FieldInt32, Name: name, Int: int64(v)} }
 
-// Int64 returns a field of type i64.
+// Int64 returns a Field that holds a 64-bit integer.
 func Int64(name string, v int64) Field { return Field{Type: FieldInt64, Name: name, Int: v} }
 
-// List returns a field that holds fields.
+// List returns a Field that holds a list of nested fields.
 func List(name string, fields ...Field) Field {
 	return Field{Type: FieldList, Name: name, List: fields}
 }
 
-// AppendField appends a named field.
+// AppendField appends the encoding of f to b. It panics if the type of f is invalid.
 func AppendField(b []byte, f Field) []byte {
 	b = AppendString(AppendInt32(b, int32(f.Type)), f.Name)
 	switch f.Type {
@@ -63,22 +64,23 @@ func AppendField(b []byte, f Field) []byte {
 		}
 		return b
 	default:
-		panic(fmt.Sprintf("wire: named field of type %d", f.Type))
+		panic(fmt.Sprintf("wire: unknown statistics field type %d", f.Type))
 	}
 }
 
-// Limits of a STATISTICS answer that a client takes.
+// Limits on the number and nesting depth of the fields that DecodeFields accepts.
 const (
 	maxFields     = 1 << 16
 	maxFieldDepth = 8
 )
 
-// DecodeFields decodes a STATISTICS payload: one named field.
+// DecodeFields decodes the payload of a STATISTICS response, which is a single Field. If the
+// payload is malformed, the error wraps ErrReply.
 func DecodeFields(b []byte) (Field, error) {
 	d := fieldReader{r: bytes.NewReader(b)}
 	f := d.field(0)
 	if d.err == nil && d.r.Len() > 0 {
-		d.err = fmt.Errorf("%w: %d bytes behind the statistics", ErrReply, d.r.Len())
+		d.err = fmt.Errorf("%w: %d trailing bytes after the statistics", ErrReply, d.r.Len())
 	}
 	return f, d.err
 }
@@ -92,7 +94,7 @@ type fieldReader struct {
 func (d *fieldReader) field(depth int) Field {
 	d.count++
 	if d.count > maxFields || depth > maxFieldDepth {
-		d.fail("too many or too deep fields")
+		d.fail("too many fields, or fields nested too deeply")
 		return Field{}
 	}
 	f := Field{Type: FieldType(d.int32()), Name: d.string()}
@@ -108,13 +110,13 @@ func (d *fieldReader) field(depth int) Field {
 	case FieldList:
 		n := d.int32()
 		if n < 0 {
-			d.fail("a negative count")
+			d.fail("negative list length")
 		}
 		for i := int32(0); i < n && d.err == nil; i++ {
 			f.List = append(f.List, d.field(depth+1))
 		}
 	default:
-		d.fail(fmt.Sprintf("field type %d", f.Type))
+		d.fail(fmt.Sprintf("unknown field type %d", f.Type))
 	}
 	return f
 }
@@ -131,24 +133,24 @@ func (d *fieldReader) int64() int64 { return int64(d.fixed(8)) }
 func (d *fieldReader) fixed(n int) uint64 {
 	var b [8]byte
 	if d.err == nil && d.r.Len() < n {
-		d.fail("cut short")
+		d.fail("unexpected end of data")
 	}
 	if d.err != nil {
 		return 0
 	}
-	_, _ = d.r.Read(b[:n]) // can't fail: there are n bytes
+	_, _ = d.r.Read(b[:n]) // cannot fail, because the length was checked above
 	return binary.LittleEndian.Uint64(b[:])
 }
 
 func (d *fieldReader) string() string {
 	n := int(d.int32())
 	if d.err == nil && (n < 0 || n > d.r.Len()) {
-		d.fail(fmt.Sprintf("a string of %d bytes", n))
+		d.fail(fmt.Sprintf("invalid string length %d", n))
 	}
 	if d.err != nil {
 		return ""
 	}
 	b := make([]byte, n)
-	_, _ = d.r.Read(b) // can't fail: there are n bytes
+	_, _ = d.r.Read(b) // cannot fail, because the length was checked above
 	return string(b)
 }

@@ -6,28 +6,30 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Arakoon has no users, so these two commands are ours. A server without them answers as to any unknown
-// command.
+// The following commands are extensions to the Arakoon protocol, which has no concept of users. A
+// server that does not implement them responds as it does to any unknown command.
 //
-//	CHANGE_USER  string: a command.UserChange, as command.Encode writes it  ->  nothing
-//	LIST_USERS   consistency                                                ->  string: command.EncodeUsers
+//	CHANGE_USER  string (a command.UserChange, see command.Encode)  ->  no result
+//	LIST_USERS   consistency                                        ->  string (see command.EncodeUsers)
 
-// decodeUserChange reads the payload of CHANGE_USER. Nothing but a change of users is taken from it: an
-// update that names its own caller would let a client choose its user.
+// decodeUserChange decodes the payload of CHANGE_USER. It rejects every update that is not a
+// command.UserChange. Otherwise a client could impersonate any user by sending an update that
+// specifies its own caller.
 func decodeUserChange(payload []byte) (command.Update, error) {
-	const maxBytes = 4 << 10 // more than a name and a prefix have
+	const maxBytes = 4 << 10 // enough for the longest user name and prefix
 	if len(payload) <= maxBytes {
-		u, _ := command.Decode(payload) // nil after an error
+		u, _ := command.Decode(payload) // u is nil if decoding fails
 		if change, ok := u.(command.UserChange); ok {
 			return change, nil
 		}
 	}
-	return nil, &ProtocolError{Reason: "CHANGE_USER without a change of users",
-		Answer: AppendError(nil, command.CodeUnknownFailure, "this is no change of users, or its name or prefix is too long")}
+	return nil, &ProtocolError{Reason: "CHANGE_USER payload is not a valid user change",
+		Response: AppendError(nil, command.CodeUnknownFailure, "invalid user change: the payload is malformed, or the name or prefix is too long")}
 }
 
-// DescribeChange returns a change of users in the words of the command line: one of a few verbs, and the
-// rest. Neither has a token's hash.
+// DescribeChange formats a user change in command-line syntax, for the audit log. verb is the
+// subcommand, such as "role grant", and object contains its arguments. The hash of a token is never
+// included.
 func DescribeChange(c command.UserChange) (verb, object string) {
 	grant := func(g command.Grant) string { return " " + g.Role.String() + " " + strconv.Quote(g.Prefix) }
 	switch c := c.(type) {

@@ -110,7 +110,7 @@ func readReply(t *testing.T, op Op, answer []byte) Reply {
 	return got
 }
 
-func TestAnswersTravelByteForByte(t *testing.T) {
+func TestResponsesTravelByteForByte(t *testing.T) {
 	entries := []command.Entry{{Key: "b", Value: []byte("2")}, {Key: "c", Value: []byte("3")}}
 	down := []command.Entry{entries[1], entries[0]}
 	values := [][]byte{[]byte("10"), []byte("2"), []byte("3")}
@@ -170,7 +170,7 @@ func TestResultsTravelByteForByte(t *testing.T) {
 	}
 }
 
-func TestAdministrativeAnswers(t *testing.T) {
+func TestAdministrativeResponses(t *testing.T) {
 	require.Equal(t, "00000000020100000000000000", hex.EncodeToString(AppendStamp(nil, 1)))
 	require.Equal(t, int64(1), readReply(t, OpGetTxID, AppendStamp(nil, 1)).Count)
 	v := readReply(t, OpVersion, AppendVersion(nil, [3]int32{1, 9, 25}, "info"))

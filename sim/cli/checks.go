@@ -32,12 +32,12 @@ func listChecks(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
 	for _, c := range sim.Checks() {
 		if asJSON(cmd) {
-			if err := printJSON(out, map[string]string{"check": c.ID, "says": c.Says, "source": "sim/" + c.Source}); err != nil {
+			if err := printJSON(out, map[string]string{"check": c.ID, "says": c.Summary, "source": "sim/" + c.Source}); err != nil {
 				return err
 			}
 			continue
 		}
-		fmt.Fprintf(out, "%-21s %-28s %s\n", c.ID, "sim/"+c.Source, c.Says)
+		fmt.Fprintf(out, "%-21s %-28s %s\n", c.ID, "sim/"+c.Source, c.Summary)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func coverageCommand() *cobra.Command {
-	h := &hunt{keepGoing: true}
+	h := &fuzzer{keepGoing: true}
 	var profileName string
 	var seeds uint64
 	cmd := &cobra.Command{
@@ -24,7 +24,7 @@ func coverageCommand() *cobra.Command {
 			if err := h.prepare(cmd, profileName, seeds); err != nil {
 				return err
 			}
-			return h.cover(cmd)
+			return h.runCoverage(cmd)
 		},
 	}
 	f := cmd.Flags()
@@ -37,30 +37,30 @@ func coverageCommand() *cobra.Command {
 }
 
 // cover runs the seeds and prints the table; failures are not its business.
-func (h *hunt) cover(cmd *cobra.Command) error {
+func (h *fuzzer) runCoverage(cmd *cobra.Command) error {
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	h.run(ctx, func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) })
-	if h.trouble != nil && ctx.Err() == nil {
-		return h.trouble
+	if h.err != nil && ctx.Err() == nil {
+		return h.err
 	}
 	if asJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), h.summary(ctx.Err() != nil))
 	}
-	h.table(cmd.OutOrStdout())
+	h.printCoverage(cmd.OutOrStdout())
 	return signalled(ctx)
 }
 
 // table prints fault classes by how often they were injected, marks by in how many
 // seeds they came up; both per 1,000 seeds.
-func (h *hunt) table(out io.Writer) {
+func (h *fuzzer) printCoverage(out io.Writer) {
 	per := func(n uint64) float64 { return float64(n) * 1000 / float64(max(h.seeds, 1)) }
 	fmt.Fprintf(out, "%-20s %-9s %10s %12s  %s\n", "fault class", "family", "injected", "per 1,000", "what happens, and what only that shows")
 	for _, f := range config.Faults() {
 		c := f.Class()
-		text := c.What
-		if c.Shows != "" {
-			text += ": " + c.Shows
+		text := c.Description
+		if c.Purpose != "" {
+			text += ": " + c.Purpose
 		}
 		fmt.Fprintf(out, "%-20s %-9s %10d %12.1f  %s\n", f, c.Family, h.faults[f], per(h.faults[f]), text)
 	}
@@ -68,6 +68,6 @@ func (h *hunt) table(out io.Writer) {
 	for _, m := range cluster.Marks() {
 		fmt.Fprintf(out, "%-20s %10d %12.1f %9d  %s\n", m, h.marks[m], per(h.marks[m]), m.Required(h.seeds), m.Meaning())
 	}
-	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", medianOf(h.events), medianOf(h.elections), medianOf(h.powers))
+	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses))
 	fmt.Fprintf(out, "coverage seeds=%d classes=%d marks=%d failures=%d\n", h.seeds, len(config.Faults()), len(cluster.Marks()), len(h.failed))
 }

@@ -8,8 +8,8 @@ import (
 
 // crew is one job of a hunt: a worker, replaced when it is lost, and whenever a
 // seed is run a second time.
-type crew struct {
-	h   *hunt
+type runner struct {
+	h   *fuzzer
 	ctx context.Context
 	w   *worker
 }
@@ -17,7 +17,7 @@ type crew struct {
 // one runs a seed, and where it is wanted, or where it failed, once more: in a
 // process that has run nothing before, with another seed of Go's map order and
 // another place in memory. The same seed must give the same run (deterministic).
-func (c *crew) one(seed uint64, twice bool) error {
+func (c *runner) runSeed(seed uint64, twice bool) error {
 	a, err := c.run(seed)
 	if err != nil {
 		return err
@@ -25,22 +25,22 @@ func (c *crew) one(seed uint64, twice bool) error {
 	lost := a.Failure != nil && (a.Failure.Check == checkDied || a.Failure.Check == checkHung)
 	twice = (twice || a.Failure != nil) && !lost
 	if twice {
-		c.dismiss()
+		c.stopWorker()
 		second, err := c.run(seed)
 		if err != nil {
 			return err
 		}
-		if f := sim.Repeats(a.result(), second.result()); f != nil {
+		if f := sim.CheckDeterministic(a.result(), second.result()); f != nil {
 			a.Failure = f
 		}
 	}
-	return c.h.put(a, twice)
+	return c.h.addResult(a, twice)
 }
 
 // run gives the seed to the worker, and starts one where there is none.
-func (c *crew) run(seed uint64) (*answer, error) {
+func (c *runner) run(seed uint64) (*seedResult, error) {
 	if c.w == nil {
-		w, err := startWorker("--profile", c.h.profile.name, "--options", c.h.options, "--plant", c.h.plant)
+		w, err := startWorker("--profile", c.h.profile.name, "--options", c.h.options, "--plant", c.h.inject)
 		if err != nil {
 			return nil, err
 		}
@@ -54,7 +54,7 @@ func (c *crew) run(seed uint64) (*answer, error) {
 }
 
 // dismiss ends the worker.
-func (c *crew) dismiss() {
+func (c *runner) stopWorker() {
 	if c.w != nil {
 		c.w.end()
 		c.w = nil

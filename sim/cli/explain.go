@@ -18,10 +18,10 @@ import (
 
 // explained is how many failures of a hunt are looked into and told in full, each of another
 // check: one bug makes many seeds fail, mostly of the same.
-const explained = 3
+const maxDetailed = 3
 
 // kept is what there is to see of a failure.
-type kept struct {
+type artifacts struct {
 	page, schedule string // files; "": none
 	whole          bool   // they show the whole run: no smaller one was found
 	missing        error  // why there are none
@@ -30,11 +30,11 @@ type kept struct {
 
 // full returns the failures that are told in full: of each check the one with the lowest seed,
 // whichever worker was first.
-func (h *hunt) full() (list []*failing) {
+func (h *fuzzer) detailed() (list []*failedSeed) {
 	seen := map[string]bool{}
-	slices.SortStableFunc(h.failed, func(a, b failing) int { return cmp.Compare(a.Seed, b.Seed) })
+	slices.SortStableFunc(h.failed, func(a, b failedSeed) int { return cmp.Compare(a.Seed, b.Seed) })
 	for i := range h.failed {
-		if f := &h.failed[i]; len(list) < explained && !seen[f.Failure.Check] {
+		if f := &h.failed[i]; len(list) < maxDetailed && !seen[f.Failure.Check] {
 			seen[f.Failure.Check] = true
 			list = append(list, f)
 		}
@@ -44,14 +44,14 @@ func (h *hunt) full() (list []*failing) {
 
 // explain leaves a page and a schedule of each failure that is told in full. After
 // an interruption it looks for none: nobody waits for them.
-func (h *hunt) explain(ctx context.Context, say func(string)) {
-	full := h.full()
+func (h *fuzzer) explain(ctx context.Context, logLine func(string)) {
+	full := h.detailed()
 	for _, f := range full {
 		lost := f.Failure.Check == checkDied || f.Failure.Check == checkHung || f.Failure.Check == "deterministic"
 		if h.out != "" && !lost && ctx.Err() == nil {
-			say("looking for a small run that fails like " + f.run)
+			logLine("looking for a small run that fails like " + f.run)
 			dir := filepath.Join(h.out, f.Failure.Check+"-"+strings.ReplaceAll(f.run, ":", "-"))
-			f.kept = f.look(ctx, dir, shrinkEvents/len(full))
+			f.artifacts = f.writeArtifacts(ctx, dir, shrinkEvents/len(full))
 		}
 	}
 }
@@ -59,16 +59,16 @@ func (h *hunt) explain(ctx context.Context, say func(string)) {
 // look lets the commands that a person would take make the files of a failure. They are
 // processes of their own, since a smaller run may do what the one that failed did not: hang, or
 // take all memory. Where one comes to nothing, its file is not named.
-func (f *failing) look(ctx context.Context, dir string, events int) (k kept) {
+func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int) (k artifacts) {
 	k.missing = os.MkdirAll(dir, 0o755)
 	if k.missing != nil {
 		return k
 	}
 	schedule := filepath.Join(dir, "min.schedule")
 	page := filepath.Join(dir, "page.html")
-	own(ctx, append([]string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}, strings.Fields(f.name)...)...)
+	runSelf(ctx, append([]string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}, strings.Fields(f.name)...)...)
 	var o outcome
-	if text := own(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
+	if text := runSelf(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
 		return k
 	}
 	for _, n := range o.Faults {
@@ -81,11 +81,11 @@ func (f *failing) look(ctx context.Context, dir string, events int) (k kept) {
 	return k
 }
 
-// ownLimit is the processor time that a command of ours may take, far more than it needs.
-const ownLimit = 2 * time.Minute
+// subcommandLimit is the processor time that a command of ours may take, far more than it needs.
+const subcommandLimit = 2 * time.Minute
 
 // own runs this program with other arguments and returns what it prints.
-func own(ctx context.Context, args ...string) []byte {
+func runSelf(ctx context.Context, args ...string) []byte {
 	self, err := os.Executable()
 	if err != nil {
 		return nil
@@ -97,7 +97,7 @@ func own(ctx context.Context, args ...string) []byte {
 	if cmd.Start() != nil {
 		return nil
 	}
-	w := watchOver(cmd.Process, ownLimit)
+	w := startWatchdog(cmd.Process, subcommandLimit)
 	defer w.end()
 	_ = cmd.Wait() // a failure found again has an exit code of its own
 	return out.Bytes()
@@ -105,8 +105,8 @@ func own(ctx context.Context, args ...string) []byte {
 
 // printFailures tells of most failures in one line each, then of some in full: a terminal shows
 // the end.
-func (h *hunt) printFailures(out io.Writer) {
-	full := h.full()
+func (h *fuzzer) printFailures(out io.Writer) {
+	full := h.detailed()
 	for i := range h.failed {
 		if f := &h.failed[i]; !slices.Contains(full, f) {
 			fmt.Fprintf(out, "failed  %s  %s  %s\n", f.Failure.Check, f.run, firstLine(f.Failure.Text))
@@ -119,7 +119,7 @@ func (h *hunt) printFailures(out io.Writer) {
 }
 
 // print ends with the command that replays the failure.
-func (f *failing) print(out io.Writer) {
+func (f *failedSeed) print(out io.Writer) {
 	printFailure(out, f.run, f.Failure)
 	var hints []hint
 	faults := "1 injected fault"

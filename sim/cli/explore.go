@@ -52,9 +52,9 @@ Bounds, as name=number pairs separated by commas:
 			x.out, x.errs = cmd.OutOrStdout(), cmd.ErrOrStderr()
 			switch {
 			case x.cover != "":
-				return x.covers()
+				return x.runCover()
 			case x.replay != "":
-				return x.again(cmd)
+				return x.replayPath(cmd)
 			default:
 				return x.run(cmd)
 			}
@@ -79,12 +79,12 @@ func (x *exploration) run(cmd *cobra.Command) error {
 	if err != nil {
 		return usagef("%v", err)
 	}
-	w, err := x.walk(b)
+	w, err := x.explore(b)
 	if err != nil {
 		return err
 	}
 	if w.e.Found() != nil {
-		text := w.e.Text(planted(cmd))
+		text := w.e.Text(injectedBugs(cmd))
 		fmt.Fprint(x.out, text)
 		if x.save != "" {
 			if err := os.WriteFile(x.save, []byte(text), 0o644); err != nil {
@@ -113,14 +113,14 @@ func (x *exploration) run(cmd *cobra.Command) error {
 }
 
 // walked is a walk that has ended.
-type walked struct {
+type exploreResult struct {
 	e    *explore.Explorer
 	took time.Duration
 	cpu  time.Duration
 }
 
 // walk explores until the space is exhausted, a rule is broken or a limit is reached.
-func (x *exploration) walk(b explore.Bounds) (*walked, error) {
+func (x *exploration) explore(b explore.Bounds) (*exploreResult, error) {
 	e, err := explore.New(b)
 	if err != nil {
 		return nil, err
@@ -131,21 +131,21 @@ func (x *exploration) walk(b explore.Bounds) (*walked, error) {
 // A small walk has little to collect and makes much that is soon garbage: it collects
 // rarely. A large one can't afford the memory.
 const (
-	smallWalk   = 256 << 20
-	smallWalkGC = 400
+	smallSearchBytes = 256 << 20
+	smallSearchGC    = 400
 )
 
-func (x *exploration) exhaust(e *explore.Explorer) *walked {
-	usual := debug.SetGCPercent(smallWalkGC)
+func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
+	usual := debug.SetGCPercent(smallSearchGC)
 	defer debug.SetGCPercent(usual)
 	start := time.Now()
 	cpu := cpuTime()
-	w := &walked{e: e}
+	w := &exploreResult{e: e}
 	next := 5 * time.Second
 	for e.Explore(batch) {
 		f := e.Figures()
 		w.took = time.Since(start)
-		if f.Memory > smallWalk {
+		if f.Memory > smallSearchBytes {
 			debug.SetGCPercent(usual)
 		}
 		if cpuTime()-cpu > x.span || x.worlds > 0 && f.Distinct > x.worlds || f.Memory > x.memory<<30 {
@@ -164,14 +164,14 @@ func (x *exploration) exhaust(e *explore.Explorer) *walked {
 func perSecond(n uint64, d time.Duration) float64 { return float64(n) / max(d.Seconds(), 1e-6) }
 
 // line is the last line of a walk.
-func (w *walked) line() string {
+func (w *exploreResult) line() string {
 	f := w.e.Figures()
 	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d behind_boundary=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
 		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.Behind, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
 }
 
-// walkReport is a walk as JSON.
-type walkReport struct {
+// exploreReport is a walk as JSON.
+type exploreReport struct {
 	explore.Figures
 	Complete bool     `json:"complete"`
 	Seconds  float64  `json:"seconds"`
@@ -182,9 +182,9 @@ type walkReport struct {
 	Path     []string `json:"path,omitempty"`
 }
 
-func (w *walked) report() walkReport {
+func (w *exploreResult) report() exploreReport {
 	f := w.e.Figures()
-	r := walkReport{Figures: f, Complete: w.e.Exhausted(), Seconds: w.took.Seconds(), CPU: w.cpu.Seconds(), Rate: perSecond(f.Distinct, w.took)}
+	r := exploreReport{Figures: f, Complete: w.e.Exhausted(), Seconds: w.took.Seconds(), CPU: w.cpu.Seconds(), Rate: perSecond(f.Distinct, w.took)}
 	if c := w.e.Found(); c != nil {
 		r.Check, r.Text, r.Path = c.Check, c.Text, w.e.Path()
 	}
@@ -192,7 +192,7 @@ func (w *walked) report() walkReport {
 }
 
 // again takes the steps of a file. The file names the bug that it needs.
-func (x *exploration) again(cmd *cobra.Command) error {
+func (x *exploration) replayPath(cmd *cobra.Command) error {
 	text, err := os.ReadFile(x.replay)
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (x *exploration) again(cmd *cobra.Command) error {
 	if err != nil {
 		return usagef("%s: %v", x.replay, err)
 	}
-	if f.Plant != "" && planted(cmd) == "" {
+	if f.Plant != "" && injectedBugs(cmd) == "" {
 		if err := injectBugs(f.Plant); err != nil {
 			return err
 		}

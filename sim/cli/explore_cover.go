@@ -28,7 +28,7 @@ var neverTaken = map[string]string{ // looked up, never ranged over
 // covers prints which share of a model's states and transitions the core reaches, and of
 // which kind the others are. It ends with exit code 10 if the core does anything that
 // the model doesn't have, with 13 if a limit ended the walk.
-func (x *exploration) covers() error {
+func (x *exploration) runCover() error {
 	m := spec.Find(x.cover)
 	if m == nil || m.Config.MaxCrash > 0 || m.Config.MaxRound > 0 {
 		return usagef("--cover takes a model of the spec without crashes and leases, such as MCcore")

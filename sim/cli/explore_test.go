@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestExplore_EndsWithItsFigures(t *testing.T) {
+func TestExplore_EndsWithItsStatistics(t *testing.T) {
 	var out, errs strings.Builder
 	require.Equal(t, 0, run([]string{"explore", "--bounds", "nodes=2,values=0,crashes=0"}, &out, &errs), errs.String())
 	require.Contains(t, out.String(), "complete=true distinct=27 transitions=32 depth=11 ")

@@ -25,10 +25,10 @@ const flippedBits = 16
 const flippedStore = "flipped.db"
 
 // firstPage is where the tree begins: before it lie two meta pages, and one that
-// only says which sync returned, in its first wordBytes.
+// only says which sync returned, in its first syncRecordBytes.
 const (
-	firstPage = 3
-	wordBytes = 20
+	firstPage       = 3
+	syncRecordBytes = 20
 )
 
 // flipEveryPage makes a small store without free pages (branches, leaves, large
@@ -46,16 +46,16 @@ func flipEveryPage() (flips, error) {
 		return flips{}, fmt.Errorf("a store that was built has %d free pages", st.FreePages)
 	}
 	var f flips
-	dice := choice.NamedStream(1, "flips")
+	rng := choice.NamedStream(1, "flips")
 	for page := range int64(st.Pages) {
 		f.pages++
 		bytes := tree.PageSize
 		if page == firstPage-1 {
-			bytes = wordBytes
+			bytes = syncRecordBytes
 		}
 		for range flippedBits {
-			at := page*tree.PageSize + int64(dice.Below(bytes))
-			if err := f.flip(d.Clone(), at, byte(1)<<dice.Below(8), want); err != nil {
+			at := page*tree.PageSize + int64(rng.Below(bytes))
+			if err := f.flip(d.Clone(), at, byte(1)<<rng.Below(8), want); err != nil {
 				return f, err
 			}
 		}
@@ -127,7 +127,7 @@ func (f *flips) read(r *tree.Root, at int64, want map[string][]byte) {
 		case err != nil:
 			f.refused++
 		case !found || !bytes.Equal(got, value):
-			f.served("byte %d: %s has another value", at, key)
+			f.wrongRead("byte %d: %s has another value", at, key)
 		}
 	}
 	c := r.Cursor()
@@ -139,17 +139,17 @@ func (f *flips) read(r *tree.Root, at int64, want map[string][]byte) {
 		}
 		seen++
 		if !bytes.Equal(value, want[string(c.Key())]) {
-			f.served("byte %d: the walk gives another value of %s", at, c.Key())
+			f.wrongRead("byte %d: the walk gives another value of %s", at, c.Key())
 		}
 	}
 	if c.Err() != nil {
 		f.refused++
 	} else if seen != len(want) {
-		f.served("byte %d: the walk gives %d of %d entries", at, seen, len(want))
+		f.wrongRead("byte %d: the walk gives %d of %d entries", at, seen, len(want))
 	}
 }
 
-func (f *flips) served(format string, args ...any) {
+func (f *flips) wrongRead(format string, args ...any) {
 	f.wrong++
 	f.fail(format, args...)
 }

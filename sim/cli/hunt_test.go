@@ -44,7 +44,7 @@ func actWorker(act string) {
 		if err := json.Unmarshal(in.Bytes(), &t); err != nil {
 			panic(err)
 		}
-		a := answer{Seed: t.Seed, Hash: t.Seed}
+		a := seedResult{Seed: t.Seed, Hash: t.Seed}
 		if fmt.Sprint(t.Seed) == at {
 			switch name {
 			case "die":
@@ -64,7 +64,7 @@ func actWorker(act string) {
 	}
 }
 
-func TestHuntCountsFaultsAndRunsSeedsTwice(t *testing.T) {
+func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	code, out, errs := call(t, "hunt", "--seeds", "10", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "5")
 	require.Zero(t, code, out)
 	require.Regexp(t, `^hunt profile=smoke seeds=10 bare=110 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
@@ -73,7 +73,7 @@ func TestHuntCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Contains(t, errs, "--from 1;")
 }
 
-func TestLostWorkersFailTheHuntWithTheirSeed(t *testing.T) {
+func TestLostWorkersAreReportedWithTheirSeed(t *testing.T) {
 	for act, want := range map[string]struct { // each on its own: order can't matter
 		code int
 		text string
@@ -90,7 +90,7 @@ func TestLostWorkersFailTheHuntWithTheirSeed(t *testing.T) {
 	}
 }
 
-func TestHangingWorkerTellsWhereItHangs(t *testing.T) {
+func TestHangingWorkerPrintsItsStacks(t *testing.T) {
 	t.Setenv(actEnv, "hang:3")
 	code, out, _ := call(t, "hunt", "--seeds", "20", "--from", "1", "--profile", "smoke", "--limit", "500ms", "--out", "")
 	require.Equal(t, exitLiveness, code, out)
@@ -108,10 +108,10 @@ func TestWorkersBesideEachOtherRunAllSeeds(t *testing.T) {
 }
 
 // Of each check one failure is told in full, of the others a line.
-func TestFailuresOfOneCheckAreToldTogether(t *testing.T) {
-	h := hunt{}
+func TestFailuresAreGroupedByCheck(t *testing.T) {
+	h := fuzzer{}
 	for seed, check := range []string{"agreement", "same-state", "agreement", "same-state"} {
-		f := failing{run: fmt.Sprintf("ci:%d", seed)}
+		f := failedSeed{run: fmt.Sprintf("ci:%d", seed)}
 		f.Failure, f.name = &cluster.Failure{Check: check, Text: "what\nmore"}, f.run
 		h.failed = append(h.failed, f)
 	}
@@ -144,7 +144,7 @@ func TestReportFiles(t *testing.T) {
 	require.Contains(t, suite.Cases[1].Failure.Text, "replay smoke:7")
 }
 
-func TestInterruptedHuntReportsWhatItHas(t *testing.T) {
+func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		cmd := exec.Command(os.Args[0], "hunt", "--for", "1h", "--profile", "smoke")
 		cmd.Env = append(os.Environ(), actEnv+"=main")
@@ -166,7 +166,7 @@ func TestInterruptedHuntReportsWhatItHas(t *testing.T) {
 func TestShardsAreDisjointAndTogetherRunEverything(t *testing.T) {
 	seen := map[uint64]int{}
 	for i := range uint64(3) {
-		s := newSupply(10, 1000+7*i, 20, i, 3)
+		s := newSeedQueue(10, 1000+7*i, 20, i, 3)
 		var first []uint64
 		for seed, ok := s.take(); ok; seed, ok = s.take() {
 			require.Equal(t, i, seed%3)
@@ -194,36 +194,36 @@ func TestParseShard(t *testing.T) {
 }
 
 // A campaign in which something no longer happens fails and names it.
-func TestTameCampaignMisses(t *testing.T) {
-	p := &profile{goalsFrom: 100, classes: 100, marks: true, events: 1000}
-	busy := answer{Stats: cluster.Stats{Events: 5000, Elections: 2}}
+func TestLowCoverageMissesTargets(t *testing.T) {
+	p := &profile{targetsFrom: 100, classes: 100, marks: true, events: 1000}
+	busy := seedResult{Stats: cluster.Stats{Events: 5000, Elections: 2}}
 	for _, f := range config.Faults() {
 		busy.Faults[f] = 1
 	}
 	for _, m := range cluster.Marks() {
 		busy.Marks[m] = 3
 	}
-	hunted := func(seeds int, a answer) (t tally) {
+	tallyOf := func(seeds int, a seedResult) (t tally) {
 		for range seeds {
 			t.add(&a, false)
 		}
 		return t
 	}
-	good := hunted(5000, busy)
+	good := tallyOf(5000, busy)
 	require.Empty(t, good.misses(p))
 
 	thin := busy
 	thin.Faults[config.FaultTorn], thin.Marks[cluster.MarkBehind] = 0, 0
 	thin.Stats.Events, thin.Stats.Elections = 999, 0
-	bad := hunted(5000, thin)
+	bad := tallyOf(5000, thin)
 	require.Equal(t, []string{"never injected: torn",
 		fmt.Sprintf("mark behind: 0 seeds, %d wanted (%s)", cluster.MarkBehind.Required(5000), cluster.MarkBehind.Meaning()),
 		"median of events per seed: 999, 1000 wanted", "median of elections per seed: 0, 1 wanted"}, bad.misses(p))
-	few := hunted(99, thin)
+	few := tallyOf(99, thin)
 	require.Empty(t, few.misses(p), "too few seeds to tell")
 }
 
-func TestHuntNamesWrongUsage(t *testing.T) {
+func TestFuzzReportsWrongUsage(t *testing.T) {
 	for _, args := range [][]string{{"--profile", "x"}, {"--shard", "3/3"}, {"--again", "101"}, {"--jobs", "0"}, {"--for", "-1s"}} {
 		code, _, errs := call(t, append([]string{"hunt"}, args...)...)
 		require.Equal(t, exitUsage, code, "%v", args)

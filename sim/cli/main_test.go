@@ -39,16 +39,16 @@ func TestRunPrintsOneMachineReadableLine(t *testing.T) {
 }
 
 // A seed alone is another run than the one that a profile makes of it.
-func TestATokenNamesARun(t *testing.T) {
+func TestRunIDNamesARun(t *testing.T) {
 	require.Equal(t, "smoke:9 --options clients=1", func() string {
-		tok, ok := parseToken("smoke:9")
+		tok, ok := parseRunID("smoke:9")
 		require.True(t, ok)
 		o, err := tok.options("clients=1")
 		require.NoError(t, err)
 		return tok.args(o, "")
 	}())
 	for _, none := range []string{"ci:", "cii:4", "a.schedule", "-3", "ci:3:4"} {
-		_, ok := parseToken(none)
+		_, ok := parseRunID(none)
 		require.False(t, ok, none)
 	}
 	var runs []string
@@ -58,7 +58,7 @@ func TestATokenNamesARun(t *testing.T) {
 	}
 	require.Equal(t, runs[0], runs[1])
 	require.Equal(t, runs[2], runs[3])
-	tok, _ := parseToken("ci:4")
+	tok, _ := parseRunID("ci:4")
 	long, err := tok.options("")
 	require.NoError(t, err)
 	require.Equal(t, 10*config.Swarm(4).Leases, long.Leases)
@@ -98,7 +98,7 @@ func TestWrongUsageExitsWith2(t *testing.T) {
 	}
 }
 
-func TestHuntFindsOutAtOnceThatItCantReport(t *testing.T) {
+func TestFuzzChecksReportFilesFirst(t *testing.T) {
 	code, _, errs := call(t, "hunt", "--for", "1h", "--profile", "smoke", "--json", filepath.Join(t.TempDir(), "nowhere", "hunt.json"))
 	require.Equal(t, exitCodeUnwrapped, code)
 	require.Contains(t, errs, "no such file")

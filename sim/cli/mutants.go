@@ -45,12 +45,12 @@ func (b *bug) command() []string {
 
 // mutants plants one bug after the other and takes the run that the table names.
 type mutants struct {
-	jobs  int
-	seek  int    // seeds that are tried for a bug that isn't red
-	table string // the file that gets the new seed
-	out   io.Writer
-	mu    sync.Mutex // over out and table
-	red   int
+	jobs     int
+	seek     int    // seeds that are tried for a bug that isn't red
+	table    string // the file that gets the new seed
+	out      io.Writer
+	mu       sync.Mutex // over out and table
+	detected int
 }
 
 func mutantsCommand() *cobra.Command {
@@ -87,13 +87,13 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 	var work errgroup.Group
 	work.SetLimit(max(m.jobs, 1))
 	for _, b := range bugs {
-		work.Go(func() error { return m.show(ctx, b) })
+		work.Go(func() error { return m.verify(ctx, b) })
 	}
 	if err := work.Wait(); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.out, "mutants planted=%d red=%d seconds=%.0f\n", len(bugs), m.red, time.Since(start).Seconds())
-	if m.red < len(bugs) {
+	fmt.Fprintf(m.out, "mutants planted=%d red=%d seconds=%.0f\n", len(bugs), m.detected, time.Since(start).Seconds())
+	if m.detected < len(bugs) {
 		return exitError(exitCoverage)
 	}
 	return nil
@@ -113,19 +113,19 @@ func choose(all []bug, names []string) ([]bug, error) {
 }
 
 // show takes the run of a bug, and looks for another one if that shows nothing.
-func (m *mutants) show(ctx context.Context, b bug) error {
+func (m *mutants) verify(ctx context.Context, b bug) error {
 	start := time.Now()
-	fired, err := b.play(ctx, b.Name)
+	fired, err := b.run(ctx, b.Name)
 	if err != nil {
 		return err
 	}
 	word := "red"
-	if !b.seen(fired) {
+	if !b.detectedBy(fired) {
 		word = "GREEN"
-		if seed, all := m.look(ctx, b); seed != "" {
+		if seed, all := m.seekSeed(ctx, b); seed != "" {
 			word = "found"
 			fired = all
-			if err := m.note(b, seed); err != nil {
+			if err := m.updateTable(b, seed); err != nil {
 				return err
 			}
 			b.Run = seed
@@ -133,15 +133,15 @@ func (m *mutants) show(ctx context.Context, b bug) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if b.seen(fired) {
-		m.red++
+	if b.detectedBy(fired) {
+		m.detected++
 	}
 	_, err = fmt.Fprintf(m.out, "%-5s %-26s %4.1fs  %-30s %s\n", word, b.Name, time.Since(start).Seconds(), b.Run, strings.Join(fired, ","))
 	return err
 }
 
 // seen reports whether the checks of a bug are among those that fired.
-func (b *bug) seen(fired []string) bool {
+func (b *bug) detectedBy(fired []string) bool {
 	for _, check := range strings.FieldsFunc(b.Checks, func(r rune) bool { return r == ',' }) {
 		if !slices.Contains(fired, check) {
 			return false
@@ -150,28 +150,28 @@ func (b *bug) seen(fired []string) bool {
 	return len(fired) > 0
 }
 
-// playLimit ends a run that a planted bug keeps from ending.
-const playLimit = 3 * time.Minute
+// mutantTimeout ends a run that a planted bug keeps from ending.
+const mutantTimeout = 3 * time.Minute
 
 var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|RED|check) +([\w-]+)`)
 
 // play takes the run of a bug, with some planted, in a process of its own, and returns the
 // checks that fired.
-func (b *bug) play(ctx context.Context, plant string) (fired []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, playLimit)
+func (b *bug) run(ctx context.Context, inject string) (fired []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, mutantTimeout)
 	defer cancel()
 	args := b.command()
 	if args[0] == "e2e" {
 		return passedControl(ctx, args[1], args[2]), nil
 	}
 	if args[0] == "test" {
-		return failedTests(ctx, args[1], append(args, "core")[2], plant), nil
+		return failedTests(ctx, args[1], append(args, "core")[2], inject), nil
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	out, err := exec.CommandContext(ctx, self, append(args, "--plant", plant)...).Output()
+	out, err := exec.CommandContext(ctx, self, append(args, "--plant", inject)...).Output()
 	var exit *exec.ExitError
 	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() < exitSafety) {
 		return nil, fmt.Errorf("%s: %v: %w", b.Name, args, err)
@@ -185,9 +185,9 @@ func (b *bug) play(ctx context.Context, plant string) (fired []string, err error
 }
 
 // failedTests runs a test of a package with a bug planted, and returns "test" if it fails.
-func failedTests(ctx context.Context, name, pkg, plant string) []string {
+func failedTests(ctx context.Context, name, pkg, inject string) []string {
 	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "mutants", "-overlay", "bin/.mutants/overlay.json", "-run", "^"+name+"$", "./"+pkg)
-	cmd.Env = append(os.Environ(), "ARAKOON_INJECT="+plant)
+	cmd.Env = append(os.Environ(), "ARAKOON_INJECT="+inject)
 	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
 		return []string{"test"}
 	}

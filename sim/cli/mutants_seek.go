@@ -9,14 +9,14 @@ import (
 
 // look returns the first seed in which the checks of a bug fire, and all that do; "": there
 // is none. One that fails with nothing planted too says nothing.
-func (m *mutants) look(ctx context.Context, b bug) (run string, fired []string) {
+func (m *mutants) seekSeed(ctx context.Context, b bug) (run string, fired []string) {
 	for seed := 1; seed <= m.seek && ctx.Err() == nil; seed++ {
 		b.Run = fmt.Sprintf("seed %d", seed)
-		fired, err := b.play(ctx, b.Name)
-		if err != nil || !b.seen(fired) {
+		fired, err := b.run(ctx, b.Name)
+		if err != nil || !b.detectedBy(fired) {
 			continue
 		}
-		if without, err := b.play(ctx, ""); err == nil && len(without) == 0 {
+		if without, err := b.run(ctx, ""); err == nil && len(without) == 0 {
 			return b.Run, fired
 		}
 	}
@@ -24,7 +24,7 @@ func (m *mutants) look(ctx context.Context, b bug) (run string, fired []string) 
 }
 
 // note writes the new run of a bug into the table.
-func (m *mutants) note(b bug, run string) error {
+func (m *mutants) updateTable(b bug, run string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	text, err := os.ReadFile(m.table)

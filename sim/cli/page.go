@@ -13,7 +13,7 @@ import (
 // renderPage makes the page of a run; name is what stands behind a verb to have the run again.
 func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, error) {
 	run, _, _ := strings.Cut(name, " ")
-	data := page.Data{Title: run, Commit: commit(), Replay: program + " replay " + name, Options: r.Options.Beside(config.Calm()),
+	data := page.Data{Title: run, Commit: commit(), Replay: program + " replay " + name, Options: r.Options.Diff(config.FaultFree()),
 		Lease: int64(r.Options.Lease), Also: []page.Failure{}, Timeline: t, Decisions: []page.Decision{}}
 	if f := r.Failure; f != nil {
 		data.Failure = new(pageFailure(f))
@@ -25,12 +25,12 @@ func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, e
 	}
 	rec := replay.Recorded(r)
 	for i, words := range rec.Words() {
-		data.Decisions = append(data.Decisions, page.Decision{At: rec.Decisions[i].Asked, Text: words})
+		data.Decisions = append(data.Decisions, page.Decision{At: rec.Decisions[i].Time, Text: words})
 	}
 	var history strings.Builder // stays empty if a search finds an order: then other reasons speak against the history
 	if r.Failure != nil && r.Failure.Check == "linearizable" {
 		var err error
-		if data.Failed, err = t.Picture(&history); err != nil {
+		if data.Failed, err = t.VisualizeHistory(&history); err != nil {
 			return nil, err
 		}
 	}
@@ -38,5 +38,5 @@ func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, e
 }
 
 func pageFailure(f *cluster.Failure) page.Failure {
-	return page.Failure{Check: f.Check, At: f.At, Text: f.Text, Means: means(f.Check)}
+	return page.Failure{Check: f.Check, At: f.At, Text: f.Text, Explanation: explainCheck(f.Check)}
 }

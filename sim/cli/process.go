@@ -23,26 +23,26 @@ const (
 )
 
 // means says why it matters that a check has fired.
-func means(check string) string {
+func explainCheck(check string) string {
 	switch check {
 	case checkDied:
 		return "The process that ran this seed ended in the midst of it: a crash that no check could catch, or it took all memory."
 	case checkHung:
 		return "The process that ran this seed did not come to an end: something goes round in circles."
 	default:
-		return sim.Means(check)
+		return sim.Explain(check)
 	}
 }
 
-// lastWords is how much of a worker's standard error is kept, in bytes: a stack.
-const lastWords = 8 << 10
+// maxStderrBytes is how much of a worker's standard error is kept, in bytes: a stack.
+const maxStderrBytes = 8 << 10
 
 // worker is a process that runs seeds, as its parent sees it.
 type worker struct {
 	cmd     *exec.Cmd
 	in      io.WriteCloser
-	answers *json.Decoder
-	errs    tail
+	results *json.Decoder
+	errs    headBuffer
 }
 
 // startWorker starts this program again, as a worker.
@@ -60,7 +60,7 @@ func startWorker(args ...string) (*worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.answers = json.NewDecoder(out)
+	w.results = json.NewDecoder(out)
 	if err := w.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("starting a worker: %w", err)
 	}
@@ -69,15 +69,15 @@ func startWorker(args ...string) (*worker, error) {
 
 // run lets the worker run one seed. A worker that dies or hangs gives an answer of
 // its own kind, and is no use afterwards; so is one whose context has ended.
-func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *answer, usable bool, err error) {
+func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *seedResult, usable bool, err error) {
 	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() }) // it may be dead already
 	defer stop()
-	watch := watchOver(w.cmd.Process, limit)
+	watch := startWatchdog(w.cmd.Process, limit)
 	defer watch.end()
-	a = &answer{}
+	a = &seedResult{}
 	err = json.NewEncoder(w.in).Encode(seedTask{Seed: seed})
 	if err == nil {
-		err = w.answers.Decode(a)
+		err = w.results.Decode(a)
 	}
 	if err == nil && a.Seed == seed {
 		return a, true, nil
@@ -87,17 +87,17 @@ func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *
 	case ctx.Err() != nil:
 		return nil, false, ctx.Err()
 	case watch.hung.Load():
-		return lost(seed, checkHung, "the worker did not end within %v of its processor: %s", limit, how), false, nil
+		return workerFailure(seed, checkHung, "the worker did not end within %v of its processor: %s", limit, how), false, nil
 	case err == nil:
 		return nil, false, fmt.Errorf("a worker was given seed %d and answered seed %d", seed, a.Seed)
 	default:
-		return lost(seed, checkDied, "the worker ended inside this seed: %s", how), false, nil
+		return workerFailure(seed, checkDied, "the worker ended inside this seed: %s", how), false, nil
 	}
 }
 
 // lost is the answer of a worker that gave none.
-func lost(seed uint64, check, format string, args ...any) *answer {
-	return &answer{Seed: seed, Failure: &cluster.Failure{Check: check, Text: fmt.Sprintf(format, args...)}}
+func workerFailure(seed uint64, check, format string, args ...any) *seedResult {
+	return &seedResult{Seed: seed, Failure: &cluster.Failure{Check: check, Text: fmt.Sprintf(format, args...)}}
 }
 
 // end closes the worker's input, waits for its end, and returns how it was.
@@ -117,12 +117,12 @@ func (w *worker) end() string {
 
 // tail keeps the first lines of what a process says at its end: a Go program that
 // dies says why before it prints its stacks.
-type tail struct{ kept bytes.Buffer }
+type headBuffer struct{ kept bytes.Buffer }
 
 // Write implements io.Writer.
-func (t *tail) Write(p []byte) (int, error) {
-	t.kept.Write(p[:min(len(p), max(lastWords-t.kept.Len(), 0))])
+func (t *headBuffer) Write(p []byte) (int, error) {
+	t.kept.Write(p[:min(len(p), max(maxStderrBytes-t.kept.Len(), 0))])
 	return len(p), nil
 }
 
-func (t *tail) String() string { return strings.TrimSpace(t.kept.String()) }
+func (t *headBuffer) String() string { return strings.TrimSpace(t.kept.String()) }

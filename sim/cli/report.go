@@ -33,7 +33,7 @@ func commit() string {
 // one about why it matters.
 func printFailure(w io.Writer, run string, f *cluster.Failure) {
 	fmt.Fprintf(w, "FAILED  %s  %s  virtual time %s s  commit %s\n", f.Check, run, seconds(f.At), commit())
-	for line := range strings.Lines(f.Text + "\n" + means(f.Check)) {
+	for line := range strings.Lines(f.Text + "\n" + explainCheck(f.Check)) {
 		fmt.Fprintf(w, "  %s\n", strings.TrimSuffix(line, "\n"))
 	}
 }

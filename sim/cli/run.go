@@ -17,7 +17,7 @@ func runCommand() *cobra.Command {
 	var file string
 	var trace bool
 	cmd := &cobra.Command{
-		Use:   "run " + which,
+		Use:   "run " + runArg,
 		Short: "Run one seed",
 		Example: `  arakoon-sim run 42
   arakoon-sim run ci:42                   as profile ci runs it: ten times as long
@@ -54,7 +54,7 @@ func replayCommand() *cobra.Command {
 	var src source
 	var quiet bool
 	cmd := &cobra.Command{
-		Use:   "replay " + which,
+		Use:   "replay " + runArg,
 		Short: "Run a failure again, with its trace",
 		Example: `  arakoon-sim replay 42
   arakoon-sim replay ci:42
@@ -84,7 +84,7 @@ func goOnFlag(cmd *cobra.Command) {
 
 func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 	if on, _ := cmd.Flags().GetBool("go-on"); on {
-		w.GoOn()
+		w.ContinueAfterFailure()
 	}
 	if !trace {
 		return w.Run()
@@ -111,7 +111,7 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 		fmt.Fprintf(out, "options %s\nfaults%s\n", r.Options, faults)
 	}
 	if r.Failure == nil || verbose(cmd) {
-		printFigures(out, r)
+		printStats(out, r)
 	}
 	if r.Failure != nil {
 		run, _, _ := strings.Cut(name, " ")
@@ -130,7 +130,7 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	return exitFor(r.Failure)
 }
 
-func printFigures(out io.Writer, r *cluster.Result) {
+func printStats(out io.Writer, r *cluster.Result) {
 	verdict := "ok"
 	if r.Failure != nil {
 		verdict = r.Failure.Check

@@ -24,7 +24,7 @@ func scenariosCommand() *cobra.Command {
 			if planted && injectableBugs() == nil {
 				return usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
 			}
-			return playAll(cmd, args, trace, planted)
+			return runScenarios(cmd, args, trace, planted)
 		},
 	}
 	cmd.Flags().BoolVar(&trace, "trace", false, "print one line per event")
@@ -32,62 +32,62 @@ func scenariosCommand() *cobra.Command {
 	return cmd
 }
 
-func playAll(cmd *cobra.Command, names []string, trace, planted bool) error {
+func runScenarios(cmd *cobra.Command, names []string, trace, injected bool) error {
 	out := cmd.OutOrStdout()
 	var show func(*cluster.World)
 	if trace {
 		show = func(w *cluster.World) { w.Trace(out) }
 	}
-	played, red := 0, 0
+	ran, failed := 0, 0
 	for _, sc := range scenario.Scenarios() {
-		if len(names) > 0 && !slices.Contains(names, sc.Name) || planted && sc.Bug == "" {
+		if len(names) > 0 && !slices.Contains(names, sc.Name) || injected && sc.Bug == "" {
 			continue
 		}
-		if planted {
+		if injected {
 			if err := injectBugs(sc.Bug); err != nil {
 				return err
 			}
 		}
-		p := sc.Play(show)
-		played++
-		if p.Trouble != "" {
-			red++
+		p := sc.Run(show)
+		ran++
+		if p.Problem != "" {
+			failed++
 		}
-		printPlayed(cmd, sc, p, planted)
+		printScenario(cmd, sc, p, injected)
 	}
-	if played == 0 {
+	if ran == 0 {
 		return usagef("no scenario is named %v", names)
 	}
 	wanted := 0
-	if planted {
-		wanted = played
+	if injected {
+		wanted = ran
 	}
-	fmt.Fprintf(out, "scenarios played=%d red=%d\n", played, red)
-	if red != wanted {
+	fmt.Fprintf(out, "scenarios played=%d red=%d\n", ran, failed)
+	if failed != wanted {
 		return exitError(exitSafety)
 	}
 	return nil
 }
 
-func printPlayed(cmd *cobra.Command, sc scenario.Scenario, p sim.Played, planted bool) {
+func printScenario(cmd *cobra.Command, sc scenario.Scenario, p sim.ScenarioResult, injected bool) {
 	out := cmd.OutOrStdout()
 	if asJSON(cmd) {
 		_ = printJSON(out, struct {
-			sim.Played
+			sim.ScenarioResult
 			About string
 		}{p, sc.About})
 		return
 	}
 	verdict := "ok  "
-	if p.Trouble != "" {
+	if p.Problem != "" {
 		verdict = "RED "
 	}
-	line := fmt.Sprintf("%s %-14s %s", verdict, p.Name, p.Figures)
-	if planted {
+	line := fmt.Sprintf("%s %-14s %s", verdict, p.Name, p.Metrics)
+	if injected {
 		line += " bug=" + p.Bug
 	}
-	if p.Trouble != "" {
-		line += ": " + p.Trouble
+	if p.Problem != "" {
+		line += ": " + p.Problem
 	}
 	fmt.Fprintf(out, "%s  (%s)\n", line, sc.About)
 }

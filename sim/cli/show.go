@@ -23,7 +23,7 @@ func showCommand() *cobra.Command {
 	var f showFilter
 	var page string
 	cmd := &cobra.Command{
-		Use:   "show " + which,
+		Use:   "show " + runArg,
 		Short: "Show what happened in a run, as lines or as a page",
 		Example: `  arakoon-sim show 42 --what action,process,fault
   arakoon-sim show lost.schedule --node n0,n2 --from 1.2s --to 1.5s
@@ -122,15 +122,15 @@ func (f *showFilter) print(to io.Writer, t *timeline.Timeline) {
 
 func micros(ns int64) string { return fmt.Sprintf("%d.%06d", ns/1e9, ns%1e9/1e3) }
 
-// longPage is how many lines of the trace a page has at most, unless one asks for more:
+// maxPageLines is how many lines of the trace a page has at most, unless one asks for more:
 // what leads to a failure are the last ones.
-const longPage = 60_000
+const maxPageLines = 60_000
 
 // writePage writes the page of a run, or of the part of it that was asked for.
 func (f *showFilter) writePage(cmd *cobra.Command, src *source, file string, t *timeline.Timeline, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	from := int64(f.from)
-	if k := len(t.Entries) - longPage; k > 0 && !cmd.Flags().Changed("from") {
+	if k := len(t.Entries) - maxPageLines; k > 0 && !cmd.Flags().Changed("from") {
 		from = t.Entries[k].At
 		fmt.Fprintf(cmd.ErrOrStderr(), "a long run: its page begins at %s; --from 0s shows all\n", micros(from))
 	}

@@ -21,7 +21,7 @@ func shrinkCommand() *cobra.Command {
 	var span time.Duration
 	var file, test, cause string
 	cmd := &cobra.Command{
-		Use:   "shrink " + which,
+		Use:   "shrink " + runArg,
 		Short: "Reduce a failing run to a short schedule",
 		Example: `  arakoon-sim shrink 42 --out lost.schedule
   arakoon-sim shrink lost.schedule --events 0 --out lost.schedule
@@ -108,5 +108,5 @@ func goTest(name, file string, s *replay.Shrunk) string {
 	return fmt.Sprintf(`
 // Once found by %s: %s
 func Test%s(t *testing.T) { replaysClean(t, %q) }
-`, s.Check, s.Said, name, base)
+`, s.Check, s.Message, name, base)
 }

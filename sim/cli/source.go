@@ -17,7 +17,7 @@ import (
 
 // source is the run that a command is about: a token, or a schedule file.
 type source struct {
-	token   token
+	id      runID
 	options string
 	// Of a file:
 	file string
@@ -25,7 +25,7 @@ type source struct {
 }
 
 // which says how a run is named, for usage lines.
-const which = "SEED | PROFILE:SEED | FILE"
+const runArg = "SEED | PROFILE:SEED | FILE"
 
 // flags adds those that a seed has.
 func (s *source) flags(cmd *cobra.Command) {
@@ -46,7 +46,7 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 		return usagef("which run? Give its seed, such as 42 or ci:42, or the file of its schedule")
 	}
 	var ok bool
-	s.token, ok = parseToken(args[0])
+	s.id, ok = parseRunID(args[0])
 	if ok {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	if s.rec.Options, err = optionsFrom(s.rec.Options, s.options); err != nil {
 		return err
 	}
-	return s.plant(cmd)
+	return s.injectRecorded(cmd)
 }
 
 // optionsFrom returns options with what the user changes, if they go together.
@@ -76,22 +76,22 @@ func optionsFrom(base config.Options, changes string) (config.Options, error) {
 }
 
 // plant switches on the bugs that the file names, unless the command line names some.
-func (s *source) plant(cmd *cobra.Command) error {
+func (s *source) injectRecorded(cmd *cobra.Command) error {
 	given, _ := cmd.Flags().GetString("plant")
 	switch {
 	case given != "":
-		s.rec.Plant = given
+		s.rec.Inject = given
 		return nil
-	case s.rec.Plant == "":
+	case s.rec.Inject == "":
 		return nil
 	case injectableBugs() == nil:
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s is of a run with planted bugs (%s); this build has none\n", s.file, s.rec.Plant)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is of a run with planted bugs (%s); this build has none\n", s.file, s.rec.Inject)
 		return nil
 	default:
-		if err := injectBugs(s.rec.Plant); err != nil {
+		if err := injectBugs(s.rec.Inject); err != nil {
 			return err
 		}
-		return cmd.Flag("plant").Value.Set(s.rec.Plant) // for what is written about the run; the user hasn't said it
+		return cmd.Flag("plant").Value.Set(s.rec.Inject) // for what is written about the run; the user hasn't said it
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *source) plant(cmd *cobra.Command) error {
 // the flags that made it another run.
 func (s *source) name(cmd *cobra.Command, r *cluster.Result) string {
 	if s.file == "" {
-		return s.token.args(r.Options, planted(cmd))
+		return s.id.args(r.Options, injectedBugs(cmd))
 	}
 	name := s.file
 	for _, flag := range []string{"options", "plant"} {
@@ -115,11 +115,11 @@ func (s *source) world() (*cluster.World, error) {
 	if s.file != "" {
 		return s.rec.World(), nil
 	}
-	opts, err := s.token.options(s.options)
+	opts, err := s.id.options(s.options)
 	if err != nil {
 		return nil, err
 	}
-	return sim.New(s.token.seed, opts, choice.NewRandom(s.token.seed)), nil
+	return sim.New(s.id.seed, opts, choice.NewRandom(s.id.seed)), nil
 }
 
 // recording returns the run as a schedule: of a seed, by running it.
@@ -139,6 +139,6 @@ func (s *source) recording(cmd *cobra.Command) (replay.Recording, error) {
 func record(cmd *cobra.Command, r *cluster.Result) replay.Recording {
 	rec := replay.Recorded(r)
 	rec.Commit = commit()
-	rec.Plant, _ = cmd.Flags().GetString("plant")
+	rec.Inject, _ = cmd.Flags().GetString("plant")
 	return rec
 }

@@ -15,14 +15,14 @@ import (
 )
 
 // progress is one line for people who wait.
-func (h *hunt) progress() string {
+func (h *fuzzer) progress() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wall := time.Since(h.start)
 	line := fmt.Sprintf("%v: %s", wall.Round(time.Second), h.rates(wall))
-	switch left := h.supply.left; {
-	case h.span > 0:
-		line += fmt.Sprintf(", ETA %v", max(h.span-wall, 0).Round(time.Second))
+	switch left := h.queue.left; {
+	case h.duration > 0:
+		line += fmt.Sprintf(", ETA %v", max(h.duration-wall, 0).Round(time.Second))
 	case h.seeds > 0:
 		line += fmt.Sprintf(", ETA %v", (time.Duration(float64(wall) * float64(left) / float64(h.seeds))).Round(time.Second))
 	}
@@ -39,7 +39,7 @@ type summary struct {
 	Seconds     float64           `json:"seconds"`
 	Jobs        int               `json:"jobs"`
 	Seeds       uint64            `json:"seeds"`
-	Bare        uint64            `json:"bare_runs"`
+	Focused     uint64            `json:"bare_runs"`
 	Twice       uint64            `json:"seeds_run_twice"`
 	Virtual     string            `json:"virtual_seconds"`
 	EventRate   float64           `json:"events_per_core_second"`
@@ -60,12 +60,12 @@ type medians struct {
 	Powers    uint64 `json:"power_losses"`
 }
 
-func (h *hunt) summary(interrupted bool) *summary {
+func (h *fuzzer) summary(interrupted bool) *summary {
 	wall := time.Since(h.start)
 	s := &summary{Commit: commit(), Profile: h.profile.name, Options: h.options, From: h.from, Shard: h.shard,
-		Seconds: wall.Seconds(), Jobs: h.jobs, Seeds: h.seeds, Bare: h.bare, Twice: h.twice, Virtual: seconds(h.virtual),
+		Seconds: wall.Seconds(), Jobs: h.jobs, Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual),
 		EventRate: h.perCore(float64(h.tally.stats.Events)), VirtualRate: h.perCore(float64(h.virtual) / 1e9),
-		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powers)}, Stats: h.stats,
+		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Stats: h.stats,
 		Faults: map[string]uint64{}, Marks: map[string]uint64{}, Misses: []string{}, Interrupted: interrupted, Failures: []outcome{}}
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]
@@ -73,7 +73,7 @@ func (h *hunt) summary(interrupted bool) *summary {
 	for _, m := range cluster.Marks() {
 		s.Marks[m.String()] = h.marks[m]
 	}
-	if h.options == "" && h.plant == "" && !interrupted {
+	if h.options == "" && h.inject == "" && !interrupted {
 		s.Misses = append(s.Misses, h.misses(h.profile)...)
 	}
 	for i := range h.failed {
@@ -88,7 +88,7 @@ func (h *hunt) summary(interrupted bool) *summary {
 
 // report prints what the hunt came to and ends with its exit code; interrupted is
 // that of the signal that ended it early, if one did.
-func (h *hunt) report(cmd *cobra.Command, interrupted error) error {
+func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	s := h.summary(interrupted != nil)
 	out := cmd.OutOrStdout()
 	if err := h.files.write(s); err != nil {
@@ -106,8 +106,8 @@ func (h *hunt) report(cmd *cobra.Command, interrupted error) error {
 		return exitFor(h.failed[0].Failure)
 	case interrupted != nil:
 		return interrupted
-	case h.trouble != nil:
-		return h.trouble
+	case h.err != nil:
+		return h.err
 	case len(s.Misses) > 0:
 		return exitError(exitCoverage)
 	default:
@@ -117,16 +117,16 @@ func (h *hunt) report(cmd *cobra.Command, interrupted error) error {
 
 // print ends with one line of figures or, after a failure, with the command that
 // replays the first.
-func (h *hunt) print(out io.Writer, s *summary, all bool) {
+func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if all {
 		h.printCounters(out, s)
 	}
-	if h.trouble != nil && !errors.Is(h.trouble, context.Canceled) {
-		fmt.Fprintf(out, "trouble: %v\n", h.trouble)
+	if h.err != nil && !errors.Is(h.err, context.Canceled) {
+		fmt.Fprintf(out, "trouble: %v\n", h.err)
 	}
 	if len(h.failed) == 0 {
 		fmt.Fprintf(out, "Nothing found in %d runs of simulated clusters, %v long together, and %d short focused ones.\n",
-			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Bare)
+			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)
 		for _, miss := range s.Misses {
 			fmt.Fprintf(out, "But too little was covered to tell: %s\n", miss)
 		}
@@ -136,22 +136,22 @@ func (h *hunt) print(out io.Writer, s *summary, all bool) {
 	}
 	if all || len(h.failed) == 0 {
 		fmt.Fprintf(out, "hunt profile=%s seeds=%d bare=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f seconds=%.0f\n",
-			s.Profile, s.Seeds, s.Bare, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate, s.Seconds)
+			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate, s.Seconds)
 	}
 	h.printFailures(out)
 }
 
 // printMembers says how often disks and members came and went, in all runs: the budget lets these
 // faults through only now and then, and a hunt without them says nothing about them.
-func (h *hunt) printMembers(out io.Writer) {
+func (h *fuzzer) printMembers(out io.Writer) {
 	fmt.Fprint(out, "disks and members:")
 	for _, f := range config.MemberFaults {
-		fmt.Fprintf(out, " %s=%d", f, h.faults[f]+h.bareFaults[f])
+		fmt.Fprintf(out, " %s=%d", f, h.faults[f]+h.focusedFaults[f])
 	}
 	fmt.Fprintln(out)
 }
 
-func (h *hunt) printCounters(out io.Writer, s *summary) {
+func (h *fuzzer) printCounters(out io.Writer, s *summary) {
 	faults, _ := faultList(&h.faults)
 	fmt.Fprintf(out, "faults%s\nmarks, in seeds%s\n", faults, markList(&h.marks))
 	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", s.Median.Events, s.Median.Elections, s.Median.Powers)

@@ -10,25 +10,25 @@ import (
 // supply hands out the seeds of a hunt: the fixed ones, then fresh ones, and of
 // both those of one shard only: the seeds that are i modulo n. So the shards of a
 // fleet are disjoint whatever each begins with, and run the fixed part once.
-type supply struct {
-	fixed    uint64 // seeds 1..fixed come first
-	from     uint64 // the others begin here
-	i, n     uint64
-	left     uint64
-	next     uint64 // 0: not begun
-	freshNow bool
+type seedQueue struct {
+	fixed     uint64 // seeds 1..fixed come first
+	from      uint64 // the others begin here
+	i, n      uint64
+	left      uint64
+	next      uint64 // 0: not begun
+	pastFixed bool
 }
 
-// newSupply makes a supply of at most count seeds; 0: of any number.
-func newSupply(fixed, from, count, i, n uint64) *supply {
+// newSeedQueue makes a supply of at most count seeds; 0: of any number.
+func newSeedQueue(fixed, from, count, i, n uint64) *seedQueue {
 	if count == 0 {
 		count = math.MaxUint64
 	}
-	return &supply{fixed: fixed, from: from, i: i, n: n, left: count}
+	return &seedQueue{fixed: fixed, from: from, i: i, n: n, left: count}
 }
 
 // take returns the next seed; false when there is none.
-func (s *supply) take() (uint64, bool) {
+func (s *seedQueue) take() (uint64, bool) {
 	if s.left == 0 {
 		return 0, false
 	}
@@ -36,8 +36,8 @@ func (s *supply) take() (uint64, bool) {
 	if s.next == 0 {
 		s.next = s.atLeast(1)
 	}
-	if !s.freshNow && s.next > s.fixed {
-		s.freshNow, s.next = true, s.atLeast(s.from)
+	if !s.pastFixed && s.next > s.fixed {
+		s.pastFixed, s.next = true, s.atLeast(s.from)
 	}
 	seed := s.next
 	s.next += s.n
@@ -45,13 +45,13 @@ func (s *supply) take() (uint64, bool) {
 }
 
 // atLeast returns the first seed of the shard from seed on.
-func (s *supply) atLeast(seed uint64) uint64 {
+func (s *seedQueue) atLeast(seed uint64) uint64 {
 	return seed + (s.i+s.n-seed%s.n)%s.n
 }
 
-// freshStart draws where a hunt begins that nobody told. Seven digits and more:
+// randomStart draws where a hunt begins that nobody told. Seven digits and more:
 // seeds that people give are smaller.
-func freshStart() uint64 {
+func randomStart() uint64 {
 	var b [8]byte
 	if _, err := rand.Read(b[:]); err != nil {
 		panic(err) // it never fails

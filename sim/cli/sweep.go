@@ -14,7 +14,7 @@ import (
 func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string) {
 	defer debug.SetGCPercent(debug.SetGCPercent(workerGC))
 	start := time.Now()
-	sideBySide(jobs, func() {
+	runParallel(jobs, func() {
 		for one() {
 		}
 	}, func() {
@@ -25,8 +25,8 @@ func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string
 // progressEvery is how often long work says how far it is.
 const progressEvery = 10 * time.Second
 
-// sideBySide runs work in so many goroutines, and calls tell now and then until all have ended.
-func sideBySide(jobs int, work, tell func()) {
+// runParallel runs work in so many goroutines, and calls tell now and then until all have ended.
+func runParallel(jobs int, work, report func()) {
 	var workers sync.WaitGroup
 	for range jobs {
 		workers.Go(work)
@@ -43,7 +43,7 @@ func sideBySide(jobs int, work, tell func()) {
 		case <-done:
 			return
 		case <-tick.C:
-			tell()
+			report()
 		}
 	}
 }

@@ -12,34 +12,34 @@ import (
 
 // tally is what a hunt has seen so far.
 type tally struct {
-	seeds      uint64
-	bare       uint64 // runs beside them, which count for no goal
-	twice      uint64
-	stats      cluster.Stats
-	faults     config.FaultCounts
-	bareFaults config.FaultCounts
-	marks      cluster.MarkCounts // seeds that hit each
-	virtual    int64              // ns
-	busy       time.Duration      // CPU time of all workers while they ran seeds
-	failed     []failing
+	seeds         uint64
+	focused       uint64 // runs beside them, which count for no goal
+	twice         uint64
+	stats         cluster.Stats
+	faults        config.FaultCounts
+	focusedFaults config.FaultCounts
+	marks         cluster.MarkCounts // seeds that hit each
+	virtual       int64              // ns
+	busy          time.Duration      // CPU time of all workers while they ran seeds
+	failed        []failedSeed
 
 	// Per seed, for medians.
-	events, elections, powers []uint64
+	events, elections, powerLosses []uint64
 }
 
 // failing is a seed that failed.
-type failing struct {
+type failedSeed struct {
 	cluster.Result
 	run  string // its token
 	name string // what stands behind a verb to have it again
-	kept
+	artifacts
 }
 
 // add takes in the answer about a seed, which may have been run twice.
-func (t *tally) add(a *answer, twice bool) {
-	if config.Bare(a.Seed) {
-		t.bare++
-		t.bareFaults.Add(a.Faults)
+func (t *tally) add(a *seedResult, twice bool) {
+	if config.IsFocused(a.Seed) {
+		t.focused++
+		t.focusedFaults.Add(a.Faults)
 		return
 	}
 	t.seeds++
@@ -53,7 +53,7 @@ func (t *tally) add(a *answer, twice bool) {
 	t.marks.AddSeed(a.Marks)
 	t.events = append(t.events, a.Stats.Events)
 	t.elections = append(t.elections, a.Stats.Elections)
-	t.powers = append(t.powers, a.Faults[config.FaultPower])
+	t.powerLosses = append(t.powerLosses, a.Faults[config.FaultPower])
 }
 
 func medianOf(all []uint64) uint64 {
@@ -77,7 +77,7 @@ func (t *tally) perCore(amount float64) float64 { return amount / max(t.busy.Sec
 // misses says which goals of the profile the hunt has not reached: it covers less than it
 // used to.
 func (t *tally) misses(p *profile) []string {
-	if t.seeds < p.goalsFrom {
+	if t.seeds < p.targetsFrom {
 		return nil
 	}
 	var all []string
@@ -88,7 +88,7 @@ func (t *tally) misses(p *profile) []string {
 		all = append(all, t.rareMarks()...)
 	}
 	if p.events > 0 {
-		all = append(all, t.thin(p)...)
+		all = append(all, t.lowMedians(p)...)
 	}
 	return all
 }
@@ -105,13 +105,13 @@ func (t *tally) rareMarks() []string {
 }
 
 // thin looks for runs in which too little happens.
-func (t *tally) thin(p *profile) []string {
+func (t *tally) lowMedians(p *profile) []string {
 	var all []string
 	for _, g := range []struct {
 		what string
 		got  uint64
 		want uint64
-	}{{"events", medianOf(t.events), p.events}, {"elections", medianOf(t.elections), 1}, {"power losses", medianOf(t.powers), 1}} {
+	}{{"events", medianOf(t.events), p.events}, {"elections", medianOf(t.elections), 1}, {"power losses", medianOf(t.powerLosses), 1}} {
 		if g.got < g.want {
 			all = append(all, fmt.Sprintf("median of %s per seed: %d, %d wanted", g.what, g.got, g.want))
 		}

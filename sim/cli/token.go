@@ -15,13 +15,13 @@ var program = os.Args[0]
 // token names a run in one word. "ci:10" is seed 10 as profile ci runs it: a profile makes
 // the runs of its seeds longer, so the seed alone would be another run. A plain number is the
 // seed with its own options.
-type token struct {
+type runID struct {
 	profile *profile // nil: a plain number
 	seed    uint64
 }
 
-// parseToken reads a token; false says that the text is none.
-func parseToken(text string) (token, bool) {
+// parseRunID reads a token; false says that the text is none.
+func parseRunID(text string) (runID, bool) {
 	name, number, colon := strings.Cut(text, ":")
 	if !colon {
 		name = ""
@@ -29,16 +29,16 @@ func parseToken(text string) (token, bool) {
 	}
 	seed, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
-		return token{}, false
+		return runID{}, false
 	}
 	if !colon {
-		return token{seed: seed}, true
+		return runID{seed: seed}, true
 	}
 	p, err := profileOf(name)
-	return token{p, seed}, err == nil
+	return runID{p, seed}, err == nil
 }
 
-func (t token) String() string {
+func (t runID) String() string {
 	if t.profile == nil {
 		return strconv.FormatUint(t.seed, 10)
 	}
@@ -46,7 +46,7 @@ func (t token) String() string {
 }
 
 // options returns those of the run, with what the user changes.
-func (t token) options(changes string) (config.Options, error) {
+func (t runID) options(changes string) (config.Options, error) {
 	if t.profile == nil {
 		return optionsFrom(config.Swarm(t.seed), changes)
 	}
@@ -58,15 +58,15 @@ func (t token) options(changes string) (config.Options, error) {
 }
 
 // args is what to write behind a verb to have the run: what the token doesn't say is said by flags.
-func (t token) args(o config.Options, plant string) string {
+func (t runID) args(o config.Options, inject string) string {
 	line := t.String()
 	if own, err := t.options(""); err == nil {
-		if changes := o.Beside(own); changes != "" {
+		if changes := o.Diff(own); changes != "" {
 			line += " --options " + changes
 		}
 	}
-	if plant != "" {
-		line += " --plant " + plant
+	if inject != "" {
+		line += " --plant " + inject
 	}
 	return line
 }

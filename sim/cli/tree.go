@@ -27,7 +27,7 @@ check must find each, and no read may serve a wrong byte.`,
 			if histories < 1 || jobs < 1 {
 				return usagef("--histories and --jobs are at least 1")
 			}
-			return breakTrees(cmd, from, histories, jobs)
+			return runTrees(cmd, from, histories, jobs)
 		},
 	}
 	cmd.Flags().Uint64Var(&histories, "histories", 1000, "how many histories to break")
@@ -66,7 +66,7 @@ func (r *treeRun) one(end uint64) bool {
 	return true
 }
 
-func breakTrees(cmd *cobra.Command, from, histories uint64, jobs int) error {
+func runTrees(cmd *cobra.Command, from, histories uint64, jobs int) error {
 	start := time.Now()
 	r := &treeRun{next: from}
 	sweep(cmd, jobs, func() bool { return r.one(from + histories) }, func() string {

@@ -29,7 +29,7 @@ func usagef(format string, args ...any) error {
 }
 
 // planted returns the planted bugs that are switched on.
-func planted(cmd *cobra.Command) string {
+func injectedBugs(cmd *cobra.Command) string {
 	names, _ := cmd.Flags().GetString("plant")
 	return names
 }

@@ -11,7 +11,7 @@ import (
 
 // watch ends a worker that hangs in a seed. What counts is its processor time: a machine
 // that is busy elsewhere or stands still for minutes says nothing about the seed.
-type watch struct {
+type watchdog struct {
 	hung atomic.Bool
 	done chan struct{}
 }
@@ -19,24 +19,24 @@ type watch struct {
 // A seed is looked at so often while it takes what it may; one that waits for something
 // instead of working gets so many times as long.
 const (
-	looksPerLimit = 4
-	waitingLimits = 10
+	pollsPerLimit   = 4
+	wallClockFactor = 10
 )
 
 // quitGrace is how long a hanging worker gets to print where it hangs.
 const quitGrace = 3 * time.Second
 
-func watchOver(p *os.Process, limit time.Duration) *watch {
-	w := &watch{done: make(chan struct{})}
-	go w.look(p, limit)
+func startWatchdog(p *os.Process, limit time.Duration) *watchdog {
+	w := &watchdog{done: make(chan struct{})}
+	go w.monitor(p, limit)
 	return w
 }
 
-func (w *watch) look(p *os.Process, limit time.Duration) {
+func (w *watchdog) monitor(p *os.Process, limit time.Duration) {
 	began := processorTime(p.Pid)
-	tick := time.NewTicker(limit / looksPerLimit) // that nobody runs to hear isn't counted
+	tick := time.NewTicker(limit / pollsPerLimit) // that nobody runs to hear isn't counted
 	defer tick.Stop()
-	for range looksPerLimit * waitingLimits {
+	for range pollsPerLimit * wallClockFactor {
 		select {
 		case <-w.done:
 			return
@@ -51,7 +51,7 @@ func (w *watch) look(p *os.Process, limit time.Duration) {
 	time.AfterFunc(quitGrace, func() { _ = p.Kill() })
 }
 
-func (w *watch) end() { close(w.done) }
+func (w *watchdog) end() { close(w.done) }
 
 // processorTime returns what a process has used of its cores so far; 0 where the system
 // has no /proc to tell.

@@ -29,7 +29,7 @@ type seedTask struct {
 }
 
 // answer is what became of it.
-type answer struct {
+type seedResult struct {
 	Seed      uint64             `json:"seed"`
 	Options   string             `json:"options,omitempty"` // of a run that failed
 	Failure   *cluster.Failure   `json:"failure,omitempty"`
@@ -44,7 +44,7 @@ type answer struct {
 
 // result is what two runs are held against each other by. Both have the options that
 // the hunt gives their seed.
-func (a *answer) result() *cluster.Result {
+func (a *seedResult) result() *cluster.Result {
 	return &cluster.Result{Seed: a.Seed, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults, Virtual: a.Virtual}
 }
 
@@ -52,9 +52,9 @@ func (a *answer) result() *cluster.Result {
 // leave all they made.
 const workerGC = 800
 
-// takeOneCore leaves the other cores to the processes beside this one: collecting garbage
+// useOneCore leaves the other cores to the processes beside this one: collecting garbage
 // on them would cost this one's runs a fifth of their processor time.
-func takeOneCore() {
+func useOneCore() {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(workerGC)
 }
@@ -72,7 +72,7 @@ func workerCommand() *cobra.Command {
 				return err
 			}
 			signal.Ignore(os.Interrupt) // the hunt ends its workers
-			takeOneCore()
+			useOneCore()
 			watchMemory(memoryLimit, func() {
 				fmt.Fprintln(os.Stderr, tooLarge)
 				os.Exit(exitSafety)
@@ -88,7 +88,7 @@ func workerCommand() *cobra.Command {
 // work answers tasks until there are no more.
 func work(in io.Reader, out io.Writer, p *profile, options string) error {
 	tasks := json.NewDecoder(in)
-	answers := json.NewEncoder(out)
+	results := json.NewEncoder(out)
 	for {
 		var t seedTask
 		err := tasks.Decode(&t)
@@ -102,20 +102,20 @@ func work(in io.Reader, out io.Writer, p *profile, options string) error {
 		if err != nil {
 			return err
 		}
-		if err := answers.Encode(a); err != nil {
+		if err := results.Encode(a); err != nil {
 			return fmt.Errorf("answering: %w", err)
 		}
 	}
 }
 
-func runTask(t seedTask, p *profile, options string) (*answer, error) {
+func runTask(t seedTask, p *profile, options string) (*seedResult, error) {
 	opts, err := p.optionsOf(t.Seed, options)
 	if err != nil {
 		return nil, err
 	}
 	start := cpuTime()
 	r := sim.RunWith(t.Seed, opts)
-	a := &answer{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Decisions: len(r.Decisions), Stats: r.Stats,
+	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Decisions: len(r.Decisions), Stats: r.Stats,
 		Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start}
 	if r.Failure != nil {
 		a.Options = opts.String()

@@ -71,7 +71,7 @@ func newCluster(cfg Config, seed uint64) *Cluster {
 // worldOptions are without the simulator's own clients and faults. Little log is kept, so that a node
 // that was away may need a snapshot.
 func worldOptions(cfg *Config, seed uint64) config.Options {
-	o := config.Calm()
+	o := config.FaultFree()
 	random := choice.NamedStream(seed, "simtest/options")
 	o.Nodes = cfg.Nodes
 	o.Lease = cfg.Lease

@@ -132,14 +132,14 @@ func (c *Cluster) takeDown(n *node, d time.Duration, power bool) {
 		n.Deaths++
 		n.DieAs("a fault", power)
 	}
-	n.Gone = true
+	n.StaysDown = true
 	n.downUntil = max(n.downUntil, c.world.Now+int64(d))
 	c.after(d, n.comeBack)
 }
 
 func (n *node) comeBack() {
 	if n.downUntil <= n.W.Now {
-		n.Gone = false
+		n.StaysDown = false
 		n.W.Push(cluster.Event{At: n.W.Now, Kind: cluster.EvStart, Node: n.Id()})
 	}
 }
@@ -179,8 +179,8 @@ func (c *Cluster) slowDisk(d time.Duration, nodes ...*node) {
 
 // keepSlow lets each sync take up to two lease periods. One that hung to the end could not be healed.
 func (c *Cluster) keepSlow(n *node) {
-	n.Slow = min(n.slowUntil, c.world.Now+int64(2*c.cfg.Lease))
-	if n.Slow < n.slowUntil {
+	n.SlowDiskUntil = min(n.slowUntil, c.world.Now+int64(2*c.cfg.Lease))
+	if n.SlowDiskUntil < n.slowUntil {
 		c.after(c.cfg.Lease/2, func() { c.keepSlow(n) })
 	}
 }
@@ -191,20 +191,20 @@ const lastRoom = 1 << 20
 func (c *Cluster) fullDisk(d time.Duration, nodes ...*node) {
 	c.fault("%s: disk full, for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
-		n.NoRoom = max(n.NoRoom, c.world.Now+int64(d))
+		n.FullUntil = max(n.FullUntil, c.world.Now+int64(d))
 		n.Disk.SetCapacity(n.Disk.Used() + lastRoom)
 		c.after(d, n.freeDisk)
 	}
 }
 
 func (n *node) freeDisk() {
-	if n.NoRoom <= n.W.Now {
+	if n.FullUntil <= n.W.Now {
 		n.Disk.SetCapacity(0)
 	}
 }
 
 func (c *Cluster) loseDisk(n *node) bool {
-	if !c.world.Budget.MayForget(n.Node) {
+	if !c.world.Budget.MayLoseDisk(n.Node) {
 		return false
 	}
 	c.fault("%s: disk replaced by an empty one", c.list([]*node{n}))
@@ -231,14 +231,14 @@ func (c *Cluster) heal() {
 		k.loseAnswer = false
 	}
 	for _, n := range c.nodes {
-		n.Slow = 0
+		n.SlowDiskUntil = 0
 		n.slowUntil = 0
-		n.NoRoom = 0
+		n.FullUntil = 0
 		n.downUntil = 0
 		n.freeDisk()
 		n.comeBack()
-		if n.Paused > c.world.Now {
-			n.Paused = c.world.Now
+		if n.PausedUntil > c.world.Now {
+			n.PausedUntil = c.world.Now
 			n.Resume()
 		}
 	}
@@ -249,7 +249,7 @@ func (c *Cluster) list(nodes []*node) string {
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.name)
-		if n.Led {
+		if n.IsMaster {
 			names[len(names)-1] += " (master)"
 		}
 	}

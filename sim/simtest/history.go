@@ -206,7 +206,7 @@ func (h *history) judge(functions command.Functions) string {
 		}
 	}
 	chosen := model.Chosen{Last: core.Instance(len(h.chosen)), Value: func(i core.Instance) core.Value { return h.chosen[i-1] }}
-	h.verdict, _ = model.Checker{Functions: functions, Steps: cluster.JudgeSteps}.Judge(ops, chosen)
+	h.verdict, _ = model.Checker{Functions: functions, Steps: cluster.MaxSearchSteps}.Judge(ops, chosen)
 	switch {
 	case h.verdict.Verdict == model.Linearizable:
 		return ""

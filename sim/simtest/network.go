@@ -130,7 +130,7 @@ func (e *conn) transmit() {
 		case s.at > now:
 			e.c.at(s.at, e.transmit)
 			return
-		case !e.c.reaches(e.caller, e.node) || e.node.Paused > now:
+		case !e.c.reaches(e.caller, e.node) || e.node.PausedUntil > now:
 			s.at = now + int64(retransmitEvery) + e.c.latency(e.caller, e.node, e.name)
 		case s.request != nil:
 			r := s.request

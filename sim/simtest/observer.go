@@ -37,18 +37,18 @@ func (o *observer) Traced(n *cluster.Node, e *core.Event) {
 	switch e.Action {
 	case core.ActMaster:
 		o.elections++
-		n.Led = true
+		n.IsMaster = true
 		o.c.tell("n%d is elected master", n.Seat)
 	case core.ActStepDown:
-		if n.Led {
-			n.Led = false
-			n.LedUntil = n.W.Now
+		if n.IsMaster {
+			n.IsMaster = false
+			n.MasterUntil = n.W.Now
 			o.c.tell("n%d is no longer master", n.Seat)
 		}
 	case core.ActSync:
-		n.Ledger.Whole = true
+		n.Ledger.SyncReported = true
 	case core.ActInstall:
-		n.Ledger.Below = max(n.Ledger.Below, e.Instance)
+		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)
 		o.c.tell("n%d has caught up by a snapshot", n.Seat)
 	default:
 	}

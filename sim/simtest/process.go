@@ -183,7 +183,7 @@ func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 	return 0, nil, errors.New("a simulated node makes no backups")
 }
 
-func (p *process) order(give cluster.Order, step func(replica.Progress), done func(error)) {
+func (p *process) order(give cluster.AdminOp, step func(replica.Progress), done func(error)) {
 	tag := func(a replica.Response) {
 		if a.Progress == nil {
 			done(a.Err)

@@ -146,7 +146,7 @@ func (s *suite) writePage(t *testing.T, c *Cluster) {
 		Also: []page.Failure{}, Decisions: append([]page.Decision{}, c.story.faults...), Timeline: c.timeline}
 	if t.Failed() {
 		cause := cmp.Or(c.story.cause.Load(), new("The output of go test says why."))
-		data.Failure = &page.Failure{Check: "failed", At: c.failedAt(), Text: *cause, Means: s.name + " has failed."}
+		data.Failure = &page.Failure{Check: "failed", At: c.failedAt(), Text: *cause, Explanation: s.name + " has failed."}
 	}
 	text, err := page.Render(&data, "")
 	file, _ := filepath.Abs("simtest-" + s.fileName(c.seed) + ".html")

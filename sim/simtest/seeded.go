@@ -96,7 +96,7 @@ var seededFaults = []seededFault{
 	{HandOvers, func(c *Cluster, _ time.Duration, _ *node) {
 		if n := c.master(); n != nil {
 			c.fault("%s (master): told to hand over", n.name)
-			c.world.Give(n.Node, cluster.HandOver(""), nil)
+			c.world.SendAdmin(n.Node, cluster.HandOver(""), nil)
 		}
 	}},
 	{Connections, func(c *Cluster, d time.Duration, _ *node) {

@@ -119,7 +119,7 @@ func TestFunctionsAndWatchesUnderAllFaults(t *testing.T) {
 			k, watcher, answered, watched := c.Client(), c.Client(), 0, make(chan struct{})
 			go func() {
 				defer close(watched)
-				for b := range watcher.Watch(t.Context(), "", client.Place{}) {
+				for b := range watcher.Watch(t.Context(), "", client.ResumeToken{}) {
 					if copy.Apply(b); copy.Entries["end"] != nil {
 						return
 					}

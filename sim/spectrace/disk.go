@@ -180,7 +180,7 @@ func (t *Trace) restarts(p *specPlan, d *specDisk, at int) error {
 		}
 	}
 	if !survived {
-		return fmt.Errorf("sim: n%d finds at its start at %s what no batch of its log left: %+v, and behind it %+v", ev.Seat, cluster.Stamp(ev.At), d.image, found)
+		return fmt.Errorf("sim: n%d finds at its start at %s what no batch of its log left: %+v, and behind it %+v", ev.Seat, cluster.FormatTime(ev.At), d.image, found)
 	}
 	found.base = ev.Event.Commit
 	*d = specDisk{synced: at, image: found}

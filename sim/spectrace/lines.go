@@ -130,7 +130,7 @@ func (w *specWriter) settle(seat core.Seat, e *core.Event) {
 		p.ph = "c"
 	case core.RoleMaster:
 		p.ph = "m"
-	case core.RoleBlank, core.RoleLearner, core.RoleFollower, core.RoleAsking:
+	case core.RoleBlank, core.RoleLearner, core.RoleFollower, core.RolePreCandidate:
 	}
 	w.run.Instances = max(w.run.Instances, int(e.Instance), int(e.Commit))
 }
@@ -169,7 +169,7 @@ func (w *specWriter) masters(i int, ev *Event) error {
 	var vals []int
 	for k := 1; k <= again; k++ {
 		if i+k >= len(w.t.Events) || w.t.Events[i+k].Event.Action != core.ActPropose || w.t.Events[i+k].Seat != ev.Seat {
-			return fmt.Errorf("sim: n%d proposes more than a window again at %s: this spec can't tell it", ev.Seat, cluster.Stamp(ev.At))
+			return fmt.Errorf("sim: n%d proposes more than a window again at %s: this spec can't tell it", ev.Seat, cluster.FormatTime(ev.At))
 		}
 		vals = append(vals, w.value(w.t.Events[i+k].Event.ValueHash))
 	}

@@ -16,20 +16,22 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// app is one run of the command.
+// app holds the state of one invocation of the arakoon command.
 type app struct {
 	functions      command.Functions
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	flags          flags
-	flush          func() // writes what waits for stdout and stderr; see spoolOutputs
-	// verbStarted is set when a verb's own code has begun: errors before that are about
-	// the arguments.
-	verbStarted bool
-	ctx         context.Context // a signal ends it; nil: signals end the process
+	flush          func() // flushes buffered stdout and stderr (see spoolOutputs)
+	// commandStarted is set when a command's RunE function is entered. Errors returned before that
+	// are usage errors.
+	commandStarted bool
+	// ctx is cancelled when a termination signal arrives. It is nil if no signal handler is
+	// installed.
+	ctx context.Context
 }
 
-// Environment variables that stand in for flags.
+// Environment variables that provide defaults for the global flags.
 const (
 	envConfig    = "ARAKOON_CONFIG"
 	envCluster   = "ARAKOON_CLUSTER"
@@ -39,10 +41,11 @@ const (
 	envKey       = "ARAKOON_TLS_KEY"
 )
 
-// defaultTimeout bounds a client verb: an election at the default lease fits in.
+// defaultTimeout is the default of --timeout. It is long enough for an election with the default
+// lease period.
 const defaultTimeout = 30 * time.Second
 
-// flags are those of all verbs.
+// flags holds the global flags, which all commands accept.
 type flags struct {
 	config    string
 	cluster   string
@@ -54,8 +57,9 @@ type flags struct {
 	base64    bool
 }
 
-// interruptible is a context that a signal ends, so that nothing half made is left: ctrl-C,
-// SIGTERM, or a terminal that is closed, unless nohup was to prevent that.
+// interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP, so that a command
+// can clean up before it exits. SIGHUP is not handled if the process already ignores it, for
+// example under nohup.
 func interruptible() (context.Context, context.CancelFunc) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
@@ -64,8 +68,9 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), signals...)
 }
 
-// explain prints an error: cause, then next step.
-func (a *app) explain(err error) {
+// printError prints err to standard error, followed by a suggested next step if there is one. It
+// prints nothing for nil or a silentError.
+func (a *app) printError(err error) {
 	var silent *silentError
 	if err == nil || errors.As(err, &silent) {
 		return
@@ -73,33 +78,32 @@ func (a *app) explain(err error) {
 	fmt.Fprintf(a.stderr, "arakoon: %s\n", strings.TrimPrefix(errorText(err), "arakoon: "))
 	var usage *usageError
 	if errors.As(err, &usage) {
-		fmt.Fprintln(a.stderr, "  next: arakoon help, or arakoon help VERB")
+		fmt.Fprintln(a.stderr, "  next: arakoon help, or arakoon help COMMAND")
 	} else if next := nextStep(err); next != "" {
 		fmt.Fprintln(a.stderr, "  next: "+next)
 	}
 }
 
-// errorText returns the text of an error, with plain words in place of Go's context errors.
+// errorText returns the message of err, with the messages of the context package replaced by "timed
+// out" and "interrupted".
 func errorText(err error) string {
-	return strings.NewReplacer(context.DeadlineExceeded.Error(), "no answer in time", context.Canceled.Error(), "interrupted").Replace(err.Error())
+	return strings.NewReplacer(context.DeadlineExceeded.Error(), "timed out", context.Canceled.Error(), "interrupted").Replace(err.Error())
 }
 
-// silentError ends the process with the code of err and prints nothing: the
-// output has said it.
+// silentError wraps an error that the command's output has already reported. It determines the exit
+// code but is not printed.
 type silentError struct{ err error }
 
 func (e *silentError) Error() string { return e.err.Error() }
 func (e *silentError) Unwrap() error { return e.err }
 
-// warn prints what a configuration file says without effect.
-func (a *app) warn(warnings []config.Warning) {
+func (a *app) printConfigWarnings(warnings []config.Warning) {
 	for _, w := range warnings {
 		fmt.Fprintln(a.stderr, "warning: "+w.String())
 	}
 }
 
-// advise prints what is left to do.
-func (a *app) advise(warnings []string) {
+func (a *app) printWarnings(warnings []string) {
 	for _, w := range warnings {
 		fmt.Fprintln(a.stderr, "warning: "+w)
 	}

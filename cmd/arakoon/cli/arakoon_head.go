@@ -18,24 +18,26 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// Arakoon's codes of --inject-as-head.
+// Exit codes of --inject-as-head, as defined by the OCaml Arakoon.
 const (
-	exitOldHead = 3 // the present head.db can't be read
-	exitNewHead = 4 // the new one can't
+	exitOldHead = 3 // the existing head.db is unreadable
+	exitNewHead = 4 // the new head file is unreadable
 )
 
-// injectEnd ends --inject-as-head.
-func (a *app) injectEnd(err error) int {
-	var r *refusal
+// injectExitCode prints the error of --inject-as-head, if any, and returns the exit code.
+func (a *app) injectExitCode(err error) int {
+	var r *exitError
 	if errors.As(err, &r) && (r.code == exitOldHead || r.code == exitNewHead) {
 		fmt.Fprintln(a.stderr, r)
 		return r.code
 	}
-	return a.arakoonEnd(err)
+	return a.clientExitCode(err)
 }
 
-// injectAsHead makes a file a node's head.db. The node shortens its log by a checkpoint of its own, so
-// nothing that it serves or votes for rests on that file.
+// injectAsHead implements --inject-as-head, which installs a store file as a node's head.db.
+//
+// The node collapses its log based on its own checkpoint, not on the injected file. The file
+// therefore cannot affect the data that the node serves or its votes.
 func (a *app) injectAsHead(call *arakoonInvocation) error {
 	_, n, err := loadNode(call.config, call.args[1])
 	if err != nil {
@@ -44,41 +46,42 @@ func (a *app) injectAsHead(call *arakoonInvocation) error {
 	file, head := call.args[0], filepath.Join(n.HeadDir, realnet.HeadFile)
 	next, err := offline.CheckStore(file)
 	if err != nil {
-		return refusef(exitNewHead, "the new head can't be read: %w", err)
+		return exitErrorf(exitNewHead, "cannot read the new head: %w", err)
 	}
 	if !n.Witness {
-		if err := checkImprovement(head, next, call.force); err != nil {
+		if err := checkNewerHead(head, next, call.force); err != nil {
 			return err
 		}
 	}
 	if err := a.collapseUpTo(call, n, next.Instance); err != nil {
-		fmt.Fprintf(a.stderr, "warning: the log is not shortened: %v\n", err)
+		fmt.Fprintf(a.stderr, "warning: the log was not collapsed: %v\n", err)
 	}
 	if own, err := offline.DescribeStore(head); err == nil && !own.Cluster.IsZero() && own.Cluster != next.Cluster {
-		return fmt.Errorf("%s is of cluster_incarnation %v, and node %s of %v", file, next.Cluster, n.Name, own.Cluster)
+		return fmt.Errorf("%s has cluster_incarnation %v, but node %s has %v", file, next.Cluster, n.Name, own.Cluster)
 	}
 	if n.Witness {
-		fmt.Fprintf(a.stdout, "# %s stays: it is the witness's own store, and up to date\n", head)
+		fmt.Fprintf(a.stdout, "# %s was not replaced: it is the witness's own store and is up to date\n", head)
 		return nil
 	}
-	return a.putInPlace(file, head, call.inPlace)
+	return a.installHead(file, head, call.inPlace)
 }
 
-// checkImprovement refuses a new head that is not newer than the present one, if there is one.
-func checkImprovement(head string, next offline.Store, force bool) error {
+// checkNewerHead returns an error unless next is newer than the existing file at head. A missing
+// file is accepted, and so is an unreadable file if force is set.
+func checkNewerHead(head string, next offline.Store, force bool) error {
 	switch old, err := offline.CheckStore(head); {
 	case errors.Is(err, disk.ErrNotExist), errors.Is(err, os.ErrNotExist), err != nil && force:
 		return nil
 	case err != nil:
-		return refusef(exitOldHead, "the present head can't be read: %w; --force replaces it", err)
+		return exitErrorf(exitOldHead, "cannot read the existing head: %w; use --force to replace it", err)
 	case next.Instance <= old.Instance:
-		return fmt.Errorf("Failure(\"new head is not an improvement\"): it has instance %d, the present one %d", next.Instance, old.Instance)
+		return fmt.Errorf("Failure(\"new head is not an improvement\"): the new head is at instance %d, the existing head at %d", next.Instance, old.Instance)
 	default:
 		return nil
 	}
 }
 
-// collapseUpTo has the node remove the files of its log before the one with instance i.
+// collapseUpTo makes node n remove the log files that precede the file containing instance i.
 func (a *app) collapseUpTo(call *arakoonInvocation, n *config.Node, i core.Instance) error {
 	d, err := offline.Open(n.TLogDir, n.TLXDir)
 	if err != nil {
@@ -94,8 +97,9 @@ func (a *app) collapseUpTo(call *arakoonInvocation, n *config.Node, i core.Insta
 	return a.collapseLocal(call, n.Name, max(keep, 1))
 }
 
-// putInPlace replaces head by file at once, and durably.
-func (a *app) putInPlace(file, head string, rename bool) error {
+// installHead atomically and durably replaces head with file. It moves the file if rename is set,
+// and copies it otherwise.
+func (a *app) installHead(file, head string, rename bool) error {
 	if rename {
 		fmt.Fprintf(a.stdout, "mv %s %s\n", file, head)
 		d, err := osdisk.New(filepath.Dir(head))
@@ -109,8 +113,8 @@ func (a *app) putInPlace(file, head string, rename bool) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = from.Close() }() // it was only read
-	to, err := a.openTarget(a.ctx, head)
+	defer func() { _ = from.Close() }() // opened read-only
+	to, err := a.openOutputFile(a.ctx, head)
 	if err != nil {
 		return err
 	}
@@ -118,10 +122,12 @@ func (a *app) putInPlace(file, head string, rename bool) error {
 	return to.finish(err)
 }
 
-// inspectTries is how often --inspect-cluster saves the stores, to get all at one instance.
-const inspectTries = 3
+// inspectAttempts is the number of times that --inspect-cluster tries to back up all stores at the
+// same instance.
+const inspectAttempts = 3
 
-// inspectCluster saves and dumps the store of every node with data, and prints how to compare them.
+// inspectCluster implements --inspect-cluster. It backs up and dumps the store of every node except
+// witnesses, and prints the diff commands that compare the dumps.
 func (a *app) inspectCluster(call *arakoonInvocation) error {
 	cfg, _, err := config.Load(call.config)
 	if err != nil {
@@ -130,7 +136,7 @@ func (a *app) inspectCluster(call *arakoonInvocation) error {
 	nodes := slices.DeleteFunc(cfg.Nodes, func(n config.Node) bool { return n.Witness })
 	instances := make([]core.Instance, len(nodes))
 	dumps := make([]string, len(nodes))
-	for try := 0; try == 0 || try < inspectTries && slices.Min(instances) != slices.Max(instances); try++ {
+	for try := 0; try == 0 || try < inspectAttempts && slices.Min(instances) != slices.Max(instances); try++ {
 		for k, n := range nodes {
 			dumps[k] = filepath.Join(cfg.ClusterID, n.Name, "store.dump")
 			if instances[k], err = a.saveAndDump(call, n.Name, dumps[k]); err != nil {
@@ -139,7 +145,7 @@ func (a *app) inspectCluster(call *arakoonInvocation) error {
 		}
 	}
 	if slices.Min(instances) != slices.Max(instances) {
-		fmt.Fprintf(a.stderr, "warning: the stores are of instances %v, since clients write or a node lags, so they may differ; arakoon status compares digests under load\n", instances)
+		fmt.Fprintf(a.stderr, "warning: the stores may differ because they are at instances %v (clients are writing or a node lags); use arakoon status to compare digests under load\n", instances)
 	}
 	for _, dump := range dumps[1:] {
 		fmt.Fprintf(a.stdout, "diff %s %s\n", dumps[0], dump)
@@ -147,7 +153,8 @@ func (a *app) inspectCluster(call *arakoonInvocation) error {
 	return nil
 }
 
-// saveAndDump saves a node's store beside the file dump, and prints it there.
+// saveAndDump writes a backup of the named node into the directory of the file dump, and then dumps
+// the backup to that file. It returns the last instance applied to the backup.
 func (a *app) saveAndDump(call *arakoonInvocation, name, dump string) (core.Instance, error) {
 	store := filepath.Join(filepath.Dir(dump), name+".db")
 	if err := os.MkdirAll(filepath.Dir(dump), 0o700); err != nil {
@@ -171,7 +178,7 @@ func (a *app) dumpToFile(store, dump string) error {
 		return err
 	}
 	defer f.Close()
-	to, err := a.openTarget(a.ctx, dump)
+	to, err := a.openOutputFile(a.ctx, dump)
 	if err != nil {
 		return err
 	}

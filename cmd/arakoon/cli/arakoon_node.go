@@ -17,10 +17,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// envDetached marks the process that -daemonize has started. Its arguments can't: scripts find a node by them.
+// envDetached is set in the environment of the child process that -daemonize starts. An extra
+// argument cannot be used instead, because scripts find a node's process by its exact arguments.
 const envDetached = "ARAKOON_DETACHED"
 
-// runArakoonNode is --node with its modifiers; args are all arguments.
+// runArakoonNode implements the legacy --node action and returns the exit code. args is the
+// complete command line, which -daemonize passes to the child process.
 func (a *app) runArakoonNode(call *arakoonInvocation, args []string) int {
 	o := &nodeOptions{config: call.config, name: call.args[0], without: call.without, arakoon: true, autofix: call.autofix}
 	err := a.interruptibly(func() error {
@@ -33,22 +35,23 @@ func (a *app) runArakoonNode(call *arakoonInvocation, args []string) int {
 			return a.runNode(o)
 		}
 	})
-	a.explain(err)
+	a.printError(err)
 	return exitCode(err)
 }
 
-// loadNode reads the file, and refuses a node that can't start with it.
+// loadNode loads the configuration file at path and returns the named node. It returns an error if
+// the node cannot start with this configuration.
 func loadNode(path, name string) (*config.Config, *config.Node, error) {
 	cfg, _, err := config.Load(path)
 	if err != nil {
-		return nil, nil, problem(err)
+		return nil, nil, withProblemPrefix(err)
 	}
 	n, err := nodeToRun(cfg, name)
 	return cfg, n, err
 }
 
-// detach starts the same command line in a session of its own, without standard input and output. What
-// can be refused before is refused here, where somebody sees it.
+// detach runs the same command line again in a new session, without standard input and output. It
+// validates the configuration first, because errors of the detached process would not be visible.
 func detach(o *nodeOptions, args []string) error {
 	if _, _, err := loadNode(o.config, o.name); err != nil {
 		return err
@@ -58,12 +61,13 @@ func detach(o *nodeOptions, args []string) error {
 		return err
 	}
 	node := exec.Command(self, args...)
-	node.Args[0], node.Env = os.Args[0], append(os.Environ(), envDetached+"=1")
+	node.Args[0] = os.Args[0]
+	node.Env = append(os.Environ(), envDetached+"=1")
 	node.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return node.Start()
 }
 
-// dialNode connects to the client port of a node of the file, with a client's certificate.
+// dialNode connects to the client port of the named node, using the client certificate.
 func (a *app) dialNode(call *arakoonInvocation, name string) (*remote, error) {
 	cfg, _, err := call.cluster()
 	if err != nil {
@@ -76,41 +80,43 @@ func (a *app) dialNode(call *arakoonInvocation, name string) (*remote, error) {
 	return dialRemote(a.ctx, cfg, n, whoMasterTimeout)
 }
 
-// catchUpOnly runs the node until it has applied what the others had when it began.
+// catchUpOnly implements -catchup-only. It runs the node until it has applied every instance that
+// its peers had applied when the command started.
 func (a *app) catchUpOnly(call *arakoonInvocation, o *nodeOptions) error {
 	cfg, n, err := loadNode(o.config, o.name)
 	if err != nil {
 		return err
 	}
-	var goal core.Instance
+	var target core.Instance
 	var failures error
 	for _, other := range cfg.Nodes {
 		if other.Name != n.Name && (other.Name == call.sourceNode || call.sourceNode == "" && other.Voter()) {
 			applied, err := a.appliedOn(call, other.Name)
-			goal, failures = max(goal, applied), errors.Join(failures, err)
+			target = max(target, applied)
+			failures = errors.Join(failures, err)
 		}
 	}
-	if goal == 0 {
-		return notCaughtUp(failures)
+	if target == 0 {
+		return catchUpError(failures)
 	}
 	o.onlyPeer = call.sourceNode
-	o.chore = func(ctx context.Context, s *realnet.Server) error {
-		if err := awaitApplied(ctx, s, goal, 3*cfg.LeasePeriod+10*time.Second); err != nil {
-			return notCaughtUp(fmt.Errorf("%w. A node gives its data only to members and to the nodes of its own file", err))
+	o.task = func(ctx context.Context, s *realnet.Server) error {
+		if err := awaitApplied(ctx, s, target, 3*cfg.LeasePeriod+10*time.Second); err != nil {
+			return catchUpError(fmt.Errorf("%w. A node sends data only to members and to nodes listed in its own configuration file", err))
 		}
 		return nil
 	}
 	return a.runNode(o)
 }
 
-// noCooperation is Arakoon's text.
-const noCooperation = "Could not perform catchup, no other nodes cooperated."
+// catchUpFailedText is the error message of the OCaml Arakoon for a failed catch-up.
+const catchUpFailedText = "Could not perform catchup, no other nodes cooperated."
 
-func notCaughtUp(why error) error {
-	return &refusal{refuseConfigured, errors.Join(fmt.Errorf("problem: %s", noCooperation), why)}
+func catchUpError(why error) error {
+	return &exitError{exitConfig, errors.Join(fmt.Errorf("problem: %s", catchUpFailedText), why)}
 }
 
-// appliedOn asks a node for the last instance that it has applied.
+// appliedOn returns the last instance that the named node has applied.
 func (a *app) appliedOn(call *arakoonInvocation, name string) (core.Instance, error) {
 	r, err := a.dialNode(call, name)
 	if err != nil {
@@ -120,20 +126,21 @@ func (a *app) appliedOn(call *arakoonInvocation, name string) (core.Instance, er
 	if err := r.nc.SetDeadline(time.Now().Add(whoMasterTimeout)); err != nil {
 		return 0, err
 	}
-	reply, err := r.ask(a.ctx, wire.OpGetTxID, wire.AppendCommand(nil, wire.OpGetTxID))
+	reply, err := r.call(a.ctx, wire.OpGetTxID, wire.AppendCommand(nil, wire.OpGetTxID))
 	return core.Instance(reply.Count), err
 }
 
-// awaitApplied waits until the node has applied goal, or has come no further for as long as patience.
-func awaitApplied(ctx context.Context, s *realnet.Server, goal core.Instance, patience time.Duration) error {
+// awaitApplied waits until s has applied instance target. It returns an error if the node makes no
+// progress for stallTimeout.
+func awaitApplied(ctx context.Context, s *realnet.Server, target core.Instance, stallTimeout time.Duration) error {
 	progress := uint64(0)
 	movedAt := time.Now()
-	for st := s.Status(); st.Applied < goal; st = s.Status() {
+	for st := s.Status(); st.Applied < target; st = s.Status() {
 		if now := uint64(st.Applied) + st.Install.Chunks; now != progress {
 			progress = now
 			movedAt = time.Now()
-		} else if time.Since(movedAt) > patience {
-			return fmt.Errorf("this node has instance %d of %d, and gets no further", st.Applied, goal)
+		} else if time.Since(movedAt) > stallTimeout {
+			return fmt.Errorf("catch-up stalled at instance %d of %d", st.Applied, target)
 		}
 		select {
 		case <-time.After(10 * time.Millisecond):
@@ -146,11 +153,13 @@ func awaitApplied(ctx context.Context, s *realnet.Server, goal core.Instance, pa
 	return nil
 }
 
-// collapseLocal has a node of this machine collapse its log. One that is stopped runs for that, and
-// speaks to nobody: only a node itself knows which of its files it still needs.
+// collapseLocal collapses the log of a node on this machine, keeping at least keep files.
+//
+// A stopped node is started temporarily, isolated from its peers, because only the node itself can
+// determine which log files it still needs.
 func (a *app) collapseLocal(call *arakoonInvocation, name string, keep int) error {
 	if keep < 1 {
-		return fmt.Errorf("%d is not acceptable: at least 1 file stays", keep)
+		return fmt.Errorf("%d is not acceptable: at least 1 log file must be kept", keep)
 	}
 	_, n, err := loadNode(call.config, name)
 	if err != nil {
@@ -162,7 +171,7 @@ func (a *app) collapseLocal(call *arakoonInvocation, name string, keep int) erro
 	}
 	if !running {
 		return a.runNode(&nodeOptions{config: call.config, name: name, arakoon: true, onlyPeer: name,
-			chore: func(ctx context.Context, s *realnet.Server) error { return collapseAlone(ctx, s, keep) }})
+			task: func(ctx context.Context, s *realnet.Server) error { return collapseIsolated(ctx, s, keep) }})
 	}
 	r, err := a.dialNode(call, name)
 	if err != nil {
@@ -172,7 +181,7 @@ func (a *app) collapseLocal(call *arakoonInvocation, name string, keep int) erro
 	return r.collapse(a.ctx, int32(min(keep, math.MaxInt32)), func(int, int) {})
 }
 
-func collapseAlone(ctx context.Context, s *realnet.Server, keep int) error {
+func collapseIsolated(ctx context.Context, s *realnet.Server, keep int) error {
 	if err := awaitApplied(ctx, s, s.Status().Commit, arakoonTimeout); err != nil {
 		return err
 	}

@@ -24,15 +24,15 @@ func TestManaged_SignalsAndLogs(t *testing.T) {
 	statistics := arakoonNames(t)["statistic"]
 	m := newManaged(t, "[levels]\ntlog_map = error", "log_config = levels\nreporting = 1\ncrash_log_sinks = n0/crash")
 	m.start(0, "-autofix")
-	m.awaitLog(0, "every start cuts a torn end")
+	m.awaitLog(0, "truncates a torn write at startup")
 	m.await("--set k v", "")
 	m.awaitLog(0, "avg_set_size: 1,")
 	m.await("--statistics", "set_info: n=0 ")
-	m.says(0, "--statistics", "^"+strings.Replace(strings.Join(statistics, ":.*\n"), "op_info", "ops_info", 1)+":\n$")
+	m.expect(0, "--statistics", "^"+strings.Replace(strings.Join(statistics, ":.*\n"), "op_info", "ops_info", 1)+":\n$")
 	for k := range 3 {
 		require.NoError(t, os.Rename("n0/log/n0.log", fmt.Sprint("n0/log/old.", k)))
 		require.NoError(t, m.running[0].Process.Signal(syscall.SIGUSR1))
-		m.awaitLog(0, "log files opened anew")
+		m.awaitLog(0, "reopened the log files")
 	}
 	require.NoError(t, m.running[0].Process.Signal(syscall.SIGUSR2))
 	nettest.Eventually(t, "the crash log", func() bool { return len(m.glob("n0/crash.debug.*")) == 1 })
@@ -57,7 +57,7 @@ func readFile(t *testing.T, name string) string {
 
 func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 	m := newManaged(t, "__tainted_max_value_size = 1024", "")
-	m.says(refuseConfigured, "--node stranger -daemonize", "not known in config")
+	m.expect(exitConfig, "--node stranger -daemonize", "not known in config")
 	require.NoError(t, exec.Command("arakoon", "--node", "n0", "-daemonize").Run())
 	m.awaitLog(0, "node started")
 	pid, err := strconv.Atoi(regexp.MustCompile(`(\d+)/0000`).FindStringSubmatch(m.log(0))[1])
@@ -69,7 +69,7 @@ func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 	require.Equal(t, "arakoon\x00--node\x00n0\x00-daemonize\x00", readFile(t, fmt.Sprintf("/proc/%d/cmdline", pid)))
 
 	m.await("--set k "+strings.Repeat("x", 1023), "")
-	m.says(2, "--set k "+strings.Repeat("x", 1024), "unknown failure")
+	m.expect(2, "--set k "+strings.Repeat("x", 1024), "unknown failure")
 
 	c := m.connect(0)
 	for _, op := range []wire.Op{wire.OpGetNurseryCfg, wire.OpGetRouting} {
@@ -83,94 +83,94 @@ func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
 	m := newManaged(t, "", "")
 	m.start(0)
-	m.says(0, "--benchmark -max_n 12 -tx_size 5 -n_clients 2", "^master\nset\nset_tx\nget\nmulti_get\nrange\nrange_entries\n$")
+	m.expect(0, "--benchmark -max_n 12 -tx_size 5 -n_clients 2", "^master\nset\nset_tx\nget\nmulti_get\nrange\nrange_entries\n$")
 	require.Regexp(t, `(?s)^master: 12 in .*\nrange_entries: 12 in `, readFile(t, "c2"))
-	m.says(2, "--benchmark -scenario walk", "no phase is called")
-	m.says(0, "--set k v", "")
+	m.expect(2, "--benchmark -scenario walk", "no phase is called")
+	m.expect(0, "--set k v", "")
 	m.stop(0)
 
 	files, all := m.logFiles(0), ""
 	for _, file := range files {
-		all += m.says(0, "--dump-tlog "+file+" -dump-values", `^(\d+:\(Vc \(\[.*;\],false\)\n)*$`)
+		all += m.expect(0, "--dump-tlog "+file+" -dump-values", `^(\d+:\(Vc \(\[.*;\],false\)\n)*$`)
 	}
 	require.Contains(t, all, `:(Vc ([Set            ;"k";1;"v";],false)`)
-	m.says(0, "--dump-tlog "+files[0], `^1:.*(?s:.*)Set            ;"00[01]000000000";10;"\.\.\.";`)
-	m.says(1, "--dump-tlog n0/db/999.tlog", "^problem:")
+	m.expect(0, "--dump-tlog "+files[0], `^1:.*(?s:.*)Set            ;"00[01]000000000";10;"\.\.\.";`)
+	m.expect(1, "--dump-tlog n0/db/999.tlog", "^problem:")
 	last := files[len(files)-1]
-	m.says(1, "--strip-tlog "+last, "no marker found, not truncating")
+	m.expect(1, "--strip-tlog "+last, "no marker found, not truncating")
 	for _, line := range []string{"--truncate-tlog " + last, "--mark-tlog " + last + " closed:n0", "--unsafe-close-tlog " + last + " n0"} {
-		m.says(0, line, "nothing was changed")
+		m.expect(0, line, "nothing was changed")
 	}
-	m.says(0, "--inspect-store n0/db/n0.db -left @k", `^0: key="@k" value="v"\nFinished iterating over db\n$`)
+	m.expect(0, "--inspect-store n0/db/n0.db -left @k", `^0: key="@k" value="v"\nFinished iterating over db\n$`)
 
 	require.NoError(t, exec.Command("arakoon", "--collapse-local", "n0", "1").Run())
 	require.Len(t, m.logFiles(0), 1)
-	m.says(0, "--dump-store n0/head/head.db -dump-values", `(?s)^i: Some \("\d+"\)\n.*"k"\t"v"\n`)
+	m.expect(0, "--dump-store n0/head/head.db -dump-values", `(?s)^i: Some \("\d+"\)\n.*"k"\t"v"\n`)
 	require.NoError(t, os.Remove("n0/db/n0.db"))
 	m.start(0)
 	m.await("--get k", `^"v"`)
-	m.says(1, "--dev-set-store n0/db/n0.db @k other", "stop the node")
+	m.expect(1, "--dev-set-store n0/db/n0.db @k other", "stop the node")
 	m.stop(0)
 
-	// No node starts from what was edited, and a cluster of one isn't founded anew over its head.
+	// No node starts from what was edited, and a cluster of one does not bootstrap again over its head.db.
 	m.wipe(0)
 	out, _ := exec.Command("arakoon", "--node", "n0").CombinedOutput()
-	require.Regexp(t, "arakoon load FILE.*the store in question is .*head.db", string(out))
-	m.says(0, "--dev-set-store n0/head/head.db @k other", "^$")
-	m.says(0, "--dump-store n0/head/head.db -dump-values", `"k"\t"other"\n`)
+	require.Regexp(t, "arakoon load FILE.*the store was restored from .*head.db", string(out))
+	m.expect(0, "--dev-set-store n0/head/head.db @k other", "^$")
+	m.expect(0, "--dump-store n0/head/head.db -dump-values", `"k"\t"other"\n`)
 	m.start(0)
 	m.await("--n-values", "^0\n")
-	m.awaitLog(0, "head.db can't take its place")
+	m.awaitLog(0, "cannot be restored from head.db")
 }
 
-// n1 is a witness, and n3 a learner that stands in cluster.
+// n1 is a witness, and n3 a learner that is listed in the cluster option.
 func TestManaged_Maintenance(t *testing.T) {
 	m := newManaged(t, "", "", "witness = true", "head_copy_throttling = 0.5", "learner = true")
 	for k := range 4 {
 		m.start(k)
 	}
-	m.says(0, "--benchmark -scenario set_tx -max_n 100 -tx_size 4 -value_size 8000", "")
+	m.expect(0, "--benchmark -scenario set_tx -max_n 100 -tx_size 4 -value_size 8000", "")
 	m.await("--statistics", `node_is: n0=\d\d+ n1=\d\d+ n2=\d\d+ n3=\d\d+\n`)
-	m.says(0, "member ls", "3 of 3 vote")
+	m.expect(0, "member ls", "3 of 3 vote")
 	for k := 1; k < 4; k++ {
 		m.awaitFollowing(k)
 	}
 	for _, line := range []string{"--optimize-db %s", "--defrag-db %s", "--copy-db-to-head %s 1", "--backup-db %s copy"} {
-		m.says(2, fmt.Sprintf(line, m.at(0)), wire.MsgOnMaster)
-		m.says(2, fmt.Sprintf(line, m.at(1)), wire.MsgOnWitness)
+		m.expect(2, fmt.Sprintf(line, m.at(0)), wire.MsgOnMaster)
+		m.expect(2, fmt.Sprintf(line, m.at(1)), wire.MsgOnWitness)
 	}
-	m.says(0, "node backup n0 old.db", "")
+	m.expect(0, "node backup n0 old.db", "")
 
 	m.awaitEqual()
 	m.shortens("--copy-db-to-head "+m.at(2)+" 2", 2, 2)
-	m.says(0, "--verify-db n2/head/head.db", "^100 keys")
-	m.says(0, "--delete-prefix 0", "^100\n")
+	m.expect(0, "--verify-db n2/head/head.db", "^100 keys")
+	m.expect(0, "--delete-prefix 0", "^100\n")
 	m.fill(3)
 	m.awaitEqual()
 	before := len(readFile(t, "n2/db/n2.db"))
-	m.says(0, "--optimize-db "+m.at(2), "^$")
+	m.expect(0, "--optimize-db "+m.at(2), "^$")
 	require.Less(t, len(readFile(t, "n2/db/n2.db")), before/10)
 
 	m.injectsAsHead()
 	m.shortens("--collapse-local n1 1", 1, 1)
 	require.NoError(t, os.WriteFile("n0/head/head.db", []byte("of the OCaml Arakoon"), 0o600))
-	m.says(0, "--collapse-remote "+m.at(0)+" 1", "^$")
-	m.says(0, "--verify-db n0/head/head.db", "^4 keys")
+	m.expect(0, "--collapse-remote "+m.at(0)+" 1", "^$")
+	m.expect(0, "--verify-db n0/head/head.db", "^4 keys")
 	require.Equal(t, "of the OCaml Arakoon", readFile(t, "n0/head/head.db.old-1"))
-	m.says(exitCollapse, "--collapse-remote "+m.at(0)+" 0", "0 is not acceptable")
+	m.expect(exitCollapse, "--collapse-remote "+m.at(0)+" 0", "0 is not acceptable")
 
 	m.stop(1)
 	m.wipe(1)
 	m.start(1)
-	m.awaitLog(1, "an old head.db is moved aside")
+	m.awaitLog(1, "moving an old head.db aside")
 	m.awaitFollowing(1)
 
-	m.says(0, "--collapse-local n3 1", "^$")
+	m.expect(0, "--collapse-local n3 1", "^$")
 	m.stop(3)
 	m.wipe(3)
-	m.says(0, "--set later v", "")
+	m.expect(0, "--set later v", "")
 	m.start(3)
-	m.awaitLog(3, "it was made from head.db")
+	m.awaitLog(3, "restored the missing store file from head.db")
 	m.awaitEqual()
 }
 
@@ -211,17 +211,17 @@ func (m *managed) awaitEqual() {
 func (m *managed) injectsAsHead() {
 	m.t.Helper()
 	require.NoError(m.t, os.WriteFile("garbage", []byte("no store"), 0o600))
-	m.says(exitNewHead, "--inject-as-head garbage n2", "new head can't be read")
-	m.says(2, "--inject-as-head old.db n2", "new head is not an improvement")
-	m.says(0, "--backup-db "+m.at(3)+" new.db", "^$")
-	m.says(0, "--inject-as-head new.db n2", "cp new.db n2/head/head.db\n")
+	m.expect(exitNewHead, "--inject-as-head garbage n2", "cannot read the new head")
+	m.expect(2, "--inject-as-head old.db n2", "new head is not an improvement")
+	m.expect(0, "--backup-db "+m.at(3)+" new.db", "^$")
+	m.expect(0, "--inject-as-head new.db n2", "cp new.db n2/head/head.db\n")
 	require.True(m.t, readFile(m.t, "new.db") == readFile(m.t, "n2/head/head.db"))
-	m.says(0, "--inject-as-head new.db n1 --inplace", "stays")
+	m.expect(0, "--inject-as-head new.db n1 --inplace", "was not replaced")
 	require.NoError(m.t, os.Rename("garbage", "n2/head/head.db"))
-	m.says(exitOldHead, "--inject-as-head new.db n2", "present head can't be read")
-	m.says(0, "--inject-as-head new.db n2 --force --inplace", "mv new.db n2/head/head.db\n")
+	m.expect(exitOldHead, "--inject-as-head new.db n2", "cannot read the existing head")
+	m.expect(0, "--inject-as-head new.db n2 --force --inplace", "mv new.db n2/head/head.db\n")
 	require.NoFileExists(m.t, "new.db")
-	m.says(0, "--set after injection", "")
+	m.expect(0, "--set after injection", "")
 }
 
 func TestManaged_GrowsByItsFiles(t *testing.T) {
@@ -229,11 +229,11 @@ func TestManaged_GrowsByItsFiles(t *testing.T) {
 	m.start(0)
 	m.fill(25)
 	m.addNode("witness = true")
-	m.says(refuseConfigured, "--node n1 -catchup-only -source-node n7", "no other nodes cooperated")
+	m.expect(exitConfig, "--node n1 -catchup-only -source-node n7", "no other nodes cooperated")
 	out, err := exec.Command("arakoon", "--node", "n1", "-catchup-only", "-source-node", "n0").CombinedOutput()
 	require.NoError(t, err, string(out))
-	m.says(0, "--verify-db n1/db/n1.db", "^25 keys")
-	m.says(0, "member ls", "1 of 1 vote")
+	m.expect(0, "--verify-db n1/db/n1.db", "^25 keys")
+	m.expect(0, "member ls", "1 of 1 vote")
 	m.stop(0)
 	m.start(0)
 	m.start(1)
@@ -246,12 +246,12 @@ func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
 	m := newManaged(t, "", "", "", "")
 	m.start(1)
 	m.start(0)
-	m.awaitLog(0, "waiting to hear from n2. To begin without, start the other nodes with --bootstrap-without n2")
-	m.says(0, "--node-state n0", "^Start_transition\n")
+	m.awaitLog(0, "waiting for n2. To bootstrap without waiting, start the other nodes with --bootstrap-without n2")
+	m.expect(0, "--node-state n0", "^Start_transition\n")
 	m.stop(0)
 	m.start(0, "--bootstrap-without", "n2")
 	m.await("--set k v", "")
-	m.says(0, "--drop-master "+m.at(0), "^$") // a lease period after the election, and half a one for a successor
+	m.expect(0, "--drop-master "+m.at(0), "^$") // a lease period after the election, and half a one for a successor
 	m.start(2)
 	m.awaitLog(0, "member=n2 member_id=4")
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// arakoonInvocation is what Arakoon's own arguments ask for.
+// arakoonInvocation is a parsed legacy command line.
 type arakoonInvocation struct {
-	action                          string // name of the option; "" if none
+	action                          string // name of the action option, or "" if there is none
 	args                            []string
 	config                          string
 	left                            string
@@ -32,13 +32,13 @@ type arakoonInvocation struct {
 	force, inPlace                  bool
 	benchmark                       legacybench.Options
 	tls                             certs.Paths
-	tlsVersion                      uint16 // the lowest; 0: the configuration's
+	tlsVersion                      uint16 // minimum TLS version, or 0 to use the configured one
 }
 
-// parseArakoon processes Arakoon's own arguments from left to right: the last
-// action counts, the arguments of an option follow it directly.
+// parseArakoon parses a legacy command line from left to right. Each option is directly followed by
+// its arguments. If there are several actions, the last one is used.
 func parseArakoon(args []string) (*arakoonInvocation, error) {
-	call := &arakoonInvocation{config: configfile.Arakoons, maxResults: 100}
+	call := &arakoonInvocation{config: configfile.LegacyPath, maxResults: 100}
 	for len(args) > 0 {
 		name := args[0]
 		args = args[1:]
@@ -50,9 +50,9 @@ func parseArakoon(args []string) (*arakoonInvocation, error) {
 		case o == nil && name != "" && name[0] == '-':
 			return nil, &usageError{fmt.Sprintf("unknown option '%s'.", name)}
 		case o == nil:
-			return nil, &usageError{fmt.Sprintf("unexpected argument '%s': the verbs without dashes stand first.", name)}
-		case o.missing:
-			return nil, &usageError{fmt.Sprintf("option '%s' is %s.", name, o.missingText())}
+			return nil, &usageError{fmt.Sprintf("unexpected argument '%s': a command name must be the first argument.", name)}
+		case o.unsupported:
+			return nil, &usageError{fmt.Sprintf("option '%s' is %s.", name, o.unsupportedText())}
 		case len(args) < len(o.args):
 			return nil, &usageError{fmt.Sprintf("option '%s' needs an argument.", name)}
 		}
@@ -65,12 +65,12 @@ func parseArakoon(args []string) (*arakoonInvocation, error) {
 	return call, nil
 }
 
-// missingText says that the option is not offered, and what to use instead.
-func (o *arakoonOption) missingText() string {
-	return "not offered by this version: " + o.hint
+// unsupportedText returns the explanation for an unsupported option, including its alternative.
+func (o *arakoonOption) unsupportedText() string {
+	return "not supported by this version: " + o.hint
 }
 
-// applyOption applies one option.
+// applyOption validates the arguments of o and records the option in c.
 func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 	for i, kind := range o.args {
 		if _, err := strconv.Atoi(args[i]); kind == argInt && err != nil {
@@ -92,7 +92,7 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 		c.right = args[0]
 		c.hasRight = true
 	case "-max_results":
-		c.maxResults, _ = strconv.Atoi(args[0]) // checked above
+		c.maxResults, _ = strconv.Atoi(args[0]) // validated above
 	case "-value":
 		c.value = args[0]
 		c.hasValue = true
@@ -116,7 +116,7 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 	return nil
 }
 
-// applyToolOption applies a modifier of a node, of --inject-as-head or of --benchmark.
+// applyToolOption records a modifier of --node, --inject-as-head or --benchmark.
 func (c *arakoonInvocation) applyToolOption(name string, args []string) {
 	b := &c.benchmark
 	switches := map[string]*bool{"-start": new(bool), "-daemonize": &c.daemonize, "-catchup-only": &c.catchUpOnly, "-autofix": &c.autofix,
@@ -126,7 +126,7 @@ func (c *arakoonInvocation) applyToolOption(name string, args []string) {
 	case switches[name] != nil:
 		*switches[name] = true
 	case numbers[name] != nil:
-		*numbers[name], _ = strconv.Atoi(args[0]) // applyOption has checked it
+		*numbers[name], _ = strconv.Atoi(args[0]) // validated by applyOption
 	case name == "-source-node":
 		c.sourceNode = args[0]
 	case name == "--bootstrap-without":
@@ -134,29 +134,29 @@ func (c *arakoonInvocation) applyToolOption(name string, args []string) {
 	case name == "-scenario":
 		b.Scenario = args[0]
 	default:
-		panic("arakoon: a modifier without a meaning: " + name)
+		panic("arakoon: unhandled modifier " + name)
 	}
 }
 
-// number returns an argument of the action that is of kind argInt.
+// number returns the action's k-th argument, which must be of kind argInt.
 func (c *arakoonInvocation) number(k int) int {
-	n, _ := strconv.Atoi(c.args[k]) // applyOption has checked it
+	n, _ := strconv.Atoi(c.args[k]) // validated by applyOption
 	return n
 }
 
-// overrideTLS puts the options about TLS in place of the configuration's.
+// overrideTLS overrides the TLS settings of cfg with those given on the command line.
 func (c *arakoonInvocation) overrideTLS(cfg *config.Config) error {
 	cfg.TLS.Protocol.MinVersion = cmp.Or(c.tlsVersion, cfg.TLS.Protocol.MinVersion)
 	return overrideTLS(cfg, c.tls)
 }
 
-// printArakoonUsage prints the list of options, as -help and a wrong usage do.
+// printArakoonUsage prints the list of legacy options, for -help and after a usage error.
 func printArakoonUsage(w io.Writer) {
-	fmt.Fprintln(w, "usage: arakoon --<action> <arguments> -<modifier> <argument>: options are processed from left to right, the last action counts")
+	fmt.Fprintln(w, "usage: arakoon --<action> <arguments> -<modifier> <argument>: options are processed from left to right, and the last action is used")
 	for _, o := range arakoonOptions {
-		if !o.missing {
+		if !o.unsupported {
 			fmt.Fprintf(w, "  %s %s\n", o.name, o.help)
 		}
 	}
-	fmt.Fprintln(w, "The verbs of this version: arakoon help")
+	fmt.Fprintln(w, "For the commands of this version, run: arakoon help")
 }

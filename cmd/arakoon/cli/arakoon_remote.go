@@ -9,11 +9,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// exitCollapse is Arakoon's code for a collapse that failed.
+// exitCollapse is the OCaml Arakoon's exit code for a failed --collapse-remote.
 const exitCollapse = 255
 
-// runArakoonRemote does one of Arakoon's actions on one node. They print nothing if they succeed,
-// and have no time-out: even a drop takes up to two and a half lease periods.
+// runArakoonRemote runs a legacy maintenance action on one node and returns the exit code.
+//
+// These actions print nothing on success. They have no timeout because they can be slow: even
+// --drop-master takes up to 2.5 lease periods.
 func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
 	defer stop()
@@ -22,7 +24,7 @@ func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 		fmt.Fprintf(a.stderr, "collapse failed: %v\n", err)
 		return exitCollapse
 	}
-	return a.arakoonEnd(err)
+	return a.clientExitCode(err)
 }
 
 func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {

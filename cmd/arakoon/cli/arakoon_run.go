@@ -16,14 +16,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// How long Arakoon's own client actions wait.
+// Timeouts of the legacy client actions.
 const (
 	arakoonTimeout   = 30 * time.Second
 	whoMasterTimeout = 4 * time.Second
 )
 
-// runArakoon does what Arakoon's own arguments ask for, with its outputs and its
-// exit codes: 0, or 2 for any failure of a client action.
+// runArakoon runs a legacy command line and returns the exit code. Output and exit codes match the
+// OCaml Arakoon, so any failure of a client action results in exit code 2.
 func (a *app) runArakoon(args []string) int {
 	call, err := parseArakoon(args)
 	if err != nil {
@@ -33,8 +33,8 @@ func (a *app) runArakoon(args []string) int {
 	}
 	switch call.action {
 	case "":
-		fmt.Fprintln(a.stdout, "Usage: arakoon VERB (arakoon help lists the verbs)")
-		fmt.Fprintln(a.stdout, "   or: arakoon --<action> ... in Arakoon's own form (arakoon -help lists them)")
+		fmt.Fprintln(a.stdout, "Usage: arakoon COMMAND (arakoon help lists the commands)")
+		fmt.Fprintln(a.stdout, "   or: arakoon --<action> ... as in the OCaml Arakoon (arakoon -help lists the actions)")
 		return exitOK
 	case "-help":
 		printArakoonUsage(a.stdout)
@@ -45,24 +45,24 @@ func (a *app) runArakoon(args []string) int {
 	case "--node":
 		return a.runArakoonNode(call, args)
 	case "--collapse-local":
-		return a.toolEnd(a.interruptibly(func() error { return a.collapseLocal(call, call.args[0], call.number(1)) }))
+		return a.toolExitCode(a.interruptibly(func() error { return a.collapseLocal(call, call.args[0], call.number(1)) }))
 	case "--inject-as-head":
-		return a.injectEnd(a.interruptibly(func() error { return a.injectAsHead(call) }))
+		return a.injectExitCode(a.interruptibly(func() error { return a.injectAsHead(call) }))
 	case "--inspect-cluster":
-		return a.arakoonEnd(a.interruptibly(func() error { return a.inspectCluster(call) }))
+		return a.clientExitCode(a.interruptibly(func() error { return a.inspectCluster(call) }))
 	case "--dump-tlog", "--truncate-tlog", "--strip-tlog", "--mark-tlog", "--unsafe-close-tlog":
-		return a.toolEnd(a.runArakoonLog(call))
+		return a.toolExitCode(a.runArakoonLog(call))
 	case "--dev-set-store":
-		return a.toolEnd(setInStore(call.args[0], call.args[1], call.args[2]))
+		return a.toolExitCode(setInStore(call.args[0], call.args[1], call.args[2]))
 	case "--collapse-remote", "--backup-db", "--optimize-db", "--defrag-db", "--copy-db-to-head", "--drop-master":
 		return a.runArakoonRemote(call)
 	case "--dump-store", "--verify-db", "--inspect-store":
-		return a.toolEnd(a.runArakoonStore(call))
+		return a.toolExitCode(a.runArakoonStore(call))
 	}
 	return a.runArakoonClient(call)
 }
 
-// interruptibly runs f with a context in a.ctx that a signal ends.
+// interruptibly sets a.ctx to a context that is cancelled by a termination signal, and calls f.
 func (a *app) interruptibly(f func() error) error {
 	ctx, stop := interruptible()
 	defer stop()
@@ -70,8 +70,9 @@ func (a *app) interruptibly(f func() error) error {
 	return f()
 }
 
-// toolEnd ends an action on files: 0, or 1 if something is wrong with them.
-func (a *app) toolEnd(err error) int {
+// toolExitCode prints the error of a legacy action on files, if any, and returns the exit code: 0
+// on success and 1 on failure.
+func (a *app) toolExitCode(err error) int {
 	if err != nil {
 		fmt.Fprintf(a.stderr, "problem:%s\n", errorText(err))
 		return exitFailure
@@ -79,7 +80,8 @@ func (a *app) toolEnd(err error) int {
 	return exitOK
 }
 
-// runArakoonClient does a client action. Output comes all at once or not at all.
+// runArakoonClient runs a legacy client action and returns the exit code. The result is printed
+// only if the action succeeds.
 func (a *app) runArakoonClient(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
 	defer stop()
@@ -88,11 +90,12 @@ func (a *app) runArakoonClient(call *arakoonInvocation) int {
 	if err == nil {
 		err = out.Flush()
 	}
-	return a.arakoonEnd(err)
+	return a.clientExitCode(err)
 }
 
-// arakoonEnd ends a client action.
-func (a *app) arakoonEnd(err error) int {
+// clientExitCode prints the error of a legacy client action, if any, in the format of an uncaught
+// OCaml exception, and returns the exit code.
+func (a *app) clientExitCode(err error) int {
 	if err == nil {
 		return exitOK
 	}
@@ -100,7 +103,7 @@ func (a *app) arakoonEnd(err error) int {
 	if next := nextStep(err); next != "" {
 		fmt.Fprintln(a.stderr, "  next: "+next)
 	}
-	return exitUsage // OCaml's code for an uncaught exception
+	return exitUsage // OCaml's exit code for an uncaught exception
 }
 
 func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io.Writer) error {
@@ -112,7 +115,7 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // the answer is there already
+	defer func() { _ = c.Close() }() // a close error does not affect the result
 	if call.action == "--benchmark" {
 		return legacybench.Run(ctx, c, call.benchmark, a.stdout)
 	}
@@ -126,11 +129,12 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 	return run.do(ctx)
 }
 
-// cluster returns the nodes that the action talks to: the cluster of the configuration, or the one
-// node that the arguments name by address.
+// cluster returns the configuration of the nodes to connect to. For --ping it contains only the
+// node whose address was given, and node is its name. Otherwise it is loaded from the configuration
+// file, and node is empty.
 func (c *arakoonInvocation) cluster() (cfg *config.Config, node string, err error) {
 	if c.action == "--ping" {
-		// Arakoon's order of arguments: cluster_id ip port.
+		// The arguments of --ping are cluster_id, ip and port.
 		const only = "node"
 		cfg, err := fromEndpoints(c.args[0], []string{only + "=" + net.JoinHostPort(c.args[1], c.args[2])})
 		if err != nil {
@@ -145,7 +149,7 @@ func (c *arakoonInvocation) cluster() (cfg *config.Config, node string, err erro
 	return cfg, "", c.overrideTLS(cfg)
 }
 
-// arakoonRun is one client action.
+// arakoonRun holds the state for running one legacy client action.
 type arakoonRun struct {
 	invocation *arakoonInvocation
 	c          *client.Client
@@ -189,7 +193,7 @@ func (r *arakoonRun) do(ctx context.Context) error {
 	return r.doClusterAction(ctx)
 }
 
-// doClusterAction does the actions that ask for the state of the cluster.
+// doClusterAction runs the legacy actions that query the state of the cluster or of a node.
 func (r *arakoonRun) doClusterAction(ctx context.Context) error {
 	switch r.invocation.action {
 	case "--n-values":
@@ -218,10 +222,10 @@ func (r *arakoonRun) doClusterAction(ctx context.Context) error {
 		version, err := r.c.Ping(ctx, r.node)
 		return r.print(err, fmt.Sprintf("%s\ntook %f\n", version, time.Since(start).Seconds()))
 	}
-	panic("arakoon: an action without a meaning: " + r.invocation.action)
+	panic("arakoon: unhandled action " + r.invocation.action)
 }
 
-// print writes the answer unless there is none.
+// print writes text to standard output if err is nil, and returns err otherwise.
 func (r *arakoonRun) print(err error, text string) error {
 	if err != nil {
 		return err
@@ -238,8 +242,8 @@ func quotedLines(keys []string) string {
 	return b.String()
 }
 
-// rangeEntries prints entries; -left is inclusive and -right exclusive, and
-// -left is the high end of the reverse.
+// rangeEntries implements --range-entries and --rev-range-entries. The bound -left is inclusive and
+// -right is exclusive. In a reverse range, -left is the upper bound.
 func (r *arakoonRun) rangeEntries(ctx context.Context) error {
 	left, right := client.Open(), client.Open()
 	if r.invocation.hasLeft {
@@ -274,7 +278,7 @@ func (r *arakoonRun) userFunction(ctx context.Context) error {
 	return r.print(err, text)
 }
 
-// statisticsText prints the tree, one figure per line.
+// statisticsText formats a statistics tree with one field per line.
 func statisticsText(s client.Statistic) string {
 	if s.List == nil {
 		return fmt.Sprintf("%s: %v\n", s.Name, s.Value)
@@ -285,7 +289,8 @@ func statisticsText(s client.Statistic) string {
 			b.WriteString(statisticsText(e))
 			continue
 		}
-		fmt.Fprintf(&b, "%s:", strings.Replace(e.Name, "op_info", "ops_info", 1)) // as Arakoon prints it
+		// the OCaml Arakoon prints op_info as ops_info
+		fmt.Fprintf(&b, "%s:", strings.Replace(e.Name, "op_info", "ops_info", 1))
 		for _, f := range e.List {
 			fmt.Fprintf(&b, " %s=%v", f.Name, f.Value)
 		}

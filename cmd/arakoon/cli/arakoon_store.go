@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// runArakoonStore does one of Arakoon's actions that read the file of a store.
+// runArakoonStore runs a legacy action that reads a store file.
 func (a *app) runArakoonStore(call *arakoonInvocation) error {
 	f, err := a.openStore(call.args, "")
 	if err != nil {
@@ -38,16 +38,17 @@ func (a *app) runArakoonStore(call *arakoonInvocation) error {
 	return errors.Join(err, w.Flush())
 }
 
-// userKeyPrefix stands before every key of a client in the records of Arakoon's store.
+// userKeyPrefix is the prefix that the OCaml Arakoon's store adds to every client key.
 const userKeyPrefix = "@"
 
-// inspectStore is --inspect-store; a negative limit is none.
+// inspectStore implements --inspect-store. It prints up to limit records, starting at the key from.
+// A negative limit prints all records.
 func inspectStore(w io.Writer, f storeFile, from string, limit int) error {
 	t, err := tree.Open(f, f.name, tree.Options{})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = t.Close() }() // its disk changes nothing
+	defer func() { _ = t.Close() }() // opened read-only
 	root := t.Root()
 	defer root.Release()
 	c := root.Cursor()
@@ -64,11 +65,11 @@ func inspectStore(w io.Writer, f storeFile, from string, limit int) error {
 	return c.Err()
 }
 
-// setInStore is --dev-set-store.
+// setInStore implements --dev-set-store, which sets a key directly in a store file.
 func setInStore(path, record, value string) error {
 	key, found := strings.CutPrefix(record, userKeyPrefix)
 	if !found {
-		return fmt.Errorf("this store has only the keys of clients: write %s%s", userKeyPrefix, record)
+		return fmt.Errorf("this store contains only client keys: use %s%s", userKeyPrefix, record)
 	}
 	if _, err := os.Stat(path); err != nil {
 		return err
@@ -79,13 +80,15 @@ func setInStore(path, record, value string) error {
 	}
 	lock, err := d.Lock(".")
 	if err != nil {
-		return fmt.Errorf("%w: stop the node that runs there", err)
+		return fmt.Errorf("%w: stop the node that uses this directory", err)
 	}
 	return errors.Join(kvstore.SetInFile(d, filepath.Base(path), key, []byte(value)), lock.Unlock())
 }
 
-// runArakoonLog does one of Arakoon's actions on a file of a log. Those that prepare a log for the next
-// start only read it: scripts that repair a node call them, and go on.
+// runArakoonLog runs a legacy action on a log file.
+//
+// In the OCaml Arakoon, some of these actions repair the log for the next startup. Here they only
+// read and check the file, but still succeed, so that existing repair scripts keep working.
 func (a *app) runArakoonLog(call *arakoonInvocation) error {
 	d, err := offline.Open(filepath.Dir(call.args[0]), "")
 	if err != nil {
@@ -106,11 +109,12 @@ func (a *app) runArakoonLog(call *arakoonInvocation) error {
 	case call.action == "--strip-tlog":
 		return errors.New("no marker found, not truncating")
 	}
-	fmt.Fprintln(a.stderr, "nothing was changed: every start cuts a torn end of the log, and needs no marker")
+	fmt.Fprintln(a.stderr, "nothing was changed: a node truncates a torn write at startup and needs no close marker")
 	return nil
 }
 
-// entryText prints the value of an instance as Arakoon does. Entries that hold no update are no-ops there.
+// entryText formats the value of a log entry as the OCaml Arakoon does. Entries that contain no
+// updates, such as control entries, are shown as no-ops.
 func entryText(v core.Value, values bool) string {
 	updates, err := v.Updates()
 	if !v.IsBatch() || err != nil {
@@ -129,7 +133,7 @@ func entryText(v core.Value, values bool) string {
 	return "(Vc ([" + text.String() + "],false)"
 }
 
-// dumpedSteps is how many steps of a sequence --dump-tlog prints.
+// dumpedSteps is the maximum number of steps of a sequence that --dump-tlog prints.
 const dumpedSteps = 100
 
 func updateText(u command.Update, values bool) string {
@@ -160,7 +164,8 @@ func updateText(u command.Update, values bool) string {
 	}
 }
 
-// verifyStore is --verify-db: it reads everything.
+// verifyStore implements --verify-db. It checks every page of the store, prints the findings to w,
+// and returns errIntegrity if there are any.
 func verifyStore(w io.Writer, f storeFile) error {
 	r, err := tree.Check(f, f.name, nil)
 	if err != nil {
@@ -176,14 +181,15 @@ func verifyStore(w io.Writer, f storeFile) error {
 	return nil
 }
 
-// walkRevised reads what can be read of a store's second tree, and reports each damaged page once.
-func walkRevised(f storeFile, damaged func(error)) mvcc.Walk {
-	enough := errors.New("enough")
+// walkMVCC returns an iterator over the readable entries of the MVCC tree in a store file. It skips
+// corrupt pages and calls damaged once for each.
+func walkMVCC(f storeFile, damaged func(error)) mvcc.Walk {
+	errStop := errors.New("stop iteration")
 	reported := map[string]bool{}
 	return func(visit func(key string, value []byte) bool) error {
 		err := tree.RescueSecond(f, f.name, func(key, value []byte) error {
 			if !visit(string(key), value) {
-				return enough
+				return errStop
 			}
 			return nil
 		}, func(err error) {
@@ -192,16 +198,18 @@ func walkRevised(f storeFile, damaged func(error)) mvcc.Walk {
 				damaged(err)
 			}
 		})
-		if errors.Is(err, enough) {
+		if errors.Is(err, errStop) {
 			return nil
 		}
 		return err
 	}
 }
 
-// dumpAsArakoon is --dump-store: the counter first, then what Arakoon keeps beside
-// the keys and this store doesn't, then the entries if they are asked for. Of a damaged
-// store that is all that can be read: there may be no other one.
+// dumpAsArakoon implements --dump-store. It prints the last applied instance, placeholders for the
+// metadata that only the OCaml Arakoon stores, and, if values is set, all entries.
+//
+// If the store is corrupt, dumpAsArakoon prints every readable entry, because this may be the only
+// copy of the data. It reports the corrupt pages to problems and returns errIntegrity.
 func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 	begin := func(m tree.Meta) {
 		counter := "None"
@@ -228,7 +236,7 @@ func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 	}
 	err := tree.Rescue(f, f.name, begin, entry, damaged)
 	if err == nil && values {
-		err = d.revisedKeys(problems, walkRevised(f, damaged))
+		err = d.writeMVCC(problems, walkMVCC(f, damaged))
 	}
 	missing := ""
 	if lost > 0 {
@@ -238,7 +246,7 @@ func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 		err = d.end(missing)
 	}
 	if err == nil && lost > 0 {
-		err = fmt.Errorf("%w: what stood there is missing, all else was printed", errIntegrity)
+		err = fmt.Errorf("%w: entries in corrupt pages are missing, all others were printed", errIntegrity)
 	}
 	return err
 }

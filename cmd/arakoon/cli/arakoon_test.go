@@ -12,15 +12,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// TestArakoonOptionsAreWhole: each option has either a meaning or a reason why
+// TestArakoonOptionsAreComplete: each option has either a meaning or a reason why
 // it has none, and none of Arakoon's options is forgotten.
-func TestArakoonOptionsAreWhole(t *testing.T) {
+func TestArakoonOptionsAreComplete(t *testing.T) {
 	seen := map[string]bool{}
 	for _, o := range arakoonOptions {
 		require.False(t, seen[o.name], o.name)
 		seen[o.name] = true
-		require.True(t, (o.help == "") == o.missing, o.name)
-		if o.action || o.missing {
+		require.True(t, (o.help == "") == o.unsupported, o.name)
+		if o.action || o.unsupported {
 			continue
 		}
 		args := make([]string, len(o.args))
@@ -57,7 +57,7 @@ func TestParseArakoonTurnsTLSOn(t *testing.T) {
 	require.Equal(t, config.TLS{CA: "ca", Cert: "c", Key: "k", Service: true, AnyNode: true}, cfg.TLS)
 }
 
-func TestArakoonFormIsToldByTheFirstArgument(t *testing.T) {
+func TestArakoonFormIsDetectedByTheFirstArgument(t *testing.T) {
 	for _, args := range []string{"--node n", "-config f --get k", "-start", "--version", "-help", "--dump-tlog f"} {
 		require.True(t, isArakoonForm(strings.Fields(args)), args)
 	}
@@ -97,7 +97,7 @@ func TestShowKeepsALineALine(t *testing.T) {
 	}
 }
 
-func TestEveryVerbExplainsItself(t *testing.T) {
+func TestEveryCommandHasHelp(t *testing.T) {
 	a := &app{stdin: strings.NewReader(""), stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}}
 	for _, c := range a.root().Commands() {
 		require.NotEmpty(t, c.Short, c.Name())

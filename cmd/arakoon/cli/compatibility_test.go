@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// verdict is what becomes of something that Arakoon has.
+// verdict classifies how this implementation treats a feature or system test of the OCaml Arakoon.
 type verdict string
 
 const (
@@ -21,19 +21,20 @@ const (
 	safer   verdict = "safer"
 	refused verdict = "refused"
 
-	done      verdict = "done here"
-	noServer  verdict = "needs no server"
-	notWanted verdict = "not wanted"
+	done      verdict = "covered"
+	noServer  verdict = "no server involved"
+	notWanted verdict = "not applicable"
 )
 
-// judgement gives some names, between blanks, a verdict. Its text names a test, or says why.
-type judgement struct {
+// compatibilityEntry assigns a verdict to a space-separated list of names. Its text names a test or
+// gives a reason.
+type compatibilityEntry struct {
 	names   string
 	verdict verdict
 	text    string
 }
 
-// arakoonNames returns what Arakoon has, by kind.
+// arakoonNames returns the names of the OCaml Arakoon's options, commands and so on, by kind.
 func arakoonNames(t *testing.T) map[string][]string {
 	names := map[string][]string{}
 	for line := range strings.Lines(readFile(t, "testdata/arakoon_names.txt")) {
@@ -44,25 +45,25 @@ func arakoonNames(t *testing.T) map[string][]string {
 	return names
 }
 
-// refusedByCode returns why the table that the program goes by refuses a name, or gives it no effect;
-// "" if it serves it. known says whether that table has the name at all.
+// refusedByCode returns the reason why the program's own tables reject or ignore a name, or "" if
+// the name is supported. known reports whether the tables contain the name.
 func refusedByCode(kind, name string) (why string, known bool) {
 	switch kind {
 	case "option":
-		places := map[config.Place]string{config.PlaceGlobal: "global", config.PlaceNode: "node", config.PlaceLog: "log", config.PlaceBatch: "batch", config.PlaceNursery: "nursery"}
-		k := slices.IndexFunc(config.Options, func(o config.Option) bool { return places[o.Place]+"."+o.Key == name })
+		places := map[config.SectionKind]string{config.SectionGlobal: "global", config.SectionNode: "node", config.SectionLog: "log", config.SectionBatch: "batch", config.SectionNursery: "nursery"}
+		k := slices.IndexFunc(config.Options, func(o config.Option) bool { return places[o.Section]+"."+o.Key == name })
 		if k >= 0 && config.Options[k].Effect == config.Inert {
-			why = config.Options[k].Meaning
+			why = config.Options[k].Description
 		}
 		return why, k >= 0
-	case "verb":
+	case "flag":
 		if o := findArakoonOption(strings.Replace(name, "--help", "-help", 1)); o != nil {
 			return o.hint, true
 		}
 	case "command":
 		for op := range wire.OpEnd {
 			if op.String() == name && !op.Supported() {
-				return "there is no nursery, and no log is streamed to nodes of the OCaml Arakoon; use `arakoon import`", true
+				return "Nurseries and streaming the log to OCaml nodes are not supported. To migrate data, use `arakoon import`", true
 			}
 			known = known || op.String() == name
 		}
@@ -72,15 +73,16 @@ func refusedByCode(kind, name string) (why string, known bool) {
 	return "", known
 }
 
-// judge returns the one verdict on a name. What the program refuses can't be called the same.
-func judge(t *testing.T, kind, name string) judgement {
+// lookupEntry returns the entry for a name. It fails the test unless there is exactly one, or if
+// the entry claims support for a name that the program rejects.
+func lookupEntry(t *testing.T, kind, name string) compatibilityEntry {
 	why, known := refusedByCode(kind, name)
 	require.True(t, known, "the program doesn't know the %s %s", kind, name)
-	found := slices.DeleteFunc(slices.Clone(judgements[kind]), func(j judgement) bool { return !slices.Contains(strings.Fields(j.names), name) })
+	found := slices.DeleteFunc(slices.Clone(compatibilityEntries[kind]), func(j compatibilityEntry) bool { return !slices.Contains(strings.Fields(j.names), name) })
 	if len(found) == 0 && why != "" {
-		return judgement{name, refused, why}
+		return compatibilityEntry{name, refused, strings.ToUpper(why[:1]) + why[1:]}
 	}
-	require.Len(t, found, 1, "the %s %s needs one line in judgements", kind, name)
+	require.Len(t, found, 1, "the %s %s needs exactly one line in compatibilityEntries", kind, name)
 	j := found[0]
 	if j.verdict == same || j.verdict == done {
 		require.Empty(t, why, "the program refuses the %s %s", kind, name)
@@ -91,62 +93,68 @@ func judge(t *testing.T, kind, name string) judgement {
 
 const compatibilityHead = `# Compatibility with the OCaml Arakoon
 
-A row for everything that Arakoon 1.9.25 offers to scripts. (This page is written from the tables in the code and
-from ` + "`cmd/arakoon/cli/judgements_test.go`" + `; after a change there: ` + "`go test ./cmd/arakoon/cli -run Page -rewrite`" + `.)
+<!-- Generated from cmd/arakoon/cli/compatibility_data_test.go and the option tables. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
 
-* **same**: a script finds what it expects; the test that shows it is named.
-* **safer**: it is accepted, and something else happens, for the reason given.
-* **refused**: it isn't done, and a sentence says so. For an option of the file that is a warning, and the node starts.
+This page lists every configuration option, command-line option, signal, exit code, protocol command and
+statistic of Arakoon 1.9.25, the OCaml implementation, and describes how this implementation handles it.
+Each has one of three statuses:
 
-Files have Arakoon's names and places, and formats of their own: [its data is imported](../guides/migration.md).
+* **same**: Existing scripts work unchanged. The table names the test that verifies this.
+* **safer**: The feature is accepted but behaves differently, for the reason given.
+* **refused**: The feature is not supported, and a message reports this. An unsupported configuration option
+  causes only a warning, and the node still starts.
+
+Data files have the same names and locations as in the OCaml Arakoon but use different formats, so existing
+data must be [imported](../guides/migration.md).
 `
 
 var compatibilityKinds = []struct{ kind, title string }{
-	{"option", "Options of the file"}, {"url", "Where the file comes from and log lines go"}, {"verb", "Command line"}, {"signal", "Signals"},
-	{"exit", "Exit codes"}, {"command", "Commands of the client port"}, {"statistic", "Statistics"},
+	{"option", "Configuration options"}, {"url", "Configuration sources and log sinks"}, {"flag", "Command line"}, {"signal", "Signals"},
+	{"exit", "Exit codes"}, {"command", "Client protocol commands"}, {"statistic", "Statistics"},
 }
 
-// compatibilityPage is docs/reference/compatibility.md.
+// compatibilityPage returns the contents of docs/reference/compatibility.md.
 func compatibilityPage(t *testing.T, names map[string][]string) string {
-	summary, tables := "\n| | same | safer | refused |\n|---|---|---|---|\n", ""
+	summary, tables := "\n| Category | Same | Safer | Refused |\n|---|---|---|---|\n", ""
 	total := map[verdict]int{}
 	for _, k := range compatibilityKinds {
 		count := map[verdict]int{}
-		tables += fmt.Sprintf("\n## %s\n\n| | | test, or why |\n|---|---|---|\n", k.title)
+		tables += fmt.Sprintf("\n## %s\n\n| Name | Status | Test or explanation |\n|---|---|---|\n", k.title)
 		for _, name := range names[k.kind] {
-			j := judge(t, k.kind, name)
+			j := lookupEntry(t, k.kind, name)
 			count[j.verdict]++
 			total[j.verdict]++
 			tables += fmt.Sprintf("| `%s` | %s | %s |\n", name, j.verdict, j.text)
 		}
 		summary += fmt.Sprintf("| %s | %d | %d | %d |\n", k.title, count[same], count[safer], count[refused])
 	}
-	summary += fmt.Sprintf("| all | %d | %d | %d |\n", total[same], total[safer], total[refused])
+	summary += fmt.Sprintf("| Total | %d | %d | %d |\n", total[same], total[safer], total[refused])
 	return compatibilityHead + summary + tables + systemTestsTable(t, names["system"])
 }
 
 func systemTestsTable(t *testing.T, tests []string) string {
 	count := map[verdict]int{}
 	for _, name := range tests {
-		count[judge(t, "system", name).verdict]++
+		count[lookupEntry(t, "system", name).verdict]++
 	}
-	text := fmt.Sprintf("\n## Arakoon's system tests\n\nOf its %d, %d are done here by a test that does the like, on a smaller scale; %d need no server, and %d are not wanted.\n"+
-		"The originals aren't run here. Those that read a file of the log themselves must use `--dump-tlog` for that.\n\n| | | test, or why |\n|---|---|---|\n",
+	text := fmt.Sprintf("\n## System tests of the OCaml Arakoon\n\nThe OCaml Arakoon has %d system tests. Of these, %d are covered by an equivalent test at a smaller scale,\n%d do not involve a server, and %d are not applicable because this implementation deliberately behaves differently.\n"+
+		"The original tests are not run. Tests that parse log files directly would have to use `--dump-tlog` instead.\n\n| Tests | Status | Equivalent test or explanation |\n|---|---|---|\n",
 		len(tests), count[done], count[noServer], count[notWanted])
-	for _, j := range judgements["system"] {
+	for _, j := range compatibilityEntries["system"] {
 		text += fmt.Sprintf("| %s | %s | %s |\n", "`"+strings.Join(strings.Fields(j.names), "`, `")+"`", j.verdict, j.text)
 	}
 	return text
 }
 
-// TestCompatibilityPageIsCompleteAndCurrent wants one verdict for each of Arakoon's names, and none for
-// another name. cmd/internal/archcheck sees to it that the tests exist which the page names.
+// TestCompatibilityPageIsCompleteAndCurrent requires exactly one verdict for each name of the OCaml
+// Arakoon, and none for other names. cmd/internal/archcheck verifies that the tests cited on the
+// page exist.
 func TestCompatibilityPageIsCompleteAndCurrent(t *testing.T) {
 	names := arakoonNames(t)
-	for kind, count := range map[string]int{"option": 68, "verb": 80 + 2, "command": 48, "statistic": 30, "system": 182} {
+	for kind, count := range map[string]int{"option": 68, "flag": 80 + 2, "command": 48, "statistic": 30, "system": 182} {
 		require.Len(t, names[kind], count, kind)
 	}
-	for kind, all := range judgements {
+	for kind, all := range compatibilityEntries {
 		for _, j := range all {
 			require.Subset(t, names[kind], strings.Fields(j.names))
 		}

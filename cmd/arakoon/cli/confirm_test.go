@@ -18,6 +18,6 @@ func TestConfirm_WantsTheNameOrYes(t *testing.T) {
 		a := &app{stdin: strings.NewReader(c.typed), stderr: &asked}
 		err := a.confirm(c.yes, "west", "Everything will change.")
 		require.Equal(t, c.ok, err == nil, "%q: %v", c.typed, err)
-		require.Equal(t, !c.yes, strings.Contains(asked.String(), "Everything will change.\nType west to go on: "))
+		require.Equal(t, !c.yes, strings.Contains(asked.String(), "Everything will change.\nType west to continue: "))
 	}
 }

@@ -16,10 +16,11 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// configPath is the file that was named, or else the first that is found; "" if there is none.
+// configPath returns the value of --config, or else the first configuration file found in the
+// default locations. It returns "" if there is none.
 func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
 
-// clientConfig returns the cluster, and how to connect to it.
+// clientConfig returns the configuration for connecting to the cluster, with the TLS flags applied.
 func (a *app) clientConfig() (*config.Config, error) {
 	cfg, err := a.findCluster()
 	if err != nil {
@@ -28,7 +29,8 @@ func (a *app) clientConfig() (*config.Config, error) {
 	return cfg, overrideTLS(cfg, a.flags.tls)
 }
 
-// overrideTLS puts files of the command line in place of the configuration's.
+// overrideTLS replaces the TLS file paths in cfg with those that are set in files. If only NAME.crt
+// is given, the key defaults to NAME.key.
 func overrideTLS(cfg *config.Config, files certs.Paths) error {
 	t := &cfg.TLS
 	if files.CA != "" {
@@ -44,14 +46,15 @@ func overrideTLS(cfg *config.Config, files certs.Paths) error {
 	t.Cert, t.Key = files.Cert, files.Key
 	switch {
 	case t.Cert == "" || t.Key == "":
-		return &usageError{"a certificate and its key go together: give --tls-cert and --tls-key"}
+		return &usageError{"a certificate requires its private key: pass both --tls-cert and --tls-key"}
 	case t.CA == "":
-		return &usageError{"a certificate is of no use without TLS: give --tls-ca-cert too, or a configuration with tls_ca_cert"}
+		return &usageError{"a client certificate requires TLS: also pass --tls-ca-cert, or use a configuration with tls_ca_cert"}
 	}
 	return nil
 }
 
-// findCluster lets flags count before the environment, and both before the files in the usual places.
+// findCluster returns the configuration of the cluster to connect to. Flags take precedence over
+// environment variables, and both take precedence over files in the default locations.
 func (a *app) findCluster() (*config.Config, error) {
 	endpoints := a.flags.endpoints
 	if e := os.Getenv(envEndpoints); len(endpoints) == 0 && a.flags.config == "" && e != "" {
@@ -62,20 +65,21 @@ func (a *app) findCluster() (*config.Config, error) {
 	}
 	path := a.configPath()
 	if path == "" {
-		return nil, &usageError{"which cluster? Give --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,...; arakoon server starts one here"}
+		return nil, &usageError{"no cluster specified: pass --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,...; to start a local node, run arakoon server"}
 	}
 	cfg, warnings, err := config.LoadClient(path)
-	a.warn(warnings)
+	a.printConfigWarnings(warnings)
 	if id := a.flags.cluster; err == nil && id != "" && id != os.Getenv(envCluster) && id != cfg.ClusterID {
-		return nil, &usageError{fmt.Sprintf("--cluster %s: %s is of cluster %s; give the --endpoints of %[1]s, or its --config", id, path, cfg.ClusterID)}
+		return nil, &usageError{fmt.Sprintf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s", id, path, cfg.ClusterID)}
 	}
 	return cfg, err
 }
 
-// fromEndpoints makes a configuration of the flags.
+// fromEndpoints builds a client configuration from a cluster ID and endpoints of the form
+// NODE=HOST:PORT.
 func fromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 	if cluster == "" {
-		return nil, &usageError{"--endpoints needs the cluster id: --cluster ID"}
+		return nil, &usageError{"--endpoints requires the cluster ID: pass --cluster ID"}
 	}
 	cfg := &config.Config{ClusterID: cluster}
 	for _, e := range endpoints {
@@ -83,14 +87,14 @@ func fromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 		host, port, err := net.SplitHostPort(address)
 		number, perr := strconv.ParseUint(port, 10, 16)
 		if !found || name == "" || err != nil || perr != nil {
-			return nil, &usageError{fmt.Sprintf("--endpoints %s: write NODE=HOST:PORT, with the node's name as in its configuration", e)}
+			return nil, &usageError{fmt.Sprintf("--endpoints %s: expected NODE=HOST:PORT, where NODE is the node's configured name", e)}
 		}
 		cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: int(number)})
 	}
 	return cfg, nil
 }
 
-// newClient connects to the cluster of cfg.
+// newClient returns a client for the cluster described by cfg.
 func (a *app) newClient(cfg *config.Config) (*client.Client, error) {
 	d, err := cfg.ClientDialer()
 	if err != nil {
@@ -107,7 +111,7 @@ func (a *app) newClient(cfg *config.Config) (*client.Client, error) {
 	return client.New(c)
 }
 
-// withClient runs f with a client of the cluster, within the time-out.
+// withClient calls f with a client for the cluster and a context that expires after --timeout.
 func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
 	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
@@ -116,7 +120,8 @@ func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *cli
 	})
 }
 
-// withConnection runs f with a client of the cluster. The time-out is for f to count.
+// withConnection calls f with a client for the cluster. Unlike withClient, it leaves applying
+// --timeout to f.
 func (a *app) withConnection(f func(c *client.Client, cfg *config.Config) error) error {
 	cfg, err := a.clientConfig()
 	if err != nil {
@@ -130,15 +135,17 @@ func (a *app) connected(cfg *config.Config, f func(c *client.Client, cfg *config
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // the answer is there already
+	defer func() { _ = c.Close() }() // a close error does not affect the result
 	return f(c, cfg)
 }
 
-// survey asks the nodes of the configuration for the members.
+// survey queries the configured nodes for the current membership. It returns the configuration and
+// their responses.
 func (a *app) survey(ctx context.Context) (*config.Config, *members.Survey, error) {
 	file, err := a.clientConfig()
 	if err == nil {
-		_, err = file.ClientDialer() // a file that can't be read is told once, not for each node
+		// Report an unreadable TLS file once instead of once per node.
+		_, err = file.ClientDialer()
 	}
 	if err != nil {
 		return nil, nil, err
@@ -148,8 +155,9 @@ func (a *app) survey(ctx context.Context) (*config.Config, *members.Survey, erro
 	return file, members.RunSurvey(ctx, file), nil
 }
 
-// memberConfig is clientConfig for verbs that talk to certain nodes: it has the members where the
-// cluster knows them, and the named nodes of the file in any case.
+// memberConfig returns the configuration for commands that address specific nodes. It lists the
+// current members at the addresses that the cluster reports, plus the named nodes from the
+// configuration file even if they are not members.
 func (a *app) memberConfig(ctx context.Context, named ...string) (*config.Config, error) {
 	_, s, err := a.survey(ctx)
 	if err != nil {
@@ -158,20 +166,21 @@ func (a *app) memberConfig(ctx context.Context, named ...string) (*config.Config
 	return s.Config(named...), nil
 }
 
-// withMembers is withClient with that configuration; then it tells where the file differs.
+// withMembers is like withClient, but uses the current membership, as memberConfig does. After f
+// returns, it warns about differences between the membership and the configuration file.
 func (a *app) withMembers(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
 	return a.withSurvey(ctx, named, func(ctx context.Context, c *client.Client, cfg *config.Config, _ *members.Survey) error {
 		return f(ctx, c, cfg)
 	})
 }
 
-// withSurvey is withMembers for a verb that wants the nodes' answers too.
+// withSurvey is like withMembers, but also passes the nodes' survey responses to f.
 func (a *app) withSurvey(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error) error {
 	_, s, err := a.survey(ctx)
 	if err != nil {
 		return err
 	}
-	defer a.advise(s.Warnings())
+	defer a.printWarnings(s.Warnings())
 	ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
 	defer cancel()
 	return a.connected(s.Config(named...), func(c *client.Client, cfg *config.Config) error { return f(ctx, c, cfg, s) })

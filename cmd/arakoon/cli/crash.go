@@ -12,9 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/nodelog"
 )
 
-// unblockCrashOutput makes descriptor 2 non-blocking. The runtime writes a crash report there
-// directly, and a full pipe would keep the crashed process alive. It returns a blocking copy of
-// standard error for all other output.
+// unblockCrashOutput makes file descriptor 2 non-blocking, and returns a blocking duplicate of
+// standard error for all other output. The Go runtime writes crash reports directly to descriptor
+// 2, so a full pipe would otherwise keep a crashed process from exiting.
 func unblockCrashOutput(w io.Writer) io.Writer {
 	f, ok := w.(*os.File)
 	if !ok || f.Fd() != 2 {
@@ -24,25 +24,26 @@ func unblockCrashOutput(w io.Writer) io.Writer {
 	if err != nil {
 		return w
 	}
-	// Reopening keeps O_NONBLOCK from other processes that share the descriptor. A socket can't
-	// be reopened, and stays blocking.
-	if loose, err := unix.Open("/proc/self/fd/2", unix.O_WRONLY|unix.O_APPEND|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0); err == nil {
-		_ = unix.Dup2(loose, 2) // it can't fail for descriptors that are open
-		_ = unix.Close(loose)   // 2 has it
+	// Reopen the file instead of setting O_NONBLOCK on it, because the flag would also affect other
+	// processes that share the open file. A socket cannot be reopened and remains blocking.
+	if nonblocking, err := unix.Open("/proc/self/fd/2", unix.O_WRONLY|unix.O_APPEND|unix.O_NONBLOCK|unix.O_NOCTTY|unix.O_CLOEXEC, 0); err == nil {
+		_ = unix.Dup2(nonblocking, 2) // cannot fail, because both descriptors are open
+		_ = unix.Close(nonblocking)   // descriptor 2 keeps the file open
 	}
 	return os.NewFile(uintptr(own), f.Name())
 }
 
-// spoolOutputs puts spools before standard output and error, so that neither can block or kill the
-// process. flush writes what is left.
+// spoolOutputs replaces standard output and standard error with asynchronous buffers, so that a
+// slow or closed reader cannot block or kill the process. The returned function flushes the
+// buffers.
 func (a *app) spoolOutputs() (flush func()) {
-	// A closed pipe would end the process, and a terminal may stop one in the background
-	// that writes to it.
+	// By default, writing to a closed pipe kills the process (SIGPIPE), and writing to a terminal
+	// from the background may suspend it (SIGTTOU).
 	signal.Ignore(syscall.SIGPIPE, syscall.SIGTTOU)
 	out := nodelog.NewSpool(a.stdout)
 	errw := nodelog.NewSpool(unblockCrashOutput(a.stderr))
 	a.stdout = out
 	a.stderr = errw
-	log.SetOutput(errw) // the standard library's servers write there
-	return func() { nodelog.EndSpools(out, errw) }
+	log.SetOutput(errw) // used by standard library servers such as net/http
+	return func() { nodelog.CloseSpools(out, errw) }
 }

@@ -17,23 +17,24 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
-func (a *app) devVerb() *cobra.Command {
+func (a *app) devCommand() *cobra.Command {
 	var once bool
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "run a cluster of three nodes on this machine",
-		Long: `Run a cluster of three nodes on this machine, three processes on free ports of
-loopback, until ctrl-C. The data stays in the folder, and the next run goes on with
-it. Nothing is restarted by itself: kill a node and watch.
+		Short: "Run a local three-node cluster for development",
+		Long: `Run a three-node cluster on this machine until Ctrl-C. Each node is a separate
+process that listens on free loopback ports. The data is kept in --dir and reused by
+the next run. Nodes are not restarted automatically, so you can kill one and watch
+the failover.
 
-Nodes and clients speak TLS, with certificates in that folder. The admin ports speak
-plain HTTP too, for browsers.
+Nodes and clients use TLS with certificates in the same directory. The admin ports
+also accept plain HTTP for browsers.
 
-With --once it makes a tour by itself: it starts the cluster, writes, reads, kills the
-master with SIGKILL, writes and reads again through the new one, restarts the dead
-node, waits until all three content digests agree, cleans up and ends with 0, or says
-what went wrong.`,
+With --once, run an unattended demo: start the cluster, write and read keys, kill
+the master with SIGKILL, write and read through the new master, restart the killed
+node, wait until all three content digests match, and clean up. The exit code is 0
+if every step succeeds.`,
 		Example: `  arakoon dev
   arakoon dev --dir /tmp/ark --lease 5s
   arakoon dev --once`,
@@ -41,20 +42,20 @@ what went wrong.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.flush = a.spoolOutputs()
 			if once {
-				return a.tour(cmd.Context(), o)
+				return a.runDemo(cmd.Context(), o)
 			}
 			return a.dev(cmd.Context(), o)
 		},
 	}
-	c.Flags().BoolVar(&once, "once", false, "make the tour unattended and end")
-	c.Flags().StringVar(&o.dir, "dir", "", "folder of the data (default: arakoon-dev in the folder for temporary files; with --once a new one that is removed)")
+	c.Flags().BoolVar(&once, "once", false, "run an unattended failover demo and exit")
+	c.Flags().StringVar(&o.dir, "dir", "", "data directory (default arakoon-dev in the temporary directory; with --once, a new directory that is removed afterwards)")
 	c.Flags().DurationVar(&o.lease, "lease", 2*time.Second, "lease period of a new cluster")
-	c.Flags().BoolVar(&o.clearText, "clear-text", false, "a new cluster speaks no TLS, for clients that can't")
-	c.Flags().BoolVar(&o.etcd, "etcd", false, "a new cluster speaks etcd's API too")
+	c.Flags().BoolVar(&o.clearText, "clear-text", false, "create the cluster without TLS, for clients that do not support it")
+	c.Flags().BoolVar(&o.etcd, "etcd", false, "create the cluster with the etcd API enabled")
 	return c
 }
 
-// devOptions are the flags of dev.
+// devOptions holds the flags of the dev command.
 type devOptions struct {
 	dir       string
 	lease     time.Duration
@@ -62,7 +63,8 @@ type devOptions struct {
 	etcd      bool
 }
 
-// openCluster prepares a cluster of processes of this same binary, none of which runs.
+// openCluster creates or reopens a local cluster whose nodes run the current executable. It does
+// not start the nodes, and returns an error if one is already running.
 func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -74,38 +76,39 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	}
 	for _, n := range c.Config().Nodes {
 		if o.etcd && n.EtcdPort == 0 {
-			return nil, fmt.Errorf("the cluster in %s was made without --etcd: remove that folder, or take another --dir", c.Dir())
+			return nil, fmt.Errorf("the cluster in %s was created without --etcd: remove that directory, or choose another --dir", c.Dir())
 		}
 		if running, err := offline.Running(n.TLogDir); running || err != nil {
-			return nil, errors.Join(err, fmt.Errorf("%s runs already in %s: stop it first, or take another --dir", n.Name, c.Dir()))
+			return nil, errors.Join(err, fmt.Errorf("%s is already running in %s: stop it first, or choose another --dir", n.Name, c.Dir()))
 		}
 	}
 	return c, renewIfDue(c)
 }
 
-// renewIfDue keeps a cluster to try things with from ever asking for new certificates.
+// renewIfDue renews the certificates of a development cluster if they are about to expire, so that
+// the user never has to.
 func renewIfDue(c *localcluster.Cluster) error {
 	if c.Config().TLS.CA == "" {
 		return nil
 	}
 	ca, err := c.Authority()
 	if err == nil && certs.DaysLeft(ca.End()) <= certs.WarnDays {
-		_, err = ca.Renew(tlssetup.EndAfter(authority.DefaultDays))
+		_, err = ca.Renew(tlssetup.ExpiryAfter(authority.DefaultDays))
 	}
 	return err
 }
 
-// selfEnv is set for the nodes that this binary starts.
+// selfEnv is added to the environment of the node processes that the dev command starts.
 const selfEnv = "ARAKOON_CHILD=1"
 
-// dev runs a cluster until ctrl-C.
+// dev runs a local cluster until ctx is cancelled.
 func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 	if o.dir == "" {
 		o.dir = filepath.Join(os.TempDir(), "arakoon-dev")
 	}
-	place := "their data is in"
+	dirLabel := "data directory:"
 	if _, err := os.Stat(filepath.Join(o.dir, "cluster.ini")); err == nil {
-		place = "they go on with the data in"
+		dirLabel = "reusing data directory:"
 	}
 	c, err := openCluster(o)
 	if err != nil {
@@ -120,18 +123,18 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 			return err
 		}
 	}
-	fmt.Fprintf(a.stderr, "three nodes are starting; %s %s\n", place, c.Dir())
+	fmt.Fprintf(a.stderr, "starting three nodes; %s %s\n", dirLabel, c.Dir())
 	start := time.Now()
 	wait, cancel := context.WithTimeout(ctx, firstMasterTimeout(c))
 	defer cancel()
 	master, err := c.WaitMaster(wait)
 	if ctx.Err() != nil {
-		return nil // ctrl-C
+		return nil // interrupted by the user
 	}
 	if err != nil {
 		return errors.Join(err, errors.New(nodeLogs(c)))
 	}
-	etcdUsage, err := c.OpenToEtcd(wait)
+	etcdUsage, err := c.EnableEtcd(wait)
 	if err != nil {
 		return err
 	}
@@ -141,8 +144,8 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 	return nil
 }
 
-// firstMasterTimeout is how long a first master may take: a few leases, and time to
-// start processes on a busy machine.
+// firstMasterTimeout returns how long to wait for the first election. It allows for several lease
+// periods, plus the time to start processes on a busy machine.
 func firstMasterTimeout(c *localcluster.Cluster) time.Duration {
 	return 6*c.Config().LeasePeriod + 15*time.Second
 }
@@ -162,18 +165,18 @@ Use it from another terminal:
   %[3]s status
   %[3]s node status --watch
 
-Kill the master, look at the status again, and bring it back:
+Kill the master, check the status, and restart the node:
 
   kill -9 %[4]d
   %[3]s status
   %[3]s server --node %[5]s
 
-ctrl-C here stops the nodes; the data stays.
+Press Ctrl-C to stop the nodes. The data is kept.
 
 `, envConfig, c.ConfigPath(), os.Args[0], c.PID(master), master)
 }
 
-// watch reports what changes until ctrl-C.
+// watch reports node exits and changes of master until ctx is cancelled.
 func (a *app) watch(ctx context.Context, c *localcluster.Cluster, master string) {
 	reported := map[string]bool{}
 	for {

@@ -1,37 +1,39 @@
-// Package cli is the command arakoon: the node, and every verb that clients and operators use. [Main] runs it.
+// Package cli implements the arakoon command, which runs a node and provides the commands for
+// clients and operators. Call [Main] from your own main package to build an arakoon binary that
+// contains user functions.
 //
-//	arakoon dev                               a cluster on this machine, to try things
-//	arakoon server --config F --node N        one node
-//	arakoon get | set | delete | …            clients
-//	arakoon status | who-master | …           operators
-//	arakoon --node N -config F                Arakoon's own forms, as scripts have them
+//	arakoon dev                               run a local cluster for development
+//	arakoon server --config F --node N        run a node
+//	arakoon get | set | delete | …            read and write keys
+//	arakoon status | who-master | …           inspect and operate a cluster
+//	arakoon --node N -config F                legacy command line of the OCaml Arakoon
 //
-// main.go looks at the first argument: Arakoon's own options go to
-// arakoon_parse.go (left to right, the last action counts) and arakoon_run.go
-// (its outputs and exit codes), everything else to the verbs of root.go.
+// If the first argument is an option of the OCaml Arakoon, arakoon_parse.go parses the command line
+// and arakoon_run.go runs it, with the OCaml Arakoon's output and exit codes. All other command
+// lines go to the cobra command tree in root.go.
 //
-// Data goes to standard output, everything else to standard error. Errors name
-// the cause and the next step; exit.go has the exit codes.
+// Commands write data to standard output and everything else to standard error. An error message
+// states the cause and the next step. The exit codes are defined in exit.go.
 //
-//	arguments ─► run ─► a verb, or ─┬─► realnet.Start   runs a node
-//	                    runArakoon  ├─► client, remote  a node's client port
-//	                                ├─► adminport       a node's admin port
-//	                                └─► offline         a node's files
+//	arguments ─► run ─► a command, or ─┬─► realnet.Start   runs a node
+//	                    runArakoon     ├─► client, remote  a node's client port
+//	                                   ├─► adminclient     a node's admin port
+//	                                   └─► offline         a node's files
 //
-// The files, in reading order:
+// # Reading order
 //
-//	all verbs        main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
-//	the file         configverbs.go
-//	running a node   server.go, single.go, refuse.go, fileadvice.go, crash.go
-//	keys and values  dataverbs.go, listverbs.go, watchverb.go, sequenceverb.go
-//	dumps            dump.go, loadverb.go, importverb.go, target.go
-//	the cluster      clusterverbs.go, order.go, masterverbs.go, localityverbs.go, memberverbs.go
-//	TLS and roles    tlsverbs.go, tlsshow.go, userverbs.go
-//	features         featureverbs.go
-//	speed            benchverb.go
-//	one node         nodeverbs.go, nodestatus.go, remote.go
-//	files, offline   logverb.go, storeverbs.go, proveverb.go
-//	a local cluster  dev.go, tour.go
-//	Arakoon's forms  arakoon_options.go, arakoon_parse.go, arakoon_run.go, arakoon_remote.go,
-//	                 arakoon_node.go, arakoon_store.go, arakoon_head.go
+//	shared code          main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
+//	configuration file   config_cmd.go
+//	running a node       server.go, single.go, startup_error.go, fileadvice.go, crash.go
+//	keys and values      data_cmd.go, list_cmd.go, watch_cmd.go, sequence_cmd.go
+//	dumps and imports    dump.go, load_cmd.go, import_cmd.go, atomic_file.go
+//	cluster operations   cluster_cmd.go, admin_request.go, master_cmd.go, locality_cmd.go, member_cmd.go
+//	TLS and roles        tls_cmd.go, tlsshow.go, user_cmd.go
+//	optional features    feature_cmd.go
+//	benchmark            bench_cmd.go
+//	node maintenance     node_cmd.go, nodestatus.go, remote.go
+//	offline tools        log_cmd.go, store_cmd.go, prove_cmd.go
+//	development cluster  dev.go, demo.go
+//	legacy command line  arakoon_options.go, arakoon_parse.go, arakoon_run.go, arakoon_remote.go,
+//	                     arakoon_node.go, arakoon_store.go, arakoon_head.go
 package cli

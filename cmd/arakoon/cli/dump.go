@@ -13,22 +13,24 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// A dump is what load reads: one line per entry, key, tab, value. The line before the
-// entries says so, and in which form keys and values are; the line behind them says how
-// many they were. So a dump that was cut short is told from a whole one. The lines of package
-// mvccdump follow the plain entries, and count as entries.
+// dumpBegin starts the header line of a dump, the text format that the load command reads.
+//
+// The header also names the encoding of keys and values if it is hex or base64. Each following line
+// holds one entry: key, tab, value. A trailer line gives the number of entries, which makes
+// truncation detectable. The lines written by package mvccdump follow the native entries and are
+// included in that number.
 const dumpBegin = "# arakoon dump"
 
 var dumpEnd = regexp.MustCompile(`^# end of dump, (\d+) entries(; [^\t]*)?$`)
 
-// dumpWriter writes a dump.
 type dumpWriter struct {
 	w       io.Writer
-	show    func([]byte) string // writes a key or value
+	show    func([]byte) string // encodes a key or value
 	entries int
 }
 
-// newDump begins a dump whose keys and values are as the flags want them.
+// newDump writes a dump header to w and returns a writer for the entries. The flags --hex and
+// --base64 select the encoding.
 func (a *app) newDump(w io.Writer) (*dumpWriter, error) {
 	form := ""
 	switch {
@@ -47,21 +49,23 @@ func (d *dumpWriter) entry(key, value []byte) error {
 	return err
 }
 
-// revisedKeys writes the lines for etcd's keys. Half of a restore must not pass for all of them.
-func (d *dumpWriter) revisedKeys(warnings io.Writer, walk mvcc.Walk) error {
+// writeMVCC writes the contents of the MVCC store to the dump. If the store holds an unfinished
+// restore, writeMVCC omits the MVCC store and prints a warning, so that partial data is not
+// mistaken for a complete copy.
+func (d *dumpWriter) writeMVCC(warnings io.Writer, walk mvcc.Walk) error {
 	err := mvccdump.Write(walk, func(line string) error {
 		d.entries++
 		_, err := fmt.Fprintln(d.w, line)
 		return err
 	})
 	if errors.Is(err, mvcc.ErrRestoring) {
-		_, err = fmt.Fprintln(warnings, "warning: the keys of etcd's clients are left out: their restore into this store had not finished")
+		_, err = fmt.Fprintln(warnings, "warning: the etcd key space was omitted because its restore into this store had not finished")
 	}
 	return err
 }
 
-// end writes the last line, which marks the dump as whole, so it must not follow an error. missing
-// describes entries that were unreadable; "" if there were none.
+// end writes the trailer, which marks the dump as complete, so it must not be called after an
+// error. missing describes any entries that could not be read, or is empty.
 func (d *dumpWriter) end(missing string) error {
 	if missing != "" {
 		missing = "; " + missing
@@ -70,28 +74,30 @@ func (d *dumpWriter) end(missing string) error {
 	return err
 }
 
-// errTruncatedDump is a dump that ends before its last line.
-var errTruncatedDump = errors.New("the dump was cut short: its last line is missing; make it anew, or, to load what there is, remove the line that begins with " + dumpBegin)
+// errTruncatedDump is returned for a dump that has a header but no trailer.
+var errTruncatedDump = errors.New("the dump is truncated: its last line is missing; create it again, or load the partial data by removing the line that begins with " + dumpBegin)
 
-// dumpReader follows a dump from line to line.
+// dumpReader tracks the header, trailer and entry count while a dump is read line by line.
 type dumpReader struct {
-	sawLine bool   // trackLine has been called
-	inside  bool   // between the first and the last line
-	entries int    // since the first line
-	warning string // why the input may be incomplete; "": no reason so far
-	damaged bool   // the dump was made from a damaged store
+	sawLine bool   // set once trackLine has been called
+	inside  bool   // true between the header and the trailer
+	entries int    // number of entries since the header
+	warning string // reason why the input may be incomplete, if any
+	damaged bool   // set if the dump was taken from a corrupt store
 }
 
-// finalWarning says why the input, now read to its end, may be incomplete; "" if it is complete.
+// finalWarning returns the reason why the input may be incomplete, or "" if it is complete. Call it
+// after the last line has been read.
 func (d *dumpReader) finalWarning() string {
 	if !d.sawLine {
-		return "it is empty; even a dump without entries has two lines"
+		return "the input is empty, but even a dump without entries has a header and a trailer"
 	}
 	return d.warning
 }
 
-// trackLine counts a line, and reports whether it begins or ends a dump; any other line is an
-// entry.
+// trackLine processes one line of input and reports whether it is a dump header or trailer. Any
+// other line is counted as an entry. A header also sets a's hex and base64 flags to the dump's
+// encoding.
 func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	d.sawLine = true
 	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {
@@ -108,12 +114,12 @@ func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	if end == nil {
 		d.entries++
 		if !d.inside {
-			d.warning = "no line says that this is all of it: it is from an older version, or a part, or was cut short"
+			d.warning = "the input has no dump header and trailer, so it may be incomplete (written by an older version, an excerpt, or truncated)"
 		}
 		return false, nil
 	}
 	if n, err := strconv.Atoi(end[1]); err != nil || !d.inside || n != d.entries {
-		return true, fmt.Errorf("the dump had %s entries, and %d are here; make it anew, or, to load what there is, remove its first and its last line", end[1], d.entries)
+		return true, fmt.Errorf("the dump should have %s entries but has %d; create it again, or load the partial data by removing its first and last lines", end[1], d.entries)
 	}
 	d.inside = false
 	if missing := strings.TrimPrefix(end[2], "; "); missing != "" {
@@ -123,15 +129,15 @@ func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	return true, nil
 }
 
-// checkWhole refuses a file that begins as a dump and doesn't end as one, before anything
-// of it is stored.
-func checkWhole(f *os.File) error {
+// checkDumpComplete returns errTruncatedDump if f starts with a dump header but does not end with a
+// trailer. This lets load reject a truncated file before it stores any entries.
+func checkDumpComplete(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
-		return err // a pipe shows its end when it is there
+		return err // a pipe can only be checked at the end of input
 	}
-	const enough = 4096 // --dump-store has some lines before the dump
-	begin := make([]byte, min(info.Size(), enough))
+	const headerWindow = 4096 // --dump-store prints a few lines before the header
+	begin := make([]byte, min(info.Size(), headerWindow))
 	end := make([]byte, min(info.Size(), 100))
 	if _, err := f.ReadAt(begin, 0); err != nil {
 		return err

@@ -13,8 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Exit codes of every verb. Those of a server that refuses to start are
-// Arakoon's (40 to 50, 66; see refuse.go).
+// Exit codes shared by all commands. A node that fails to start uses the codes in startup_error.go.
 const (
 	exitOK          = 0
 	exitFailure     = 1
@@ -23,32 +22,32 @@ const (
 	exitAssertion   = 4
 	exitUnavailable = 5
 	exitUnknown     = 6 // timed out, or the outcome is unknown
-	exitDenied      = 7 // a role is missing, or TLS refuses
+	exitDenied      = 7 // missing role, or TLS failure
 	exitLimit       = 8
-	exitIntegrity   = 9 // damage was found
+	exitIntegrity   = 9 // corruption was found
 	exitInterrupted = 130
 )
 
-// usageError is a mistake in the arguments.
+// usageError reports invalid command-line arguments.
 type usageError struct{ text string }
 
 func (e *usageError) Error() string { return e.text }
 
-// errIntegrity is damage that a tool has found and told.
-var errIntegrity = errors.New("damage was found")
+// errIntegrity indicates that a command found corrupt data.
+var errIntegrity = errors.New("corruption detected")
 
-// exitCode says with which code an error ends the process.
+// exitCode returns the process exit code for err.
 func exitCode(err error) int {
 	var usage *usageError
-	var refusal *refusal
+	var exit *exitError
 	var config *config.Error
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.As(err, &usage), errors.Is(err, adminclient.ErrNone):
+	case errors.As(err, &usage), errors.Is(err, adminclient.ErrNoAdminPort):
 		return exitUsage
-	case errors.As(err, &refusal):
-		return refusal.code
+	case errors.As(err, &exit):
+		return exit.code
 	case errors.As(err, &config):
 		return config.Code
 	case errors.Is(err, errIntegrity):
@@ -64,7 +63,7 @@ func exitCode(err error) int {
 	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(*members.Unfinished)):
 		return exitUnknown
 	case errors.Is(err, client.ErrNoMaster), errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrStale),
-		errors.Is(err, adminclient.ErrOwnMachine):
+		errors.Is(err, adminclient.ErrLoopbackOnly):
 		return exitUnavailable
 	case errors.Is(err, context.DeadlineExceeded):
 		return exitUnknown
@@ -72,42 +71,45 @@ func exitCode(err error) int {
 	return exitFailure
 }
 
-// unreachableAdvice is the next step where no node has answered.
-const unreachableAdvice = "check that the nodes run, and that the configuration has their cluster_id, addresses and client_port"
+// unreachableAdvice is the suggested next step when no node has responded.
+const unreachableAdvice = "check that the nodes are running and that cluster_id, the addresses and client_port in the configuration are correct"
 
-// isDiskFull reports whether the master refused an update for lack of disk space. Arakoon's
-// protocol has no return code for that, so only the message tells it from other limits. No more
-// than the advice may depend on it: a node of another version may word the message differently.
+// isDiskFull reports whether the master rejected an update because its disk is full.
+//
+// The Arakoon protocol has no return code for this case, so isDiskFull matches the error message.
+// Use the result only to choose advice, because a node of another version may use a different
+// message.
 func isDiskFull(err error) bool {
 	return errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrDiskFull.Error())
 }
 
-// nextStep says what to do about an error of the client; "" if it says so itself.
+// nextStep returns a suggested next step for err. It returns "" if there is no suggestion or the
+// error message already contains one.
 func nextStep(err error) string {
 	var call *client.Error
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return "read the key to see whether the update happened before you repeat it"
+		return "read the key to check whether the update was applied before you retry it"
 	case errors.Is(err, client.ErrDenied):
-		return "the user is the name in your certificate (--tls-cert); an admin can add it (user add) and give it roles (role grant)"
+		return "your user name is the name in your certificate (--tls-cert); an admin can add the user (user add) and grant roles (role grant)"
 	case errors.Is(err, context.Canceled):
-		return "" // the user has interrupted it
+		return "" // interrupted by the user
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():
 		return unreachableAdvice
 	case errors.Is(err, client.ErrNoMaster):
-		return "look with: arakoon status"
+		return "run arakoon status"
 	case errors.Is(err, client.ErrUnavailable) && errors.Is(err, context.DeadlineExceeded):
-		return "allow it more time with --timeout, or look with: arakoon status"
+		return "increase --timeout, or run arakoon status"
 	case errors.Is(err, client.ErrUnavailable):
 		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
 	case isDiskFull(err):
-		return "delete keys, or make room on the disk; look with: arakoon node status"
+		return "delete keys or free up disk space; for details, run arakoon node status"
 	case errors.Is(err, client.ErrLimit):
-		return "send less at once"
-	case errors.As(err, new(*refusal)):
-		return "" // it says so itself
+		return "send smaller requests"
+	case errors.As(err, new(*exitError)):
+		return "" // the message already includes a next step
 	}
 	return fileAdvice(err)
 }

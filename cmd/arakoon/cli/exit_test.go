@@ -30,7 +30,7 @@ func TestExitCodes(t *testing.T) {
 		{&usageError{"x"}, 2},
 		{&config.Error{Code: config.ExitSyntax}, 2},
 		{&config.Error{Code: config.ExitConfig}, 66},
-		{problem(&config.Error{Code: config.ExitConfig}), 66},
+		{withProblemPrefix(&config.Error{Code: config.ExitConfig}), 66},
 		{&client.Error{Err: client.ErrNotFound}, 3},
 		{&client.Error{Err: client.ErrAssertionFailed}, 4},
 		{errNotSwapped, 4},
@@ -47,7 +47,7 @@ func TestExitCodes(t *testing.T) {
 		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrForeign)), 50},
 		{startError(cfg, n, fmt.Errorf("x: %w", tlog.ErrNewer)), 51},
 		{startError(cfg, n, fmt.Errorf("x: %w", &core.NewerError{})), 51},
-		{endError("n", fmt.Errorf("x: %w", &core.MissingFunctionError{})), 51},
+		{fatalNodeError("n", fmt.Errorf("x: %w", &core.MissingFunctionError{})), 51},
 		{startError(cfg, n, fmt.Errorf("x: %w", replica.ErrConfiguration)), 66},
 		{startError(cfg, n, fmt.Errorf("x: %w", syscall.EADDRINUSE)), 66},
 		{startError(cfg, n, errors.New("anything")), 1},
@@ -73,8 +73,8 @@ func TestInterruptedCommandReportsTheSignal(t *testing.T) {
 func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
 	cfg := &config.Config{Nodes: []config.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
 		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}
-	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine is that of node here: start that one")
-	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside has the same directory: give each its own")
+	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine has the ip of node here: start that node")
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside uses the same directory: give each node its own")
 	cfg.Nodes = cfg.Nodes[:2]
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fileAdvice says what to do about a file or directory that the system refuses, the
-// likeliest cause first; "" if err is about something else.
+// fileAdvice suggests a fix for the most likely cause of a file system error. It returns "" if err
+// is not an fs.PathError or its cause is not recognised.
 func fileAdvice(err error) string {
 	var at *fs.PathError
 	if !errors.As(err, &at) {
@@ -23,44 +23,45 @@ func fileAdvice(err error) string {
 	}
 	switch {
 	case errors.Is(err, syscall.EPERM):
-		return "the file system forbids it to everybody: lsattr shows whether it is immutable"
+		return "the file system denies this operation to all users: use lsattr to check whether the file is immutable"
 	case errors.Is(err, fs.ErrPermission):
 		return permissionAdvice(at.Path)
 	case errors.Is(err, fs.ErrNotExist):
 		return missingAdvice(at.Path)
 	case errors.Is(err, syscall.EROFS):
-		return "mount the file system for writing; if it was, the kernel has found an error on it: dmesg says which"
+		return "mount the file system read-write; if it was, the kernel remounted it after an error: see dmesg"
 	case errors.Is(err, syscall.ENOTDIR):
-		return "a part of that path is a file: move it away, or correct the path"
+		return "a component of the path is not a directory: move it away, or correct the path"
 	case errors.Is(err, syscall.EISDIR):
-		return "move the directory of that name away, or correct the path"
+		return "the path is a directory: move it away, or correct the path"
 	case errors.Is(err, syscall.ENAMETOOLONG):
 		return "choose a shorter path"
 	case errors.Is(err, syscall.ELOOP):
-		return "a symbolic link on the way leads back to itself: correct it"
+		return "the path contains a symbolic link loop: correct the link"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return "let the process open more files (ulimit -n, or LimitNOFILE)"
+		return "raise the open file limit (ulimit -n, or LimitNOFILE)"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return spaceAdvice(at.Path)
 	case errors.Is(err, syscall.EFBIG):
-		return "let the process write larger files (ulimit -f, or LimitFSIZE)"
+		return "raise the file size limit (ulimit -f, or LimitFSIZE)"
 	case errors.Is(err, syscall.EIO):
-		return "the drive fails: dmesg says more"
+		return "the drive is failing: see dmesg"
 	}
 	return ""
 }
 
-// spaceAdvice says whether a full file system lacks bytes or inodes; df alone shows only bytes.
+// spaceAdvice suggests a fix for a full file system. It distinguishes running out of inodes from
+// running out of bytes, because df shows only bytes by default.
 func spaceAdvice(path string) string {
 	var st unix.Statfs_t
 	if unix.Statfs(filepath.Dir(path), &st) == nil && st.Files > 0 && st.Ffree == 0 && st.Bavail > 0 {
-		return "the file system has no inodes left (df -i): remove files that aren't the node's"
+		return "the file system has no inodes left (df -i): remove files that do not belong to the node"
 	}
-	return "make room on the disk"
+	return "free up disk space"
 }
 
-// permissionAdvice looks for what keeps this process out: the first part of the path that
-// it may not use.
+// permissionAdvice suggests a fix for a permission error, based on the first component of path that
+// this process cannot access.
 func permissionAdvice(path string) string {
 	at := string(filepath.Separator)
 	if !filepath.IsAbs(path) {
@@ -68,11 +69,11 @@ func permissionAdvice(path string) string {
 	}
 	for _, part := range splitPath(path) {
 		if !canAccess(at, unix.X_OK) {
-			return describeOwner(at) + ": let this user pass (chmod o+x), or choose another place"
+			return describeOwner(at) + ": allow this user to traverse it (chmod o+x), or choose another location"
 		}
 		next := filepath.Join(at, part)
 		if _, err := os.Stat(next); err != nil {
-			break // it can't be made in at
+			break // the error was probably in creating next
 		}
 		at = next
 	}
@@ -83,13 +84,13 @@ func permissionAdvice(path string) string {
 	case err != nil:
 		return ""
 	case me == 0 || canAccess(at, unix.R_OK|unix.W_OK):
-		return "owner and mode of " + at + " allow it: SELinux, AppArmor or the server of a network drive don't"
+		return "the owner and mode of " + at + " permit access: check SELinux, AppArmor or the network file server"
 	case ownerOf(info) == me:
 		return fmt.Sprintf("its mode is %v: chmod u+rw %s", info.Mode().Perm(), at)
 	case info.IsDir():
-		return fmt.Sprintf("%s: if it is for this only, chown -R %s %s; else choose another one", describeOwner(at), userName(me), at)
+		return fmt.Sprintf("%s: if only Arakoon uses it, run chown -R %s %s; otherwise choose another directory", describeOwner(at), userName(me), at)
 	}
-	if up, err := os.Stat(dir); err == nil && ownerOf(up) == me { // somebody has worked in it as another user
+	if up, err := os.Stat(dir); err == nil && ownerOf(up) == me { // another user created files in our directory
 		return fmt.Sprintf("%s: chown -R %s %s", describeOwner(at), userName(me), dir)
 	}
 	return fmt.Sprintf("%s: chown %s %s", describeOwner(at), userName(me), at)
@@ -99,7 +100,7 @@ func canAccess(path string, how uint32) bool {
 	return unix.Faccessat(unix.AT_FDCWD, path, how, unix.AT_EACCESS) == nil
 }
 
-// splitPath lists the names that a path consists of.
+// splitPath returns the components of path.
 func splitPath(path string) []string {
 	return strings.FieldsFunc(filepath.Clean(path), func(r rune) bool { return r == filepath.Separator })
 }
@@ -112,7 +113,7 @@ func describeOwner(path string) string {
 	return fmt.Sprintf("%s belongs to %s, and this process runs as %s", path, owner, userName(os.Geteuid()))
 }
 
-// ownerOf returns the user id of a file's owner; -1 if it is unknown.
+// ownerOf returns the user ID of a file's owner, or -1 if it is unknown.
 func ownerOf(info os.FileInfo) int {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return int(s.Uid)
@@ -127,25 +128,25 @@ func userName(uid int) string {
 	return strconv.Itoa(uid)
 }
 
-// missingAdvice is for a path of which a part is missing.
+// missingAdvice suggests a fix for a path that does not exist.
 func missingAdvice(path string) string {
 	if to, err := os.Readlink(path); err == nil {
-		return fmt.Sprintf("%s is a link to %s, which isn't there: mount or make it", path, to)
+		return fmt.Sprintf("%s is a link to %s, which does not exist: mount or create the target", path, to)
 	}
 	if strings.HasPrefix(path, "~") || strings.HasPrefix(path, "$") {
-		return "write the whole path: no shell replaces " + strings.SplitN(path, "/", 2)[0] + " here"
+		return "use the full path: " + strings.SplitN(path, "/", 2)[0] + " is not expanded here"
 	}
 	if filepath.IsAbs(path) {
 		for up := filepath.Dir(path); ; up = filepath.Dir(up) {
 			if _, err := os.Stat(up); err == nil {
-				return "create " + path + ", or mount the disk that has it"
+				return "create " + path + ", or mount the disk that contains it"
 			}
 			path = up
 		}
 	}
 	from, err := os.Getwd()
 	if err != nil {
-		return "the directory from which this was started is gone: use an absolute path"
+		return "the working directory no longer exists: use an absolute path"
 	}
-	return fmt.Sprintf("it is looked for from %s on: use an absolute path, or create it there", from)
+	return fmt.Sprintf("the path is relative to %s: use an absolute path, or create it there", from)
 }

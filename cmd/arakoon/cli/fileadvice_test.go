@@ -22,10 +22,10 @@ func TestFileAdvice(t *testing.T) {
 	for _, c := range []struct{ path, want string }{
 		{"none", "create " + dir + "/none, or mount"},
 		{"none/below", "create " + dir + "/none, or mount"},
-		{"link", dir + "/link is a link to " + dir + "/gone, which isn't there"},
-		{"loop", "leads back to itself"},
-		{"file/below", "a part of that path is a file"},
-		{".", "move the directory of that name away"},
+		{"link", dir + "/link is a link to " + dir + "/gone, which does not exist"},
+		{"loop", "symbolic link loop"},
+		{"file/below", "a component of the path is not a directory"},
+		{".", "the path is a directory: move it away"},
 		{strings.Repeat("x", 300), "choose a shorter path"},
 	} {
 		_, err := os.OpenFile(filepath.Join(dir, c.path), os.O_RDWR, 0)
@@ -34,9 +34,9 @@ func TestFileAdvice(t *testing.T) {
 	}
 	_, err := os.Stat("nowhere")
 	from, _ := os.Getwd() // it is there
-	require.Contains(t, fileAdvice(err), "it is looked for from "+from)
+	require.Contains(t, fileAdvice(err), "the path is relative to "+from)
 	_, err = os.Stat("~/ark")
-	require.Contains(t, fileAdvice(err), "no shell replaces ~ here")
+	require.Contains(t, fileAdvice(err), "~ is not expanded here")
 	require.Empty(t, fileAdvice(unix.EADDRINUSE), "not about a file")
 }
 
@@ -72,10 +72,10 @@ func TestPermissionAdvice(t *testing.T) {
 		require.Contains(t, advice, want)
 	}
 	says(file, file+" belongs to root, and this process runs as 54321: chown 54321 "+file)
-	says(filepath.Join(dir, "new"), dir+" belongs to root, and this process runs as 54321: if it is for this only, chown -R")
+	says(filepath.Join(dir, "new"), dir+" belongs to root, and this process runs as 54321: if only Arakoon uses it, run chown -R")
 	require.NoError(t, os.Chown(dir, other, 0))
 	says(file, ": chown -R 54321 "+dir)
 	require.NoError(t, os.Chown(dir, 0, 0))
 	require.NoError(t, os.Chmod(dir, 0o700))
-	says(file, dir+" belongs to root, and this process runs as 54321: let this user pass")
+	says(file, dir+" belongs to root, and this process runs as 54321: allow this user to traverse it")
 }

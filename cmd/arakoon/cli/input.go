@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// input is what a command reads. A signal ends the reading, which on a terminal could wait for
-// ever.
+// input returns standard input as a reader that a termination signal interrupts. A plain read from
+// a terminal could block forever.
 func (a *app) input() io.Reader {
 	if a.ctx == nil {
 		return a.stdin
@@ -30,37 +30,39 @@ func (i *interruptibleReader) Read(p []byte) (int, error) {
 		n   int
 		err error
 	}
-	// own: nobody may write to p once this has returned
-	own := make([]byte, len(p))
-	came := make(chan result, 1)
+	// Read into a private buffer, because the goroutine may outlive this call and must not write to
+	// p after Read has returned.
+	buf := make([]byte, len(p))
+	done := make(chan result, 1)
 	go func() {
-		n, err := i.r.Read(own)
-		came <- result{n, err}
+		n, err := i.r.Read(buf)
+		done <- result{n, err}
 	}()
 	select {
-	case r := <-came:
-		return copy(p, own[:r.n]), r.err
+	case r := <-done:
+		return copy(p, buf[:r.n]), r.err
 	case <-i.ctx.Done():
 		return 0, i.ctx.Err()
 	}
 }
 
-// confirm returns nil if the user has given --yes, or types the name of what is about to change.
-// warning says what will happen.
+// confirm prints warning and asks the user to confirm an operation by typing name. It returns nil
+// if the user does so, or immediately if yes is set. If standard input is not a terminal, it
+// returns a usage error instead of prompting.
 func (a *app) confirm(yes bool, name, warning string) error {
 	if yes {
 		return nil
 	}
 	if f, ok := a.stdin.(*os.File); ok && !isTerminal(f) {
-		return &usageError{warning + "\nIf that is what you want, add --yes"}
+		return &usageError{warning + "\nTo confirm, add --yes"}
 	}
-	fmt.Fprintf(a.stderr, "%s\nType %s to go on: ", warning, name)
+	fmt.Fprintf(a.stderr, "%s\nType %s to continue: ", warning, name)
 	line, err := bufio.NewReader(a.input()).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if strings.TrimSpace(line) != name {
-		return &usageError{"nothing was done"}
+		return &usageError{"not confirmed; nothing was changed"}
 	}
 	return nil
 }

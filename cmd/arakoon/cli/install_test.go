@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestInstall_OneNodeThreeOutOfItAndAnUpgrade(t *testing.T) {
+func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	for n := range 3 {

@@ -73,7 +73,7 @@ func fileOf(global string, nodes ...int) string {
 func machineOf(n int) string { return fmt.Sprint("m1", n) }
 
 // give gives machines a file.
-func (m *machines) give(file string, nodes ...int) {
+func (m *machines) writeConfig(file string, nodes ...int) {
 	for _, n := range nodes {
 		m.ok(machineOf(n), "cat > /etc/arakoon.ini <<EOF\n"+file+"EOF")
 	}
@@ -81,7 +81,7 @@ func (m *machines) give(file string, nodes ...int) {
 
 // boot starts nodes with a file, and waits until they answer.
 func (m *machines) boot(file string, nodes ...int) {
-	m.give(file, nodes...)
+	m.writeConfig(file, nodes...)
 	for _, n := range nodes {
 		m.ok(machineOf(n), "mkdir -p /var/lib/arakoon")
 		m.start(machineOf(n), fmt.Sprint("arakoon server --node arakoon_", n))
@@ -92,7 +92,7 @@ func (m *machines) boot(file string, nodes ...int) {
 }
 
 // found starts a cluster that has a key, and returns its line cluster_incarnation.
-func (m *machines) found(file string, nodes ...int) string {
+func (m *machines) bootstrap(file string, nodes ...int) string {
 	m.boot(file, nodes...)
 	m.ok(machineOf(nodes[0]), "until arakoon set colour green; do sleep 1; done")
 	return m.ok(machineOf(nodes[0]), "until arakoon status | grep ^cluster_incarnation; do sleep 1; done")

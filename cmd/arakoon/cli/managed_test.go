@@ -84,7 +84,7 @@ func (m *managed) stop(k int) {
 	nettest.Eventually(m.t, "the end of the node", func() bool { return node.Process.Signal(syscall.SIGTERM) != nil })
 	require.NoError(m.t, <-ended)
 	require.Regexp(m.t, " - fatal - .*everything seems OK\n$", m.log(k))
-	require.NotContains(m.t, m.log(k), "not as clean")
+	require.NotContains(m.t, m.log(k), "graceful shutdown did not complete")
 }
 
 // wipe empties home and the archives; head.db stays.
@@ -127,7 +127,7 @@ func (m *managed) call(line string) (int, string) {
 }
 
 // says wants an exit code, and a pattern in what is printed, which it returns.
-func (m *managed) says(code int, line, pattern string) string {
+func (m *managed) expect(code int, line, pattern string) string {
 	m.t.Helper()
 	got, out := m.call(line)
 	require.Equal(m.t, code, got, "%s: %s", line, out)
@@ -148,5 +148,5 @@ func (m *managed) await(line, pattern string) {
 // fill sets so many keys, each in an instance of its own.
 func (m *managed) fill(keys int) {
 	m.t.Helper()
-	m.says(0, fmt.Sprint("--benchmark -scenario set -max_n ", keys), "")
+	m.expect(0, fmt.Sprint("--benchmark -scenario set -max_n ", keys), "")
 }

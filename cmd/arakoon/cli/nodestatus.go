@@ -18,23 +18,26 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// watchEvery is how often --watch looks.
-const watchEvery = 2 * time.Second
+// watchInterval is the refresh interval of "node status --watch".
+const watchInterval = 2 * time.Second
 
-func (a *app) nodeStatusVerb() *cobra.Command {
+func (a *app) nodeStatusCommand() *cobra.Command {
 	var watch bool
 	c := &cobra.Command{
 		Use:   "status [NODE...]",
-		Short: "print what nodes are doing",
-		Long: `Print role, indexes, lag and background work of the named nodes, or of all, as their
-admin ports tell: every job with percent, rate and the time it will still take. Of a node
-whose admin port can't be reached from here there is less to tell. With --watch again and again until ctrl-C. If a node doesn't answer the exit code is 5.`,
+		Short: "Show log positions, lag and background jobs of nodes",
+		Long: `Show the role, log positions, lag and background jobs of the named nodes, or of all
+nodes. Each job is listed with its progress, rate and estimated remaining time. Less
+information is available for a node whose admin port is not reachable from this
+machine. Exit with status 5 if a node does not respond.
+
+With --watch, refresh the output until Ctrl-C.`,
 		Example: `  arakoon node status
   arakoon node status arakoon_1 --watch
   arakoon node status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withMembers(cmd.Context(), args, func(_ context.Context, c *client.Client, cfg *config.Config) error {
-				nodes, err := chosenNodes(cfg, args)
+				nodes, err := selectNodes(cfg, args)
 				if err != nil {
 					return err
 				}
@@ -50,12 +53,12 @@ whose admin port can't be reached from here there is less to tell. With --watch 
 			})
 		},
 	}
-	c.Flags().BoolVar(&watch, "watch", false, "look again every two seconds")
+	c.Flags().BoolVar(&watch, "watch", false, "refresh every two seconds")
 	return c
 }
 
-// chosenNodes are the named nodes, or all.
-func chosenNodes(cfg *config.Config, names []string) ([]*config.Node, error) {
+// selectNodes returns the named nodes of cfg, or all nodes if names is empty.
+func selectNodes(cfg *config.Config, names []string) ([]*config.Node, error) {
 	var nodes []*config.Node
 	for i := range cfg.Nodes {
 		if n := &cfg.Nodes[i]; len(names) == 0 || slices.Contains(names, n.Name) {
@@ -71,12 +74,12 @@ func chosenNodes(cfg *config.Config, names []string) ([]*config.Node, error) {
 }
 
 func (a *app) watchNodes(ctx context.Context, ask func() []nodeStatus) error {
-	tick := time.NewTicker(watchEvery)
+	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for {
 		answers := ask()
 		if ctx.Err() != nil {
-			return nil // ctrl-C ends it well
+			return nil // Ctrl-C is the normal way to stop watching
 		}
 		if isTerminal(a.stdout) && !a.isJSON() {
 			fmt.Fprint(a.stdout, "\x1b[H\x1b[2J")
@@ -100,7 +103,7 @@ func (a *app) printNodes(answers []nodeStatus) error {
 	for i := range answers {
 		n := &answers[i]
 		if n.err != nil {
-			failed = &silentError{fmt.Errorf("a node doesn't answer: %w", client.ErrUnavailable)}
+			failed = &silentError{fmt.Errorf("a node did not respond: %w", client.ErrUnavailable)}
 			var usage *usageError
 			if errors.As(n.err, &usage) {
 				failed = &silentError{n.err}
@@ -139,7 +142,8 @@ func nodeCells(s *nodeStatus) []string {
 	return []string{p.Name, role, master, number(p.Last), number(p.Commit), number(p.Applied), number(p.Lag), notes(p)}
 }
 
-// notes says what an operator should know of a node, most urgent first.
+// notes returns the NOTE column for a node: the conditions that an operator should be aware of,
+// most urgent first.
 func notes(p *admin.StatusPage) string {
 	var list []string
 	add := func(on bool, text string) {
@@ -155,11 +159,11 @@ func notes(p *admin.StatusPage) string {
 	for _, h := range p.Hanging {
 		add(true, h.String())
 	}
-	add(p.Store.FailedReads > 0, "the store is damaged")
-	add(len(p.Log.Damage) > 0, "the log is damaged")
+	add(p.Store.FailedReads > 0, "the store is corrupt")
+	add(len(p.Log.Damage) > 0, "the log is corrupt")
 	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
 		c := p.Connections[port]
-		add(c.Open >= c.Slots, fmt.Sprintf("all %d places of the %s port are taken, %d by %s", c.Slots, port, c.TopOriginOpen, c.TopOrigin))
+		add(c.Open >= c.Slots, fmt.Sprintf("all %d connection slots of the %s port are in use, %d by %s", c.Slots, port, c.TopOriginOpen, c.TopOrigin))
 	}
 	for _, dc := range p.Waived {
 		add(true, dc+" is waived")
@@ -173,7 +177,7 @@ func notes(p *admin.StatusPage) string {
 	return strings.Join(slices.Concat(list, p.PeerTrouble, p.Differences), "; ")
 }
 
-// printJobs prints the background work of all nodes, if there is any.
+// printJobs prints a table of the nodes' background jobs, if there are any.
 func (a *app) printJobs(answers []nodeStatus) error {
 	jobs := 0
 	for i := range answers {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,37 +9,45 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// typed is a command of a transcript, and what the page says that it prints.
-type typed struct{ machine, line, output string }
+// transcriptCommand is a command of a transcript, with the output that the document shows for it.
+type transcriptCommand struct{ machine, line, output string }
 
 var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
 
-// transcript reads the code blocks below a heading of the pages for operators.
-func transcript(t *testing.T, heading string) (all []typed) {
-	var pages []byte
-	for _, name := range []string{"operations.md", "security.md", "install.md", "watch.md"} {
-		page, err := os.ReadFile("../../../docs/" + name)
-		require.NoError(t, err)
-		pages = append(pages, page...)
-	}
-	_, text, _ := strings.Cut(string(pages), "\n### "+heading+"\n")
-	text, _, _ = strings.Cut(text, "\n#")
-	for _, block := range regexp.MustCompile(`(?m)^    (.*)`).FindAllStringSubmatch(text, -1) {
-		if command := prompt.FindStringSubmatch(block[1]); command != nil {
-			all = append(all, typed{machine: command[1], line: command[2]})
-		} else if last := &all[len(all)-1]; strings.Contains(last.line, "<<EOF") && !strings.HasSuffix(last.line, "\nEOF") {
-			last.line += "\n" + block[1]
-		} else {
-			last.output += block[1] + "\n"
+// transcript returns the commands in the console blocks of the section with the given heading. The
+// heading must be of level 2 or 3, and occur exactly once in the Markdown files below docs/. The
+// section ends at the next heading of any level.
+func transcript(t *testing.T, heading string) (all []transcriptCommand) {
+	var pages, lines []string
+	for _, page := range markdownPages(t) {
+		for _, s := range readSections(t, page) {
+			if s.heading == "## "+heading || s.heading == "### "+heading {
+				pages = append(pages, page)
+				lines = s.code["console"]
+			}
 		}
 	}
-	require.NotEmpty(t, all, heading)
+	require.Len(t, pages, 1, "the heading %q must occur exactly once below docs/", heading)
+	for _, line := range lines {
+		if command := prompt.FindStringSubmatch(line); command != nil {
+			all = append(all, transcriptCommand{machine: command[1], line: command[2]})
+			continue
+		}
+		require.NotEmpty(t, all, "%s: the transcript %q must start with a prompt such as m10$", pages[0], heading)
+		last := &all[len(all)-1]
+		if strings.Contains(last.line, "<<EOF") && !strings.HasSuffix(last.line, "\nEOF") {
+			last.line += "\n" + line
+		} else {
+			last.output += line + "\n"
+		}
+	}
+	require.NotEmpty(t, all, "%s: the section %q has no console block", pages[0], heading)
 	return all
 }
 
 // steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks;
 // and the majority between two added nodes, for the master may add the second one by itself meanwhile.
-func steady(output string) string {
+func normalizeOutput(output string) string {
 	output = regexp.MustCompile(`(?m)instance \d+|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
 	output = regexp.MustCompile(`\d of \d(\n\S+ votes since)`).ReplaceAllString(output, "$1")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
@@ -67,21 +74,21 @@ func (m *machines) replay(heading string) {
 }
 
 // expect runs a command. One that only looks may be repeated: people type more slowly.
-func (m *machines) expect(c typed) {
+func (m *machines) expect(c transcriptCommand) {
 	got := m.ok(c.machine, c.line)
 	looks := c.line == "arakoon member ls" || c.line == "cat seen"
-	for end := time.Now().Add(commandTimeout); looks && steady(got) != steady(c.output) && time.Now().Before(end); {
+	for end := time.Now().Add(commandTimeout); looks && normalizeOutput(got) != normalizeOutput(c.output) && time.Now().Before(end); {
 		got = m.ok(c.machine, "sleep 1; "+c.line)
 	}
-	require.Equal(m.t, steady(c.output), steady(got), "%s$ %s", c.machine, c.line)
+	require.Equal(m.t, normalizeOutput(c.output), normalizeOutput(got), "%s$ %s", c.machine, c.line)
 }
 
 // threeMachines is where each case begins.
 func threeMachines(t *testing.T, file string) *machines {
 	t.Parallel()
 	m := newMachines(t)
-	incarnation := m.found(file, 0, 1, 2)
-	m.give(strings.Replace(file, "[global]\n", "[global]\n"+incarnation, 1), 0, 1, 2)
+	incarnation := m.bootstrap(file, 0, 1, 2)
+	m.writeConfig(strings.Replace(file, "[global]\n", "[global]\n"+incarnation, 1), 0, 1, 2)
 	return m
 }
 

@@ -15,26 +15,28 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The forms of output.
+// Values of the --output flag.
 const (
 	outputTable = "table"
 	outputPlain = "plain"
 	outputJSON  = "json"
-	outputJSONL = "jsonl" // lists: one object per line
-	outputINI   = "ini"   // of a verb that has it as its annotation "output"
+	outputJSONL = "jsonl" // like json, but lists have one object per line
+	outputINI   = "ini"   // only for commands whose "output" annotation is "ini"
 )
 
-// apiVersion stands in every JSON answer; it changes when a field does.
+// apiVersion is the value of the api_version field in all JSON output. It must be incremented when
+// a field changes.
 const apiVersion = 1
 
-// object is a JSON answer.
+// object is a JSON object in a command's output.
 type object map[string]any
 
 func (a *app) isJSON() bool { return a.flags.output == outputJSON || a.isJSONL() }
 
 func (a *app) isJSONL() bool { return a.flags.output == outputJSONL }
 
-// jsonList prints a list: as one object under its name, or one object per line.
+// jsonList prints list as the field name of a single JSON object, or, with --output jsonl, as one
+// object per line.
 func (a *app) jsonList(name string, list []object) error {
 	if !a.isJSONL() {
 		if list == nil {
@@ -50,7 +52,7 @@ func (a *app) jsonList(name string, list []object) error {
 	return nil
 }
 
-// json prints one object on one line.
+// json adds the api_version field to o and prints o on a single line.
 func (a *app) json(o object) error {
 	o["api_version"] = apiVersion
 	text, err := encodeJSON(o)
@@ -60,7 +62,7 @@ func (a *app) json(o object) error {
 	return err
 }
 
-// encodeJSON writes an object on one line, its keys in order.
+// encodeJSON encodes o on a single line, with sorted keys and without HTML escaping.
 func encodeJSON(o object) (string, error) {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
@@ -69,7 +71,7 @@ func encodeJSON(o object) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
-// argument turns a key or value of the command line into bytes.
+// argument decodes a key or value from the command line according to --hex or --base64.
 func (a *app) argument(s string) ([]byte, error) {
 	var b []byte
 	var err error
@@ -87,13 +89,14 @@ func (a *app) argument(s string) ([]byte, error) {
 	return b, nil
 }
 
-// key decodes a key of the command line.
+// key decodes a key from the command line.
 func (a *app) key(s string) (string, error) {
 	b, err := a.argument(s)
 	return string(b), err
 }
 
-// value decodes a value of the command line; "-" is all of standard input, undecoded.
+// value decodes a value from the command line. If s is "-", it returns the raw contents of standard
+// input.
 func (a *app) value(s string) ([]byte, error) {
 	if s == "-" {
 		return readValue(a.input())
@@ -101,14 +104,15 @@ func (a *app) value(s string) ([]byte, error) {
 	return a.argument(s)
 }
 
-// readValue reads a value to its end, or so much of it that it is refused for its length:
-// the input may have no end.
+// readValue reads a value from in until EOF. Because the input may be endless, it stops one byte
+// after the maximum update size, which is enough for the value to be rejected as too large.
 func readValue(in io.Reader) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(in, command.MaxUpdateBytes+1))
 }
 
-// show writes a key or value so that it fits into a line: as --hex or --base64
-// ask for; else as it is, or in Go's quotes if it isn't printable.
+// show formats a key or value for a single line of output. It uses hex or base64 if the
+// corresponding flag is set. Otherwise it returns b unchanged, or as a quoted Go string if b is
+// empty, starts with a quote or is not printable.
 func (a *app) show(b []byte) string {
 	switch {
 	case a.flags.hex:
@@ -125,8 +129,8 @@ func printable(b []byte) bool {
 	return utf8.Valid(b) && strings.IndexFunc(string(b), func(r rune) bool { return !unicode.IsPrint(r) }) < 0
 }
 
-// put adds a key or value to a JSON answer: under its name as text, or under
-// name_hex or name_base64 if it is asked for, or if it isn't text.
+// put adds the key or value b to o as the field name. With --hex, the field is name_hex. With
+// --base64, or if b is not valid UTF-8, the field is name_base64.
 func (a *app) put(o object, name string, b []byte) {
 	switch {
 	case a.flags.hex:
@@ -138,20 +142,21 @@ func (a *app) put(o object, name string, b []byte) {
 	}
 }
 
-// rows prints a table: aligned with a header, or plain with tabs and without.
+// rows writes a table. Table output has a header and aligned columns. Plain output is tab-separated
+// and has no header.
 type rows struct {
 	tabs    *tabwriter.Writer
 	w       io.Writer
 	pending int
 }
 
-// flushEvery bounds what a table keeps back to align it, in rows.
-const flushEvery = 500
+// flushRows is the maximum number of rows that are buffered for column alignment.
+const flushRows = 500
 
 func (a *app) table(header ...string) *rows {
 	r := &rows{w: a.stdout}
 	if a.isJSON() {
-		r.w = io.Discard // the caller prints an object
+		r.w = io.Discard // the caller prints JSON instead
 	}
 	if a.flags.output == outputTable {
 		r.tabs = tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
@@ -166,7 +171,7 @@ func (r *rows) row(cells ...string) error {
 		return err
 	}
 	r.pending++
-	if r.pending%flushEvery == 0 {
+	if r.pending%flushRows == 0 {
 		return r.end()
 	}
 	return nil
@@ -179,7 +184,8 @@ func (r *rows) end() error {
 	return r.tabs.Flush()
 }
 
-// endList ends a list that was given to t row by row: as JSON if that is asked for.
+// endList finishes printing a list. For JSON output it prints list under the given name. Otherwise
+// it flushes t, which must contain the same items as rows.
 func (a *app) endList(t *rows, name string, list []object) error {
 	if a.isJSON() {
 		return a.jsonList(name, list)

@@ -7,95 +7,124 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const pageHead = `# Command line
+// pageHead is the hand-written start of the page. To build the manual page, .ci/release drops
+// everything up to the line that contains "-rewrite", and recognises the table headers by name.
+const pageHead = `# Command-line reference
 
-(This page is written from the code; after a change there:
-` + "`go test ./cmd/arakoon/cli -run Page -rewrite`" + `.)
+<!-- Generated from the help texts and cmd/arakoon/cli/page_test.go. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
 
-Data goes to standard output, everything else to standard error. Errors name the
-cause and the next step. ` + "`--output json`" + ` prints one object with ` + "`api_version`" + `; keys and
-values that aren't UTF-8 stand there as ` + "`key_base64`, `value_base64`" + `.
+The ` + "`arakoon`" + ` binary runs a node and provides the commands for clients and operators.
+Commands write data to standard output and everything else to standard error. An error message
+states the cause and suggests a next step.
 
-Which cluster: ` + "`--config FILE`" + ` (or ` + "`ARAKOON_CONFIG`" + `), or ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `
-(or ` + "`ARAKOON_CLUSTER`, `ARAKOON_ENDPOINTS`" + `), or ` + "`cfg/arakoon.ini`" + `, where Arakoon looks, ` + "`/etc/arakoon.ini`" + `,
-or the file of a single node that ` + "`arakoon server`" + ` has started here.
-The user is that of the certificate that the file names, or ` + "`--tls-cert`" + `; see [security.md](../operations/security.md).
+With ` + "`--output json`" + `, a command prints one JSON object that includes an ` + "`api_version`" + ` field. Keys and
+values that are not valid UTF-8 appear in the fields ` + "`key_base64`" + ` and ` + "`value_base64`" + `.
+
+The master is the cluster's leader, and an instance is an index in the replicated log.
+
+## Selecting a cluster
+
+Specify the cluster with ` + "`--config FILE`" + `, or with ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `.
+The environment variables ` + "`ARAKOON_CONFIG`" + `, ` + "`ARAKOON_CLUSTER`" + ` and ` + "`ARAKOON_ENDPOINTS`" + ` provide defaults
+for these flags. If none of them is set, the first of these files that exists is used:
+
+* ` + "`cfg/arakoon.ini`" + `, the default of the OCaml Arakoon
+* ` + "`/etc/arakoon.ini`" + `
+* the configuration file of a single node that ` + "`arakoon server`" + ` created on this machine
+
+The client authenticates with the certificate given by ` + "`--tls-cert`" + `, or otherwise with the one named in
+the configuration file. See [Security](../operations/security.md).
 
 ## Exit codes
 
-| code | meaning |
+| Code | Meaning |
 |---|---|
-| 0 | done |
-| 1 | another failure |
-| 2 | wrong usage, or a configuration that can't be read; in Arakoon's own forms: any failure of a client action |
-| 3 | the key is absent; or the user, or the role to revoke |
-| 4 | an assertion failed, a value was not the expected one; nothing was changed |
-| 5 | no master, or nobody answers; nothing was changed |
-| 6 | the outcome of the update is unknown: read before you repeat it. Of a change of members: it is still under way |
-| 7 | denied: a role or an identity is missing, or TLS is set up wrongly; nothing was changed |
-| 8 | a limit is exceeded; nothing was changed |
-| 9 | an integrity problem was found: damage in a store or a log, or a wrong answer to bench |
-| 43, 44, 46, 47 | server: directory of the log, home, directory of compressed segments, directory of head.db: missing or not writable |
-| 45 | server: the store is damaged |
-| 49 | server: the log is damaged |
-| 50 | server: a file of the log is missing, or log or store are another node's |
-| 51 | server: the cluster, or this node's files, are of a newer version than this build; or the log calls a user function that it lacks |
-| 66 | server: the configuration makes no sense, a port is taken, or the node runs already |
-| 130 | interrupted by a signal |
-
-## Verbs
+| 0 | Success. |
+| 1 | A failure that has no more specific code. |
+| 2 | Invalid usage, or the configuration file cannot be read. With the legacy command line, any failure of a client action. |
+| 3 | The key, the user or the role to revoke does not exist. |
+| 4 | An assertion failed, or a value was not as expected. Nothing was changed. |
+| 5 | There is no master, or no node responded. Nothing was changed. |
+| 6 | The outcome of an update is unknown, so read the key before retrying. For a membership change, the change is still in progress. |
+| 7 | Access was denied because of a missing role or identity, or a TLS misconfiguration. Nothing was changed. |
+| 8 | A limit was exceeded. Nothing was changed. |
+| 9 | A store or log is corrupt, or ` + "`bench`" + ` read an incorrect value. |
+| 43, 44, 46, 47 | Server: ` + "`tlog_dir`" + `, ` + "`home`" + `, ` + "`tlx_dir`" + ` or ` + "`head_dir`" + `, respectively, is missing or not writable. |
+| 45 | Server: the store is corrupt. |
+| 49 | Server: the log is corrupt. |
+| 50 | Server: a log file is missing, or the log or store belongs to another node. |
+| 51 | Server: the cluster or this node's files require a newer version, or the log calls a user function that this binary lacks. |
+| 66 | Server: the configuration is invalid, a port is in use, or the node is already running. |
+| 130 | Interrupted by a signal. |
 `
 
-// page is docs/reference/command-line.md.
+const legacyHead = `
+## Legacy command line
+
+The options of the OCaml Arakoon are supported with their original output and exit codes. They are
+processed from left to right. If several actions are given, the last one is used.
+
+| Option | Description |
+|---|---|
+`
+
+// page returns the contents of docs/reference/command-line.md.
 func page() string {
 	var b strings.Builder
+	root := (&app{}).root()
 	b.WriteString(pageHead)
-	for _, c := range (&app{}).root().Commands() {
-		writeVerb(&b, c)
+	b.WriteString("\n## Commands\n")
+	for _, c := range root.Commands() {
+		writeCommand(&b, c)
 	}
-	b.WriteString("\n## Arakoon's own forms\n\nOptions are processed from left to right, the last action counts. Outputs and exit\ncodes are Arakoon's.\n\n| option | |\n|---|---|\n")
-	var missing []string
+	b.WriteString(legacyHead)
+	var unsupported []string
 	for _, o := range arakoonOptions {
-		if o.missing {
-			missing = append(missing, "`"+o.name+"`")
+		if o.unsupported {
+			unsupported = append(unsupported, "`"+o.name+"`")
 			continue
 		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", o.name, strings.NewReplacer("<", "`", ">", "`").Replace(strings.TrimSpace(o.help)))
+		args, description, _ := strings.Cut(o.help, "  ")
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimSpace(o.name+" "+args), description)
 	}
-	fmt.Fprintf(&b, "\nKnown and refused, with [what to use instead](compatibility.md#command-line): %s.\n", strings.Join(missing, ", "))
+	fmt.Fprintf(&b, "\nThe following options are recognised but rejected with an error that suggests\n"+
+		"[an alternative](compatibility.md#command-line): %s.\n", strings.Join(unsupported, ", "))
 	return b.String()
 }
 
-// writeVerb writes a verb and those below it.
-func writeVerb(b *strings.Builder, c *cobra.Command) {
+// writeCommand writes the section for c, or the sections for its subcommands if it has any.
+func writeCommand(b *strings.Builder, c *cobra.Command) {
 	if c.IsAdditionalHelpTopicCommand() || c.Name() == "help" || c.Name() == "completion" {
 		return
 	}
 	if c.HasSubCommands() {
 		for _, sub := range c.Commands() {
-			writeVerb(b, sub)
+			writeCommand(b, sub)
 		}
 		return
 	}
 	parent := strings.TrimPrefix(c.Parent().CommandPath()+" ", "arakoon ")
-	fmt.Fprintf(b, "\n### %s%s\n\n", parent, c.Use)
-	for line := range strings.SplitSeq(c.Long, "\n") {
-		if strings.HasPrefix(line, "  ") {
-			line = "  " + line // a code block
+	fmt.Fprintf(b, "\n### %s%s\n", parent, c.Use)
+	for paragraph := range strings.SplitSeq(c.Long, "\n\n") {
+		if strings.HasPrefix(paragraph, "  ") {
+			writeCodeBlock(b, "text", paragraph)
+		} else {
+			fmt.Fprintf(b, "\n%s\n", paragraph)
 		}
-		b.WriteString(line + "\n")
 	}
-	fmt.Fprintf(b, "\n%s\n", indent(c.Example))
+	writeCodeBlock(b, "sh", c.Example)
 	if flags := c.LocalNonPersistentFlags().FlagUsages(); flags != "" {
-		fmt.Fprintf(b, "\n%s", indent(strings.TrimRight(flags, "\n"))+"\n")
+		b.WriteString("\nFlags:\n")
+		writeCodeBlock(b, "text", flags)
 	}
 }
 
-// indent makes a code block.
-func indent(text string) string {
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		lines[i] = strings.TrimRight("    "+strings.TrimPrefix(line, "  "), " ")
+// writeCodeBlock writes text as a fenced code block, without the indentation of its first line.
+func writeCodeBlock(b *strings.Builder, language, text string) {
+	indent := text[:len(text)-len(strings.TrimLeft(text, " "))]
+	fmt.Fprintf(b, "\n```%s\n", language)
+	for line := range strings.Lines(text) {
+		b.WriteString(strings.TrimRight(strings.TrimPrefix(line, indent), " \n") + "\n")
 	}
-	return strings.Join(lines, "\n")
+	b.WriteString("```\n")
 }

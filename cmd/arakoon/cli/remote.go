@@ -18,21 +18,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// remote is a connection to the client port of one node, for the commands that
-// look after its files. They may take long, so nothing but the context bounds them.
+// remote is a connection to the client port of one node, used for maintenance requests such as
+// backup and collapse. These can take a long time, so they have no timeout and end early only if
+// the context is cancelled.
 type remote struct {
 	nc    net.Conn
 	r     *bufio.Reader
-	label string // "node NAME", for errors
-	// release stops the watch of the context.
+	label string // "node NAME", used in error messages
+	// release unregisters the callback that closes the connection when the context is cancelled.
 	release func() bool
-	redial  func() (*remote, error) // makes another connection to the node
+	redial  func() (*remote, error) // opens a new connection to the same node
 }
 
-// dialTimeout bounds the attempt to reach one address of a node.
+// dialTimeout limits each attempt to connect to one of a node's addresses.
 const dialTimeout = 5 * time.Second
 
-// dialRemote connects to the first address of a node that answers, each within timeout.
+// dialRemote tries the addresses of n in order and returns a connection to the first that responds.
+// The timeout applies separately to each dial and each handshake.
 func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout time.Duration) (*remote, error) {
 	d, err := cfg.ClientDialer()
 	if err != nil {
@@ -49,8 +51,8 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 		}
 		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
 		r.redial = func() (*remote, error) { return dialRemote(ctx, cfg, n, timeout) }
-		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // ends reads and writes
-		if err := r.greet(cfg.ClusterID, timeout); err != nil {
+		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // unblocks pending reads and writes
+		if err := r.handshake(cfg.ClusterID, timeout); err != nil {
 			r.close()
 			errs = append(errs, err)
 			continue
@@ -60,9 +62,10 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 	return nil, fmt.Errorf("node %s: %w", n.Name, errors.Join(errs...))
 }
 
-// greet sends WHO_MASTER, which any node answers at once. So a node that hangs or belongs to
-// another cluster is noticed before the real command, which has no time-out.
-func (r *remote) greet(cluster string, timeout time.Duration) error {
+// handshake sends the protocol prologue and a WHO_MASTER request, to which every node responds
+// immediately. This detects a node that hangs or belongs to another cluster before the actual
+// request, which has no timeout, is sent.
+func (r *remote) handshake(cluster string, timeout time.Duration) error {
 	if err := r.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
@@ -76,18 +79,18 @@ func (r *remote) greet(cluster string, timeout time.Duration) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return context.DeadlineExceeded
 	case err != nil:
-		return errors.New("the node closed the connection before it answered: it has just stopped, or it is of another cluster, or this isn't its client_port")
+		return errors.New("the node closed the connection without responding: it has just stopped, it belongs to another cluster, or this is not its client_port")
 	}
 	return r.nc.SetDeadline(time.Time{})
 }
 
 func (r *remote) close() {
 	r.release()
-	_ = r.nc.Close() // what counts has been read
+	_ = r.nc.Close() // a close error does not affect the result
 }
 
-// ask sends a command and reads the first answer to it.
-func (r *remote) ask(ctx context.Context, op wire.Op, request []byte) (wire.Reply, error) {
+// call sends a request and reads the first response to it.
+func (r *remote) call(ctx context.Context, op wire.Op, request []byte) (wire.Reply, error) {
 	if _, err := r.nc.Write(request); err != nil {
 		return wire.Reply{}, r.connectionError(ctx, err)
 	}
@@ -96,12 +99,13 @@ func (r *remote) ask(ctx context.Context, op wire.Op, request []byte) (wire.Repl
 		return reply, r.connectionError(ctx, err)
 	}
 	if reply.Err != nil {
-		return reply, r.refused(reply.Err)
+		return reply, r.serverError(reply.Err)
 	}
 	return reply, nil
 }
 
-// connectionError explains a failed read or write, and names the node.
+// connectionError wraps a read or write error with the node's name, and replaces cancellation and
+// disconnection errors with clearer ones.
 func (r *remote) connectionError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -112,22 +116,23 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 	return fmt.Errorf("%s: %w", r.label, err)
 }
 
-func (r *remote) refused(e *command.Error) error {
+func (r *remote) serverError(e *command.Error) error {
 	if e.Code == command.CodeDenied {
 		return fmt.Errorf("%s: %w: %s", r.label, client.ErrDenied, e.Message)
 	}
 	return fmt.Errorf("%s: %w", r.label, e)
 }
 
-// do sends a command whose answer has no result.
+// do sends a request whose response carries no result.
 func (r *remote) do(ctx context.Context, op wire.Op, request []byte) error {
-	_, err := r.ask(ctx, op, request)
+	_, err := r.call(ctx, op, request)
 	return err
 }
 
-// collapse asks for a collapse and reports each step: done of total.
+// collapse requests a collapse that keeps the newest keep log files, and calls step after each step
+// that the node completes.
 func (r *remote) collapse(ctx context.Context, keep int32, step func(done, total int)) error {
-	reply, err := r.ask(ctx, wire.OpCollapseTLogs, wire.AppendCollapse(nil, keep))
+	reply, err := r.call(ctx, wire.OpCollapseTLogs, wire.AppendCollapse(nil, keep))
 	if err != nil {
 		return err
 	}
@@ -138,23 +143,25 @@ func (r *remote) collapse(ctx context.Context, keep int32, step func(done, total
 		case err != nil:
 			return r.connectionError(ctx, err)
 		case failure != nil:
-			return r.refused(failure)
+			return r.serverError(failure)
 		}
 		step(done+1, total)
 	}
 	return nil
 }
 
-// backup writes the node's backup to w. A master refuses GET_DB; unless anyMaster is false it is asked
-// again with BACKUP, which older builds don't know.
+// backup writes a backup of the node's store to w.
+//
+// It first sends GET_DB, which all versions support but a master rejects. If the node is the master
+// and anyMaster is set, backup retries with BACKUP, which older versions do not support.
 func (r *remote) backup(ctx context.Context, w io.Writer, anyMaster bool, progress func(done, total int64)) error {
-	reply, err := r.ask(ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
+	reply, err := r.call(ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
 	if anyMaster && reply.Err != nil && reply.Err.Message == wire.MsgOnMaster {
 		if r, err = r.redial(); err != nil {
 			return err
 		}
 		defer r.close()
-		reply, err = r.ask(ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
+		reply, err = r.call(ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
 	}
 	if reply.Err != nil && reply.Err.Message == wire.MsgOnWitness {
 		return fmt.Errorf("%w; back up a node that has data: arakoon node status lists them", err)
@@ -165,14 +172,14 @@ func (r *remote) backup(ctx context.Context, w io.Writer, anyMaster bool, progre
 	return r.save(ctx, w, reply.Count, progress)
 }
 
-// save copies size bytes, telling how far it is.
+// save copies size bytes from the connection to w, calling progress after each MiB.
 func (r *remote) save(ctx context.Context, w io.Writer, size int64, progress func(done, total int64)) error {
 	const step = 1 << 20
 	for done := int64(0); done < size; {
 		n, err := io.CopyN(w, r.r, min(step, size-done))
 		done += n
 		if errors.As(err, new(*os.PathError)) {
-			return err // it is w that failed
+			return err // writing to w failed, not the connection
 		}
 		if err != nil {
 			return r.connectionError(ctx, err)

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// helpTemplate puts the examples first.
+// helpTemplate is the cobra help template. Unlike the default, it shows the examples before the
+// usage line.
 const helpTemplate = `{{with (or .Long .Short)}}{{. | trimTrailingWhitespaces}}
 
 {{end}}{{if .HasExample}}Examples:
@@ -18,27 +19,28 @@ const helpTemplate = `{{with (or .Long .Short)}}{{. | trimTrailingWhitespaces}}
 {{end}}Usage:
   {{.UseLine}}{{if .HasAvailableSubCommands}}
 
-Verbs:{{range .Commands}}{{if .IsAvailableCommand}}
+Commands:{{range .Commands}}{{if .IsAvailableCommand}}
   {{rpad .Name .NamePadding}} {{.Short}}{{end}}{{end}}{{end}}{{if .HasAvailableLocalFlags}}
 
 Flags:
 {{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}{{if .HasAvailableInheritedFlags}}
 
-Flags of all verbs:
+Global flags:
 {{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}
 `
 
-// root is the tree of verbs.
+// root returns the root of the command tree.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:   "arakoon VERB",
-		Short: "a distributed key-value store that puts consistency above anything else",
-		Long: `arakoon: a distributed key-value store that puts consistency above anything else.
+		Use:   "arakoon COMMAND",
+		Short: "A distributed, strongly consistent key-value store",
+		Long: `Arakoon is a distributed, strongly consistent key-value store.
 
-Arakoon's own forms work too (arakoon --node N -config F, arakoon --get KEY, ...):
-arakoon -help lists them.`,
-		Example: `  arakoon dev                                     a cluster on this machine
-  arakoon server                                  one node, which can become three
+The command line of the OCaml Arakoon is also supported, for example "arakoon --node
+N -config F" and "arakoon --get KEY".
+Run "arakoon -help" to list its options.`,
+		Example: `  arakoon dev       # run a local three-node cluster
+  arakoon server    # run a single node that can later grow into a cluster
   arakoon server --config cluster.ini --node arakoon_0
   arakoon --config cluster.ini set colour green
   arakoon --config cluster.ini get colour`,
@@ -52,31 +54,31 @@ arakoon -help lists them.`,
 	root.SetHelpTemplate(helpTemplate)
 	root.CompletionOptions.HiddenDefaultCmd = true
 	f := root.PersistentFlags()
-	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "the cluster's INI file (or "+envConfig+")")
-	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "the cluster id, with --endpoints instead of --config")
-	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "NODE=HOST:PORT,... (or "+envEndpoints+")")
-	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "file of the cluster's CA, which switches TLS on (or "+envCA+")")
-	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "file of your certificate, in place of the configuration's (or "+envCert+")")
-	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "file of its key; for NAME.crt the default is NAME.key (or "+envKey+")")
-	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "how long to wait for an answer")
-	f.StringVarP(&a.flags.output, "output", "o", outputTable, "table, plain (tab separated), json, or jsonl (lists: one object per line)")
-	f.BoolVar(&a.flags.hex, "hex", false, "keys and values are hexadecimal")
-	f.BoolVar(&a.flags.base64, "base64", false, "keys and values are base64")
-	root.AddCommand(a.devVerb(), a.serverVerb(), a.initVerb(), a.configVerb(), a.importVerb())
-	root.AddCommand(a.dataVerbs()...)
-	root.AddCommand(a.clusterVerbs()...)
-	root.AddCommand(a.clusterVerb(), a.masterVerb(), a.memberVerb(), a.nodeVerb(), a.storeVerb(), a.logVerb(), a.versionVerb())
-	root.AddCommand(a.tlsVerb(), a.userVerb(), a.roleVerb(), a.featureVerb(), a.benchVerb())
-	requireSubverbs(root)
-	a.trackVerbStart(root)
+	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "configuration file (or "+envConfig+")")
+	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "cluster ID, for use with --endpoints instead of --config")
+	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "node addresses as NODE=HOST:PORT,... (or "+envEndpoints+")")
+	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "CA certificate file; enables TLS (or "+envCA+")")
+	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "client certificate file; overrides the configuration (or "+envCert+")")
+	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "private key file; defaults to NAME.key for NAME.crt (or "+envKey+")")
+	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "maximum time to wait for a response")
+	f.StringVarP(&a.flags.output, "output", "o", outputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
+	f.BoolVar(&a.flags.hex, "hex", false, "read and print keys and values in hexadecimal")
+	f.BoolVar(&a.flags.base64, "base64", false, "read and print keys and values in base64")
+	root.AddCommand(a.devCommand(), a.serverCommand(), a.initCommand(), a.configCommand(), a.importCommand())
+	root.AddCommand(a.dataCommands()...)
+	root.AddCommand(a.clusterCommands()...)
+	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())
+	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
+	requireSubcommands(root)
+	a.trackCommandStart(root)
 	return root
 }
 
-// requireSubverbs makes a parent verb fail without a known subverb. Cobra would print help and exit
-// with 0.
-func requireSubverbs(c *cobra.Command) {
+// requireSubcommands makes every command group below c return a usage error if its subcommand is
+// missing or unknown. By default, cobra would print the help text and exit with status 0.
+func requireSubcommands(c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		requireSubverbs(sub)
+		requireSubcommands(sub)
 	}
 	if !c.HasParent() || !c.HasSubCommands() || c.RunE != nil {
 		return
@@ -90,25 +92,25 @@ func requireSubverbs(c *cobra.Command) {
 		}
 		which := strings.TrimPrefix(c.CommandPath(), "arakoon ")
 		if len(args) == 0 {
-			return &usageError{fmt.Sprintf("%s: which one? %s", which, strings.Join(names, ", "))}
+			return &usageError{fmt.Sprintf("%s requires a subcommand: %s", which, strings.Join(names, ", "))}
 		}
 		hint := ""
 		if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 			hint = fmt.Sprintf(" (did you mean %s?)", near[0])
 		}
-		return &usageError{fmt.Sprintf("%s has no verb %s%s; there are %s", which, args[0], hint, strings.Join(names, ", "))}
+		return &usageError{fmt.Sprintf("%s has no subcommand %s%s; available subcommands: %s", which, args[0], hint, strings.Join(names, ", "))}
 	}
 }
 
-// trackVerbStart makes every verb below c set verbStarted when its own code begins: by then cobra
-// has checked arguments and flags.
-func (a *app) trackVerbStart(c *cobra.Command) {
+// trackCommandStart wraps the RunE function of c and its descendants to set a.commandStarted. Cobra
+// calls RunE only after it has validated the arguments and flags.
+func (a *app) trackCommandStart(c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		a.trackVerbStart(sub)
+		a.trackCommandStart(sub)
 	}
 	if do := c.RunE; do != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
-			a.verbStarted = true
+			a.commandStarted = true
 			return do(cmd, args)
 		}
 	}
@@ -118,13 +120,13 @@ func (a *app) checkFlags(c *cobra.Command) error {
 	switch a.flags.output {
 	case outputTable, outputPlain, outputJSON, outputJSONL, cmp.Or(c.Annotations["output"], outputTable):
 	default:
-		return fmt.Errorf("--output %s: choose table, plain, json or jsonl; into a file: > FILE", a.flags.output)
+		return fmt.Errorf("--output %s: choose table, plain, json or jsonl; to write to a file, use > FILE", a.flags.output)
 	}
 	if a.flags.hex && a.flags.base64 {
 		return fmt.Errorf("choose one of --hex and --base64")
 	}
 	if a.flags.timeout <= 0 {
-		return fmt.Errorf("--timeout %v: it must be positive", a.flags.timeout)
+		return fmt.Errorf("--timeout %v: must be positive", a.flags.timeout)
 	}
 	return nil
 }

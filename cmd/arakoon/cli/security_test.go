@@ -9,7 +9,7 @@ import (
 func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
-	m.give(fileOf("", 0, 1, 2), 0)
+	m.writeConfig(fileOf("", 0, 1, 2), 0)
 	for n := range 3 {
 		m.ok(machineOf(n), "mkdir /var/lib/arakoon")
 	}
@@ -18,10 +18,10 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 
 	m.replay("Rotate certificates")
 	require.Contains(t, m.exits(exitDenied, "m10", "until arakoon get colour --tls-cert old/admin.crt --timeout 1s 2>&1 | grep -q 'no connection'; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
-		"doesn't trust the CA of this side's certificate")
+		"does not trust the CA of the local certificate")
 
 	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini; arakoon tls ca add --config kept.ini")
-	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 doesn't trust the new CA yet")
+	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 does not trust the new CA yet")
 
 	m.replay("Grant read access")
 	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "drop-master", "user add eve"} {
@@ -38,11 +38,11 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 
 func TestSecurity_ARunningCluster(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	require.Contains(t, m.ok("m10", "cp /etc/arakoon.ini clear.ini; arakoon status"), "\nclear text: whoever reaches a port")
-	m.ok("m10", `grep -q '"clear text: whoever reaches a port' /var/lib/arakoon/arakoon_0.log`)
+	require.Contains(t, m.ok("m10", "cp /etc/arakoon.ini clear.ini; arakoon status"), "\nTLS is disabled: anyone with network access")
+	m.ok("m10", `grep -q '"TLS is disabled: anyone with network access' /var/lib/arakoon/arakoon_0.log`)
 	m.replay("Enable TLS on a running cluster")
-	for _, verb := range []string{"get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0"} {
-		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --config clear.ini "+verb), "the other side speaks TLS")
+	for _, line := range []string{"get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0"} {
+		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --config clear.ini "+line), "the remote side uses TLS")
 	}
 	m.survives("m12")
 }

@@ -25,59 +25,67 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-func (a *app) serverVerb() *cobra.Command {
+func (a *app) serverCommand() *cobra.Command {
 	var o nodeOptions
 	var dir, listen string
 	c := &cobra.Command{
 		Use:   "server [--config FILE] [--node NAME]",
-		Short: "run a node",
-		Long: `Run a node in the foreground until SIGTERM or ctrl-C. Log lines go to the sinks of
-the configuration (NODE.log in log_dir), and to the terminal if there is one; those
-that nobody takes are lost. SIGUSR1 and SIGHUP read the log level again and open the
-log files anew; SIGUSR2 writes the crash log; SIGQUIT logs what every goroutine does.
-A ctrl-C during the stop cuts it short. A node that refuses to start
-says why and ends with one of Arakoon's exit codes: 43 and 44 for directories, 49 and
-50 for the log, 66 for the configuration.
+		Short: "Run a node",
+		Long: `Run a node in the foreground until SIGTERM or Ctrl-C. Log messages go to the
+configured sinks (by default NODE.log in log_dir), and to the terminal if there is
+one. Messages are dropped if a sink cannot keep up. The node handles these signals:
 
-Without --config the file is /etc/arakoon.ini, and without --node the node is the one
-with this machine's name or address. If there is no such file, it runs a single node on
-loopback, with TLS, that keeps all in a directory of its own: --dir, $STATE_DIRECTORY, or
-~/.local/state/arakoon.`,
+  SIGTERM, SIGINT   shut down; a SIGINT during shutdown skips optional work
+  SIGUSR1, SIGHUP   reload the log level and reopen the log files
+  SIGUSR2           write the crash log
+  SIGQUIT           log the stacks of all goroutines
+
+A node that cannot start prints the reason and exits with the same status as the
+OCaml Arakoon, for example 43 or 44 for a directory, 49 or 50 for the transaction
+log, and 66 for the configuration.
+
+The default for --config is /etc/arakoon.ini. The default for --node is the node
+with this machine's name or address. If there is no configuration file, the command
+runs a single node on the loopback interface with TLS. That node keeps all its files
+in --dir, $STATE_DIRECTORY or ~/.local/state/arakoon.`,
 		Example: `  arakoon server
   arakoon server --config /etc/arakoon.ini --node arakoon_0
   arakoon server --config /etc/arakoon.ini --node arakoon_0 --bootstrap-without arakoon_2`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if err := o.findFile(a.flags.config, dir, listen); err != nil {
+			if err := o.resolveConfig(a.flags.config, dir, listen); err != nil {
 				return err
 			}
 			o.terminal = isTerminal(a.stderr)
 			return a.runNode(&o)
 		},
 	}
-	c.Flags().StringVar(&o.name, "node", "", "which node of the configuration this is")
-	c.Flags().StringVar(&dir, "dir", "", "directory of a single node, in place of a configuration")
-	c.Flags().StringVar(&listen, "listen", "127.0.0.1", "HOST[:PORT] for clients of a single node, at its first start; later its file says")
+	c.Flags().StringVar(&o.name, "node", "", "name of the node to run")
+	c.Flags().StringVar(&dir, "dir", "", "state directory of a single node, instead of --config")
+	c.Flags().StringVar(&listen, "listen", "127.0.0.1", "client address of a single node as HOST[:PORT]; used only at the first start")
 	c.Flags().StringSliceVar(&o.without, "bootstrap-without", nil,
-		"at the first boot of the cluster: go on without these voters, whose disks are lost")
+		"bootstrap the cluster without these voters, whose disks are lost")
 	return c
 }
 
-// nodeOptions say which node to run, and how.
+// nodeOptions specifies which node to run and how to run it.
 type nodeOptions struct {
 	config   string
-	name     string // "": the node of this machine
-	single   bool   // the file is that of a state directory
+	name     string // empty to select this machine's node
+	single   bool   // set if config belongs to a single node's state directory
 	without  []string
-	terminal bool // log lines go to standard error too
-	arakoon  bool // started in Arakoon's form: its log lines have that too, and nodes that its file gains are let in
-	autofix  bool
-	// chore is done in place of serving clients, by a node that speaks only to onlyPeer ("": to all).
-	chore    func(ctx context.Context, s *realnet.Server) error
+	terminal bool // also log to standard error
+	// arakoon is set if the node was started with the legacy command line. Such a node logs in the
+	// OCaml Arakoon's format and admits nodes that are added to its configuration file.
+	arakoon bool
+	autofix bool
+	// task, if not nil, is run instead of serving clients, after which the node stops. If onlyPeer
+	// is not empty, the node communicates only with the peer of that name.
+	task     func(ctx context.Context, s *realnet.Server) error
 	onlyPeer string
 }
 
-// isTerminal reports whether somebody reads w as it is written.
+// isTerminal reports whether w is a file that refers to a terminal.
 func isTerminal(w any) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -87,13 +95,13 @@ func isTerminal(w any) bool {
 	return err == nil
 }
 
-// runNode runs a node until a signal ends it, or it ends itself.
+// runNode runs a node until a signal stops it, it fails, or o.task completes.
 func (a *app) runNode(o *nodeOptions) error {
 	a.flush = a.spoolOutputs()
 	cfg, warnings, err := config.Load(o.config)
-	a.warn(warnings)
+	a.printConfigWarnings(warnings)
 	if err != nil {
-		return problem(err)
+		return withProblemPrefix(err)
 	}
 	n, err := nodeToRun(cfg, o.name)
 	if err != nil {
@@ -109,13 +117,15 @@ func (a *app) runNode(o *nodeOptions) error {
 		fmt.Fprintln(a.stderr, "warning: "+text)
 		log.Warn(text)
 	}
-	// Before the start, so that no signal is lost.
+	// Subscribe before starting the node, so that no signal is lost.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGHUP, syscall.SIGQUIT)
 	defer signal.Stop(signals)
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // for good: scripts repeat it, also while the last lines are written
+	// Keep catching SIGTERM until the process exits. Management scripts send it repeatedly, and it
+	// must not kill the process while the last log lines are being written.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
 	if o.autofix {
-		log.Info("-autofix is not needed: every start cuts a torn end of the log, and needs no close marker")
+		log.Info("-autofix is not needed: a node truncates a torn write at startup and needs no close marker")
 	}
 	for _, w := range warnings {
 		log.Warn(w.Text, "file", w.File, "line", w.Line)
@@ -126,41 +136,42 @@ func (a *app) runNode(o *nodeOptions) error {
 	}
 	rc.Functions = a.functions
 	if err := realnet.FitProcess(&rc); err != nil {
-		log.Fatal("node does not start", "reason", err)
+		log.Fatal("node failed to start", "reason", err)
 		return startError(cfg, n, err)
 	}
 	unlinkWitnessStore(n)
 	server, err := realnet.Start(rc)
 	if err != nil {
 		err = startError(cfg, n, err)
-		log.Fatal("node does not start", "reason", err)
+		log.Fatal("node failed to start", "reason", err)
 		return err
 	}
 	if o.arakoon && n.Witness {
 		linkWitnessStore(n)
 	}
-	if o.chore != nil {
-		return a.doChore(server, o.chore)
+	if o.task != nil {
+		return a.runTask(server, o.task)
 	}
 	if o.arakoon {
-		go welcomeNewcomers(server, cfg)
+		go admitNewNodes(server, cfg)
 	}
 	if o.single && len(cfg.Nodes) == 1 {
-		a.introduce(cfg, n)
+		a.printQuickStart(cfg, n)
 	}
-	a.repeatEarlySignal(signals)
+	a.replayEarlySignal(signals)
 	return a.serve(server, log, o, signals)
 }
 
-// doChore does it and stops the node, also after a failure or a signal.
-func (a *app) doChore(server *realnet.Server, chore func(context.Context, *realnet.Server) error) error {
-	err := chore(a.ctx, server)
+// runTask runs task and then stops the node, even if the task fails or is interrupted.
+func (a *app) runTask(server *realnet.Server, task func(context.Context, *realnet.Server) error) error {
+	err := task(a.ctx, server)
 	return errors.Join(err, stop(server, nil))
 }
 
-// repeatEarlySignal passes on a signal that came while the configuration was read. It ended only
-// the context, which a node doesn't watch: the node would run on until it is killed.
-func (a *app) repeatEarlySignal(signals chan<- os.Signal) {
+// replayEarlySignal queues a SIGTERM if a termination signal arrived before the node subscribed to
+// signals, for example while it loaded the configuration. That signal only cancelled a.ctx, which a
+// running node does not monitor, so the node would otherwise keep running.
+func (a *app) replayEarlySignal(signals chan<- os.Signal) {
 	if a.ctx != nil && a.ctx.Err() != nil && len(signals) == 0 {
 		signals <- syscall.SIGTERM
 	}
@@ -173,13 +184,13 @@ func (a *app) openNodeLog(n *config.Node, o *nodeOptions) (*nodelog.Log, error) 
 	}
 	log, err := nodelog.Open(n, nodelog.Options{Stdout: a.stdout, Terminal: terminal, Arakoon: o.arakoon})
 	if err != nil {
-		return nil, &refusal{refuseConfigured, withFileAdvice(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
+		return nil, &exitError{exitConfig, withFileAdvice(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
 	}
 	return log, nil
 }
 
-// serverConfig is what the node is started with. Paths of the file count from
-// the working directory.
+// serverConfig builds the realnet configuration for node n. Relative paths in the configuration
+// file are resolved against the working directory.
 func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodelog.Log) (realnet.Config, error) {
 	c := realnet.Config{
 		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
@@ -191,7 +202,7 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
-		CatchUpOnly: o.chore != nil, OnlyPeer: o.onlyPeer,
+		CatchUpOnly: o.task != nil, OnlyPeer: o.onlyPeer,
 		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress,
 	}
 	if t := &cfg.TLS; n.TLSCert != "" {
@@ -224,10 +235,11 @@ func peerNodes(cfg *config.Config) (nodes peer.Nodes) {
 	return nodes
 }
 
-// welcomeNewcomers looks at the file once a second, until the node ends, and lets in the nodes that it
-// has gained. A file that is wrong, as while somebody writes it, changes nothing.
-func welcomeNewcomers(server *realnet.Server, started *config.Config) {
-	welcomed := peerNodes(started)
+// admitNewNodes reloads the configuration file every second until the server stops, and allows
+// newly listed nodes to connect. It ignores an invalid file, which may be in the middle of being
+// written.
+func admitNewNodes(server *realnet.Server, started *config.Config) {
+	admitted := peerNodes(started)
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-tick:
@@ -238,13 +250,13 @@ func welcomeNewcomers(server *realnet.Server, started *config.Config) {
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
-		if nodes := peerNodes(cfg); !reflect.DeepEqual(nodes, welcomed) && server.Welcome(nodes) == nil {
-			welcomed = nodes
+		if nodes := peerNodes(cfg); !reflect.DeepEqual(nodes, admitted) && server.Welcome(nodes) == nil {
+			admitted = nodes
 		}
 	}
 }
 
-// serve waits for the end.
+// serve handles signals until the node is stopped or fails.
 func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, signals <-chan os.Signal) error {
 	stopping := systemd.Announce(server.Status, log.Logger)
 	for {
@@ -252,12 +264,12 @@ func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, si
 		case <-server.Done():
 			stopping()
 			err := server.Err()
-			log.Fatal("node ends by itself", "reason", err)
+			log.Fatal("node stopped unexpectedly", "reason", err)
 			writeCrashLog(log)
-			return endError(o.name, err)
+			return fatalNodeError(o.name, err)
 		case s := <-signals:
 			if !isStopSignal(s) {
-				go handleSignal(s, log, o) // a file may hang
+				go handleSignal(s, log, o) // file I/O may block
 				continue
 			}
 			stopping()
@@ -272,11 +284,12 @@ func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, si
 	}
 }
 
-// stopTimeout bounds a clean stop: management scripts kill after 10 s.
+// stopTimeout limits a graceful shutdown. It is below the 10 seconds after which Arakoon's
+// management scripts kill the process.
 const stopTimeout = 7 * time.Second
 
-// stop ends the node cleanly; a SIGINT meanwhile leaves out what can be left out. A further SIGTERM
-// doesn't: management scripts send one after the other.
+// stop shuts the node down gracefully. A SIGINT during the shutdown skips the remaining optional
+// work. A further SIGTERM has no such effect, because management scripts send it repeatedly.
 func stop(server *realnet.Server, signals <-chan os.Signal) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -297,15 +310,14 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 	return server.Stop(ctx)
 }
 
-// isStopSignal reports whether a signal asks the node to stop.
 func isStopSignal(s os.Signal) bool { return s == syscall.SIGTERM || s == os.Interrupt }
 
-// handleSignal does what the other signals ask for.
+// handleSignal handles the signals that do not stop the node: SIGQUIT, SIGUSR1, SIGUSR2 and SIGHUP.
 func handleSignal(s os.Signal, log *nodelog.Log, o *nodeOptions) {
 	switch s {
 	case syscall.SIGQUIT:
 		stacks := make([]byte, nodelog.SpoolBytes/4)
-		log.Warn("got QUIT: this is what every goroutine does", "stacks", string(stacks[:runtime.Stack(stacks, true)]))
+		log.Warn("got QUIT: dumping the stacks of all goroutines", "stacks", string(stacks[:runtime.Stack(stacks, true)]))
 	case syscall.SIGUSR2:
 		writeCrashLog(log)
 	default:
@@ -313,7 +325,8 @@ func handleSignal(s os.Signal, log *nodelog.Log, o *nodeOptions) {
 	}
 }
 
-// crashLogTimeout is how long a node waits for its crash log: that disk may be why it ends.
+// crashLogTimeout limits the wait for the crash log to be written, because a hung disk may be the
+// reason why the node is exiting.
 const crashLogTimeout = time.Second
 
 func writeCrashLog(log *nodelog.Log) {
@@ -322,7 +335,7 @@ func writeCrashLog(log *nodelog.Log) {
 	select {
 	case err := <-written:
 		if err != nil {
-			log.Error("the crash log could not be written", "reason", err)
+			log.Error("failed to write the crash log", "reason", err)
 		}
 	case <-time.After(crashLogTimeout):
 	}
@@ -335,16 +348,16 @@ func signalName(s os.Signal) string {
 	return "TERM"
 }
 
-// reload reads the log level anew and opens the log files anew.
+// reload reopens the log files and reloads the log levels from the configuration file.
 func reload(log *nodelog.Log, o *nodeOptions) {
 	if err := log.Reopen(); err != nil {
-		log.Error("log files could not be opened anew", "reason", err)
+		log.Error("failed to reopen the log files", "reason", err)
 	}
 	cfg, _, err := config.Load(o.config)
 	if err != nil || cfg.Node(o.name) == nil {
-		log.Error("configuration not read again; the log level stays", "reason", err)
+		log.Error("failed to reload the configuration; the log level is unchanged", "reason", err)
 		return
 	}
 	log.SetLevels(cfg.Node(o.name))
-	log.Info("log files opened anew, log level read again", "level", nodelog.LevelName(cfg.Node(o.name).LogLevel))
+	log.Info("reopened the log files and reloaded the log level", "level", nodelog.LevelName(cfg.Node(o.name).LogLevel))
 }

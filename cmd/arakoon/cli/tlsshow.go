@@ -20,19 +20,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-func (a *app) tlsShowVerb() *cobra.Command {
+func (a *app) tlsShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show [FILE...]",
-		Short: "list certificates: those in files, and those that the nodes use",
-		Long: `List the certificates in the files, or else those that the configuration names, all others
-beside tls_ca_cert, and the one that each node uses now.`,
+		Short: "List certificates in files and in use by the nodes",
+		Long: `List the certificates in the given files. Without arguments, list the certificates
+named in the configuration, all others in the directory of tls_ca_cert, and the
+certificate that each node is currently using.`,
 		Example: `  arakoon tls show
   arakoon tls show alice.crt`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.tlsShow(cmd.Context(), args) },
 	}
 }
 
-// shownCertificate is a row of tls show.
+// shownCertificate is one row in the output of "tls show".
 type shownCertificate struct {
 	where, name, kind, issuer string
 	expires                   time.Time
@@ -46,22 +47,25 @@ func (a *app) tlsShow(ctx context.Context, files []string) error {
 			return err
 		}
 		if cfg.TLS.CA == "" {
-			return errors.New("the configuration has no tls_ca_cert: the cluster speaks clear text. Next: arakoon tls init")
+			return errors.New("the configuration has no tls_ca_cert, so TLS is disabled. Next: arakoon tls init")
 		}
-		files, inUse = certificateFiles(cfg), certificatesInUse(members.RunSurvey(ctx, cfg))
+		files = certificateFiles(cfg)
+		inUse = certificatesInUse(members.RunSurvey(ctx, cfg))
 	}
 	var all []shownCertificate
 	var failed error
 	for _, file := range files {
 		shown, err := certificatesIn(file)
-		all, failed = append(all, shown...), errors.Join(failed, err)
+		all = append(all, shown...)
+		failed = errors.Join(failed, err)
 	}
 	return errors.Join(a.printCertificates(append(all, inUse...)), failed)
 }
 
-// certificateFiles lists the CA's file, then those of certificates that are on this machine.
+// certificateFiles returns the path of the CA certificate, followed by the paths of the cluster's
+// other certificates that exist on this machine.
 func certificateFiles(cfg *config.Config) []string {
-	named, _ := filepath.Glob(filepath.Join(filepath.Dir(cfg.TLS.CA), "*.crt")) // a directory's odd name matches nothing
+	named, _ := filepath.Glob(filepath.Join(filepath.Dir(cfg.TLS.CA), "*.crt")) // a malformed pattern yields no matches
 	named = append(named, cfg.TLS.Cert)
 	for _, n := range cfg.Nodes {
 		named = append(named, n.TLSCert)
@@ -115,20 +119,21 @@ func (a *app) printCertificates(all []shownCertificate) error {
 	return a.endList(t, "certificates", list)
 }
 
-// protectionLines is what status says of TLS and users: each sentence once, with its nodes unless all that
-// answered say it.
-func protectionLines(all []members.Protection) (lines []string) {
+// securityLines returns the lines about TLS and users that the status command prints. Identical
+// lines from several nodes are merged. A line is prefixed with node names unless every responding
+// node reported it.
+func securityLines(all []members.Protection) (lines []string) {
 	var sentences []string
 	nodes := map[string][]string{}
 	for _, p := range all {
-		said := slices.Concat(p.Open, p.ClearText)
+		reported := slices.Concat(p.Open, p.ClearText)
 		if c := p.Certificate; c != nil {
-			said = append([]string{fmt.Sprintf("certificates: %d days left", c.DaysLeft)}, said...)
+			reported = append([]string{fmt.Sprintf("certificates: %d days left", c.DaysLeft)}, reported...)
 		}
 		for _, w := range p.Warnings {
-			said = append(said, "warning: "+w)
+			reported = append(reported, "warning: "+w)
 		}
-		for _, s := range said {
+		for _, s := range reported {
 			nodes[s] = append(nodes[s], p.Node)
 			if len(nodes[s]) == 1 {
 				sentences = append(sentences, s)

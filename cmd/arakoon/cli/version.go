@@ -11,11 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/docs"
 )
 
-func (a *app) versionVerb() *cobra.Command {
+func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "version",
-		Short:   "print which build this is",
-		Long:    "Print this build's version, commit, time, machine, compiler, modules and user functions.",
+		Use:   "version",
+		Short: "Print version information",
+		Long: `Print the version, commit, commit time, platform, Go version, dependencies and user
+functions of this binary.`,
 		Example: "  arakoon version",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -30,7 +31,8 @@ func (a *app) versionVerb() *cobra.Command {
 	}
 }
 
-// functionsText lists the user functions of a build; it is empty if there are none.
+// functionsText formats the list of user functions for the version command. It returns "" if there
+// are none.
 func functionsText(names []string) string {
 	if len(names) == 0 {
 		return ""
@@ -38,7 +40,8 @@ func functionsText(names []string) string {
 	return "user functions:\n  " + strings.Join(names, "\n  ") + "\n"
 }
 
-// revision says of which commit this build is, and when that was made.
+// revision returns the hash and time of the commit from which this binary was built. Each is
+// "unknown" if the build did not record it.
 func revision() (commit, built string) {
 	commit = "unknown"
 	built = "unknown"
@@ -55,8 +58,8 @@ func revision() (commit, built string) {
 	return commit, built
 }
 
-// versionText is what --version prints. Its first quoted word is the revision,
-// which scripts read.
+// versionText returns the output of --version. The revision must remain the first quoted word,
+// because scripts parse it.
 func versionText() string {
 	commit, built := revision()
 	var deps strings.Builder

@@ -14,7 +14,7 @@ func TestWatch_TheProgramAndTheCommandOfItsPage(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	m.boot(fileOf("", 0), 0)
-	m.give(fileOf("", 0), 1, 2)
+	m.writeConfig(fileOf("", 0), 1, 2)
 
 	page, err := os.ReadFile("../../../docs/guides/watch.md")
 	require.NoError(t, err)

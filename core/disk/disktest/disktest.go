@@ -1,11 +1,11 @@
-// Package disktest holds a Disk to the promises of package disk. Every
-// implementation runs it: the memory disk and the OS disk alike.
+// Package disktest provides a conformance test suite for implementations of disk.Disk. Both the
+// in-memory disk and the OS disk run it:
 //
 //	func TestConformance(t *testing.T) {
 //		disktest.Run(t, func(t *testing.T) disk.Disk { return simdisk.NewMem(0) })
 //	}
 //
-// What only a power loss can show is tested on the memory disk alone.
+// Behaviour that is visible only after a power loss is tested separately, on the in-memory disk.
 package disktest
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Run runs the suite; open gives an empty disk for each of its tests.
+// Run runs the conformance suite. It calls open to create an empty disk for each subtest.
 func Run(t *testing.T, open func(t *testing.T) disk.Disk) {
 	for _, c := range []struct {
 		name string
@@ -27,7 +27,7 @@ func Run(t *testing.T, open func(t *testing.T) disk.Disk) {
 		{"MissingFilesAndDirectories", testMissing},
 		{"CreateEmptiesAnExistingFile", testCreateEmpties},
 		{"ReadAtFollowsIoReaderAt", testReadAt},
-		{"WritesBehindTheEndLeaveZeros", testHoles},
+		{"WritesPastTheEndLeaveZeros", testHoles},
 		{"TruncateCutsAndExtends", testTruncate},
 		{"RenameReplaces", testRename},
 		{"RenameStaysInItsDirectory", testRenameAcross},
@@ -45,7 +45,7 @@ func Run(t *testing.T, open func(t *testing.T) disk.Disk) {
 	}
 }
 
-// put creates a file with the given bytes.
+// put creates a file with the contents b.
 func put(t *testing.T, d disk.Disk, path string, b []byte) {
 	t.Helper()
 	f, err := d.Create(path)
@@ -56,7 +56,7 @@ func put(t *testing.T, d disk.Disk, path string, b []byte) {
 	require.NoError(t, f.Close())
 }
 
-// get returns a file's bytes.
+// get returns the contents of a file.
 func get(t *testing.T, d disk.Disk, path string) []byte {
 	t.Helper()
 	f, err := d.Open(path)
@@ -176,7 +176,8 @@ func testRemove(t *testing.T, d disk.Disk) {
 	require.ErrorIs(t, d.Remove("a"), disk.ErrNotExist)
 }
 
-// testReplaced: a snapshot is renamed over the file that readers have open.
+// testReplaced checks that an open handle keeps referring to the old file after another file is
+// renamed over it. This happens when a snapshot replaces a file that readers have open.
 func testReplaced(t *testing.T, d disk.Disk) {
 	put(t, d, "a", []byte("A"))
 	put(t, d, "b", []byte("B"))
@@ -224,7 +225,7 @@ func testLock(t *testing.T, d disk.Disk) {
 	require.NoError(t, l.Unlock())
 	names, err := d.List("x")
 	require.NoError(t, err)
-	require.Empty(t, names, "a lock leaves no file")
+	require.Empty(t, names, "Lock must not leave a file in the directory")
 }
 
 func testPaths(t *testing.T, d disk.Disk) {

@@ -1,50 +1,61 @@
-// Package simdisk is a simulated disk: a disk.Disk in memory that keeps durable bytes apart
-// from those that a power loss may take, and fails on request in every way that the fault model
-// has. It is deterministic, so that a failure can be replayed.
+// Package simdisk provides an in-memory disk.Disk for simulation. It tracks durable data separately
+// from data that a power loss may discard, and it can inject every fault in the model below. It is
+// deterministic, so failures can be replayed.
 //
-// # The fault model
+// # Fault model
 //
-// A sector is 512 bytes. A file has a durable image and an ordered list of
-// pending operations: one per sector written, and one per size change. A
-// directory has the same for its names: create, remove, rename. What reads see
-// is the durable image with everything pending applied.
+// A sector is 512 bytes. Each file has a durable image and an ordered list of pending operations,
+// one for each sector written and one for each size change. Each directory likewise has durable
+// names and pending creations, removals and renames. Reads see the durable image with all pending
+// operations applied.
 //
-// A process crash keeps what is visible and what is pending. A power loss keeps
-// the durable image and any set of pending operations that is closed under
-// these orders; the rest is gone:
+// A process crash changes neither the visible data nor the pending operations. A power loss keeps
+// the durable image and any subset of the pending operations that respects these ordering
+// constraints:
 //
-//   - writes to the same sector of a file keep their order,
-//   - size changes of a file keep their order; a write behind the end that a
-//     shrinking left needs that shrinking,
-//   - operations on the same name of a directory keep their order.
+//   - Writes to the same sector of a file persist in order.
+//   - Size changes of a file persist in order. A write past the point where the file was truncated
+//     persists only if the truncation does.
+//   - Operations on the same name in a directory persist in order.
 //
-// Different sectors, sizes against data, names against bytes, and files against
-// each other have no order. Bytes behind the durable size are invisible; a size
-// without its bytes reads as zeros. The last write to a sector may be torn: new
-// head and old tail, old head and new tail, or arbitrary bytes, within the
-// range written or (no "powersafe overwrite") in the whole sector. So nobody
-// writes again a sector that holds bytes somebody was told about.
+// There is no ordering between different sectors, between size and data, between names and
+// contents, or between files. Data past the durable size is invisible, and a range whose size
+// persisted without its data reads as zeros.
 //
-// A sync of a file may go wrong in five ways that real file systems were seen to
-// have (SyncFault, FailWriteback): an error may leave bytes in memory that count
-// as clean and never reach the platter (and that memory pressure may turn back
-// into the old ones at any time), may have thrown the new bytes away, may come one
-// sync late, may be a false alarm, or may come when the process that wrote has ended.
-// That is why what an open reads back is not durable.
+// The last write to a sector may be torn, leaving a new head with an old tail, an old head with a
+// new tail, or arbitrary bytes. The arbitrary bytes may fill the written range or the whole sector,
+// because the model does not assume "powersafe overwrite". Callers must therefore never rewrite a
+// sector that contains acknowledged data.
 //
-// Durable bytes may be lost, too (rot.go): a sector that can't be read until it is
-// rewritten (Unreadable), flipped or zeroed bytes (Damage), a file cut short or
-// gone (CutShort, Lose). And a sync may lie (LieOnSync, astray.go): what it covered
-// landed nowhere, or over the bytes of another place.
+// A file sync can fail in five ways that have been observed in real file systems (see SyncFault and
+// Mem.FailWriteback):
 //
-// Some faults are over the next time: a read that gives what stands, or stood, elsewhere
-// ([Mem.Misread]), and a write whose process is killed in the middle (FailInside). What a power
-// loss leaves of a file without bytes may be those of removed ones (ShowFreed).
+//   - The data stays in the page cache but is marked clean and never persisted. Eviction may
+//     restore the old data at any time.
+//   - The new data is discarded.
+//   - The error is reported one sync late.
+//   - An error is reported although the data is durable.
+//   - The error occurs after the writing process has exited.
 //
-// # Where to read on
+// Data that is read back after a restart is therefore not necessarily durable.
 //
-// mem.go is Mem, the disk; image.go the bytes of its files; pending.go its pending operations
-// and what power loss makes of them; images.go enumerates all images that a power loss may
-// leave; faults.go injects faults, writeback.go those of syncs, rot.go and astray.go those of
-// durable bytes, freed.go what a file finds of removed ones.
+// Durable data can also be corrupted. A sector can be unreadable until it is rewritten
+// (Unreadable), bytes can be flipped or zeroed (Damage), and a file can be truncated (CutShort) or
+// disappear (Lose). A sync can report success although its writes were dropped or went to the wrong
+// location (LieOnSync).
+//
+// Other faults are transient. A read can return stale data or data from another offset
+// ([Mem.Misread]), and a process can be killed in the middle of a write (FailInside). After a power
+// loss, the unwritten parts of a file can expose the contents of deleted files (ShowFreed).
+//
+// # Reading order
+//
+//   - mem.go: Mem, the disk itself.
+//   - image.go: copy-on-write file contents.
+//   - pending.go: pending operations and power loss.
+//   - outcomes.go: enumeration of the states that a power loss can produce.
+//   - faults.go: crashes, bad reads and full disks.
+//   - writeback.go: sync and writeback failures.
+//   - corruption.go and misdirect.go: corruption of durable data.
+//   - freed.go: exposure of data from deleted files.
 package simdisk

@@ -8,43 +8,45 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// ErrSync is what an injected failure of a sync gives.
+// ErrSync is the error returned by an injected sync failure.
 var ErrSync = errors.New("disk: input/output error in sync")
 
-// faults are armed by the caller and strike by count, never by chance.
+// faults holds the faults that the caller has scheduled. They are triggered by operation counts,
+// never at random.
 type faults struct {
-	failIn  int // the failIn-th next mutation finds the node crashed; 0: none
-	part    int // and if it is a write, so many bytes of it are there
-	crashed bool
-	readIn  int              // the readIn-th next read goes astray; 0: none
-	again   bool             // only those count that read again what the last one read
-	last    reading          // that was the last one
-	shift   int64            // by so much
-	old     map[*inode]image // or it gives what stood there then
-	misled  bool             // it has
-	syncIn  int              // the syncIn-th next sync goes wrong; 0: none
-	syncAs  SyncFault
-	// syncLost chooses among the writes of that sync.
+	failIn       int // countdown of mutating operations until the crash, or 0 if disabled
+	partialBytes int // number of bytes written by a write that the crash interrupts
+	crashed      bool
+	readIn       int              // countdown of reads until the bad read, or 0 if disabled
+	rereadsOnly  bool             // count only reads that start within the previous read's range
+	last         readRange        // range of the previous read
+	shift        int64            // offset error of the bad read, in bytes
+	old          map[*inode]image // stale file contents that the bad read returns if shift is 0
+	misreadDone  bool             // the bad read has occurred
+	syncIn       int              // countdown of syncs until the faulty one, or 0 if disabled
+	syncAs       SyncFault
+	// syncLost selects the writes that the faulty sync fails to persist.
 	syncLost func(Op) bool
-	// lands says where the writes of that sync land, if it lies.
+	// lands returns the actual destination of each write if the fault is SyncLies.
 	lands func(Op) Landing
 }
 
-// reading is where a read began and ended.
-type reading struct {
+// readRange is the file and byte range of a read.
+type readRange struct {
 	of       *inode
 	off, end int64
 }
 
-// read is asked before an operation that changes nothing.
-func (f *faults) read() error {
+// checkCrashed returns disk.ErrCrashed if the node has crashed. Read-only operations call it first.
+func (f *faults) checkCrashed() error {
 	if f.crashed {
 		return disk.ErrCrashed
 	}
 	return nil
 }
 
-// mutate is asked, once, by every operation that may change something.
+// mutate advances the crash countdown and returns disk.ErrCrashed if the node has crashed. Every
+// operation that may modify the disk calls it exactly once.
 func (m *Mem) mutate() error {
 	if m.faults.failIn > 0 {
 		m.faults.failIn--
@@ -57,60 +59,61 @@ func (m *Mem) mutate() error {
 	return nil
 }
 
-// FailAfter lets the node crash: n more mutating operations (creates, renames,
-// removals, writes, truncations, syncs) are carried out, then every operation
-// gives ErrCrashed, until Crash or PowerLoss. A negative n disarms it.
+// FailAfter schedules a crash after n more mutating operations (creations, renames, removals,
+// writes, truncations and syncs). From the next mutating operation on, every operation returns
+// disk.ErrCrashed until Crash or PowerLoss is called. A negative n cancels the crash.
 func (m *Mem) FailAfter(n int) {
 	m.faults.failIn = max(n+1, 0)
 	m.faults.crashed = false
 }
 
-// FailInside lets the write that finds the node crashed leave its first bytes: the process
-// was killed while it wrote. It goes with FailAfter, and is gone with it.
-func (m *Mem) FailInside(bytes int) { m.faults.part = bytes }
+// FailInside simulates a process that is killed in the middle of a write. If the crash scheduled by
+// FailAfter interrupts a write, the given number of leading bytes are still written. Crash and
+// PowerLoss reset this setting.
+func (m *Mem) FailInside(bytes int) { m.faults.partialBytes = bytes }
 
-// cutShort carries out the beginning of a write.
-func (f *memFile) cutShort(p []byte, off int64) {
-	p = p[:min(len(p), f.m.faults.part)]
+// writePartial writes the leading bytes of an interrupted write, as configured by FailInside.
+func (f *memFile) writePartial(p []byte, off int64) {
+	p = p[:min(len(p), f.m.faults.partialBytes)]
 	if off >= 0 && off+int64(len(p))-f.n.visible.size <= f.m.free() {
 		f.write(p, off)
 	}
 }
 
-// Misread lets the n-th next read of a file go astray, once: it gives what stands shift
-// bytes further in the file, or, if shift is 0, what stood in its place when this was called.
+// Misread makes the n-th next file read return wrong data, once. The read returns the data at its
+// offset plus shift or, if shift is 0, the data that was at its offset when Misread was called.
 func (m *Mem) Misread(n int, shift int64) {
 	m.faults.readIn = n
-	m.faults.again = false
+	m.faults.rereadsOnly = false
 	m.faults.shift = shift
 	m.faults.old = nil
-	m.faults.misled = false
+	m.faults.misreadDone = false
 	if shift != 0 {
 		return
 	}
 	m.faults.old = map[*inode]image{}
-	for _, d := range m.dirs { // copies: the order can't matter
+	for _, d := range m.dirs { // map order does not matter, because each file is copied independently
 		for _, node := range d.visible {
 			m.faults.old[node] = node.visible.share()
 		}
 	}
 }
 
-// MisreadAgain is Misread of the next read that begins within what the one before it has read:
-// a reader that doesn't trust a result reads again, and that may go wrong as well.
+// MisreadAgain is like Misread but affects the next read that starts within the range of the
+// preceding read. It simulates a fault in the retry of a caller that rereads suspicious data.
 func (m *Mem) MisreadAgain(shift int64) {
 	m.Misread(1, shift)
-	m.faults.again = true
+	m.faults.rereadsOnly = true
 }
 
-// Misled reports whether that read was asked for.
-func (m *Mem) Misled() bool { return m.faults.misled }
+// MisreadOccurred reports whether the bad read scheduled by Misread or MisreadAgain has happened.
+func (m *Mem) MisreadOccurred() bool { return m.faults.misreadDone }
 
-// astray reports whether this read is the one.
-func (f *faults) astray(n *inode, off, end int64) bool {
+// shouldMisread records a read and reports whether it is the one scheduled to return wrong data.
+func (f *faults) shouldMisread(n *inode, off, end int64) bool {
 	last := f.last
-	f.last = reading{n, off, end}
-	if f.again && (last.of != n || off < last.off || off >= last.end) {
+	f.last = readRange{n, off, end}
+	if f.rereadsOnly && (last.of != n || off < last.off || off >= last.end) {
 		return false
 	}
 	if f.readIn > 0 {
@@ -120,7 +123,8 @@ func (f *faults) astray(n *inode, off, end int64) bool {
 	return false
 }
 
-// misread puts the wrong bytes in the place of the right ones, as far as there are any.
+// misread overwrites p with shifted or stale data. It leaves p unchanged if the shifted offset is
+// outside the file.
 func (f *faults) misread(n *inode, p []byte, off int64) {
 	from := n.visible
 	if f.shift == 0 {
@@ -131,15 +135,15 @@ func (f *faults) misread(n *inode, p []byte, off int64) {
 		clear(p[from.readAt(p, off):])
 	}
 	f.old = nil
-	f.misled = true
+	f.misreadDone = true
 }
 
-// Crashed reports whether FailAfter has struck.
+// Crashed reports whether the crash scheduled by FailAfter has happened.
 func (m *Mem) Crashed() bool { return m.faults.crashed }
 
-// sync counts a sync, of a file or of a directory, and says whether it is the one
-// that goes wrong. Only those of files lie.
-func (m *Mem) sync(file bool) (goesWrong bool) {
+// countSync counts a file or directory sync and reports whether it is the one scheduled to fail.
+// The SyncLies fault applies only to files, so directory syncs do not advance its countdown.
+func (m *Mem) countSync(file bool) (goesWrong bool) {
 	m.counters.Syncs++
 	if m.faults.syncIn > 0 && (file || m.faults.syncAs != SyncLies) {
 		m.faults.syncIn--
@@ -148,13 +152,13 @@ func (m *Mem) sync(file bool) (goesWrong bool) {
 	return false
 }
 
-// SetCapacity changes how many bytes the files may have together; 0 means no
-// limit. Below what they have, whatever needs room gives ErrFull until there is
-// some again.
+// SetCapacity sets the maximum total size of all files in bytes, where 0 means no limit. If the
+// files already exceed the new capacity, operations that need space return disk.ErrFull until
+// enough is freed.
 func (m *Mem) SetCapacity(bytes int64) { m.capacity = bytes }
 
-// Flip changes the bits of mask in one byte of a file, in the visible and the
-// durable image: a flipped bit on the platter.
+// Flip simulates bit corruption by XORing the byte at offset off of a file with mask, in both the
+// visible and the durable contents.
 func (m *Mem) Flip(p string, off int64, mask byte) error {
 	d, name, err := m.lookup(p)
 	if err != nil {
@@ -172,10 +176,10 @@ func (m *Mem) Flip(p string, off int64, mask byte) error {
 	return nil
 }
 
-// base returns the name in a path that CheckPath likes.
+// base returns the last element of p, which must be valid according to disk.CheckPath.
 func base(p string) string { return p[strings.LastIndexByte(p, '/')+1:] }
 
-// parent returns the directory of such a path.
+// parent returns the directory of p, which must be valid according to disk.CheckPath.
 func parent(p string) string {
 	if k := strings.LastIndexByte(p, '/'); k >= 0 {
 		return p[:k]

@@ -2,18 +2,19 @@ package simdisk
 
 import "github.com/openvstorage/arakoon-go/core/disk"
 
-// A file system may give a file blocks that another one had before. If power fails when the
-// file's new size is durable and its bytes are not, it may show what stood there.
+// A file system may reuse the blocks of a deleted file. If power fails after a file's new size is
+// durable but before its data is, the file may expose the old contents of those blocks.
 
-// keptFreed is of how many removed files the bytes are remembered.
+// keptFreed is the number of deleted files whose contents are retained.
 const keptFreed = 4
 
-// ShowFreed lets what a power loss leaves without bytes show those of removed files; else
-// it reads as zeros.
+// ShowFreed controls the contents of file ranges that are allocated but unwritten after a power
+// loss. If on is true, they expose data from deleted files. Otherwise they read as zeros.
 func (m *Mem) ShowFreed(on bool) { m.showFreed = on }
 
-// remember keeps the bytes of a file that loses its name, if it has any.
-func (m *Mem) remember(n *inode) {
+// rememberFreed retains the contents of a file that is being removed or replaced. It ignores nil
+// and empty files.
+func (m *Mem) rememberFreed(n *inode) {
 	if n == nil || n.visible.size == 0 {
 		return
 	}
@@ -23,9 +24,9 @@ func (m *Mem) remember(n *inode) {
 	m.freed = append(m.freed[:len(m.freed):len(m.freed)], n.visible.share())
 }
 
-// holes finds the sectors of files that grow in a power loss and get no bytes.
+// holes tracks the sectors that are added to a file but whose data is lost in a power loss.
 type holes struct {
-	from   map[*inode]int64 // what is behind is new
+	from   map[*inode]int64 // offset at which the newly allocated part of each file starts
 	landed map[sectorKey]bool
 }
 
@@ -42,14 +43,15 @@ func (m *Mem) newHoles() *holes {
 	return h
 }
 
-// lands takes in that an operation did.
-func (h *holes) lands(op *pendingOp) {
+// markWritten records that a write persisted, so that its sector is not filled with old data.
+func (h *holes) markWritten(op *pendingOp) {
 	if h != nil && op.Kind == OpWrite {
 		h.landed[sectorKey{op.node, op.Off / disk.SectorSize}] = true
 	}
 }
 
-// fill gives the holes of a file the bytes of the newest removed one that had any there.
+// fill fills each newly allocated but unwritten sector of n from the most recently deleted file
+// that has data at the same offset.
 func (h *holes) fill(n *inode, freed []image) {
 	if h == nil {
 		return

@@ -5,22 +5,26 @@ import (
 	"slices"
 )
 
-// image is the bytes of a file, in chunks. Copies share their chunks, and the list of
-// them, until one of them writes, so a copy costs nothing; nor do zeros that were never
-// anything else. The zero image is empty.
+// image holds the contents of a file as a list of copy-on-write chunks. Copies share the chunks and
+// the list until one of them is modified, so copying is cheap. Chunks that have only ever contained
+// zeros use no memory. The zero value is an empty image.
 type image struct {
-	chunks []*chunk // nil: zeros
-	own    []bool   // which of them nobody else has; nil: others have the list, too
-	size   int64
-	tag    *byte // images with the same one have the same bytes; nil: it has none yet
+	chunks []*chunk // a nil chunk contains only zeros
+	// own[i] is true if chunk i is not shared and may be modified in place. own is nil if the
+	// chunks slice itself is shared.
+	own  []bool
+	size int64
+	// tag identifies the contents, so images with the same non-nil tag are identical. It is
+	// assigned on demand and cleared on modification.
+	tag *byte
 }
 
 const chunkBytes = 4096
 
-// chunk's bytes behind the image's end are zeros.
+// chunk is a fixed-size part of an image. Any bytes past the end of the image are zero.
 type chunk [chunkBytes]byte
 
-// share returns a copy.
+// share returns a copy-on-write copy of the image.
 func (g *image) share() image {
 	g.own = nil
 	return image{g.chunks, nil, g.size, g.tagged()}
@@ -33,15 +37,17 @@ func (g *image) tagged() *byte {
 	return g.tag
 }
 
-// change prepares for a change of the list of chunks.
-func (g *image) change() {
+// beginChange prepares the image for modification by clearing its tag and cloning the chunk list if
+// it is shared.
+func (g *image) beginChange() {
 	g.tag = nil
 	if g.own == nil {
-		g.chunks, g.own = slices.Clone(g.chunks), make([]bool, len(g.chunks))
+		g.chunks = slices.Clone(g.chunks)
+		g.own = make([]bool, len(g.chunks))
 	}
 }
 
-// readAt copies the bytes at off into p, and says how many there are.
+// readAt copies the data at offset off into p and returns the number of bytes copied.
 func (g *image) readAt(p []byte, off int64) int {
 	p = p[:max(0, min(int64(len(p)), g.size-off))]
 	n := len(p)
@@ -59,8 +65,8 @@ func (g *image) readAt(p []byte, off int64) int {
 	return n
 }
 
-// writeAt puts p at off, behind the end as well. The image keeps p where it is a whole
-// chunk, so nobody may change it any more.
+// writeAt writes p at offset off, extending the image if necessary. The image may retain parts of
+// p, so the caller must not modify p afterwards.
 func (g *image) writeAt(p []byte, off int64) {
 	if end := off + int64(len(p)); end > g.size {
 		g.resize(end)
@@ -73,7 +79,7 @@ func (g *image) writeAt(p []byte, off int64) {
 		case len(part) < chunkBytes:
 			copy(g.writable(c)[at:], part)
 		default:
-			g.change()
+			g.beginChange()
 			g.chunks[c] = (*chunk)(part)
 			g.own[c] = false
 			if zero {
@@ -85,9 +91,9 @@ func (g *image) writeAt(p []byte, off int64) {
 	}
 }
 
-// writable returns a chunk that only this image has.
+// writable returns chunk c for modification, copying it first if it is shared.
 func (g *image) writable(c int) *chunk {
-	g.change()
+	g.beginChange()
 	if !g.own[c] {
 		fresh := new(chunk)
 		if old := g.chunks[c]; old != nil {
@@ -99,7 +105,7 @@ func (g *image) writable(c int) *chunk {
 	return g.chunks[c]
 }
 
-// edit lets change work on the n bytes at off, all of which the image has.
+// edit calls change to modify the n bytes at offset off, which must lie within the image.
 func (g *image) edit(off int64, n int, change func([]byte)) {
 	b := make([]byte, n)
 	g.readAt(b, off)
@@ -107,7 +113,7 @@ func (g *image) edit(off int64, n int, change func([]byte)) {
 	g.writeAt(b, off)
 }
 
-// resize cuts the image, or extends it with zeros.
+// resize truncates the image or extends it with zeros.
 func (g *image) resize(size int64) {
 	if size == g.size {
 		return
@@ -115,10 +121,10 @@ func (g *image) resize(size int64) {
 	if c, at := int(size/chunkBytes), int(size%chunkBytes); size < g.size && at > 0 && g.chunks[c] != nil {
 		clear(g.writable(c)[at:])
 	}
-	g.change()
+	g.beginChange()
 	n := int((size + chunkBytes - 1) / chunkBytes)
 	if n <= len(g.chunks) {
-		clear(g.chunks[n:]) // for whoever collects them
+		clear(g.chunks[n:]) // allow the dropped chunks to be garbage collected
 		g.chunks = g.chunks[:n]
 		g.own = g.own[:n]
 	} else {
@@ -129,15 +135,15 @@ func (g *image) resize(size int64) {
 	g.size = size
 }
 
-// isZero reports whether a part of a chunk is only zeros.
+// isZero reports whether part, which must be no longer than a chunk, contains only zeros.
 func isZero(part []byte) bool { return bytes.Equal(part, zeros[:len(part)]) }
 
-// zeros are shared by all that was only ever zero; nobody writes here.
+// zeros is a shared buffer of zero bytes. It must not be modified.
 var zeros [16 * chunkBytes]byte
 
-// keep returns a copy of what was written. Zeros, of which preallocation makes many, are
-// not copied.
-func keep(p []byte) []byte {
+// cloneData returns a copy of p that must not be modified. If p is all zeros, as is common with
+// preallocation, it returns a shared buffer instead of allocating.
+func cloneData(p []byte) []byte {
 	if len(p) <= len(zeros) && bytes.Equal(p, zeros[:len(p)]) {
 		return zeros[:len(p)]
 	}

@@ -9,61 +9,61 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Mem is a Disk in memory that obeys the fault model in doc.go. It is fully
-// deterministic: every choice (what a power loss keeps, when the node crashes)
-// is the caller's. It belongs to one goroutine.
+// Mem is an in-memory disk.Disk that implements the fault model described in the package comment.
+// It is deterministic, because the caller makes every choice, such as when the node crashes and
+// which writes survive a power loss. It is not safe for concurrent use.
 type Mem struct {
-	dirs    map[string]*memDir
-	locks   map[string]bool
-	pending []*pendingOp // in the order of issue; see bySector
-	stale   []*pendingOp // writes that only memory has, see Stale
-	nodes   uint64       // inodes made so far
-	walks   uint64       // through all directories so far, see dropUnreachable
-	life    uint64       // handles and locks of earlier processes are dead
+	dirs       map[string]*memDir
+	locks      map[string]bool
+	pending    []*pendingOp // unsynced operations, in the order issued
+	stale      []*pendingOp // writes that are visible but will never be synced (see Stale)
+	nodes      uint64       // number of inodes created
+	walks      uint64       // number of marking passes run by dropUnreachable
+	generation uint64       // incremented on each crash to invalidate handles and locks
 
-	freed     []image // of removed files, the newest last
+	freed     []image // contents of recently deleted files, oldest first
 	showFreed bool
 
-	capacity int64 // bytes; 0: no limit
+	capacity int64 // in bytes, or 0 for no limit
 	faults   faults
 	counters Counters
 }
 
-// Counters counts what was asked of a Mem.
+// Counters holds the operation counts of a Mem.
 type Counters struct {
-	Mutations    int // operations that FailAfter counts: all but reads
-	Reads        int // of files that gave bytes
-	Syncs        int // of files and directories
+	Mutations    int // operations that can modify the disk, as counted by FailAfter
+	Reads        int // file reads that returned data
+	Syncs        int // file and directory syncs
 	BytesWritten int64
-	Full         int // operations that found no room
-	Removed      int // files
+	Full         int // operations that failed because the disk was full
+	Removed      int // files removed
 	Renamed      int
 }
 
-// memDir holds the names of one directory: as reads see them, and as they are
-// durable.
+// memDir holds the entries of one directory, both as currently visible and as durably stored.
 type memDir struct {
 	visible, durable map[string]*inode
 }
 
-// inode is a file without its name.
+// inode holds the contents and fault state of a file, independent of its name.
 type inode struct {
 	id      uint64
 	visible image
-	// durable may be longer than durableSize: bytes that came without their size.
+	// durable holds the persisted contents. It can be longer than durableSize if a write persisted
+	// before the corresponding size change.
 	durable     image
 	durableSize int64
 
-	reached uint64 // by the walk of that number
+	reached uint64 // last pass of dropUnreachable that found this inode reachable
 
-	errors int  // failed writebacks so far
-	late   bool // the next sync tells of one that went wrong before
+	errors        int  // number of failed writebacks
+	deferredError bool // the next sync must report the failure of an earlier one
 
-	bad  map[int64]bool // sectors that can't be read; nil: none
-	hurt map[int64]bool // sectors whose durable bytes aren't what was written; nil: none
+	unreadable map[int64]bool // set of sectors that fail to read
+	corrupt    map[int64]bool // set of sectors whose durable data differs from the data written
 }
 
-// NewMem returns an empty disk of the given capacity in bytes; 0 means no limit.
+// NewMem returns an empty disk with the given capacity in bytes. A capacity of 0 means no limit.
 func NewMem(capacity int64) *Mem {
 	m := &Mem{capacity: capacity, dirs: map[string]*memDir{}, locks: map[string]bool{}}
 	m.dirs["."] = newMemDir()
@@ -74,10 +74,10 @@ func newMemDir() *memDir {
 	return &memDir{visible: map[string]*inode{}, durable: map[string]*inode{}}
 }
 
-// Counters returns what was asked of the disk so far.
+// Counters returns the number of operations performed so far.
 func (m *Mem) Counters() Counters { return m.counters }
 
-// lookup returns the directory and the base name of a file's path.
+// lookup returns the directory that contains the path p, and the base name of p.
 func (m *Mem) lookup(p string) (*memDir, string, error) {
 	if err := disk.CheckPath(p); err != nil {
 		return nil, "", err
@@ -101,14 +101,14 @@ func (m *Mem) dir(p string) (*memDir, error) {
 }
 
 type memLock struct {
-	m    *Mem
-	dir  string
-	life uint64
+	m          *Mem
+	dir        string
+	generation uint64
 }
 
-// Lock implements Disk.
+// Lock implements disk.Disk.
 func (m *Mem) Lock(dir string) (disk.Unlocker, error) {
-	if err := m.faults.read(); err != nil {
+	if err := m.faults.checkCrashed(); err != nil {
 		return nil, err
 	}
 	if _, err := m.dir(dir); err != nil {
@@ -118,20 +118,20 @@ func (m *Mem) Lock(dir string) (disk.Unlocker, error) {
 		return nil, fmt.Errorf("%w: %s", disk.ErrLocked, dir)
 	}
 	m.locks[dir] = true
-	return &memLock{m, dir, m.life}, nil
+	return &memLock{m, dir, m.generation}, nil
 }
 
-// Unlock implements Unlocker.
+// Unlock implements disk.Unlocker.
 func (l *memLock) Unlock() error {
-	if l.life == l.m.life {
+	if l.generation == l.m.generation {
 		delete(l.m.locks, l.dir)
 	}
 	return nil
 }
 
-// Open implements Disk.
+// Open implements disk.Disk.
 func (m *Mem) Open(p string) (disk.File, error) {
-	if err := m.faults.read(); err != nil {
+	if err := m.faults.checkCrashed(); err != nil {
 		return nil, err
 	}
 	d, name, err := m.lookup(p)
@@ -145,15 +145,16 @@ func (m *Mem) Open(p string) (disk.File, error) {
 	return m.handle(n, p), nil
 }
 
-// absentError says which file isn't there. Starts that look for one of two files meet it often.
+// absentError is a disk.ErrNotExist for the given path. It formats its message lazily, because
+// recovery often probes for files that do not exist.
 type absentError string
 
 func (e absentError) Error() string { return disk.ErrNotExist.Error() + ": " + string(e) }
 
-// Unwrap makes it ErrNotExist.
+// Unwrap returns disk.ErrNotExist.
 func (e absentError) Unwrap() error { return disk.ErrNotExist }
 
-// Create implements Disk.
+// Create implements disk.Disk.
 func (m *Mem) Create(p string) (disk.File, error) {
 	if err := m.mutate(); err != nil {
 		return nil, err
@@ -169,7 +170,7 @@ func (m *Mem) Create(p string) (disk.File, error) {
 		return f, nil
 	}
 	if m.free() == 0 {
-		return nil, m.noRoom("create", p)
+		return nil, m.noSpace("create", p)
 	}
 	m.nodes++
 	n = &inode{id: m.nodes}
@@ -179,10 +180,10 @@ func (m *Mem) Create(p string) (disk.File, error) {
 }
 
 func (m *Mem) handle(n *inode, p string) *memFile {
-	return &memFile{m: m, n: n, path: p, life: m.life, errors: n.errors}
+	return &memFile{m: m, n: n, path: p, generation: m.generation, errors: n.errors}
 }
 
-// Rename implements Disk.
+// Rename implements disk.Disk.
 func (m *Mem) Rename(oldPath, newPath string) error {
 	if err := m.mutate(); err != nil {
 		return err
@@ -196,27 +197,27 @@ func (m *Mem) Rename(oldPath, newPath string) error {
 		return err
 	}
 	if d != e {
-		return fmt.Errorf("%w: rename from %s to %s moves between directories", disk.ErrPath, oldPath, newPath)
+		return fmt.Errorf("%w: cannot rename %s to %s because they are in different directories", disk.ErrPath, oldPath, newPath)
 	}
 	n, ok := d.visible[oldName]
 	if !ok {
 		return fmt.Errorf("%w: %s", disk.ErrNotExist, oldPath)
 	}
 	if m.free() == 0 {
-		return m.noRoom("rename", oldPath)
+		return m.noSpace("rename", oldPath)
 	}
 	if oldName == newName {
 		return nil
 	}
 	m.counters.Renamed++
 	delete(d.visible, oldName)
-	m.remember(d.visible[newName])
+	m.rememberFreed(d.visible[newName])
 	d.visible[newName] = n
 	m.issue(&pendingOp{Op: Op{Kind: OpRename, Path: oldPath, To: newPath}, dir: d})
 	return nil
 }
 
-// Remove implements Disk.
+// Remove implements disk.Disk.
 func (m *Mem) Remove(p string) error {
 	if err := m.mutate(); err != nil {
 		return err
@@ -229,15 +230,15 @@ func (m *Mem) Remove(p string) error {
 		return fmt.Errorf("%w: %s", disk.ErrNotExist, p)
 	}
 	m.counters.Removed++
-	m.remember(d.visible[name])
+	m.rememberFreed(d.visible[name])
 	delete(d.visible, name)
 	m.issue(&pendingOp{Op: Op{Kind: OpRemove, Path: p}, dir: d})
 	return nil
 }
 
-// List implements Disk.
+// List implements disk.Disk.
 func (m *Mem) List(dir string) ([]string, error) {
-	if err := m.faults.read(); err != nil {
+	if err := m.faults.checkCrashed(); err != nil {
 		return nil, err
 	}
 	d, err := m.dir(dir)
@@ -247,9 +248,9 @@ func (m *Mem) List(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(d.visible)), nil
 }
 
-// MkdirAll implements Disk.
+// MkdirAll implements disk.Disk.
 func (m *Mem) MkdirAll(dir string) error {
-	if err := m.faults.read(); err != nil {
+	if err := m.faults.checkCrashed(); err != nil {
 		return err
 	}
 	if err := disk.CheckPath(dir); err != nil {
@@ -267,7 +268,7 @@ func (m *Mem) MkdirAll(dir string) error {
 	return nil
 }
 
-// SyncDir implements Disk.
+// SyncDir implements disk.Disk.
 func (m *Mem) SyncDir(dir string) error {
 	if err := m.mutate(); err != nil {
 		return err
@@ -276,23 +277,23 @@ func (m *Mem) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	if m.sync(false) {
+	if m.countSync(false) {
 		return fmt.Errorf("%w: %s", ErrSync, dir)
 	}
-	m.settle(func(op *pendingOp) bool { return op.dir == d })
+	m.makeDurable(func(op *pendingOp) bool { return op.dir == d })
 	m.dropUnreachable()
 	return nil
 }
 
-// Free implements Disk.
+// Free implements disk.Disk.
 func (m *Mem) Free() (uint64, error) {
-	if err := m.faults.read(); err != nil {
+	if err := m.faults.checkCrashed(); err != nil {
 		return 0, err
 	}
 	return uint64(m.free()), nil
 }
 
-// free returns the bytes left. Removed files give their space back at once.
+// free returns the available space in bytes. Removing a file frees its space immediately.
 func (m *Mem) free() int64 {
 	if m.capacity == 0 {
 		return 1 << 62
@@ -300,14 +301,14 @@ func (m *Mem) free() int64 {
 	return max(m.capacity-m.Used(), 0)
 }
 
-func (m *Mem) noRoom(what, p string) error {
+func (m *Mem) noSpace(what, p string) error {
 	m.counters.Full++
 	return fmt.Errorf("%w: %s %s", disk.ErrFull, what, p)
 }
 
-// Used returns the bytes that all files have together.
+// Used returns the total size of all files in bytes.
 func (m *Mem) Used() (bytes int64) {
-	for _, d := range m.dirs { // a sum: the order can't matter
+	for _, d := range m.dirs { // map order does not affect the sum
 		for _, n := range d.visible {
 			bytes += n.visible.size
 		}
@@ -315,19 +316,19 @@ func (m *Mem) Used() (bytes int64) {
 	return bytes
 }
 
-// memFile is a handle.
+// memFile is an open file handle. It implements disk.File.
 type memFile struct {
-	m      *Mem
-	n      *inode
-	path   string
-	life   uint64
-	closed bool
-	errors int // of the inode that this handle knows of
+	m          *Mem
+	n          *inode
+	path       string
+	generation uint64
+	closed     bool
+	errors     int // number of the inode's writeback errors that this handle has seen
 }
 
 func (f *memFile) usable() error {
 	switch {
-	case f.life != f.m.life:
+	case f.generation != f.m.generation:
 		return disk.ErrCrashed
 	case f.closed:
 		return fmt.Errorf("%w: %s", disk.ErrClosed, f.path)
@@ -339,7 +340,7 @@ func (f *memFile) readable() error {
 	if err := f.usable(); err != nil {
 		return err
 	}
-	return f.m.faults.read()
+	return f.m.faults.checkCrashed()
 }
 
 func (f *memFile) mutate() error {
@@ -349,7 +350,7 @@ func (f *memFile) mutate() error {
 	return f.m.mutate()
 }
 
-// ReadAt implements File.
+// ReadAt implements disk.File.
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.readable(); err != nil {
 		return 0, err
@@ -360,12 +361,12 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if off >= f.n.visible.size && len(p) > 0 {
 		return 0, io.EOF
 	}
-	if err := f.unreadable(off, len(p)); err != nil {
+	if err := f.checkSectors(off, len(p)); err != nil {
 		return 0, err
 	}
 	n := f.n.visible.readAt(p, off)
 	f.m.counters.Reads++
-	if f.m.faults.astray(f.n, off, off+int64(n)) {
+	if f.m.faults.shouldMisread(f.n, off, off+int64(n)) {
 		f.m.faults.misread(f.n, p[:n], off)
 	}
 	if n < len(p) {
@@ -374,12 +375,12 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// WriteAt implements File.
+// WriteAt implements disk.File.
 func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	crashed := f.m.faults.crashed
 	if err := f.mutate(); err != nil {
 		if !crashed && f.m.faults.crashed {
-			f.cutShort(p, off)
+			f.writePartial(p, off)
 		}
 		return 0, err
 	}
@@ -389,13 +390,13 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	if grow := off + int64(len(p)) - f.n.visible.size; grow > f.m.free() {
 		fits := max(int64(len(p))-(grow-f.m.free()), 0) / disk.SectorSize * disk.SectorSize
 		f.write(p[:fits], off)
-		return int(fits), f.m.noRoom("write to", f.path)
+		return int(fits), f.m.noSpace("write to", f.path)
 	}
 	f.write(p, off)
 	return len(p), nil
 }
 
-// write makes the write visible and issues it.
+// write updates the visible contents of the file and records the write as pending.
 func (f *memFile) write(p []byte, off int64) {
 	if len(p) == 0 {
 		return
@@ -404,15 +405,15 @@ func (f *memFile) write(p []byte, off int64) {
 	if end > f.n.visible.size {
 		f.resize(end)
 	}
-	kept := keep(p)
+	kept := cloneData(p)
 	f.n.visible.writeAt(kept, off)
-	f.n.mended(off, end)
+	f.n.clearUnreadable(off, end)
 	f.m.counters.BytesWritten += int64(len(p))
-	f.m.rewritten(f.n, off, end)
+	f.m.dropStale(f.n, off, end)
 	f.m.issue(&pendingOp{Op: Op{Kind: OpWrite, Path: f.path, Off: off, Len: len(p)}, node: f.n, data: kept})
 }
 
-// resize changes the visible size and issues the operation, if it is a change.
+// resize sets the visible size of the file and, if the size changed, records a pending operation.
 func (f *memFile) resize(size int64) {
 	old := f.n.visible.size
 	if size == old {
@@ -422,7 +423,7 @@ func (f *memFile) resize(size int64) {
 	f.m.issue(&pendingOp{Op: Op{Kind: OpSize, Path: f.path, Size: size}, node: f.n, shrinks: size < old})
 }
 
-// Truncate implements File.
+// Truncate implements disk.File.
 func (f *memFile) Truncate(size int64) error {
 	if err := f.mutate(); err != nil {
 		return err
@@ -431,13 +432,13 @@ func (f *memFile) Truncate(size int64) error {
 		return fmt.Errorf("%w: truncate %s to %d", disk.ErrPath, f.path, size)
 	}
 	if size-f.n.visible.size > f.m.free() {
-		return f.m.noRoom("truncate", f.path)
+		return f.m.noSpace("truncate", f.path)
 	}
 	f.resize(size)
 	return nil
 }
 
-// Size implements File.
+// Size implements disk.File.
 func (f *memFile) Size() (int64, error) {
 	if err := f.readable(); err != nil {
 		return 0, err
@@ -445,22 +446,22 @@ func (f *memFile) Size() (int64, error) {
 	return f.n.visible.size, nil
 }
 
-// Sync implements File.
+// Sync implements disk.File.
 func (f *memFile) Sync() error {
 	if err := f.mutate(); err != nil {
 		return err
 	}
-	if f.m.sync(true) {
+	if f.m.countSync(true) {
 		return f.syncAs(f.m.faults.syncAs, f.m.faults.syncLost)
 	}
-	if f.owes() {
-		return fmt.Errorf("%w: %s, in an earlier write", ErrSync, f.path)
+	if f.takeSyncError() {
+		return fmt.Errorf("%w: an earlier write to %s failed", ErrSync, f.path)
 	}
-	f.m.settle(func(op *pendingOp) bool { return op.node == f.n && op.dir == nil })
+	f.m.makeDurable(func(op *pendingOp) bool { return op.node == f.n && op.dir == nil })
 	return nil
 }
 
-// Close implements File.
+// Close implements disk.File.
 func (f *memFile) Close() error {
 	if err := f.usable(); err != nil {
 		return err

@@ -8,29 +8,30 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// OpKind says what a pending operation does.
+// OpKind identifies the type of a pending operation.
 type OpKind uint8
 
 // The kinds of pending operations.
 const (
-	OpWrite  OpKind = 1 + iota // bytes of one sector
-	OpSize                     // a file's size
-	OpCreate                   // a name for a new file
-	OpRemove                   // a name goes
-	OpRename                   // a name moves, replacing another
+	OpWrite  OpKind = 1 + iota // writes data within one sector
+	OpSize                     // changes the size of a file
+	OpCreate                   // adds the directory entry of a new file
+	OpRemove                   // removes a directory entry
+	OpRename                   // renames a file, replacing any existing target
 )
 
-// Op is one operation that is visible but not durable.
+// Op describes an operation that is visible to reads but not yet durable.
 type Op struct {
 	Kind OpKind
 	Path string
-	To   string // OpRename
-	Off  int64  // OpWrite: bytes Off..Off+Len-1, within one sector
+	To   string // new path, set for OpRename
+	// Off and Len give the byte range of an OpWrite, which lies within one sector.
+	Off  int64
 	Len  int
-	Size int64 // OpSize: the new size
+	Size int64 // new file size, set for OpSize
 }
 
-// String prints the operation for traces.
+// String formats the operation for traces.
 func (o Op) String() string {
 	switch o.Kind {
 	case OpWrite:
@@ -44,12 +45,12 @@ func (o Op) String() string {
 	case OpRename:
 		return "rename " + o.Path + " " + o.To
 	default:
-		panic(fmt.Sprintf("disk: operation of kind %d", o.Kind))
+		panic(fmt.Sprintf("disk: unknown operation kind %d", o.Kind))
 	}
 }
 
-// pendingOp is an Op with what it works on: a file (node) for OpWrite and
-// OpSize, a directory (dir) for the others; OpCreate has both.
+// pendingOp is an Op together with its target. OpWrite and OpSize set node, OpRemove and OpRename
+// set dir, and OpCreate sets both.
 type pendingOp struct {
 	Op
 	node    *inode
@@ -60,16 +61,16 @@ type pendingOp struct {
 
 func (m *Mem) issue(op *pendingOp) { m.pending = append(m.pending, op) }
 
-// bySector splits the pending writes into those of single sectors, each of which has a
-// fate of its own when something goes wrong. Mostly nothing does, and a write is synced
-// as it was issued.
-func (m *Mem) bySector() {
-	if !slices.ContainsFunc(m.pending, (*pendingOp).isLong) {
+// splitBySector splits each pending write into single-sector writes, so that a fault can affect
+// each sector independently. The split is done on demand because most writes are synced without a
+// fault.
+func (m *Mem) splitBySector() {
+	if !slices.ContainsFunc(m.pending, (*pendingOp).spansSectors) {
 		return
 	}
 	all := make([]*pendingOp, 0, 2*len(m.pending))
 	for _, op := range m.pending {
-		if !op.isLong() {
+		if !op.spansSectors() {
 			all = append(all, op)
 			continue
 		}
@@ -85,18 +86,17 @@ func (m *Mem) bySector() {
 	m.pending = all
 }
 
-// isLong reports whether the operation is a write to more than one sector.
-func (op *pendingOp) isLong() bool {
+// spansSectors reports whether the operation is a write to more than one sector.
+func (op *pendingOp) spansSectors() bool {
 	return op.Kind == OpWrite && op.Off%disk.SectorSize+int64(op.Len) > disk.SectorSize
 }
 
-// Settled reports whether nothing is pending: a power loss would change nothing.
+// Settled reports whether there are no pending operations for a power loss to discard.
 func (m *Mem) Settled() bool { return len(m.pending) == 0 }
 
-// Pending returns the operations that a power loss may lose, in the order of
-// issue.
+// Pending returns the operations that a power loss may discard, in the order issued.
 func (m *Mem) Pending() []Op {
-	m.bySector()
+	m.splitBySector()
 	ops := make([]Op, len(m.pending))
 	for i, op := range m.pending {
 		ops[i] = op.Op
@@ -104,8 +104,9 @@ func (m *Mem) Pending() []Op {
 	return ops
 }
 
-// settle makes the chosen pending operations durable, in order.
-func (m *Mem) settle(chosen func(*pendingOp) bool) {
+// makeDurable applies the pending operations for which chosen returns true to the durable state, in
+// order.
+func (m *Mem) makeDurable(chosen func(*pendingOp) bool) {
 	left := m.pending[:0]
 	for _, op := range m.pending {
 		if chosen(op) {
@@ -118,14 +119,14 @@ func (m *Mem) settle(chosen func(*pendingOp) bool) {
 	m.pending = left
 }
 
-// dropUnreachable forgets operations on files that no durable or pending name
-// leads to: no power loss can show them again.
+// dropUnreachable discards the operations on files that have neither a durable name nor a pending
+// creation. Such files cannot reappear after a power loss.
 func (m *Mem) dropUnreachable() {
 	if len(m.pending)+len(m.stale) == 0 {
 		return
 	}
 	m.walks++
-	for _, d := range m.dirs { // marks: the order can't matter
+	for _, d := range m.dirs { // map order does not affect which inodes are marked
 		for _, n := range d.durable {
 			n.reached = m.walks
 		}
@@ -140,34 +141,35 @@ func (m *Mem) dropUnreachable() {
 	m.stale = slices.DeleteFunc(m.stale, unreachable)
 }
 
-// FateKind says what a power loss makes of a pending operation.
+// FateKind specifies the effect of a power loss on a pending operation.
 type FateKind uint8
 
-// The fates. Only OpWrite can be torn or garbled; nothing later in the same
-// sector lands after that.
+// The possible effects of a power loss on an operation. Only an OpWrite can be torn or garbled, in
+// which case all later writes to the same sector are lost.
 const (
 	Lost          FateKind = iota
-	Kept                   // it reached the platter
-	TornHead               // its first Cut bytes did
-	TornTail               // all but its first Cut bytes did
-	Garbled                // its range holds bytes made from Seed
-	GarbledSector          // the whole sector does
+	Kept                   // the operation persists completely
+	TornHead               // only the first Fate.Cut bytes persist
+	TornTail               // all except the first Fate.Cut bytes persist
+	Garbled                // the written range is filled with garbage derived from Fate.Seed
+	GarbledSector          // the whole sector is filled with garbage derived from Fate.Seed
 )
 
-// Fate is what a power loss makes of one pending operation.
+// Fate describes the effect of a power loss on one pending operation.
 type Fate struct {
 	Kind FateKind
-	Cut  int // clipped to the operation's length
+	Cut  int // offset of the tear, clamped to the length of the write
 	Seed uint64
 }
 
-// LoseAll and KeepAll are the two extreme power losses.
+// LoseAll is an argument for Mem.PowerLoss that discards every pending operation.
 func LoseAll(Op) Fate { return Fate{} }
 
-// KeepAll keeps every pending operation.
+// KeepAll is an argument for Mem.PowerLoss that keeps every pending operation.
 func KeepAll(Op) Fate { return Fate{Kind: Kept} }
 
-// apply carries the operation over into the durable image.
+// apply applies the operation to the durable state. For a write, f determines whether the data is
+// intact, torn or garbled.
 func (op *pendingOp) apply(f Fate) {
 	switch op.Kind {
 	case OpWrite:
@@ -176,7 +178,7 @@ func (op *pendingOp) apply(f Fate) {
 		n := op.node
 		if op.shrinks && op.Size < n.durable.size {
 			n.durable.resize(op.Size)
-			n.healed(op.Size, 1<<62)
+			n.clearCorrupt(op.Size, 1<<62)
 		}
 		n.durableSize = op.Size
 	case OpCreate:
@@ -187,7 +189,7 @@ func (op *pendingOp) apply(f Fate) {
 		op.dir.durable[base(op.To)] = op.dir.durable[base(op.Path)]
 		delete(op.dir.durable, base(op.Path))
 	default:
-		panic(fmt.Sprintf("disk: operation of kind %d", op.Kind))
+		panic(fmt.Sprintf("disk: unknown operation kind %d", op.Kind))
 	}
 }
 
@@ -198,7 +200,7 @@ func (op *pendingOp) applyWrite(f Fate) {
 	cut := min(max(f.Cut, 0), len(data))
 	switch f.Kind {
 	case Kept:
-		n.healed(off, off+int64(len(data)))
+		n.clearCorrupt(off, off+int64(len(data)))
 	case TornHead:
 		data = data[:cut]
 	case TornTail:
@@ -210,12 +212,12 @@ func (op *pendingOp) applyWrite(f Fate) {
 		data = garble(disk.SectorSize, f.Seed)
 		off = off / disk.SectorSize * disk.SectorSize
 	default:
-		panic(fmt.Sprintf("disk: fate %d of a write", f.Kind))
+		panic(fmt.Sprintf("disk: invalid fate %d for a write", f.Kind))
 	}
 	n.durable.writeAt(data, off)
 }
 
-// garble returns n arbitrary bytes (splitmix64 of the seed).
+// garble returns n pseudo-random bytes, generated from seed using splitmix64.
 func garble(n int, seed uint64) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -227,12 +229,13 @@ func garble(n int, seed uint64) []byte {
 	return b
 }
 
-// orders remembers, while a power loss goes through the pending operations in
-// order, which later ones have become impossible.
-type orders struct {
+// orderTracker enforces the ordering constraints of the fault model during a power loss. It records
+// the operations that did not fully persist, so that later operations that depend on them are also
+// discarded.
+type orderTracker struct {
 	sectors map[sectorKey]bool
 	sizes   map[*inode]bool
-	cuts    map[*inode]int64 // lowest end that a lost shrinking would have left
+	cuts    map[*inode]int64 // smallest size to which a lost truncation would have cut each file
 	names   map[nameKey]bool
 }
 
@@ -246,12 +249,13 @@ type nameKey struct {
 	name string
 }
 
-func newOrders() *orders {
-	return &orders{map[sectorKey]bool{}, map[*inode]bool{}, map[*inode]int64{}, map[nameKey]bool{}}
+func newOrderTracker() *orderTracker {
+	return &orderTracker{map[sectorKey]bool{}, map[*inode]bool{}, map[*inode]int64{}, map[nameKey]bool{}}
 }
 
-// possible reports whether everything that must come before op has landed.
-func (o *orders) possible(op *pendingOp) bool {
+// possible reports whether op may persist, which requires that all operations ordered before it
+// have persisted.
+func (o *orderTracker) possible(op *pendingOp) bool {
 	switch op.Kind {
 	case OpWrite:
 		cut, lost := o.cuts[op.node]
@@ -264,12 +268,12 @@ func (o *orders) possible(op *pendingOp) bool {
 	case OpRename:
 		return !o.names[nameKey{op.dir, base(op.Path)}] && !o.names[nameKey{op.dir, base(op.To)}]
 	default:
-		panic(fmt.Sprintf("disk: operation of kind %d", op.Kind))
+		panic(fmt.Sprintf("disk: unknown operation kind %d", op.Kind))
 	}
 }
 
-// note takes in that op didn't land whole.
-func (o *orders) note(op *pendingOp) {
+// markIncomplete records that op was lost or only partly persisted.
+func (o *orderTracker) markIncomplete(op *pendingOp) {
 	switch op.Kind {
 	case OpWrite:
 		o.sectors[sectorKey{op.node, op.Off / disk.SectorSize}] = true
@@ -287,25 +291,25 @@ func (o *orders) note(op *pendingOp) {
 			o.names[nameKey{op.dir, base(op.To)}] = true
 		}
 	default:
-		panic(fmt.Sprintf("disk: operation of kind %d", op.Kind))
+		panic(fmt.Sprintf("disk: unknown operation kind %d", op.Kind))
 	}
 }
 
-// PowerLoss makes of the disk what is found when power is back. It asks for the
-// fate of each pending operation in the order of issue, except of those that
-// can't have landed because an earlier one did not. All handles and locks die.
+// PowerLoss simulates a power failure and leaves the disk as it would be found after a reboot. It
+// calls fate for each pending operation in the order issued, skipping operations that depend on an
+// earlier one that did not fully persist. All handles and locks become invalid.
 func (m *Mem) PowerLoss(fate func(Op) Fate) {
 	m.powerLoss(func(i int) Fate { return fate(m.pending[i].Op) })
 }
 
-// powerLoss is PowerLoss by index of the pending operation.
+// powerLoss is like PowerLoss but passes fate the index of each operation in m.pending.
 func (m *Mem) powerLoss(fate func(i int) Fate) {
-	m.bySector()
-	o := newOrders()
+	m.splitBySector()
+	o := newOrderTracker()
 	h := m.newHoles()
 	for i, op := range m.pending {
 		if !o.possible(op) {
-			o.note(op)
+			o.markIncomplete(op)
 			continue
 		}
 		f := fate(i)
@@ -313,31 +317,31 @@ func (m *Mem) powerLoss(fate func(i int) Fate) {
 			f = Fate{Kind: Kept}
 		}
 		if f.Kind != Kept {
-			o.note(op)
+			o.markIncomplete(op)
 		}
 		if f.Kind != Lost {
 			op.apply(f)
-			h.lands(op)
+			h.markWritten(op)
 		}
 	}
 	m.pending = nil
 	m.stale = nil
-	for _, d := range m.dirs { // each on its own: the order can't matter
+	for _, d := range m.dirs { // map order does not matter, because each file is handled independently
 		d.visible = maps.Clone(d.durable)
 		for _, n := range d.durable {
 			n.durable.resize(n.durableSize)
 			h.fill(n, m.freed)
 			n.visible = n.durable.share()
-			n.late = false
+			n.deferredError = false
 		}
 	}
 	m.Crash()
 }
 
-// Crash ends the process: what is visible stays, what is pending stays pending.
-// All handles and locks die, and injected faults are gone.
+// Crash simulates a process crash. The visible data and the pending operations are unchanged. All
+// handles and locks become invalid, and all scheduled faults are cancelled.
 func (m *Mem) Crash() {
-	m.life++
+	m.generation++
 	clear(m.locks)
 	m.faults = faults{}
 }

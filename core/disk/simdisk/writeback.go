@@ -7,74 +7,73 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// SyncFault is how a sync of a file goes wrong. What it covers are the file's
-// pending operations; the caller says which of the covered writes never reach
-// the platter. A sync of a directory knows one way only: SyncFails.
+// SyncFault specifies how a file sync fails. The fault affects the file's pending operations, and
+// the caller selects the writes that are lost. A failed directory sync always behaves like
+// SyncFails.
 type SyncFault uint8
 
-// The ways. FS1 to FS5 are the modes that real file systems were seen to have;
-// FS5 is no way of one sync: see FailWriteback.
+// The sync failure modes. FS1 to FS5 label the modes observed in real file systems. FS5 does not
+// involve a specific sync and is injected with FailWriteback.
 const (
-	// SyncFails: error; all that it covered stays pending, and may be synced later.
+	// SyncFails returns an error and leaves all operations pending, so a later sync can persist
+	// them.
 	SyncFails SyncFault = iota
-	// SyncKeeps (FS1): error; reads go on to show the new bytes, whose pages count as
-	// clean now: the next sync succeeds, and makes none of the lost ones durable.
+	// SyncKeeps (FS1) returns an error and marks the pages of the lost writes as clean. Reads still
+	// return the new data, and the next sync succeeds without persisting it.
 	SyncKeeps
-	// SyncReverts (FS2): error; the file is as its durable image again.
+	// SyncReverts (FS2) returns an error and reverts the file to its durable contents.
 	SyncReverts
-	// SyncLate (FS3): success, although some writes are lost as in SyncKeeps; the
-	// file's next sync gives the error.
+	// SyncLate (FS3) loses writes like SyncKeeps but reports success. The next sync of the file
+	// returns the error.
 	SyncLate
-	// SyncFalseAlarm (FS4): error, although everything is durable.
+	// SyncFalseAlarm (FS4) returns an error even though all writes are durable.
 	SyncFalseAlarm
-	// SyncLies: success, and nobody ever hears that writes landed elsewhere or
-	// nowhere: see LieOnSync.
+	// SyncLies reports success even though writes were dropped or misdirected. No error is ever
+	// reported. See LieOnSync.
 	SyncLies
 	syncFaultEnd
 )
 
 var syncFaultNames = [...]string{"fails", "keeps", "reverts", "late", "false-alarm", "lies"}
 
-// String names the fault, for traces.
+// String returns the name of the fault as used in traces.
 func (f SyncFault) String() string { return syncFaultNames[f] }
 
-// FailSyncAs lets the n-th next sync (1: the next) of a file or directory go wrong
-// in that way; lost chooses among the writes that it covers, in the order of
-// issue, those that never reach the platter, and is asked by SyncKeeps and
-// SyncLate only. n = 0 disarms it.
+// FailSyncAs injects the fault f into the n-th next file or directory sync, where 1 is the next
+// sync and 0 cancels the fault. For SyncKeeps and SyncLate, lost is called for each of the file's
+// pending writes, in the order issued, and reports whether the write is lost.
 func (m *Mem) FailSyncAs(n int, f SyncFault, lost func(Op) bool) {
 	if f >= syncFaultEnd {
-		panic(fmt.Sprintf("disk: sync fault %d", f))
+		panic(fmt.Sprintf("disk: unknown sync fault %d", f))
 	}
 	m.faults.syncIn = n
 	m.faults.syncAs = f
 	m.faults.syncLost = lost
 }
 
-// FailSync lets the n-th next sync (1: the next) of a file or directory fail
-// with ErrSync; what it covered stays visible and pending. 0 disarms it.
+// FailSync makes the n-th next file or directory sync fail with ErrSync, where 1 is the next sync
+// and 0 cancels the fault. The unsynced operations remain visible and pending.
 func (m *Mem) FailSync(n int) { m.FailSyncAs(n, SyncFails, nil) }
 
-// FailWriteback lets the background writing of the chosen pending writes fail:
-// reads go on to show their bytes, no later sync makes them durable. The handles
-// that are open now hear of it at their next Sync; a handle opened later never
-// does (FS5: the error went to somebody else).
+// FailWriteback simulates a background writeback failure (FS5) for the pending writes selected by
+// lost. Reads still return their data, but no later sync persists it. Handles that are currently
+// open report the error on their next Sync. Handles opened later never report it.
 func (m *Mem) FailWriteback(lost func(Op) bool) {
 	hit := map[*inode]bool{}
-	m.lose(func(op *pendingOp) bool {
+	m.markStale(func(op *pendingOp) bool {
 		if op.Kind != OpWrite || !lost(op.Op) {
 			return false
 		}
 		hit[op.node] = true
 		return true
 	})
-	for n := range hit { // counts: the order can't matter
+	for n := range hit { // map order does not matter, because each inode is updated independently
 		n.errors++
 	}
 }
 
-// Stale returns the writes that reads show although they are neither durable nor
-// pending: what a failed sync or writeback left in memory. In the order of issue.
+// Stale returns the writes that a failed sync or writeback left in the page cache, in the order
+// issued. They are visible to reads but are neither durable nor pending.
 func (m *Mem) Stale() []Op {
 	ops := make([]Op, len(m.stale))
 	for i, op := range m.stale {
@@ -83,30 +82,30 @@ func (m *Mem) Stale() []Op {
 	return ops
 }
 
-// Owing reports whether a sync to come is going to fail: it was told to, or a file still
-// has to tell of an earlier one that only seemed to succeed.
-func (m *Mem) Owing() bool {
-	owing := m.faults.syncIn > 0
-	for _, d := range m.dirs { // any: the order can't matter
+// SyncErrorPending reports whether a sync fault is scheduled, or a file has yet to report the error
+// from an earlier SyncLate fault.
+func (m *Mem) SyncErrorPending() bool {
+	pending := m.faults.syncIn > 0
+	for _, d := range m.dirs { // map order does not affect the result
 		for _, n := range d.visible {
-			owing = owing || n.late
+			pending = pending || n.deferredError
 		}
 	}
-	return owing
+	return pending
 }
 
-// Evict drops the chosen stale writes from memory: reads then show what their
-// sectors durably hold. A sector that has a pending write stays, since its page
-// is dirty. It returns how many went.
+// Evict evicts the selected stale writes from the page cache, so that reads of their sectors return
+// the durable data. Sectors with a pending write are dirty and are not evicted. Evict returns the
+// number of writes evicted.
 func (m *Mem) Evict(chosen func(Op) bool) int {
-	m.bySector()
+	m.splitBySector()
 	dirty := map[sectorKey]bool{}
 	for _, op := range m.pending {
 		if op.Kind == OpWrite {
 			dirty[sectorKey{op.node, op.Off / disk.SectorSize}] = true
 		}
 	}
-	gone := map[sectorKey]bool{} // a page goes as a whole
+	gone := map[sectorKey]bool{} // evicting a sector drops all stale writes to it
 	for _, op := range m.stale {
 		if k := op.sector(); !dirty[k] && !gone[k] && chosen(op.Op) {
 			gone[k] = true
@@ -118,8 +117,9 @@ func (m *Mem) Evict(chosen func(Op) bool) int {
 	return before - len(m.stale)
 }
 
-// rewritten forgets the stale writes within a range that is written again.
-func (m *Mem) rewritten(n *inode, from, to int64) {
+// dropStale discards the stale writes that lie entirely within the range [from, to), which has been
+// overwritten.
+func (m *Mem) dropStale(n *inode, from, to int64) {
 	if len(m.stale) == 0 {
 		return
 	}
@@ -130,7 +130,8 @@ func (m *Mem) rewritten(n *inode, from, to int64) {
 
 func (op *pendingOp) sector() sectorKey { return sectorKey{op.node, op.Off / disk.SectorSize} }
 
-// reread makes the visible bytes of a sector what is durable: zeros behind the end.
+// reread resets the visible contents of a sector to its durable contents. Bytes past the durable
+// end become zeros.
 func (n *inode) reread(sector int64) {
 	from := sector * disk.SectorSize
 	to := min(from+disk.SectorSize, n.visible.size)
@@ -142,9 +143,10 @@ func (n *inode) reread(sector int64) {
 	n.visible.writeAt(held, from)
 }
 
-// lose takes the chosen pending writes away from all later syncs.
-func (m *Mem) lose(chosen func(*pendingOp) bool) {
-	m.bySector()
+// markStale moves the selected pending writes to the stale list, so that no later sync persists
+// them.
+func (m *Mem) markStale(chosen func(*pendingOp) bool) {
+	m.splitBySector()
 	m.pending = slices.DeleteFunc(m.pending, func(op *pendingOp) bool {
 		if !chosen(op) {
 			return false
@@ -154,7 +156,7 @@ func (m *Mem) lose(chosen func(*pendingOp) bool) {
 	})
 }
 
-// syncAs carries out the file's sync as the fault says.
+// syncAs performs a sync of the file with the given fault injected.
 func (f *memFile) syncAs(fault SyncFault, lost func(Op) bool) error {
 	covered := func(op *pendingOp) bool { return op.node == f.n && op.dir == nil }
 	err := fmt.Errorf("%w: %s", ErrSync, f.path)
@@ -162,10 +164,10 @@ func (f *memFile) syncAs(fault SyncFault, lost func(Op) bool) error {
 	case SyncFails:
 		return err
 	case SyncKeeps, SyncLate:
-		f.m.lose(func(op *pendingOp) bool { return covered(op) && op.Kind == OpWrite && lost != nil && lost(op.Op) })
-		f.m.settle(covered)
+		f.m.markStale(func(op *pendingOp) bool { return covered(op) && op.Kind == OpWrite && lost != nil && lost(op.Op) })
+		f.m.makeDurable(covered)
 		if fault == SyncLate {
-			f.n.late = true
+			f.n.deferredError = true
 			return nil
 		}
 		return err
@@ -176,20 +178,21 @@ func (f *memFile) syncAs(fault SyncFault, lost func(Op) bool) error {
 		f.n.visible = f.n.durable.share()
 		return err
 	case SyncFalseAlarm:
-		f.m.settle(covered)
+		f.m.makeDurable(covered)
 		return err
 	case SyncLies:
-		f.m.goAstray(covered, f.m.faults.lands)
+		f.m.syncMisdirected(covered, f.m.faults.lands)
 		return nil
 	case syncFaultEnd:
 	}
-	panic(fmt.Sprintf("disk: sync fault %d", fault))
+	panic(fmt.Sprintf("disk: unknown sync fault %d", fault))
 }
 
-// owes reports, once, that an earlier error is this handle's to tell.
-func (f *memFile) owes() bool {
-	told := f.errors == f.n.errors && !f.n.late
+// takeSyncError reports whether an earlier writeback or sync error must be returned through this
+// handle, and marks the error as reported.
+func (f *memFile) takeSyncError() bool {
+	reported := f.errors == f.n.errors && !f.n.deferredError
 	f.errors = f.n.errors
-	f.n.late = false
-	return !told
+	f.n.deferredError = false
+	return !reported
 }

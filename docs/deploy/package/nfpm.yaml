@@ -1,4 +1,4 @@
-# The deb and the rpm. "make release" sets the variables, and makes the files below bin/stage.
+# Defines the deb and rpm packages. "make release" sets the variables and creates bin/stage.
 name: arakoon
 version: ${VERSION}
 arch: ${ARCH}
@@ -10,7 +10,7 @@ license: Apache-2.0
 description: |-
   distributed key-value store that puts consistency first
   Every node holds all data, and an update is acknowledged when a majority has it
-  on disk. This package has the server and its command line.
+  on disk. This package contains the server and the command-line tool.
 contents:
   - {src: bin/stage/arakoon, dst: /usr/bin/arakoon, file_info: {mode: 0755}}
   - {src: docs/deploy/arakoon.service, dst: /usr/lib/systemd/system/arakoon.service}
@@ -32,4 +32,4 @@ overrides:
   rpm:
     depends: [/usr/sbin/useradd]
 rpm:
-  buildhost: localhost # the default would make each machine's package differ
+  buildhost: localhost # a fixed host name keeps the package reproducible

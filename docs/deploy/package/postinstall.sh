@@ -1,6 +1,6 @@
 #!/bin/sh
-# After installing or upgrading, for deb and rpm. It starts and enables nothing, and restarts a
-# running node only if its cluster can spare it.
+# Runs after the deb or rpm package is installed or upgraded. It never starts or enables the
+# service, and restarts a running node only if the cluster can tolerate the restart.
 set -e
 
 add_user() {
@@ -9,7 +9,7 @@ add_user() {
   useradd --system --gid arakoon --home-dir /var/lib/arakoon --no-create-home --shell /usr/sbin/nologin arakoon
 }
 
-# With the service's environment, not with that of the administrator's shell.
+# Run the check in the service's environment instead of that of the administrator's shell.
 can_spare() {
   env -i STATE_DIRECTORY=/var/lib/arakoon /bin/sh -ac '
     [ ! -r /etc/default/arakoon ] || . /etc/default/arakoon
@@ -19,11 +19,11 @@ can_spare() {
 restart_if_spared() {
   systemctl --quiet is-active arakoon.service || return 0
   if ! can_spare; then
-    echo "arakoon: the node was not restarted, and runs the old version. Next, when it suits: systemctl restart arakoon"
+    echo "arakoon: the node was not restarted and is still running the old version. Next, when convenient: systemctl restart arakoon"
   elif systemctl try-restart arakoon.service; then
     echo "arakoon: the node was restarted with the new version."
   else
-    echo "arakoon: the new version did not start; upgrade no other node. Next: journalctl -u arakoon" >&2
+    echo "arakoon: the new version did not start. Do not upgrade any other node. Next: journalctl -u arakoon" >&2
     return 1
   fi
 }
@@ -35,7 +35,7 @@ configure:* | [2-9]:) upgrade=true ;;
 esac
 
 add_user
-$upgrade || echo "arakoon: no node was started. Next: systemctl enable --now arakoon (a single node, unless there is an /etc/arakoon.ini)"
+$upgrade || echo "arakoon: no node was started. Next: systemctl enable --now arakoon (starts a single node unless /etc/arakoon.ini exists)"
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   ! $upgrade || restart_if_spared

@@ -1,6 +1,6 @@
 #!/bin/sh
-# After removing or purging, for deb and rpm. Data, keys, the cluster's file and the user that
-# owns them all stay.
+# Runs after the deb or rpm package is removed or purged. It keeps the data, the TLS keys, the
+# configuration file and the arakoon user.
 set -e
 
 case "$1" in

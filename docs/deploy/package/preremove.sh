@@ -1,5 +1,5 @@
 #!/bin/sh
-# Before removing, for deb and rpm: the node is stopped. An upgrade leaves it running.
+# Stops the node before the deb or rpm package is removed. During an upgrade, the node keeps running.
 set -e
 
 case "$1" in

@@ -1,6 +1,7 @@
-// Command tools writes the container image of a release: one layer on an empty base, as a file
-// for "docker load". Its module also pins the other tools of "make release", which thus stay out
-// of the requirements of a program that uses the client.
+// Command tools builds the container image of a release. The image consists of one layer on an
+// empty base, and is written as a tarball for "docker load". This module also pins the other tools
+// that "make release" uses, so that they do not become dependencies of programs that import the
+// client.
 //
 //	tools LAYER.tar ARCH VERSION OUT.tar
 package main
@@ -22,7 +23,7 @@ func main() {
 		os.Exit(2)
 	}
 	if err := writeImage(os.Args[1], os.Args[2], os.Args[3], os.Args[4]); err != nil {
-		fmt.Fprintln(os.Stderr, "no image was written:", err)
+		fmt.Fprintln(os.Stderr, "failed to write the image:", err)
 		os.Exit(1)
 	}
 }
@@ -46,8 +47,8 @@ func writeImage(layerFile, arch, version, out string) error {
 	return tarball.WriteToFile(out, tag, image)
 }
 
-// config says how the image is run. The user is a number, by which Kubernetes can tell that it
-// isn't root; the layer gives it the state directory.
+// config returns the runtime configuration of the image. The user is numeric so that Kubernetes can
+// verify that it is not root. In the layer, that user owns the state directory.
 func config(arch, version string) *v1.ConfigFile {
 	return &v1.ConfigFile{OS: "linux", Architecture: arch, RootFS: v1.RootFS{Type: "layers"}, Config: v1.Config{
 		User:       "65532:65532",

@@ -1,12 +1,14 @@
-// Package functiontest checks that user functions are deterministic. Every node executes each call by
-// itself, and again after a restart; where the outcomes differ, the nodes' data do.
+// Package functiontest checks that user functions are deterministic. Every node executes each call
+// independently, and may execute it again after a restart. If the outcomes differ, the data on the
+// nodes diverges.
 //
 //	func TestAdd(t *testing.T) {
 //		functiontest.Check(t, function.All(Add), nil, Add.With(2), Add.With(3))
 //	}
 //
-// It sees only the branches that the given calls take, and only what varies inside one process: not a
-// function that reads a file, the environment, the host's name or its time zone.
+// The check covers only the branches that the given calls take, and only sources of nondeterminism
+// that vary within one process. It does not detect a function that reads a file, the environment,
+// the host name or the time zone.
 package functiontest
 
 import (
@@ -20,22 +22,26 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// replays is how often each call is repeated at one time. A map of two keys shows its rarer order once in
-// eight loops, so one check in 10^11 misses it.
+// replays is the number of times that each call is repeated without advancing the clock. Iterating
+// over a map with two keys yields the rarer order one time in eight, so the probability of missing
+// it is below 1 in 10^11.
 const replays = 200
 
 const year = 365 * 24 * time.Hour
 
-// pauses lie between further replays, in virtual time, which begins in the year 2000. They change every
-// unit of the clock, and end beyond any date that a test will store.
+// pauses are the amounts by which the virtual clock, which starts in the year 2000, is advanced
+// between further replays. They change every unit of the time, from nanoseconds to years, and end
+// later than any date that a test is likely to store.
 var pauses = []time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Minute, time.Hour, 24 * time.Hour, year / 11, 30 * year, 200 * year}
 
-// Check executes the calls in order, in a real store that holds content at first. Then it replays each on
-// the content that it met: many times, after other calls than at first, and at other times of the
-// clock. The test fails unless each gives the same result and leaves the same content every time. A call may
-// fail, if it always does so in the same words.
+// Check executes the calls in order against a real store that initially holds content. It then
+// replays each call against the content that the call originally saw: many times, in a different
+// order, and at different clock times. The test fails unless every replay returns the same result
+// and leaves the same content. A call may return an error, provided that the message is always the
+// same.
 //
-// It returns the content after the last call. It must not be called inside synctest.Test or simtest.Run.
+// Check returns the content of the store after the last call. It must not be called inside
+// synctest.Test or simtest.Run.
 func Check(t *testing.T, functions command.Functions, content map[string]string, calls ...command.UserFunction) map[string]string {
 	t.Helper()
 	after, err := check(t, functions, content, calls)
@@ -48,21 +54,22 @@ func Check(t *testing.T, functions command.Functions, content map[string]string,
 func check(t *testing.T, functions command.Functions, content map[string]string, calls []command.UserFunction) (after map[string]string, err error) {
 	synctest.Test(t, func(*testing.T) {
 		h := history{functions: functions}
-		if after, err = h.record(content, calls); err == nil {
+		after, err = h.record(content, calls)
+		if err == nil {
 			err = h.replayAll()
 		}
 	})
 	return after, err
 }
 
-// history is what the calls did the first time.
+// history records the outcome of the first execution of each call.
 type history struct {
 	functions command.Functions
 	steps     []step
 }
 
 type step struct {
-	number int // from 1
+	number int // position in the list of calls, starting at 1
 	update command.UserFunction
 	before map[string]string
 	first  outcome
@@ -71,7 +78,7 @@ type step struct {
 func (h *history) record(content map[string]string, calls []command.UserFunction) (map[string]string, error) {
 	for k, call := range calls {
 		if h.functions[call.Name] == nil {
-			return nil, fmt.Errorf("call %d is of %q, which is not among the functions %q", k+1, call.Name, h.functions.Names())
+			return nil, fmt.Errorf("call %d uses the unknown function %q (registered functions: %q)", k+1, call.Name, h.functions.Names())
 		}
 		first := execute(h.functions, content, call)
 		h.steps = append(h.steps, step{k + 1, call, content, first})
@@ -80,21 +87,24 @@ func (h *history) record(content map[string]string, calls []command.UserFunction
 	return maps.Clone(content), nil
 }
 
-// replayAll keeps the clock still at first, so that what differs only afterwards is due to the clock.
-// Each round has the opposite order of the one before: what a call leaves in a variable for the next one is
-// missing on a node that has restarted between the two.
+// replayAll replays all calls, first with a frozen clock and then with an advancing clock, so that
+// a difference in the second phase can be attributed to the clock.
+//
+// Each round of the first phase reverses the order of the calls. This detects state that one call
+// passes to the next in a variable, which would be lost on a node that restarts between the two
+// calls.
 func (h *history) replayAll() error {
 	for range replays {
 		slices.Reverse(h.steps)
 		if err := h.replay(); err != nil {
-			return fmt.Errorf("%w\nThe clock stood still. Look for a loop over a map (sort its keys), random numbers (pass them in the argument), "+
+			return fmt.Errorf("%w\nThe clock did not advance. Look for iteration over a map (sort its keys), random numbers (pass them in the argument), "+
 				"or a variable that outlives the call (keep it in the store)", err)
 		}
 	}
 	for _, pause := range pauses {
 		time.Sleep(pause)
 		if err := h.replay(); err != nil {
-			return fmt.Errorf("%w\nOnly the time was another: it reads the clock. Let the caller pass the time in the argument", err)
+			return fmt.Errorf("%w\nOnly the time changed, so the function reads the clock. Pass the time in the argument instead", err)
 		}
 	}
 	return nil
@@ -103,7 +113,7 @@ func (h *history) replayAll() error {
 func (h *history) replay() error {
 	for _, s := range h.steps {
 		if difference := s.first.difference(execute(h.functions, s.before, s.update)); difference != "" {
-			return fmt.Errorf("user function %q is not deterministic: call %d, with argument %s, was replayed on the same content, and %s",
+			return fmt.Errorf("user function %q is not deterministic: call %d, with argument %s, was replayed on the same content and %s",
 				s.update.Name, s.number, show(s.update.Arg), difference)
 		}
 	}

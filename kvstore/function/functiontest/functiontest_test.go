@@ -14,17 +14,17 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/function"
 )
 
-func TestCheck_CatchesEachMistakeAndSaysIt(t *testing.T) {
-	const still, clock = "The clock stood still", "it reads the clock"
+func TestCheck_CatchesAndReportsEachMistake(t *testing.T) {
+	const still, clock = "The clock did not advance", "the function reads the clock"
 	pair, serial, remembered := map[string]int{"a": 1, "b": 2}, 0, ""
 	for name, c := range map[string]struct {
 		run  func(tx function.Tx, arg string) (any, error)
 		says []string
 	}{
 		"stores the time": {func(tx function.Tx, _ string) (any, error) { return nil, function.Set(tx, "at", time.Now().Unix()) },
-			[]string{"left `946684801` under key \"at\", not `946684800` as at first", clock}},
+			[]string{"left `946684801` under key \"at\" instead of `946684800`", clock}},
 		"expires by the clock": {func(function.Tx, string) (any, error) { return time.Now().Year() > 2040, nil },
-			[]string{"gave `true`, not `false` as at first", clock}},
+			[]string{"returned `true` instead of `false`", clock}},
 		"lists a map": {func(function.Tx, string) (any, error) { return slices.Collect(maps.Keys(pair)), nil },
 			[]string{`["b","a"]`, still}},
 		"draws a key": {func(tx function.Tx, _ string) (any, error) {
@@ -32,14 +32,14 @@ func TestCheck_CatchesEachMistakeAndSaysIt(t *testing.T) {
 		},
 			[]string{"left nothing under key", still}},
 		"counts in a variable": {func(function.Tx, string) (any, error) { serial++; return serial, nil },
-			[]string{"call 2, with argument `\"second\"`", "gave `3`, not `2`", still}},
+			[]string{"call 2, with argument `\"second\"`", "returned `3` instead of `2`", still}},
 		"remembers the call before": {func(_ function.Tx, arg string) (any, error) {
 			before := remembered
 			remembered = arg
 			return arg == "second" && before == "first", nil
-		}, []string{"gave `false`, not `true`", still}},
+		}, []string{"returned `false` instead of `true`", still}},
 		"fails with an address": {func(function.Tx, string) (any, error) { return nil, fmt.Errorf("%p", new(int)) },
-			[]string{"gave the error `0x", still}},
+			[]string{"returned the error `0x", still}},
 	} {
 		f := function.New(name, c.run)
 		_, err := check(t, function.All(f), nil, []command.UserFunction{f.With("first"), f.With("second")})
@@ -64,5 +64,5 @@ func TestCheck_PassesWhatIsDeterministic(t *testing.T) {
 		put.With(map[string]string{"a": "1", "b": "2"}), put.With(map[string]string{"a": "lost"}))
 	require.Equal(t, map[string]string{"a": "1", "b": "2", "c": "3"}, after)
 	_, err := check(t, function.All(put), nil, []command.UserFunction{{Name: "putt"}})
-	require.EqualError(t, err, `call 1 is of "putt", which is not among the functions ["put"]`)
+	require.EqualError(t, err, `call 1 uses the unknown function "putt" (registered functions: ["put"])`)
 }

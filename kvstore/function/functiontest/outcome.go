@@ -10,24 +10,24 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// outcome is all that a call leaves behind.
+// outcome holds the result of a call and the content of the store after the call.
 type outcome struct {
 	result  command.Result
 	content map[string]string
 }
 
-// execute makes a call in a new store that holds content.
+// execute runs call in a new in-memory store that initially holds content.
 func execute(functions command.Functions, content map[string]string, call command.UserFunction) outcome {
 	var updates [][]byte
-	for key, value := range content { // in any order: the keys differ
+	for key, value := range content { // the order does not matter, because the keys are distinct
 		updates = append(updates, command.Encode(command.Set{Key: key, Value: []byte(value)}))
 	}
 	batch := core.EncodeBatch(append(updates, command.Encode(call)))
-	batch[0] = core.KindBatch5 // in which calls have their bound
+	batch[0] = core.KindBatch5 // this batch format enforces command.MaxCallBytes
 	store := kvstore.New(kvstore.Options{Functions: functions})
 	results, err := store.Apply(1, batch, true)
 	if err != nil {
-		panic(err) // the store has the function, and no disk
+		panic(err) // unreachable, because the function is registered and there is no disk I/O
 	}
 	return outcome{kvstore.ResultOf(results[len(updates)]), contentOf(store)}
 }
@@ -37,22 +37,23 @@ func contentOf(store *kvstore.Store) map[string]string {
 	defer view.Release()
 	content := map[string]string{}
 	if err := view.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) { content[key] = string(value) }); err != nil {
-		panic(err) // there is no disk
+		panic(err) // unreachable, because there is no disk I/O
 	}
 	return content
 }
 
-// difference says in what a replay differs from the first outcome; "" if in nothing.
+// difference describes how replay differs from the original outcome o. It returns the empty string
+// if they are equal.
 func (o outcome) difference(replay outcome) string {
 	if !o.result.Equal(replay.result) {
-		return fmt.Sprintf("gave %s, not %s as at first", showResult(replay.result), showResult(o.result))
+		return fmt.Sprintf("returned %s instead of %s", showResult(replay.result), showResult(o.result))
 	}
 	if maps.Equal(o.content, replay.content) {
 		return ""
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(o.content)), slices.Sorted(maps.Keys(replay.content)))
 	key := keys[slices.IndexFunc(keys, func(key string) bool { return !o.get(key).Equal(replay.get(key)) })]
-	return fmt.Sprintf("left %s under key %s, not %s as at first", show(replay.get(key)), command.QuoteShort(key), show(o.get(key)))
+	return fmt.Sprintf("left %s under key %s instead of %s", show(replay.get(key)), command.QuoteShort(key), show(o.get(key)))
 }
 
 func (o outcome) get(key string) command.Option {
@@ -67,7 +68,8 @@ func showResult(r command.Result) string {
 	return show(r.Option)
 }
 
-// show gives the beginning of a value, without the escapes that make JSON hard to read.
+// show formats a value for an error message. It truncates the value, and uses backquotes where
+// possible to keep JSON readable.
 func show(o command.Option) string {
 	if !o.Some {
 		return "nothing"

@@ -1,23 +1,26 @@
-// Package memtree is the map that holds a memtable's entries: a copy-on-write B+tree in memory, with strings
-// as keys.
+// Package memtree implements the sorted map that holds the entries of a memtable. It is an
+// in-memory copy-on-write B+tree with string keys.
 //
 //	node ──> keys     prefix "/pods/web-" | heads "1", "17/stat", "2" | the whole keys
 //	  └────> values, or children
 //
-// A search in an ordinary tree of strings misses the processor's cache at each key that it compares. Here a
-// node has the prefix that its keys share, and each key's head: the first bytes behind that prefix, as a
-// number. A search compares numbers, and reads whole keys only where heads are equal.
+// A search in an ordinary tree of strings incurs a CPU cache miss for each key that it compares. To
+// avoid this, each node stores the common prefix of its keys and, for each key, a head: the first
+// bytes after that prefix, packed into an integer. A search compares these integers, and reads the
+// full keys only when the heads are equal.
 //
-// A clone shares all nodes, and a write copies those on its path. The copy of a node still shares its keys,
-// which are two thirds of it, until one is added or removed.
+// A clone shares all nodes with the original, and a write copies the nodes on its path. A copied
+// node continues to share its keys, which make up two thirds of its size, until a key is added or
+// removed.
 //
-// Nodes are never merged; one is dropped when it is empty. So memory and height are bounded by the number of
-// keys that were ever added, which suits a memtable: its writes are counted, and it is dropped as a whole.
+// Nodes are never merged, but a node is dropped when it becomes empty. Memory use and tree height
+// are therefore bounded by the number of keys ever added. This suits a memtable, which accepts a
+// limited number of writes and is then discarded as a whole.
 //
 // # Reading order
 //
-//	keys.go      the keys of one node, and the search among them
-//	node.go      nodes, their copies and their splits
+//	keys.go      the keys of one node, and searching them
+//	node.go      nodes, copy-on-write and splits
 //	map.go       reads and writes
-//	iterator.go  walks in both directions
+//	iterator.go  iteration in both directions
 package memtree

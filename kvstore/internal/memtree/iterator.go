@@ -1,26 +1,28 @@
 package memtree
 
-// Iterator is a place in a Map, which must not be written while it is used. Each move reports whether there
-// is an entry at the new place. Key, Value, Next and Prev may be called only if there is.
+// Iterator iterates over a Map in either direction. The Map must not be modified while the Iterator
+// is in use. Each positioning method reports whether the Iterator is at an entry. Key, Value, Next
+// and Prev may be called only if it is.
 type Iterator[V any] struct {
 	root *node[V]
-	path []place[V] // the inner nodes above the leaf
-	place[V]
+	path []position[V] // inner nodes from the root to the current leaf
+	position[V]
 }
 
-// place is an entry of a leaf, or a child of an inner node.
-type place[V any] struct {
+// position identifies an entry of a leaf, or a child of an inner node.
+type position[V any] struct {
 	node  *node[V]
 	index int
 }
 
-// usualHeight is how many levels of inner nodes some millions of entries have.
+// usualHeight is the number of levels of inner nodes in a tree with a few million entries.
 const usualHeight = 4
 
-// Iterator returns an Iterator that is at no entry yet.
+// Iterator returns an unpositioned Iterator over m.
 func (m *Map[V]) Iterator() Iterator[V] { return Iterator[V]{root: m.root} }
 
-// Ascend calls fn with the entries whose keys are not below from, ascending, until it returns false.
+// Ascend calls fn, in ascending order, for each entry whose key is greater than or equal to from.
+// It stops early if fn returns false.
 func (m *Map[V]) Ascend(from string, fn func(key string, value V) bool) {
 	it := m.Iterator()
 	for ok := it.Seek(from); ok && fn(it.Key(), it.Value()); {
@@ -28,13 +30,13 @@ func (m *Map[V]) Ascend(from string, fn func(key string, value V) bool) {
 	}
 }
 
-// Key returns the key of the present entry.
+// Key returns the key of the current entry.
 func (it *Iterator[V]) Key() string { return it.node.keys.whole[it.index] }
 
-// Value returns the value of the present entry.
+// Value returns the value of the current entry.
 func (it *Iterator[V]) Value() V { return it.node.values[it.index] }
 
-// Seek goes to the first key that is not below key.
+// Seek moves to the first key that is greater than or equal to key.
 func (it *Iterator[V]) Seek(key string) bool {
 	if it.root == nil {
 		return false
@@ -47,7 +49,7 @@ func (it *Iterator[V]) Seek(key string) bool {
 	return it.index < it.node.size || it.leaveLeaf(up)
 }
 
-// Last goes to the last key.
+// Last moves to the last key.
 func (it *Iterator[V]) Last() bool {
 	if it.root == nil {
 		return false
@@ -58,28 +60,29 @@ func (it *Iterator[V]) Last() bool {
 	return true
 }
 
-// Next goes to the next higher key.
+// Next moves to the next key.
 func (it *Iterator[V]) Next() bool {
 	it.index++
 	return it.index < len(it.node.values) || it.leaveLeaf(up)
 }
 
-// Prev goes to the next lower key.
+// Prev moves to the previous key.
 func (it *Iterator[V]) Prev() bool {
 	it.index--
 	return it.index >= 0 || it.leaveLeaf(down)
 }
 
-// The directions of a walk, as steps of an index.
+// up and down are the directions of iteration, expressed as index increments.
 const (
 	up   = 1
 	down = -1
 )
 
-// leaveLeaf goes to the nearest entry of the next leaf in a direction.
+// leaveLeaf moves to the nearest entry of the adjacent leaf in the given direction. It returns
+// false if there is no such leaf.
 func (it *Iterator[V]) leaveLeaf(direction int) bool {
 	for len(it.path) > 0 {
-		it.place = it.path[len(it.path)-1]
+		it.position = it.path[len(it.path)-1]
 		it.path = it.path[:len(it.path)-1]
 		if i := it.index + direction; i >= 0 && i < len(it.node.children) {
 			it.enter(i)
@@ -90,7 +93,8 @@ func (it *Iterator[V]) leaveLeaf(direction int) bool {
 	return false
 }
 
-// enterLeaf goes to the entry below the present node at which a walk in that direction begins.
+// enterLeaf descends from the current node to the first entry of its subtree, or to the last entry
+// if direction is down.
 func (it *Iterator[V]) enterLeaf(direction int) {
 	begin := func(length int) int {
 		if direction == up {
@@ -104,11 +108,11 @@ func (it *Iterator[V]) enterLeaf(direction int) {
 	it.index = begin(it.node.size)
 }
 
-// enter goes to a child of the present node.
+// enter descends to the given child of the current node.
 func (it *Iterator[V]) enter(child int) {
 	if it.path == nil {
-		it.path = make([]place[V], 0, usualHeight)
+		it.path = make([]position[V], 0, usualHeight)
 	}
-	it.path = append(it.path, place[V]{it.node, child})
+	it.path = append(it.path, position[V]{it.node, child})
 	it.node = it.node.children[child]
 }

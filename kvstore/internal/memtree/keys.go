@@ -7,24 +7,27 @@ import (
 	"strings"
 )
 
-// maxKeys is how many keys a node holds. Each write after a clone copies its path, so small nodes win. With
-// 30, nodes and their keys just fill two of the allocator's size classes.
+// maxKeys is the maximum number of keys in a node. Small nodes perform better, because a write
+// after a clone copies every node on its path. With 30 keys, the node and keys structs each almost
+// exactly fill a size class of the Go allocator.
 const maxKeys = 30
 
-// keys are the keys of a node, ascending.
+// keys holds the keys of one node in ascending order.
 type keys struct {
 	owner  *owner
 	count  int
-	prefix string          // all keys begin with it
-	heads  [maxKeys]uint64 // of what follows the prefix
+	prefix string          // prefix shared by all keys
+	heads  [maxKeys]uint64 // headOf each key after removing the prefix
 	whole  [maxKeys]string
 }
 
-// headBytes is how many bytes of a key its head has.
+// headBytes is the number of key bytes that headOf packs into an integer.
 const headBytes = 7
 
-// headOf returns the first headBytes of s, padded with zeros, and then a byte with its length, which is
-// headBytes+1 for all that are longer. Strings with different heads are ordered as those are.
+// headOf packs the start of s into an integer for fast comparison. The result holds the first
+// headBytes bytes of s, padded with zeros, followed by one byte with the length of s, capped at
+// headBytes+1. If two strings have different heads, the heads compare in the same order as the
+// strings.
 func headOf(s string) uint64 {
 	if len(s) > headBytes {
 		return binary.BigEndian.Uint64([]byte(s[:8]))&^0xff | (headBytes + 1)
@@ -36,7 +39,8 @@ func headOf(s string) uint64 {
 	return head
 }
 
-// search returns the index of the first key that is not below key, and whether it is equal.
+// search returns the index of the first key that is greater than or equal to key, and reports
+// whether it is an exact match.
 func (k *keys) search(key string) (i int, found bool) {
 	if !strings.HasPrefix(key, k.prefix) {
 		if key < k.prefix {
@@ -49,14 +53,15 @@ func (k *keys) search(key string) (i int, found bool) {
 	if i == k.count || k.heads[i] != head {
 		return i, false
 	}
-	if head&0xff <= headBytes { // the head is all of the rest
+	if head&0xff <= headBytes { // the head covers the entire rest of the key
 		return i, true
 	}
 	return k.searchWhole(key, i, k.headsBelow(head+1))
 }
 
-// headsBelow counts the heads below head. It looks at all of them: unlike a binary search that has no branch
-// to mispredict, and its loads don't wait for each other.
+// headsBelow returns the number of heads that are less than head. It uses a linear scan because,
+// unlike a binary search, a scan has no unpredictable branches and its loads are independent of
+// each other.
 func (k *keys) headsBelow(head uint64) int {
 	var n uint64
 	for _, h := range k.heads[:k.count] {
@@ -66,7 +71,8 @@ func (k *keys) headsBelow(head uint64) int {
 	return int(n)
 }
 
-// searchWhole is search among the keys of [from, to), which have the same head as key.
+// searchWhole performs a binary search on the full keys with indexes in [from, to), all of which
+// have the same head as key.
 func (k *keys) searchWhole(key string, from, to int) (i int, found bool) {
 	same := len(k.prefix) + headBytes
 	for from < to {
@@ -83,7 +89,7 @@ func (k *keys) searchWhole(key string, from, to int) (i int, found bool) {
 	return from, false
 }
 
-// insert adds a key at index i. There must be room.
+// insert inserts key at index i. The node must not be full.
 func (k *keys) insert(i int, key string) {
 	copy(k.heads[i+1:], k.heads[i:k.count])
 	copy(k.whole[i+1:], k.whole[i:k.count])
@@ -96,13 +102,14 @@ func (k *keys) insert(i int, key string) {
 	}
 }
 
-// remove removes the keys of [from, to).
+// remove removes the keys with indexes in [from, to).
 func (k *keys) remove(from, to int) {
 	copy(k.heads[from:], k.heads[to:k.count])
 	k.count = len(slices.Delete(k.whole[:k.count], from, to))
 }
 
-// keepOnly removes all keys but those of [from, to), which may then share a longer prefix.
+// keepOnly removes all keys except those with indexes in [from, to), and extends the common prefix
+// if possible.
 func (k *keys) keepOnly(from, to int) {
 	k.remove(to, k.count)
 	k.remove(0, from)
@@ -111,7 +118,7 @@ func (k *keys) keepOnly(from, to int) {
 	}
 }
 
-// longestPrefix returns what all keys begin with. There must be one.
+// longestPrefix returns the longest common prefix of all keys. There must be at least one key.
 func (k *keys) longestPrefix() string {
 	first, last := k.whole[0], k.whole[k.count-1]
 	n := 0

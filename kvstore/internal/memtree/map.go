@@ -1,13 +1,14 @@
 package memtree
 
-// Map is a map that is sorted by its keys. The zero Map is empty and ready. Any number of goroutines may read
-// one that nobody writes or clones. Assignment moves a Map: only Clone gives one that is independent.
+// Map is a sorted map with string keys. The zero Map is empty and ready to use. Concurrent reads
+// are safe as long as no goroutine modifies or clones the Map. A Map that is copied by assignment
+// shares its nodes with the original, so use Clone to obtain an independent copy.
 type Map[V any] struct {
-	root  *node[V] // nil: empty
-	owner *owner   // nil: nothing was written since the last Clone
+	root  *node[V] // nil if the map is empty
+	owner *owner   // nil if there has been no write since the last Clone
 }
 
-// Clone returns an independent copy, in constant time.
+// Clone returns an independent copy of m in constant time.
 func (m *Map[V]) Clone() Map[V] {
 	m.owner = nil
 	return *m
@@ -21,7 +22,7 @@ func (m *Map[V]) Len() int {
 	return m.root.size
 }
 
-// Get returns the value of a key.
+// Get returns the value for key, and reports whether the key exists.
 func (m *Map[V]) Get(key string) (value V, found bool) {
 	n := m.root
 	if n == nil {
@@ -37,7 +38,8 @@ func (m *Map[V]) Get(key string) (value V, found bool) {
 	return value, found
 }
 
-// GetAt returns the entry that has index entries before it, if there is one.
+// GetAt returns the entry at the given zero-based index in key order. found is false if the index
+// is out of range.
 func (m *Map[V]) GetAt(index int) (key string, value V, found bool) {
 	if index < 0 || index >= m.Len() {
 		return key, value, false
@@ -53,13 +55,14 @@ func (m *Map[V]) GetAt(index int) (key string, value V, found bool) {
 	return n.keys.whole[index], n.values[index], true
 }
 
-// Set gives a key a value.
+// Set stores value under key.
 func (m *Map[V]) Set(key string, value V) {
 	*m.Slot(key, func(key string) string { return key }) = value
 }
 
-// Slot returns the place of a key's value, to be read and written before the next call of any method. A
-// missing key is added with the zero value; the Map then holds keep(key), which must be equal to key.
+// Slot returns a pointer to the value for key. The pointer is valid until the next method call on
+// m. If the key does not exist, it is added with the zero value. The Map then stores keep(key),
+// which must equal key, so that the caller controls how the key is allocated.
 func (m *Map[V]) Slot(key string, keep func(string) string) *V {
 	m.ownRoot()
 	if m.root.full() {
@@ -70,7 +73,8 @@ func (m *Map[V]) Slot(key string, keep func(string) string) *V {
 	return value
 }
 
-// Remove removes the first count entries whose keys are not below from, or as many as there are.
+// Remove removes up to count consecutive entries, starting at the first key that is greater than or
+// equal to from.
 func (m *Map[V]) Remove(from string, count int) {
 	if m.root == nil || count <= 0 {
 		return
@@ -85,7 +89,7 @@ func (m *Map[V]) Remove(from string, count int) {
 	}
 }
 
-// ownRoot makes sure that there is a root, ready to be changed.
+// ownRoot ensures that m has a root node that it can modify in place.
 func (m *Map[V]) ownRoot() {
 	if m.owner == nil {
 		m.owner = new(owner)

@@ -2,41 +2,44 @@ package memtree
 
 import "slices"
 
-// owner stands for a Map between two of its clones. Only that Map can reach what has this owner, so it may
-// change it in place. The byte gives each owner an address of its own.
+// owner is the copy-on-write token of a Map, and is replaced after each Clone. A node that carries
+// the Map's current owner is not shared, so the Map may modify it in place. The byte field gives
+// each owner a distinct address.
 type owner struct{ _ byte }
 
-// node is a leaf, with a value per key, or an inner node, with one child more than keys. There key i is
-// above all keys below child i, and not above any below child i+1. No node in a tree is empty.
+// node is either a leaf, with one value per key, or an inner node, with one more child than it has
+// keys. In an inner node, key i is greater than all keys under child i, and less than or equal to
+// all keys under child i+1. No node in a tree is empty.
 type node[V any] struct {
 	keys     *keys
 	children []*node[V] // nil in a leaf
 	values   []V
-	size     int // entries in the subtree
+	size     int // number of entries in the subtree
 	owner    *owner
 }
 
-// newLeaf returns a leaf with a copy of the values. One allocation has the node and room for all values.
+// newLeaf returns a leaf that holds a copy of values. The node and its value array share a single
+// allocation.
 func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
 	n := new(struct {
 		node[V]
-		room [maxKeys]V
+		array [maxKeys]V
 	})
 	n.keys = k
-	n.values = append(n.room[:0], values...)
+	n.values = append(n.array[:0], values...)
 	n.size = len(values)
 	n.owner = o
 	return &n.node
 }
 
-// newInner is like newLeaf for an inner node.
+// newInner is like newLeaf, but returns an inner node.
 func newInner[V any](o *owner, k *keys, children []*node[V], size int) *node[V] {
 	n := new(struct {
 		node[V]
-		room [maxKeys + 1]*node[V]
+		array [maxKeys + 1]*node[V]
 	})
 	n.keys = k
-	n.children = append(n.room[:0], children...)
+	n.children = append(n.array[:0], children...)
 	n.size = size
 	n.owner = o
 	return &n.node
@@ -45,7 +48,7 @@ func newInner[V any](o *owner, k *keys, children []*node[V], size int) *node[V] 
 func (n *node[V]) leaf() bool { return n.children == nil }
 func (n *node[V]) full() bool { return n.keys.count == maxKeys }
 
-// childFor returns the index of the child below which key belongs.
+// childFor returns the index of the child whose subtree covers key.
 func (n *node[V]) childFor(key string) int {
 	i, found := n.keys.search(key)
 	if found {
@@ -54,7 +57,7 @@ func (n *node[V]) childFor(key string) int {
 	return i
 }
 
-// ownedBy returns the node if o may change it, and else a copy that it may change.
+// ownedBy returns n if it is owned by o, and otherwise a copy of n that is owned by o.
 func (n *node[V]) ownedBy(o *owner) *node[V] {
 	switch {
 	case n.owner == o:
@@ -66,9 +69,10 @@ func (n *node[V]) ownedBy(o *owner) *node[V] {
 	}
 }
 
-// The methods below change their node, so they are for the result of ownedBy.
+// The following methods modify their receiver, so they must be called only on a node returned by
+// ownedBy.
 
-// ownChild returns child i, ready to be changed.
+// ownChild returns child i for modification, copying it first if it is shared.
 func (n *node[V]) ownChild(i int) *node[V] {
 	if n.children[i].owner != n.owner {
 		n.children[i] = n.children[i].ownedBy(n.owner)
@@ -76,7 +80,7 @@ func (n *node[V]) ownChild(i int) *node[V] {
 	return n.children[i]
 }
 
-// ownKeys returns the keys, ready to be changed.
+// ownKeys returns the node's keys for modification, copying them first if they are shared.
 func (n *node[V]) ownKeys() *keys {
 	if n.keys.owner != n.owner {
 		n.keys = new(*n.keys)
@@ -85,8 +89,8 @@ func (n *node[V]) ownKeys() *keys {
 	return n.keys
 }
 
-// slot is Map.Slot below a node that is not full. It splits full nodes on its way down, so that no split has
-// to go up again.
+// slot implements Map.Slot for the subtree of n, which must not be full. It splits full nodes on
+// the way down, so that a split never has to propagate upwards.
 func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bool) {
 	if n.leaf() {
 		return n.slotInLeaf(key, keep)
@@ -114,7 +118,7 @@ func (n *node[V]) slotInLeaf(key string, keep func(string) string) (value *V, ad
 	return &n.values[i], !found
 }
 
-// splitChild moves the upper half of child i into a new child behind it.
+// splitChild moves the upper half of child i into a new child at index i+1.
 func (n *node[V]) splitChild(i int) {
 	const half = maxKeys / 2
 	left := n.ownChild(i)
@@ -142,7 +146,7 @@ func sizeOf[V any](nodes []*node[V]) (size int) {
 	return size
 }
 
-// remove is Map.Remove below a node. It returns how many entries it has removed.
+// remove implements Map.Remove for the subtree of n. It returns the number of entries removed.
 func (n *node[V]) remove(from string, count int) (removed int) {
 	if n.leaf() {
 		i, _ := n.keys.search(from)

@@ -8,14 +8,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Retention says when the master compacts history by itself: what is older than Age, and the oldest while
-// there is more than Bytes. 0 means the default, less than 0 no such limit. Nodes may differ in it.
+// Retention configures automatic compaction. The master compacts history that is older than Age,
+// and compacts the oldest history while the total size exceeds Bytes. For both fields, zero selects
+// the default and a negative value disables the limit. Nodes may use different settings.
 type Retention struct {
 	Age   time.Duration
 	Bytes int64
 }
 
-// The defaults of Retention.
+// Default values for the fields of Retention.
 const (
 	DefaultAge   = time.Hour
 	DefaultBytes = 1 << 30
@@ -25,26 +26,27 @@ func (r Retention) withDefaults() Retention {
 	return Retention{Age: cmp.Or(r.Age, DefaultAge), Bytes: cmp.Or(r.Bytes, DefaultBytes)}
 }
 
-// stepsPerAge is in how many steps an Age of history is compacted. Each closes a run, and a read of an old
-// state seeks once per run.
+// stepsPerAge is the number of automatic compactions per Retention.Age. It is small because each
+// compaction closes a history segment, and a historical read seeks once per segment.
 const stepsPerAge = 8
 
-// compaction knows how old revisions are at least. Every node counts from when it applied them, so a change
-// of master delays nothing; a restart does.
+// compaction tracks a lower bound on the age of revisions to schedule automatic compactions. Every
+// node measures ages from the time at which it applied the revisions, so a change of master does
+// not delay compaction, but a process restart does.
 type compaction struct {
 	Retention
-	ages        []revisionAge // oldest first, all above the compacted revision
-	overflowing int64         // as in notes
+	ages       []revisionAge // revisions after the compacted revision, oldest first
+	sizeTarget int64         // revision at which to compact to meet Retention.Bytes, or 0
 }
 
-// revisionAge says that a revision existed by some time.
+// revisionAge records an upper bound on the time at which a revision was created.
 type revisionAge struct {
 	revision int64
 	by       core.Time
 }
 
-func (c *compaction) observe(now core.Time, n mvcc.Counters, overflowing int64) {
-	c.overflowing = overflowing
+func (c *compaction) observe(now core.Time, n mvcc.Counters, sizeTarget int64) {
+	c.sizeTarget = sizeTarget
 	for len(c.ages) > 0 && c.ages[0].revision <= n.Compacted || len(c.ages) > 1 && now >= c.tooOldAt(1) {
 		c.ages = c.ages[1:]
 	}
@@ -59,10 +61,10 @@ func (c *compaction) observe(now core.Time, n mvcc.Counters, overflowing int64) 
 
 func (c *compaction) tooOldAt(i int) core.Time { return later(c.ages[i].by, c.Age) }
 
-// due is when target gives a revision.
+// due returns the time at which the next compaction is needed.
 func (c *compaction) due() core.Time {
 	switch {
-	case c.overflowing > 0:
+	case c.sizeTarget > 0:
 		return 0
 	case len(c.ages) > 0:
 		return c.tooOldAt(0)
@@ -73,7 +75,7 @@ func (c *compaction) due() core.Time {
 
 // target returns the revision at which to compact now.
 func (c *compaction) target(now core.Time) int64 {
-	revision := c.overflowing
+	revision := c.sizeTarget
 	for i := 0; i < len(c.ages) && now >= c.tooOldAt(i); i++ {
 		revision = max(revision, c.ages[i].revision)
 	}

@@ -1,8 +1,9 @@
-// Package lessor is what the master does for the revised key space by its own clock: it answers
-// keep-alives, ends leases, and compacts history. It is pure logic, which the Replica drives as
-// [core.LeaderTasks], so both hosts run it.
+// Package lessor implements the master's time-based tasks for the MVCC store: handling lease
+// keep-alives, expiring leases and compacting history. It performs no I/O and reads no clock. The
+// Replica drives it through [core.LeaderTasks], so the same code runs in production and in the
+// simulator.
 //
-// # Picture
+// # Overview
 //
 //	apply job:  Store.Apply -> NoteLease, NoteState
 //	                              | Observe
@@ -11,29 +12,36 @@
 //	                              ^
 //	            Replica.Consult(KeepAlive or TimeToLive) -> Answer -> LeaseStatus
 //
-// Every node follows the leases; only a master under its read lease answers and proposes.
+// Every node tracks the leases, but only a master that holds its read lease handles keep-alives and
+// proposes updates.
 //
-// # No lease ends early
+// # Safety: leases never expire early
 //
-// A lease lasts at least its length after its grant was sent, and after each keep-alive that was
-// answered, if clocks run at the same rate within 2 %. Nobody compares the readings of two clocks.
+// A lease lasts at least its TTL, measured from the time at which the client sent the grant or the
+// last acknowledged keep-alive. This assumes that clock rates differ by at most 2%. Timestamps from
+// different clocks are never compared.
 //
-//   - A new master gives each lease that was ever renewed its whole length again. So the first
-//     keep-alive of a lease waits until Renewed is applied; later ones don't touch the log.
-//   - Once a lease is in an Expire, its keep-alives wait until it is gone, or the ballot has changed.
-//   - An Expire may be chosen long after its master has gone, behind keep-alives that another one
-//     has answered. So the master's updates carry its ballot, and the barrier of a higher one voids them.
+//   - A new master resets every lease that has ever been renewed to its full TTL. The first
+//     keep-alive of a lease is therefore not acknowledged until a Renewed update has been applied.
+//     Later keep-alives are not written to the log.
+//   - Once the master has proposed to expire a lease, keep-alives for that lease wait until the
+//     lease is deleted or the ballot changes.
+//   - An Expire update can be chosen long after its proposer lost leadership, when a new master has
+//     already acknowledged keep-alives. The master's updates therefore carry its ballot, and have
+//     no effect once the barrier of a higher ballot has been applied.
 //
-// # Every lease ends
+// # Liveness: abandoned leases always expire
 //
-// A lease that was never renewed is not extended by a new master. While there are such leases, the
-// master adds a second to the state's clock each second, and its successor counts on from there. They
-// end late by the time without a master, and by about a second for each change. A Grant carries no time.
+// A new master does not extend a lease that has never been renewed. While such leases exist, the
+// master increments a replicated clock once per second, and its successor uses that clock to
+// compute the remaining time. These leases expire late by the time during which there was no
+// master, plus about one second per change of master. A Grant does not carry a timestamp.
 //
-// One batch of the master's is under way at a time, with one Expire of bounded size. Clients' updates
-// pass between two, so many leases that end at once go at the cluster's own pace.
+// The master has at most one batch of its own updates in flight, with at most one Expire of bounded
+// size. Client updates are processed between batches, so they are not blocked when many leases
+// expire at once.
 //
 // # Reading order
 //
-// keeper.go (what the store and the Replica call), leases.go, compaction.go.
+// lessor.go (the methods called by the state machine and the Replica), leases.go, compaction.go.
 package lessor

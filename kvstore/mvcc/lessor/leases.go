@@ -11,42 +11,46 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// tickPeriod is the least time between two Ticks. Each adds one to the state's clock.
+// tickPeriod is the minimum interval between Tick updates, each of which increments the replicated
+// lease clock by one.
 const tickPeriod = time.Second
 
-// driftDivisor gives the part of its length by which a lease lasts longer at the master, whose clock may
-// be faster than the client's.
+// driftDivisor determines the margin for clock drift. The master extends each lease by
+// TTL/driftDivisor, because its clock may run faster than the client's.
 const driftDivisor = 50
 
-// Bounds of one batch. An Expire has at least one lease, however large.
+// Limits on one batch of updates proposed by the master. An Expire always includes at least one
+// lease, regardless of its size.
 const (
-	maxLeasesPerBatch = 1000 // that it renews, and that it ends
+	maxLeasesPerBatch = 1000 // applies separately to renewals and expirations
 	maxExpiringKeys   = 1000
 	maxExpiringBytes  = 4 << 20
 )
 
-// leasesPerSweep is how many deadlines a new master sets in one go: a millisecond or two.
+// leasesPerSweep is the number of deadlines that a new master recomputes in one step, which takes
+// one or two milliseconds.
 const leasesPerSweep = 2048
 
-// lease is a lease with its end by this node's clock.
+// lease is a replicated lease together with its deadline on the local clock.
 type lease struct {
 	mvcc.Lease
-	deadline core.Time
-	start    uint64 // the number of the restart since which the deadline was set
+	deadline      core.Time
+	restartNumber uint64 // value of restartState.number when the deadline was last recomputed
 }
 
-// start is the newest restart.
-type start struct {
+// restartState describes the most recent reset of all lease deadlines, which happens when this node
+// starts serving as master.
+type restartState struct {
 	number   uint64
 	began    core.Time
-	clock    int64 // the state's, then
-	sweeping bool  // leases from the ID next on may have an older deadline
+	clock    int64 // replicated lease clock at the time of the reset
+	sweeping bool  // if set, leases with IDs >= next may still have stale deadlines
 	next     int64
 }
 
-func (l *lease) length() time.Duration { return time.Duration(l.TTL) * time.Second }
+func (l *lease) ttl() time.Duration { return time.Duration(l.TTL) * time.Second }
 
-func (l *lease) margin() time.Duration { return l.length() / driftDivisor }
+func (l *lease) margin() time.Duration { return l.ttl() / driftDivisor }
 
 func (l *lease) endIn(now core.Time, left time.Duration) { l.deadline = later(now, left+l.margin()) }
 
@@ -61,15 +65,16 @@ func (l *lease) remaining(now core.Time) time.Duration {
 	return max(0, max(l.deadline, now).Sub(now)-l.margin())
 }
 
-// leases are all leases of the state. Their deadlines count only from a restart on.
+// leases tracks all leases in the MVCC store. The deadlines are meaningful only after restart has
+// been called.
 type leases struct {
-	byID       btree.Map[int64, *lease]
-	byDeadline *btree.BTreeG[*lease] // those whose deadlines were set since the restart
-	start      start
-	toRenew    btree.Set[int64]       // kept alive, and the state doesn't say so yet
-	expiring   map[mvcc.LeaseRef]bool // named in an Expire of this ballot, which may yet be applied
-	unrenewed  int
-	tickAt     core.Time // counts while unrenewed > 0
+	byID        btree.Map[int64, *lease]
+	byDeadline  *btree.BTreeG[*lease] // leases whose deadlines have been set since the last restart
+	lastRestart restartState
+	toRenew     btree.Set[int64]       // leases that received a keep-alive but are not yet marked as renewed
+	expiring    map[mvcc.LeaseRef]bool // leases that the master has proposed to expire in the current ballot
+	unrenewed   int
+	tickAt      core.Time // time of the next Tick, valid while unrenewed > 0
 }
 
 func newLeases() leases {
@@ -77,14 +82,16 @@ func newLeases() leases {
 	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}), expiring: map[mvcc.LeaseRef]bool{}}
 }
 
-// forget drops all leases. What this node has proposed is still under way.
-func (ls *leases) forget() {
+// reset drops all leases. It keeps the expiring set, because Expire updates that this node has
+// proposed may still be applied.
+func (ls *leases) reset() {
 	expiring := ls.expiring
 	*ls = newLeases()
 	ls.expiring = expiring
 }
 
-// observe takes in a lease as the state has it now.
+// observe records the latest replicated state of a lease. A zero Serial means that the lease was
+// deleted.
 func (ls *leases) observe(now core.Time, state mvcc.Lease) {
 	l, known := ls.find(state.ID)
 	if known && l.Serial == state.Serial {
@@ -99,13 +106,13 @@ func (ls *leases) observe(now core.Time, state mvcc.Lease) {
 		ls.remove(l)
 	}
 	if state.Serial != 0 {
-		ls.insert(now, &lease{Lease: state, start: ls.start.number})
+		ls.insert(now, &lease{Lease: state, restartNumber: ls.lastRestart.number})
 	}
 }
 
 func (ls *leases) insert(now core.Time, l *lease) {
 	ls.byID.Set(l.ID, l)
-	ls.setDeadline(now, l, l.length())
+	ls.setDeadline(now, l, l.ttl())
 	if l.Renewed {
 		return
 	}
@@ -131,77 +138,81 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Set(l)
 }
 
-// restart begins to set the deadlines of a master that has just got its read lease: no other answers keep-alives
-// any more. The node's loop waits meanwhile, so sweep sets them a slice at a time, and find one that is asked for.
+// restart resets all lease deadlines. It is called when this node acquires the master's read lease,
+// at which point no other node can acknowledge keep-alives, and when a restore completes. To avoid
+// blocking the event loop, the deadlines are recomputed incrementally by sweep and on demand by
+// find.
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
-	ls.toRenew.Clear() // keep-alives that still wait come again
+	ls.toRenew.Clear() // pending keep-alives will be retried
 	ls.byDeadline.Clear()
-	ls.start = start{number: ls.start.number + 1, began: now, clock: clock, sweeping: true, next: math.MinInt64}
+	ls.lastRestart = restartState{number: ls.lastRestart.number + 1, began: now, clock: clock, sweeping: true, next: math.MinInt64}
 	ls.sweep()
 }
 
 func (ls *leases) sweep() {
-	if !ls.start.sweeping {
+	if !ls.lastRestart.sweeping {
 		return
 	}
 	left := leasesPerSweep
-	ls.start.sweeping = false
-	ls.byID.Ascend(ls.start.next, func(id int64, l *lease) bool {
+	ls.lastRestart.sweeping = false
+	ls.byID.Ascend(ls.lastRestart.next, func(id int64, l *lease) bool {
 		left--
 		if left < 0 {
-			ls.start.sweeping = true
-			ls.start.next = id
+			ls.lastRestart.sweeping = true
+			ls.lastRestart.next = id
 			return false
 		}
-		ls.settle(l)
+		ls.refreshDeadline(l)
 		return true
 	})
 }
 
-// settle gives a lease its deadline as of the restart, unless it has one since. Of the Ticks since its grant
-// the first doesn't count, since it may have come at once.
-func (ls *leases) settle(l *lease) {
-	if l.start == ls.start.number {
+// refreshDeadline computes the deadline of l relative to the last restart, unless that has already
+// been done. A renewed lease gets its full TTL. For other leases, the ticks since the grant are
+// subtracted, except for the first tick, which may have occurred immediately after the grant.
+func (ls *leases) refreshDeadline(l *lease) {
+	if l.restartNumber == ls.lastRestart.number {
 		return
 	}
-	switch used := min(max(0, ls.start.clock-l.GrantedAt-1), l.TTL); {
+	switch used := min(max(0, ls.lastRestart.clock-l.GrantedAt-1), l.TTL); {
 	case ls.expiring[l.Ref()]:
 	case l.Renewed:
-		l.endIn(ls.start.began, l.length())
+		l.endIn(ls.lastRestart.began, l.ttl())
 	default:
-		l.endIn(ls.start.began, l.length()-time.Duration(used)*tickPeriod)
+		l.endIn(ls.lastRestart.began, l.ttl()-time.Duration(used)*tickPeriod)
 	}
-	l.start = ls.start.number
+	l.restartNumber = ls.lastRestart.number
 	ls.byDeadline.Set(l)
 }
 
-// find returns a lease whose deadline counts.
+// find returns the lease with the given ID, after bringing its deadline up to date.
 func (ls *leases) find(id int64) (l *lease, found bool) {
 	l, found = ls.byID.Get(id)
 	if found {
-		ls.settle(l)
+		ls.refreshDeadline(l)
 	}
 	return l, found
 }
 
-// keepAlive extends a lease, and reports whether every later master will honour that.
+// keepAlive resets the deadline of l, unless l is about to expire. It reports whether the
+// keep-alive can be acknowledged, which requires that all future masters will honour it.
 func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 	if ls.expiring[l.Ref()] {
 		return false
 	}
-	ls.setDeadline(now, l, l.length())
+	ls.setDeadline(now, l, l.ttl())
 	if !l.Renewed {
 		ls.toRenew.Insert(l.ID)
 	}
 	return l.Renewed
 }
 
-// due is when requests has something to do.
+// due returns the time at which the requests method should next be called.
 func (ls *leases) due() core.Time {
 	first, some := ls.byDeadline.Min()
 	switch {
-	case ls.start.sweeping:
+	case ls.lastRestart.sweeping:
 		return 0
 	case !some:
 		return core.Never
@@ -214,8 +225,8 @@ func (ls *leases) due() core.Time {
 	}
 }
 
-// requests returns what the master must propose now. Renewals and ends stay due until they are applied, so
-// none is lost with a proposal.
+// requests returns the lease updates that the master should propose now. Renewals and expirations
+// are returned repeatedly until they are applied, so a lost proposal is retried.
 func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request) {
 	ls.sweep()
 	ls.toRenew.Scan(func(id int64) bool {
@@ -233,7 +244,8 @@ func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request)
 	return requests
 }
 
-// expire chooses the leases of the next Expire, the longest overdue first.
+// expire selects the leases for the next Expire update in deadline order, and marks them as
+// expiring.
 func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 	var keys, bytes int64
 	ls.byDeadline.Scan(func(l *lease) bool {
@@ -242,7 +254,8 @@ func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 		if l.deadline > now || len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {
 			return false
 		}
-		refs, ls.expiring[l.Ref()] = append(refs, l.Ref()), true
+		refs = append(refs, l.Ref())
+		ls.expiring[l.Ref()] = true
 		return len(refs) < maxLeasesPerBatch
 	})
 	return refs

@@ -11,15 +11,17 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// allImages is up to how many pending operations every image is tried.
-const allImages = 8
+// maxExhaustiveOps is the maximum number of unsynced disk operations for which all power loss
+// outcomes are checked.
+const maxExhaustiveOps = 8
 
-// broken is called before every operation of the history: the power fails.
-func (h *history) broken() error {
+// checkPowerLoss simulates power losses on copies of the disk and verifies that each copy recovers
+// correctly. It is called before every operation that modifies the disk.
+func (h *history) checkPowerLoss() error {
 	h.result.Operations++
-	if len(h.mem.Pending()) <= allImages {
-		for label, image := range h.mem.Images(allImages, true) {
-			if err := h.recovered(image, h.chance(10)); err != nil {
+	if len(h.mem.Pending()) <= maxExhaustiveOps {
+		for label, image := range h.mem.Images(maxExhaustiveOps, true) {
+			if err := h.checkRecovery(image, h.chance(10)); err != nil {
 				return fmt.Errorf("power loss %s: %w", label, err)
 			}
 		}
@@ -28,15 +30,15 @@ func (h *history) broken() error {
 	for k := range h.o.Images {
 		image := h.mem.Clone()
 		image.PowerLoss(randomFate(h.rng, k))
-		if err := h.recovered(image, h.chance(20)); err != nil {
+		if err := h.checkRecovery(image, h.chance(20)); err != nil {
 			return fmt.Errorf("power loss: %w", err)
 		}
 	}
 	return nil
 }
 
-// randomFate makes up what becomes of what is pending: mostly kept, mostly lost, or
-// all lost.
+// randomFate returns a function that randomly decides whether an unsynced operation is lost, torn
+// or kept in a power loss. The value of k selects a survival probability of 0, 50, 95 or 5 percent.
 func randomFate(rng *rand.Rand, k int) func(simdisk.Op) simdisk.Fate {
 	kept := []int{0, 50, 95, 5}[k%4]
 	return func(simdisk.Op) simdisk.Fate {
@@ -52,17 +54,17 @@ func randomFate(rng *rand.Rand, k int) func(simdisk.Op) simdisk.Fate {
 	}
 }
 
-// recovered looks at what a power loss left, and, with again, lets it happen once
-// more in the first checkpoint after it.
-func (h *history) recovered(image *simdisk.Mem, again bool) error {
+// checkRecovery verifies a disk image after a power loss. If again is set, it also simulates a
+// second power loss during the first checkpoint after recovery.
+func (h *history) checkRecovery(image *simdisk.Mem, again bool) error {
 	h.result.Images++
 	image.SetCapacity(0)
-	at, err := h.found(image)
+	at, err := h.openAndCompare(image)
 	if err != nil || at == 0 {
 		return err
 	}
 	if h.chance(20) {
-		if err := h.olderFound(image.Clone()); err != nil {
+		if err := h.checkOlderCheckpoint(image.Clone()); err != nil {
 			return err
 		}
 	}
@@ -70,12 +72,12 @@ func (h *history) recovered(image *simdisk.Mem, again bool) error {
 		return nil
 	}
 	h.result.Twice++
-	return h.again(image, at)
+	return h.checkSecondPowerLoss(image, at)
 }
 
-// found opens the file that a power loss left and compares it with the model. It
-// returns its instance, 0 if there is none yet.
-func (h *history) found(image *simdisk.Mem) (core.Instance, error) {
+// openAndCompare opens the store file in image and compares it with the model. It returns the
+// recovered instance, or 0 if the file has not been created yet.
+func (h *history) openAndCompare(image *simdisk.Mem) (core.Instance, error) {
 	t, err := tree.Open(image, path, h.options())
 	if errors.Is(err, disk.ErrNotExist) && !h.exists {
 		return 0, nil
@@ -85,20 +87,20 @@ func (h *history) found(image *simdisk.Mem) (core.Instance, error) {
 	}
 	defer t.Close()
 	i := t.Meta().Applied
-	if i < h.sure || i > h.at {
-		return 0, fmt.Errorf("instance %d is found, not %d to %d", i, h.sure, h.at)
+	if i < h.durable || i > h.at {
+		return 0, fmt.Errorf("recovered instance %d, expected %d to %d", i, h.durable, h.at)
 	}
 	r := t.Root()
 	defer r.Release()
-	if err := errors.Join(h.models[i].compare(r), checked(image)); err != nil {
-		return 0, fmt.Errorf("instance %d is found: %w", i, err)
+	if err := errors.Join(h.models[i].compare(r), checkFile(image)); err != nil {
+		return 0, fmt.Errorf("recovered instance %d: %w", i, err)
 	}
 	return i, nil
 }
 
-// olderFound spoils the newer meta slot: nothing that the other one reaches may have
-// been used again.
-func (h *history) olderFound(image *simdisk.Mem) error {
+// checkOlderCheckpoint corrupts the newest meta slot and verifies the checkpoint in the other slot.
+// This checks that no page of the older checkpoint has been reused.
+func (h *history) checkOlderCheckpoint(image *simdisk.Mem) error {
 	st, err := tree.Stat(image, path)
 	if err != nil {
 		return err
@@ -116,7 +118,7 @@ func (h *history) olderFound(image *simdisk.Mem) error {
 	}
 	t, err := tree.Open(image, path, h.options())
 	if err != nil {
-		return fmt.Errorf("the older checkpoint: %w", err)
+		return fmt.Errorf("cannot open the older checkpoint: %w", err)
 	}
 	defer t.Close()
 	r := t.Root()
@@ -124,17 +126,17 @@ func (h *history) olderFound(image *simdisk.Mem) error {
 	h.result.Older++
 	i := t.Meta().Applied
 	if i != st.Slots[older].Meta.Applied {
-		return fmt.Errorf("the older checkpoint is of instance %d, its slot says %d", i, st.Slots[older].Meta.Applied)
+		return fmt.Errorf("older checkpoint is at instance %d, but its meta slot records %d", i, st.Slots[older].Meta.Applied)
 	}
 	if err := h.models[i].compare(r); err != nil {
-		return fmt.Errorf("the older checkpoint, of instance %d: %w", i, err)
+		return fmt.Errorf("older checkpoint at instance %d: %w", i, err)
 	}
 	return nil
 }
 
-// again makes a checkpoint on what a power loss left, lets the power fail in the
-// middle of it, looks, and makes one that ends well.
-func (h *history) again(image *simdisk.Mem, at core.Instance) error {
+// checkSecondPowerLoss starts a checkpoint on a recovered disk image, simulates another power loss
+// during it, and verifies the result. It then checks that a further checkpoint succeeds.
+func (h *history) checkSecondPowerLoss(image *simdisk.Mem, at core.Instance) error {
 	c := h.changes(h.at + 1)
 	next := h.models[at].with(c)
 	later := h.at + 1
@@ -155,11 +157,11 @@ func (h *history) again(image *simdisk.Mem, at core.Instance) error {
 			return err
 		}
 	}
-	least := h.floor(t)
+	least := h.durableInstance(t)
 	image.PowerLoss(randomFate(h.rng, h.rng.IntN(4)))
 	t, err = tree.Open(image, path, h.options())
 	if err != nil {
-		return fmt.Errorf("the second power loss: %w", err)
+		return fmt.Errorf("after the second power loss: %w", err)
 	}
 	r := t.Root()
 	got := t.Meta().Applied
@@ -167,10 +169,10 @@ func (h *history) again(image *simdisk.Mem, at core.Instance) error {
 	if got == later {
 		want = next
 	} else if got < least || got > at {
-		return fmt.Errorf("the second power loss leaves instance %d, not %d to %d", got, least, at)
+		return fmt.Errorf("recovered instance %d after the second power loss, expected %d to %d", got, least, at)
 	}
 	if err := want.compare(r); err != nil {
-		return fmt.Errorf("the second power loss: %w", err)
+		return fmt.Errorf("after the second power loss: %w", err)
 	}
 	r.Release()
 	cp = begin(t, later+1, h.changes(later+1))
@@ -179,53 +181,54 @@ func (h *history) again(image *simdisk.Mem, at core.Instance) error {
 			return err
 		}
 	}
-	return errors.Join(t.Finish(cp), checked(image), t.Close())
+	return errors.Join(t.Finish(cp), checkFile(image), t.Close())
 }
 
-// watchedDisk calls before every operation that changes something.
-type watchedDisk struct {
+// hookDisk is a disk.Disk that calls the before hook ahead of file creations, renames, writes,
+// truncations and syncs.
+type hookDisk struct {
 	disk.Disk
 	before func() error
 }
 
-type watchedFile struct {
+type hookFile struct {
 	disk.File
 	before func() error
 }
 
-func (d *watchedDisk) file(f disk.File, err error) (disk.File, error) {
+func (d *hookDisk) file(f disk.File, err error) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &watchedFile{f, d.before}, nil
+	return &hookFile{f, d.before}, nil
 }
 
-func (d *watchedDisk) Open(path string) (disk.File, error) { return d.file(d.Disk.Open(path)) }
+func (d *hookDisk) Open(path string) (disk.File, error) { return d.file(d.Disk.Open(path)) }
 
-func (d *watchedDisk) Create(path string) (disk.File, error) {
+func (d *hookDisk) Create(path string) (disk.File, error) {
 	if err := d.before(); err != nil {
 		return nil, err
 	}
 	return d.file(d.Disk.Create(path))
 }
 
-func (d *watchedDisk) Rename(from, to string) error {
+func (d *hookDisk) Rename(from, to string) error {
 	return errors.Join(d.before(), d.Disk.Rename(from, to))
 }
 
-func (d *watchedDisk) SyncDir(dir string) error {
+func (d *hookDisk) SyncDir(dir string) error {
 	return errors.Join(d.before(), d.Disk.SyncDir(dir))
 }
 
-func (f *watchedFile) WriteAt(p []byte, off int64) (int, error) {
+func (f *hookFile) WriteAt(p []byte, off int64) (int, error) {
 	if err := f.before(); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(p, off)
 }
 
-func (f *watchedFile) Truncate(size int64) error {
+func (f *hookFile) Truncate(size int64) error {
 	return errors.Join(f.before(), f.File.Truncate(size))
 }
 
-func (f *watchedFile) Sync() error { return errors.Join(f.before(), f.File.Sync()) }
+func (f *hookFile) Sync() error { return errors.Join(f.before(), f.File.Sync()) }

@@ -1,7 +1,7 @@
-// Package treetest breaks store files: it makes random histories of checkpoints on
-// a memory disk, lets the power fail at every operation of them, and compares what
-// is found then with a model. One seed is one history.
+// Package treetest tests the crash safety of package tree. It runs a random sequence of
+// checkpoints, called a history, on an in-memory disk, simulates a power loss at every disk
+// operation, and compares the recovered file with a model. Each seed determines one history.
 //
-// Read history.go (what is done), crash.go (what is broken and what must hold),
-// model.go (what a store file must contain).
+// Read history.go (the workload), crash.go (power loss injection and recovery checks) and model.go
+// (the expected contents of the file).
 package treetest

@@ -12,26 +12,29 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Options of a run. The zero value is what tests use.
+// Options configures Run. The zero value selects the defaults.
 type Options struct {
-	Checkpoints int // of the history; 0: 8
-	Images      int // power losses per operation, where not all are tried; 0: 3
+	// Checkpoints is the number of checkpoints to attempt. The default is 8.
+	Checkpoints int
+	// Images is the number of random power loss outcomes to check per disk operation when there are
+	// too many to check exhaustively. The default is 3.
+	Images int
 }
 
-// Result counts what a run did.
+// Result holds the statistics of a run.
 type Result struct {
-	Checkpoints int // finished, in the history
-	TwoTrees    int // of them, that have a second tree
-	Operations  int // of the history, at each of which the power failed
-	Images      int // disks that were looked at
-	Twice       int // of them, that lost power again in the first checkpoint after
-	FailedSyncs int // that the history went on from
-	Full        int // checkpoints ended by a full disk
-	Older       int // older checkpoints that were looked at
-	Cuts        int // checkpoints that made the file shorter
+	Checkpoints int // completed checkpoints
+	TwoTrees    int // completed checkpoints that have a second tree
+	Operations  int // disk operations at which a power loss was simulated
+	Images      int // disk images checked after a power loss
+	Twice       int // images that suffered a second power loss after recovery
+	FailedSyncs int // injected fsync failures that were followed by a restart
+	Full        int // checkpoints aborted by a full disk
+	Older       int // checks of the checkpoint in the older meta slot
+	Cuts        int // checkpoints that truncated the file
 }
 
-// Add sums up two results.
+// Add adds the counters of o to r.
 func (r *Result) Add(o Result) {
 	r.Checkpoints += o.Checkpoints
 	r.TwoTrees += o.TwoTrees
@@ -44,30 +47,30 @@ func (r *Result) Add(o Result) {
 	r.Cuts += o.Cuts
 }
 
-// String prints the figures.
+// String formats the counters as key=value pairs.
 func (r Result) String() string {
 	return fmt.Sprintf("checkpoints=%d two_trees=%d operations=%d images=%d twice=%d failed_syncs=%d full=%d older=%d cuts=%d",
 		r.Checkpoints, r.TwoTrees, r.Operations, r.Images, r.Twice, r.FailedSyncs, r.Full, r.Older, r.Cuts)
 }
 
-// Run makes the history of a seed and breaks it at every operation. The error says
-// what did not hold.
+// Run executes the random sequence of checkpoints that seed determines, and simulates a power loss
+// at every disk operation. It returns an error that describes the first failed check.
 func Run(seed uint64, o Options) (Result, error) {
 	o.Checkpoints = cmp.Or(o.Checkpoints, 8)
 	o.Images = cmp.Or(o.Images, 3)
 	h := &history{o: o, rng: rand.New(rand.NewPCG(seed, 0x7472656574657374)), mem: simdisk.NewMem(0)}
 	h.profile = profiles[h.rng.IntN(len(profiles))]
 	h.secondProfile = profiles[h.rng.IntN(len(profiles))]
-	h.secondFrom = core.Instance(2 + h.rng.IntN(o.Checkpoints*3/2)) // some histories end before
+	h.secondFrom = core.Instance(2 + h.rng.IntN(o.Checkpoints*3/2)) // in some runs, the second tree is never created
 	h.models = map[core.Instance]model{0: {}}
 	err := h.run()
 	if err != nil {
-		err = fmt.Errorf("history of seed %d, at instance %d, operation %d: %w", seed, h.at, h.result.Operations, err)
+		err = fmt.Errorf("seed %d, instance %d, operation %d: %w", seed, h.at, h.result.Operations, err)
 	}
 	return h.result, err
 }
 
-// history is a run.
+// history holds the state of a call to Run.
 type history struct {
 	o       Options
 	rng     *rand.Rand
@@ -76,15 +79,17 @@ type history struct {
 	result  Result
 
 	secondProfile profile
-	secondFrom    core.Instance // the first checkpoint with two trees
+	secondFrom    core.Instance // instance of the first checkpoint with two trees
 
-	tree   *tree.Tree
-	at     core.Instance // of the newest checkpoint that may be durable
-	models map[core.Instance]model
-	sure   core.Instance // a power loss leaves this one or a later one
-	held   *tree.Root    // that a reader still reads
-	exists bool          // the file is durable
-	late   bool          // a sync may have said too early that all is well: one more may fail
+	tree    *tree.Tree
+	at      core.Instance // instance of the newest checkpoint that may be durable
+	models  map[core.Instance]model
+	durable core.Instance // lowest instance that a power loss may leave
+	held    *tree.Root    // root retained by a simulated reader, or nil
+	exists  bool          // set once the file has been created durably
+	// lateSyncFault is set if an fsync may have falsely reported success, in which case a later
+	// fsync may fail.
+	lateSyncFault bool
 }
 
 func (h *history) chance(percent int) bool { return h.rng.IntN(100) < percent }
@@ -101,15 +106,15 @@ func (h *history) run() error {
 			return err
 		}
 		if h.chance(60) {
-			h.letGo()
+			h.releaseRoot()
 		}
-		h.forget()
+		h.evictPageCache()
 		if h.chance(20) {
 			if err := h.reopen(); err != nil {
 				return err
 			}
 		}
-		for h.chance(60) && h.tree.Stats().Upkeep {
+		for h.chance(60) && h.tree.Stats().NeedsMaintenance {
 			before := h.tree.Stats().FileBytes
 			if err := h.finish(h.tree.BeginMaintenance(), h.at); err != nil {
 				return err
@@ -119,30 +124,30 @@ func (h *history) run() error {
 			}
 		}
 	}
-	h.letGo()
+	h.releaseRoot()
 	return h.tree.Close()
 }
 
-func (h *history) letGo() {
+func (h *history) releaseRoot() {
 	if h.held != nil {
 		h.held.Release()
 		h.held = nil
 	}
 }
 
-// watched is the disk as the history sees it: every operation that changes something
-// is one at which the power may fail.
-func (h *history) watched() disk.Disk { return &watchedDisk{h.mem, h.broken} }
+// faultyDisk returns a wrapper around the in-memory disk that calls checkPowerLoss before every
+// operation that modifies the disk.
+func (h *history) faultyDisk() disk.Disk { return &hookDisk{h.mem, h.checkPowerLoss} }
 
 func (h *history) create() error {
 	h.models[1] = model{}
 	h.at = 1
-	t, err := tree.Create(h.watched(), path, metaOf(1), h.options())
+	t, err := tree.Create(h.faultyDisk(), path, metaOf(1), h.options())
 	if err != nil {
 		return err
 	}
 	h.tree = t
-	h.sure = 1
+	h.durable = 1
 	h.exists = true
 	return nil
 }
@@ -151,7 +156,8 @@ func (h *history) options() tree.Options {
 	return tree.Options{Cache: tree.NewCache(64 << 10), VacuumPages: 8}
 }
 
-// changes makes up those of the checkpoint of an instance. Now and then one of two trees has none.
+// changes generates random changes for the checkpoint at instance i. If the file has two trees, one
+// of them is sometimes left unchanged.
 func (h *history) changes(i core.Instance) bothChanges {
 	c := bothChanges{first: h.profile.changes(h.rng)}
 	if i < h.secondFrom {
@@ -167,7 +173,7 @@ func (h *history) changes(i core.Instance) bothChanges {
 	return c
 }
 
-// begin starts the checkpoint of an instance.
+// begin starts a checkpoint at instance i.
 func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
 	m := metaOf(i)
 	m.TwoTrees = c.second != nil
@@ -177,23 +183,24 @@ func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
 	return t.Begin(m, c.first)
 }
 
-// checkpoint makes random changes, now and then with something in the way.
+// checkpoint applies random changes in a new checkpoint. Occasionally it abandons the checkpoint,
+// fills the disk or injects an fsync failure.
 func (h *history) checkpoint() error {
 	i := h.at + 1
 	c := h.changes(i)
 	h.models[i] = h.models[h.at].with(c)
 	switch {
 	case h.chance(8):
-		return h.abandoned(c)
+		return h.abandonCheckpoint(c)
 	case h.chance(8):
-		return h.full(c)
+		return h.checkpointOnFullDisk(c)
 	case h.chance(15):
-		return h.failedSync(i, c)
+		return h.checkpointWithFailedSync(i, c)
 	}
 	return h.finish(begin(h.tree, i, c), i)
 }
 
-// finish lets a checkpoint run to its end.
+// finish runs a checkpoint to completion and verifies the result.
 func (h *history) finish(c *tree.Checkpoint, i core.Instance) error {
 	h.at = i
 	var err error
@@ -201,44 +208,46 @@ func (h *history) finish(c *tree.Checkpoint, i core.Instance) error {
 		err = c.Run()
 	}
 	if finished := h.tree.Finish(c); finished != nil {
-		if h.late && errors.Is(finished, simdisk.ErrSync) {
+		if h.lateSyncFault && errors.Is(finished, simdisk.ErrSync) {
 			return h.reopen()
 		}
 		return finished
 	}
-	h.sure = h.floor(h.tree)
+	h.durable = h.durableInstance(h.tree)
 	h.result.Checkpoints++
 	if h.tree.Meta().TwoTrees {
 		h.result.TwoTrees++
 	}
-	return h.agrees()
+	return h.verify()
 }
 
-// forget lets the system drop what it holds in memory only: reads show what is on the
-// platter then.
-func (h *history) forget() {
+// evictPageCache randomly drops data from the simulated page cache, so that later reads return the
+// contents of the disk.
+func (h *history) evictPageCache() {
 	if h.chance(50) {
 		h.mem.Evict(func(simdisk.Op) bool { return h.chance(70) })
 	}
 }
 
-// agrees compares what is open with the model, and the file with its own sums.
-func (h *history) agrees() error {
+// verify compares the open tree and any retained root with the model, and checks the integrity of
+// the file.
+func (h *history) verify() error {
 	r := h.tree.Root()
 	defer r.Release()
 	if got := h.tree.Meta(); got.Applied != h.at {
-		return fmt.Errorf("the checkpoint is of instance %d", got.Applied)
+		return fmt.Errorf("newest checkpoint is at unexpected instance %d", got.Applied)
 	}
 	if h.held != nil {
 		if err := h.models[h.held.Meta().Applied].compare(h.held); err != nil {
-			return fmt.Errorf("a root of instance %d that is held: %w", h.held.Meta().Applied, err)
+			return fmt.Errorf("retained root at instance %d: %w", h.held.Meta().Applied, err)
 		}
 	}
-	return errors.Join(h.models[h.at].compare(r), checked(h.mem))
+	return errors.Join(h.models[h.at].compare(r), checkFile(h.mem))
 }
 
-// abandoned drops a checkpoint after some slices.
-func (h *history) abandoned(c bothChanges) error {
+// abandonCheckpoint starts a checkpoint and abandons it after a random number of calls to Run,
+// unless it finishes first.
+func (h *history) abandonCheckpoint(c bothChanges) error {
 	at := h.at
 	h.at++
 	cp := begin(h.tree, h.at, c)
@@ -255,8 +264,8 @@ func (h *history) abandoned(c bothChanges) error {
 	return nil
 }
 
-// full lets the disk fill up under a checkpoint, and relieves it.
-func (h *history) full(c bothChanges) error {
+// checkpointOnFullDisk runs a checkpoint on a nearly full disk and then removes the capacity limit.
+func (h *history) checkpointOnFullDisk(c bothChanges) error {
 	at := h.at
 	h.at++
 	h.mem.SetCapacity(max(h.mem.Used()+int64(h.rng.IntN(4))*tree.PageSize, 1))
@@ -266,24 +275,24 @@ func (h *history) full(c bothChanges) error {
 		err = cp.Run()
 	}
 	h.mem.SetCapacity(0)
-	if err == nil || h.late && errors.Is(err, simdisk.ErrSync) {
+	if err == nil || h.lateSyncFault && errors.Is(err, simdisk.ErrSync) {
 		return h.finish(cp, h.at)
 	}
 	if !errors.Is(err, disk.ErrFull) || !errors.Is(h.tree.Finish(cp), disk.ErrFull) {
-		return fmt.Errorf("on a full disk: %w", err)
+		return fmt.Errorf("unexpected error on a full disk: %w", err)
 	}
 	h.result.Full++
 	h.at = at
-	return h.agrees()
+	return h.verify()
 }
 
-// failedSync lets a sync of a checkpoint fail in one of the ways that are known. The
-// process ends, and the next one goes on from what reads show then.
-func (h *history) failedSync(i core.Instance, c bothChanges) error {
+// checkpointWithFailedSync runs a checkpoint with a random type of fsync failure injected. If the
+// checkpoint fails, it simulates a process restart.
+func (h *history) checkpointWithFailedSync(i core.Instance, c bothChanges) error {
 	h.at = i
 	faults := []simdisk.SyncFault{simdisk.SyncFails, simdisk.SyncKeeps, simdisk.SyncReverts, simdisk.SyncLate, simdisk.SyncFalseAlarm}
 	fault := faults[h.rng.IntN(len(faults))]
-	h.late = h.late || fault == simdisk.SyncLate
+	h.lateSyncFault = h.lateSyncFault || fault == simdisk.SyncLate
 	h.mem.FailSyncAs(1+h.rng.IntN(4), fault, func(simdisk.Op) bool { return h.chance(50) })
 	cp := begin(h.tree, i, c)
 	var err error
@@ -295,37 +304,38 @@ func (h *history) failedSync(i core.Instance, c bothChanges) error {
 		return h.finish(cp, i)
 	}
 	if !errors.Is(h.tree.Finish(cp), simdisk.ErrSync) {
-		return fmt.Errorf("in a failed sync: %w", err)
+		return fmt.Errorf("unexpected error after an injected fsync failure: %w", err)
 	}
 	h.result.FailedSyncs++
 	return h.reopen()
 }
 
-// reopen ends the process, maybe without closing anything, and starts the next one.
+// reopen simulates a process crash, then opens and verifies the file.
 func (h *history) reopen() error {
 	h.held = nil
 	h.mem.Crash()
-	h.forget()
-	t, err := tree.Open(h.watched(), path, h.options())
+	h.evictPageCache()
+	t, err := tree.Open(h.faultyDisk(), path, h.options())
 	if err != nil {
 		return err
 	}
 	h.tree = t
 	i := t.Meta().Applied
-	if i < h.sure || i > h.at {
-		return fmt.Errorf("a restart finds instance %d, not %d to %d", i, h.sure, h.at)
+	if i < h.durable || i > h.at {
+		return fmt.Errorf("restart recovered instance %d, expected %d to %d", i, h.durable, h.at)
 	}
-	h.at, h.sure = i, h.floor(t)
+	h.at = i
+	h.durable = h.durableInstance(t)
 
-	return h.agrees()
+	return h.verify()
 }
 
-// floor returns the instance that a power loss leaves at least: the newest checkpoint
-// counts only if one can still read that its sync returned. Without an older one (its
-// slot was bad, or in doubt) it is what it was.
-func (h *history) floor(t *tree.Tree) core.Instance {
+// durableInstance returns the lowest instance that can be recovered after a power loss. This is the
+// instance of the older checkpoint, because the newest one is used only if its sync marker
+// survives. If the older meta slot is invalid, the previous bound still applies.
+func (h *history) durableInstance(t *tree.Tree) core.Instance {
 	if older := t.OlderApplied(); older > 0 {
 		return older
 	}
-	return h.sure
+	return h.durable
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// model is what a store file must contain.
+// model holds the expected contents of both trees of a store file.
 type model struct{ first, second entries }
 
-// bothChanges are those of one checkpoint; second is nil while the file has one tree.
+// bothChanges holds the changes that one checkpoint makes to each tree. The second field is nil
+// while the file has only one tree.
 type bothChanges struct{ first, second *changes }
 
 func (m model) with(c bothChanges) model {
@@ -28,10 +29,10 @@ func (m model) with(c bothChanges) model {
 	return m
 }
 
-// compare looks for the first thing in a root that differs from the model.
+// compare returns an error if the contents of r differ from the model.
 func (m model) compare(r *tree.Root) error {
 	if r.Meta().TwoTrees != (m.second != nil) {
-		return fmt.Errorf("two trees: %v, expected the opposite", r.Meta().TwoTrees)
+		return fmt.Errorf("Meta.TwoTrees is %v, which does not match the model", r.Meta().TwoTrees)
 	}
 	if err := m.second.compare(r.Second()); err != nil {
 		return fmt.Errorf("second tree: %w", err)
@@ -39,10 +40,10 @@ func (m model) compare(r *tree.Root) error {
 	return errors.Join(m.first.compare(r), compareMeta(r.Meta()))
 }
 
-// entries are what one tree must contain.
+// entries holds the expected contents of one tree.
 type entries map[string]string
 
-// changes are those of one tree.
+// changes implements tree.Changes.
 type changes struct {
 	cleared []tree.Range
 	edits   []tree.Edit
@@ -63,7 +64,7 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return next, true
 }
 
-// with returns the entries after changes; never nil.
+// with returns a copy of m with c applied. The result is never nil.
 func (m entries) with(c *changes) entries {
 	out := entries{}
 	maps.Copy(out, m)
@@ -81,16 +82,16 @@ func (m entries) with(c *changes) entries {
 	return out
 }
 
-// profile says what the changes of a history look like.
+// profile holds the parameters for generating random changes.
 type profile struct {
 	keys, edits   int
-	value         int // bytes, at most
-	large, long   int // of 100 values or keys
-	clear, delete int // of 100
+	value         int // maximum size of an ordinary value, in bytes
+	large, long   int // percentage of large values and of long keys
+	clear, delete int // percent probability of a range deletion and of a key deletion
 }
 
-// profiles are chosen from by the seed: small stores, so that every operation can be
-// broken.
+// profiles lists the workloads that a seed chooses from. They keep the store small, so that a power
+// loss can be simulated at every disk operation.
 var profiles = []profile{
 	{keys: 40, edits: 6, value: 60, delete: 40, clear: 10},
 	{keys: 400, edits: 60, value: 300, delete: 30, clear: 15},
@@ -102,7 +103,8 @@ var profiles = []profile{
 func (p *profile) key(rng *rand.Rand) string {
 	k := fmt.Sprintf("k%05d", rng.IntN(p.keys))
 	switch n := rng.IntN(100); {
-	case n < p.long/4: // about as much as a page holds of the long ones, which begin like it
+	case n < p.long/4:
+		// Return a prefix of the long keys whose length is close to the limit for inline keys.
 		return strings.Repeat("long ", 180)[:511+rng.IntN(3)]
 	case n < p.long:
 		return strings.Repeat("long ", 90+rng.IntN(3)*90) + k
@@ -154,40 +156,39 @@ func (p *profile) bytes(rng *rand.Rand) []byte {
 	return b
 }
 
-// compare reads all of a root, in both directions, and looks for the first thing
-// that differs from the entries.
+// compare iterates over r in both directions and returns an error for the first difference from m.
 func (m entries) compare(r *tree.Root) error {
 	keys := slices.Sorted(maps.Keys(m))
 	if r.Keys() != uint64(len(keys)) {
-		return fmt.Errorf("%d keys, expected %d", r.Keys(), len(keys))
+		return fmt.Errorf("tree has %d keys, expected %d", r.Keys(), len(keys))
 	}
 	var sum tree.Digest
 	c := r.Cursor()
 	for i, ok := 0, c.First(); ok; i, ok = i+1, c.Next() {
 		if i >= len(keys) || string(c.Key()) != keys[i] || string(c.Value()) != m[keys[i]] {
-			return errors.Join(fmt.Errorf("entry %d is %.40q, with %d bytes", i, c.Key(), c.ValueLen()), c.Err())
+			return errors.Join(fmt.Errorf("entry %d does not match the model: key %.40q, value of %d bytes", i, c.Key(), c.ValueLen()), c.Err())
 		}
 		d, _ := tree.EntryDigest(nil, keys[i], []byte(m[keys[i]]))
 		sum = sum.Add(d)
 	}
 	if c.Err() != nil || sum != r.Sum() {
-		return errors.Join(fmt.Errorf("content digest %v, that of the entries is %v", r.Sum(), sum), c.Err())
+		return errors.Join(fmt.Errorf("root has content digest %v, but its entries have digest %v", r.Sum(), sum), c.Err())
 	}
 	n := len(keys)
 	for ok := c.Last(); ok; ok = c.Prev() {
 		n--
 		if n < 0 || string(c.Key()) != keys[n] {
-			return fmt.Errorf("backwards: %.40q at %d", c.Key(), n)
+			return fmt.Errorf("reverse iteration returned unexpected key %.40q at index %d", c.Key(), n)
 		}
 	}
 	if n != 0 || c.Err() != nil {
-		return errors.Join(fmt.Errorf("backwards: %d keys are missing", n), c.Err())
+		return errors.Join(fmt.Errorf("reverse iteration missed %d keys", n), c.Err())
 	}
 	return nil
 }
 
-// checked looks for what Check finds.
-func checked(d disk.Disk) error {
+// checkFile runs tree.Check and returns its first finding as an error.
+func checkFile(d disk.Disk) error {
 	rep, err := tree.Check(d, path, nil)
 	if err == nil && !rep.Clean() {
 		f := rep.Findings[0]
@@ -198,7 +199,8 @@ func checked(d disk.Disk) error {
 
 const path = "node.db"
 
-// extraSizes are the lengths of Meta.Extra, by instance: it comes, grows, goes and stays away.
+// extraSizes lists the lengths of Meta.Extra for successive instances. The sequence covers adding,
+// growing and removing the extra state.
 var extraSizes = [...]int{0, 10, 9000, 0, 0, 5000, 10}
 
 func metaOf(i core.Instance) tree.Meta {
@@ -206,10 +208,11 @@ func metaOf(i core.Instance) tree.Meta {
 	return tree.Meta{Applied: i, State: fmt.Appendf(nil, "after %d", i), Extra: extra}
 }
 
-// compareMeta looks whether a checkpoint has what it was begun with.
+// compareMeta returns an error unless got contains the State and Extra that metaOf generates for
+// its instance.
 func compareMeta(got tree.Meta) error {
 	if want := metaOf(got.Applied); !bytes.Equal(got.State, want.State) || !bytes.Equal(got.Extra, want.Extra) {
-		return fmt.Errorf("the checkpoint of instance %d has the state %q and %d bytes more", got.Applied, got.State, len(got.Extra))
+		return fmt.Errorf("checkpoint at instance %d has unexpected metadata: state %q, %d extra bytes", got.Applied, got.State, len(got.Extra))
 	}
 	return nil
 }

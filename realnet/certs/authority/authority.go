@@ -1,11 +1,12 @@
-// Package authority is a small certificate authority in a directory, for "arakoon tls".
+// Package authority implements the small certificate authority behind "arakoon tls". Its state is a
+// directory that contains these files:
 //
-//	ca.crt              the CAs that nodes and clients trust: one, or two while one replaces the other
-//	ca.key              the key of the last of them, which signs; no node needs it
-//	NAME.crt, NAME.key  of a node or a user
+//	ca.crt              the trusted CA certificates: normally one, or two during a CA rotation
+//	ca.key              the private key of the newest CA, which nodes do not need
+//	NAME.crt, NAME.key  the certificate and key of a node or user
 //
-// All certificates end on the day on which the signing CA ends. None of them names the cluster, since a
-// node shows its certificate to any stranger. Keys are ECDSA P-256.
+// All certificates expire together with the signing CA. They do not contain the cluster name,
+// because a node presents its certificate to unauthenticated clients. Keys use ECDSA P-256.
 //
 // Reading order: authority (the CA), issue (certificates), files.
 package authority
@@ -28,24 +29,27 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
-// caName is the name of the CA's two files.
+// caName is the base name of the CA's certificate and key files.
 const caName = "ca"
 
-// DefaultDays is for how long certificates are valid unless somebody says otherwise.
+// DefaultDays is the default validity period of certificates, in days.
 const DefaultDays = 730
 
-// clockSlack is by how much certificates are dated back, for machines whose clocks are behind.
+// clockSlack is the amount by which certificates are backdated, so that machines whose clocks are
+// behind accept them.
 const clockSlack = 24 * time.Hour
 
-// Authority is the CA of a directory.
+// Authority is a certificate authority whose files are stored in a directory. It is not safe for
+// concurrent use.
 type Authority struct {
 	dir     string
-	trusted []*x509.Certificate // all of ca.crt
-	signer  *x509.Certificate   // the one of them that key belongs to
+	trusted []*x509.Certificate // all certificates in ca.crt
+	signer  *x509.Certificate   // the CA certificate that matches key
 	key     crypto.Signer
 }
 
-// Create makes a CA that ends at end, in a directory that has none.
+// Create creates a new CA in dir that expires at end. It returns an error that wraps fs.ErrExist if
+// dir already contains a CA.
 func Create(dir string, end time.Time) (*Authority, error) {
 	a := &Authority{dir: dir}
 	for _, path := range []string{a.CAPath(), a.KeyPath(caName)} {
@@ -59,15 +63,15 @@ func Create(dir string, end time.Time) (*Authority, error) {
 	return a, a.addSigner(end)
 }
 
-// AddCA makes a second CA in a directory, which signs from now on. The first stays trusted until DropCA; its
-// key isn't needed, and is overwritten.
+// AddCA starts a CA rotation by adding a second CA to dir, which signs all new certificates. The
+// old CA remains trusted until DropCA is called. Its private key is not needed and is overwritten.
 func AddCA(dir string, end time.Time) (*Authority, error) {
 	a, err := openTrusted(dir)
 	if err != nil {
 		return nil, err
 	}
 	if a.Replacing() {
-		return nil, fmt.Errorf("%s has two CAs already. Next: arakoon tls renew, then arakoon tls ca drop", a.CAPath())
+		return nil, fmt.Errorf("%s already has two CAs. Next: arakoon tls renew, then arakoon tls ca drop", a.CAPath())
 	}
 	return a, a.addSigner(end)
 }
@@ -78,7 +82,7 @@ func openTrusted(dir string) (a *Authority, err error) {
 	return a, err
 }
 
-// Open reads the CA of a directory.
+// Open loads the CA that is stored in dir.
 func Open(dir string) (*Authority, error) {
 	a, err := openTrusted(dir)
 	if err != nil {
@@ -87,33 +91,36 @@ func Open(dir string) (*Authority, error) {
 	if a.key, err = readKey(a.KeyPath(caName)); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(a.trusted, func(c *x509.Certificate) bool { return belongTogether(c, a.key) })
+	i := slices.IndexFunc(a.trusted, func(c *x509.Certificate) bool { return keyMatches(c, a.key) })
 	if i < 0 {
-		return nil, fmt.Errorf("%s is the key of none of the CAs in %s. Next: bring the right one back, or arakoon tls ca add", a.KeyPath(caName), a.CAPath())
+		return nil, fmt.Errorf("%s does not match any CA in %s. Next: restore the correct key, or run arakoon tls ca add", a.KeyPath(caName), a.CAPath())
 	}
 	a.signer = a.trusted[i]
 	return a, nil
 }
 
-// CAPath is the file that tls_ca_cert names.
+// CAPath returns the path of the CA certificate file, to which the tls_ca_cert option should point.
 func (a *Authority) CAPath() string { return a.CertPath(caName) }
 
-// CertPath is the file of a certificate.
+// CertPath returns the path of the certificate file for the given name.
 func (a *Authority) CertPath(name string) string { return filepath.Join(a.dir, name+".crt") }
 
-// KeyPath is the file of its key.
+// KeyPath returns the path of the private key file for the given name.
 func (a *Authority) KeyPath(name string) string { return filepath.Join(a.dir, name+".key") }
 
-// End is when the signing CA, and all that it signs, ends.
+// End returns the expiry time of the signing CA, which is also the default for the certificates
+// that it issues.
 func (a *Authority) End() time.Time { return a.signer.NotAfter }
 
-// Signer is the name of the CA that signs.
+// Signer returns the common name of the signing CA.
 func (a *Authority) Signer() string { return a.signer.Subject.CommonName }
 
-// Replacing reports whether one CA is being replaced by another: between AddCA and DropCA.
+// Replacing reports whether a CA rotation is in progress, that is, whether AddCA has been called
+// but DropCA has not.
 func (a *Authority) Replacing() bool { return len(a.trusted) > 1 }
 
-// addSigner writes the list before the key: if only the list is written, the former CA goes on signing.
+// addSigner generates a new signing CA. It writes ca.crt before ca.key, so that the previous CA
+// remains usable for signing if the second write fails.
 func (a *Authority) addSigner(end time.Time) (err error) {
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return err
@@ -130,8 +137,8 @@ func (a *Authority) addSigner(end time.Time) (err error) {
 	return writeKey(a.KeyPath(caName), a.key)
 }
 
-// DropCA ends the trust in all CAs but the one that signs. It is refused while a certificate of the
-// directory needs another one.
+// DropCA completes a CA rotation by removing all CAs except the signing CA from ca.crt. It returns
+// an error if a certificate in the directory is still signed by the old CA.
 func (a *Authority) DropCA() error {
 	if !a.Replacing() {
 		return fmt.Errorf("%s has only one CA. Next, to replace it: arakoon tls ca add", a.CAPath())
@@ -147,11 +154,12 @@ func (a *Authority) DropCA() error {
 	return writeCertificates(a.CAPath(), a.signer)
 }
 
-// signs reports whether the signing CA has signed c.
+// signs reports whether c was signed by the current signing CA.
 func (a *Authority) signs(c *x509.Certificate) bool { return c.CheckSignatureFrom(a.signer) == nil }
 
-// extend signs the signing CA anew. Name and key stay, so old and new certificates of the CA accept the
-// same certificates, and the files may reach the machines in any order.
+// extend reissues the signing CA's certificate with a new expiry time. The name and key are
+// unchanged, so the old and new CA certificates verify the same certificates, and the files can be
+// distributed in any order.
 func (a *Authority) extend(end time.Time) error {
 	template := *a.signer
 	renewed, err := a.sign(&template, &template, a.key.Public(), end)
@@ -163,9 +171,11 @@ func (a *Authority) extend(end time.Time) error {
 	return writeCertificates(a.CAPath(), a.trusted...)
 }
 
-// sign gives a template a new serial number and dates, and signs it.
+// sign assigns a new serial number and validity period to template, and signs it with the CA's key.
 func (a *Authority) sign(template, parent *x509.Certificate, key crypto.PublicKey, end time.Time) (*x509.Certificate, error) {
-	template.SerialNumber, template.NotBefore, template.NotAfter = nil, time.Now().Add(-clockSlack), end
+	template.SerialNumber = nil
+	template.NotBefore = time.Now().Add(-clockSlack)
+	template.NotAfter = end
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key, a.key)
 	if err != nil {
 		return nil, err
@@ -173,7 +183,7 @@ func (a *Authority) sign(template, parent *x509.Certificate, key crypto.PublicKe
 	return x509.ParseCertificate(der)
 }
 
-func belongTogether(c *x509.Certificate, key crypto.Signer) bool {
+func keyMatches(c *x509.Certificate, key crypto.Signer) bool {
 	public, err := x509.MarshalPKIXPublicKey(key.Public())
 	return err == nil && bytes.Equal(public, c.RawSubjectPublicKeyInfo)
 }

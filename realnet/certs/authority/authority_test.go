@@ -68,16 +68,16 @@ func TestStepsOutOfOrderAreRefused(t *testing.T) {
 	a, err = AddCA(a.dir, inAYear)
 	require.NoError(t, err, "a CA whose key is lost can be replaced")
 	_, err = AddCA(a.dir, inAYear)
-	require.ErrorContains(t, err, "two CAs already")
+	require.ErrorContains(t, err, "already has two CAs")
 	require.ErrorContains(t, a.DropCA(), "n0.crt is still signed by the old CA")
 	for _, name := range []string{"ca", "../x", "", ".hidden", "a b"} {
-		require.ErrorContains(t, a.Issue(Subject{Name: name}), "can't be the name")
+		require.ErrorContains(t, a.Issue(Subject{Name: name}), "is not a valid certificate name")
 	}
 }
 
 func TestRenewSignsNothingForeign(t *testing.T) {
 	a, other := withNode(t), withNode(t)
-	require.NoError(t, os.Rename(other.CertPath("n0"), a.CertPath("planted")))
+	require.NoError(t, os.Rename(other.CertPath("n0"), a.CertPath("foreign")))
 	renewed, err := a.Renew(inAYear)
 	require.NoError(t, err)
 	require.Len(t, renewed, 1)

@@ -33,17 +33,19 @@ func readKey(path string) (crypto.Signer, error) {
 		return nil, err
 	}
 	if block, _ := pem.Decode(text); block != nil {
-		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes) // nil after an error
+		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes) // on error, the type assertion below fails
 		if signer, ok := key.(crypto.Signer); ok {
 			return signer, nil
 		}
 	}
-	return nil, fmt.Errorf("%s holds no private key in PEM format (PKCS #8)", path)
+	return nil, fmt.Errorf("%s contains no private key in PEM format (PKCS #8)", path)
 }
 
-// ReplaceFile gives a file new content, so that a reader sees all of the old or all of the new. A file
-// that exists keeps its mode, and its owner as far as this process may see to that: a node that runs as
-// another user must be able to read on. A new file gets mode, and the directory's owner.
+// ReplaceFile atomically replaces the contents of a file, creating the file if necessary.
+//
+// An existing file keeps its permissions and, if the process is allowed to set it, its owner, so
+// that a node running as another user can still read it. A new file gets the given mode and the
+// owner of its directory.
 func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -60,11 +62,12 @@ func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 	}
 	if err == nil {
 		if owner, ok := like.Sys().(*syscall.Stat_t); ok {
-			_ = f.Chown(int(owner.Uid), int(owner.Gid)) // only root may
+			_ = f.Chown(int(owner.Uid), int(owner.Gid)) // best effort, because changing the owner requires root
 		}
 	}
 	_, err = f.Write(content)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err == nil {
+	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+	if err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {

@@ -17,22 +17,25 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
-// Subject says whose a certificate is.
+// Subject identifies the node or user to whom a certificate is issued.
 type Subject struct {
 	Name string
-	Node bool // else a user's, which can't speak for a node whatever its name
-	// Hosts are a node's addresses and host names. Nodes and our clients ignore them; curl, browsers and
-	// Prometheus compare them.
+	// Node is true for a node and false for a user. A user certificate cannot authenticate as a
+	// node, even if it has the node's name.
+	Node bool
+	// Hosts lists the IP addresses and host names of a node. Arakoon's nodes and clients ignore
+	// them, but other clients such as curl, browsers and Prometheus verify them.
 	Hosts []string
 }
 
-// fileName is a name that can be that of a file.
+// fileName matches the certificate names that are safe to use as file names.
 var fileName = regexp.MustCompile(`^[A-Za-z0-9_:-][A-Za-z0-9_:.@-]{0,127}$`)
 
-// Issue writes a certificate with a new key, in place of one of that name.
+// Issue generates a new key and certificate for s and writes them to the directory, replacing any
+// existing ones with the same name.
 func (a *Authority) Issue(s Subject) error { return a.IssueUntil(s, a.End()) }
 
-// IssueUntil is Issue with another end than the CA's.
+// IssueUntil is like Issue, but the certificate expires at end instead of together with the CA.
 func (a *Authority) IssueUntil(s Subject, end time.Time) error {
 	if err := CheckName(s.Name); err != nil {
 		return err
@@ -40,10 +43,11 @@ func (a *Authority) IssueUntil(s Subject, end time.Time) error {
 	return a.issueWithNewKey(s.Name, s.template(), end)
 }
 
-// CheckName says why a certificate can't have a name, if it can't.
+// CheckName returns an error if name is not a valid certificate name.
 func CheckName(name string) error {
-	if !fileName.MatchString(name) || name == caName || name == "anonymous" { // the user of clients without a certificate
-		return fmt.Errorf("%q can't be the name of a certificate: use up to 128 letters, digits and _ - : . @, but neither ca nor anonymous", name)
+	// The name "anonymous" is reserved for clients that have no certificate.
+	if !fileName.MatchString(name) || name == caName || name == "anonymous" {
+		return fmt.Errorf("%q is not a valid certificate name: use up to 128 letters, digits and _ - : . @ (the names ca and anonymous are reserved)", name)
 	}
 	return nil
 }
@@ -83,14 +87,15 @@ func (a *Authority) issueWithNewKey(name string, template *x509.Certificate, end
 	return writeCertificates(a.CertPath(name), c)
 }
 
-// Issued is a certificate in the directory.
+// Issued is a certificate stored in the CA's directory.
 type Issued struct {
-	Name string // of its files
+	Name string // base name of the certificate and key files
 	*x509.Certificate
 }
 
-// Issued lists the certificates of the directory that one of its CAs has signed, by name. Others are left
-// alone: a file that somebody has put there must not get a signature by a renewal.
+// Issued returns the certificates in the directory that are signed by one of its CAs, sorted by
+// file name. Other certificates are ignored, so that a renewal never signs a foreign certificate
+// that was copied into the directory.
 func (a *Authority) Issued() (all []Issued, err error) {
 	entries, err := os.ReadDir(a.dir)
 	if err != nil {
@@ -103,7 +108,7 @@ func (a *Authority) Issued() (all []Issued, err error) {
 		}
 		chain, err := certs.ReadFile(a.CertPath(name))
 		if err != nil {
-			return nil, fmt.Errorf("%w. Next: remove that file, or issue it anew", err)
+			return nil, fmt.Errorf("%w. Next: remove that file, or issue the certificate again", err)
 		}
 		if c := chain[0]; !c.IsCA && slices.ContainsFunc(a.trusted, func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil }) {
 			all = append(all, Issued{name, c})
@@ -112,9 +117,12 @@ func (a *Authority) Issued() (all []Issued, err error) {
 	return all, nil
 }
 
-// Renew lets the signing CA and all issued certificates end at end, and returns the latter. Those of the
-// signing CA keep their keys, so nothing secret has to be copied. Those of a CA that is being replaced get new
-// ones: a stolen key must not get a certificate of the new CA, which its node would show to anybody.
+// Renew reissues the signing CA and all issued certificates so that they expire at end. It returns
+// the issued certificates as they were before the renewal.
+//
+// Certificates of the signing CA keep their keys, so no secrets need to be distributed.
+// Certificates of a CA that is being replaced get new keys. Otherwise an attacker who had stolen a
+// node's key could pair it with the renewed certificate, which the node presents to every client.
 func (a *Authority) Renew(end time.Time) ([]Issued, error) {
 	issued, err := a.Issued()
 	if err == nil {
@@ -128,7 +136,7 @@ func (a *Authority) Renew(end time.Time) ([]Issued, error) {
 
 func (a *Authority) renewOne(old Issued, end time.Time) error {
 	template := *old.Certificate
-	// of other keys
+	// Clear the fields that depend on the old keys, because the keys may change.
 	template.AuthorityKeyId = nil
 	template.SubjectKeyId = nil
 	template.SignatureAlgorithm = x509.UnknownSignatureAlgorithm

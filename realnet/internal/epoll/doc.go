@@ -1,14 +1,17 @@
-// Package epoll lets one goroutine serve many sockets. A Poller is an epoll instance that is itself
-// registered in Go's poller, so no thread blocks in it.
+// Package epoll lets one goroutine serve many sockets. A Poller wraps an epoll instance that is
+// itself registered with the Go runtime's network poller, so waiting for events does not block a
+// thread.
 //
-// A Socket is an ordinary connection before it is registered with a Poller, and again afterwards. In
-// between its reads and writes never wait. So crypto/tls can lie on top of it at all times.
+// A Socket behaves like an ordinary net.Conn, except that its reads and writes are non-blocking
+// while it is registered with a Poller. The same tls.Conn can therefore wrap a Socket in both
+// modes.
 //
-// On a system without epoll New fails with errors.ErrUnsupported, and a Socket stays an ordinary connection.
+// On systems without epoll, New returns errors.ErrUnsupported, and a Socket always remains an
+// ordinary connection.
 //
 // # Reading order
 //
-//	socket    reads and writes that don't wait
-//	poller    which sockets have input
-//	epoll     the system calls
+//	socket.go       non-blocking reads and writes
+//	poller.go       readiness notification
+//	epoll_linux.go  system calls
 package epoll

@@ -7,22 +7,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Calls that never wait are made raw. Otherwise the scheduler gives the processor to another thread
-// whenever one takes more than some microseconds, as a write does that wakes its reader.
+// This file uses raw system calls for non-blocking operations. With a regular system call, the Go
+// scheduler hands the processor to another thread whenever the call takes more than a few
+// microseconds, which is common for a write that wakes up its reader.
 
 func openEpoll() (*os.File, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
 	}
-	if err := unix.SetNonblock(fd, true); err != nil { // else NewFile leaves it out of Go's poller
+	// os.NewFile only registers a descriptor with the runtime's poller if it is non-blocking.
+	if err := unix.SetNonblock(fd, true); err != nil {
 		_ = unix.Close(fd)
 		return nil, os.NewSyscallError("fcntl", err)
 	}
 	return os.NewFile(uintptr(fd), "epoll"), nil
 }
 
-// addTo asks for urgent data too: a read stops short at it, as if the socket were drained.
+// addTo adds fd to the epoll instance. It also subscribes to TCP urgent data (EPOLLPRI), because a
+// read stops at the urgent mark, which would make the socket appear to be drained.
 func addTo(epoll, fd uintptr, token uint32) error {
 	return unix.EpollCtl(int(epoll), unix.EPOLL_CTL_ADD, int(fd), &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP, Fd: int32(token)})
 }
@@ -31,7 +34,7 @@ func removeFrom(epoll, fd uintptr) error {
 	return unix.EpollCtl(int(epoll), unix.EPOLL_CTL_DEL, int(fd), nil)
 }
 
-// readyList is the memory for the events of a round.
+// readyList holds reusable buffers for the events returned by one epoll_pwait call.
 type readyList struct {
 	kernel [maxEvents]unix.EpollEvent
 	events [maxEvents]Event
@@ -42,10 +45,10 @@ func (l *readyList) fetch(epoll uintptr) []Event {
 	if errno == unix.EINTR {
 		return l.fetch(epoll)
 	} else if errno != 0 {
-		panic("epoll: epoll_pwait: " + errno.Error()) // all its other errors are wrong arguments
+		panic("epoll: epoll_pwait: " + errno.Error()) // any other error indicates invalid arguments
 	}
 	for i, e := range l.kernel[:n] {
-		l.events[i] = Event{Token: uint32(e.Fd), Unusual: e.Events != unix.EPOLLIN}
+		l.events[i] = Event{Token: uint32(e.Fd), Exceptional: e.Events != unix.EPOLLIN}
 	}
 	return l.events[:n]
 }

@@ -9,7 +9,8 @@ import (
 
 func openEpoll() (*os.File, error) { return nil, errors.ErrUnsupported }
 
-// Without a Poller nothing calls the rest.
+// The remaining functions are stubs. They are never called, because no Poller can be created on
+// this system.
 
 func addTo(_, _ uintptr, _ uint32) error { return errors.ErrUnsupported }
 

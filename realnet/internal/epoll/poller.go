@@ -7,22 +7,26 @@ import (
 	"syscall"
 )
 
-// Poller tells which of its sockets have input. Any goroutine may call its methods.
+// Poller reports which of its registered sockets are readable. Its methods may be called from any
+// goroutine.
 type Poller struct {
 	file *os.File
 	raw  syscall.RawConn
 }
 
-// Event says that a socket has input.
+// Event reports that a socket is readable or needs attention.
 type Event struct {
-	Token   uint32 // as given to Register
-	Unusual bool   // the other side has closed or sent urgent data, or the connection has failed: unregister it
+	Token uint32 // the token that was passed to Register
+	// Exceptional is true if the peer has closed the connection or sent urgent data, or if the
+	// connection has failed. The caller should unregister the socket.
+	Exceptional bool
 }
 
-// maxEvents bounds one round.
+// maxEvents is the maximum number of events that Run passes to its callback at a time.
 const maxEvents = 256
 
-// New returns a Poller without sockets.
+// New returns a Poller with no registered sockets. It returns errors.ErrUnsupported on systems
+// without epoll.
 func New() (*Poller, error) {
 	file, err := openEpoll()
 	if err != nil {
@@ -32,7 +36,8 @@ func New() (*Poller, error) {
 	return &Poller{file: file, raw: raw}, err
 }
 
-// Register makes a socket polled. Its events carry the token.
+// Register adds s to the Poller and switches it to non-blocking mode. Events for s carry the given
+// token.
 func (p *Poller) Register(s *Socket, token uint32) error {
 	err := p.control(s, func(epoll, fd uintptr) error { return addTo(epoll, fd, token) })
 	s.polled = err == nil
@@ -40,10 +45,12 @@ func (p *Poller) Register(s *Socket, token uint32) error {
 	return err
 }
 
-// Unregister makes a polled socket an ordinary connection again. A round that has begun may still have an
-// event of it.
+// Unregister removes s from the Poller and switches it back to blocking mode. A batch of events
+// that Run has already fetched may still contain an event for s.
 func (p *Poller) Unregister(s *Socket) {
-	_ = p.control(s, removeFrom) // it fails only if one of the two is closed, which has the same effect
+	// Removal fails only if the Poller or the socket is closed, in which case the socket is no
+	// longer registered anyway.
+	_ = p.control(s, removeFrom)
 	s.polled = false
 }
 
@@ -55,14 +62,17 @@ func (p *Poller) control(s *Socket, change func(epoll, fd uintptr) error) error 
 	return cmp.Or(pollerErr, socketErr, changeErr)
 }
 
-// Run calls round with the sockets that have input, over and over, until Close. A round must drain or
-// unregister each of them, because only new input is sure to begin the next.
+// Run calls round with each batch of events until the Poller is closed. The callback must drain or
+// unregister every socket in the batch, because only new input is guaranteed to trigger another
+// call.
 //
-// Run waits in Go's poller between two rounds, even if there is input already. If it went on at once, a
-// busy process with few processors would hardly ever look at its other sockets, such as those of peers.
+// Unless a batch was full, Run waits in the runtime's network poller before fetching the next one,
+// even if input is already available. Otherwise a busy process with few processors would starve its
+// other sockets, such as the connections to its peers.
 func (p *Poller) Run(round func([]Event)) {
 	var ready readyList
-	_ = p.raw.Read(func(epoll uintptr) (done bool) { // its error says that the Poller is closed
+	// Read returns an error only when the Poller has been closed.
+	_ = p.raw.Read(func(epoll uintptr) (done bool) {
 		for {
 			events := ready.fetch(epoll)
 			round(events)
@@ -74,5 +84,5 @@ func (p *Poller) Run(round func([]Event)) {
 	})
 }
 
-// Close makes Run return once its round is over.
-func (p *Poller) Close() { _ = p.file.Close() } // nothing was written
+// Close closes the Poller. Run returns after it has finished the current batch of events.
+func (p *Poller) Close() { _ = p.file.Close() }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Listen returns a listener that yields the TCP connections of l as Sockets.
+// Listen wraps l so that Accept returns each TCP connection as a *Socket.
 func Listen(l net.Listener) net.Listener { return listener{l} }
 
 type listener struct{ net.Listener }
@@ -26,7 +26,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return nc, err
 }
 
-// SocketOf returns the Socket of a connection, also from below TLS; nil if there is none.
+// SocketOf returns the Socket underlying nc, unwrapping layers such as TLS. It returns nil if nc is
+// not backed by a Socket.
 func SocketOf(nc net.Conn) *Socket {
 	switch c := nc.(type) {
 	case *Socket:
@@ -38,47 +39,53 @@ func SocketOf(nc net.Conn) *Socket {
 	}
 }
 
-// Socket is a TCP connection that can be registered with a Poller. From Register to Unregister, these two included, only
-// one goroutine at a time may use it.
+// Socket is a TCP connection that can be registered with a Poller. It is not safe for concurrent
+// use while it is registered, including during the calls to Register and Unregister.
 type Socket struct {
 	*net.TCPConn
 	raw syscall.RawConn
 
-	polled    bool // it is in a Poller
-	allowance int  // bytes that Read may still take from the kernel
-	drained   bool // the kernel had no more at the last Read
+	polled    bool // true while registered with a Poller
+	allowance int  // number of bytes that Read may still fetch from the kernel
+	drained   bool // the last Read emptied the kernel's receive buffer
 	transfer  transfer
 
-	writeMu sync.Mutex // of writes that wait
-	unsent  []byte     // written while polled, and not taken by the kernel; it leaves before anything else
+	writeMu sync.Mutex // serializes calls to Flush
+	// unsent holds data that did not fit in the kernel's send buffer while the socket was
+	// registered. It is sent before any later data.
+	unsent []byte
 }
 
-// ErrWouldBlock is the error of a Read that has nothing to return yet. It is temporary, so a tls.Conn
-// goes on after it.
+// ErrWouldBlock is returned by Read on a registered socket when no data is available. It is a
+// temporary error, so a tls.Conn remains usable after receiving it.
 var ErrWouldBlock error = syscall.EAGAIN
 
-// maxUnsent bounds the bytes that wait behind a full socket.
+// maxUnsent is the maximum number of bytes that a Socket buffers while the kernel's send buffer is
+// full.
 const maxUnsent = 256 << 10
 
-var errUnsent = errors.New("epoll: the other side takes nothing of what is written")
+var errUnsent = errors.New("epoll: write buffer is full because the peer is not reading")
 
-// NetConn returns the connection below, for its options.
+// NetConn returns the underlying TCP connection, for example to set socket options.
 func (s *Socket) NetConn() net.Conn { return s.TCPConn }
 
-// Allow lets the next reads of a polled socket take so many bytes from the kernel. It bounds the work
-// of TLS, which reads on by itself while records have no data. A Write ends the allowance: within a Read,
-// TLS writes only to answer a key update, which is costly.
+// Allow sets the number of bytes that subsequent reads on a registered socket may fetch from the
+// kernel. The limit bounds the work done by crypto/tls, which keeps reading for as long as it
+// receives records without application data.
+//
+// A Write resets the limit to zero. This stops a TLS read after it has responded to a key update,
+// which is an expensive operation.
 func (s *Socket) Allow(bytes int) {
 	s.allowance = bytes
 	s.drained = bytes == 0
 }
 
-// Drained reports whether the reads since Allow have taken all that the kernel had. Otherwise the Poller
-// may not report the socket again.
+// Drained reports whether the reads since the last call to Allow have emptied the kernel's receive
+// buffer. If they have not, the Poller might not report the remaining data.
 func (s *Socket) Drained() bool { return s.drained }
 
-// Read implements net.Conn. A polled socket returns ErrWouldBlock once it is drained, or has used its
-// allowance.
+// Read implements net.Conn. While the socket is registered, Read does not block. It returns
+// ErrWouldBlock if no data is available or the limit set by Allow has been reached.
 func (s *Socket) Read(b []byte) (int, error) {
 	if !s.polled {
 		return s.TCPConn.Read(b)
@@ -96,7 +103,8 @@ func (s *Socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn. A polled socket keeps what the kernel doesn't take at once: see Unsent.
+// Write implements net.Conn. While the socket is registered, Write does not block, and buffers any
+// data that the kernel does not accept immediately. See Unsent.
 func (s *Socket) Write(b []byte) (int, error) {
 	if s.polled {
 		return len(b), s.writePolled(b)
@@ -124,10 +132,12 @@ func (s *Socket) writePolled(b []byte) error {
 	return nil
 }
 
-// Unsent reports whether a polled socket keeps bytes. They leave only after Unregister, with Flush or Write.
+// Unsent reports whether the socket has buffered data that the kernel has not accepted. The data is
+// sent by the first Flush or Write after Unregister.
 func (s *Socket) Unsent() bool { return len(s.unsent) > 0 }
 
-// Flush writes what the socket has kept while it was polled. It waits until the write deadline.
+// Flush writes the data that was buffered while the socket was registered. It blocks until the data
+// is written or the write deadline expires.
 func (s *Socket) Flush() error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -142,10 +152,11 @@ func (s *Socket) Flush() error {
 	return err
 }
 
-// transfer is one read or write. It is made through RawConn.Control, which keeps a Close from handing the
-// descriptor to another connection meanwhile. As a struct it needs no closure for each call.
+// transfer holds the arguments and results of one read or write system call. The call runs inside
+// RawConn.Control, which prevents a concurrent Close from releasing the descriptor for reuse by
+// another connection. Using a struct avoids allocating a closure for each call.
 type transfer struct {
-	onDescriptor func(fd uintptr) // the method value of run
+	onDescriptor func(fd uintptr) // cached method value of run
 	systemCall   func(fd uintptr, b []byte) (int, error)
 	bytes        []byte
 	n            int

@@ -1,6 +1,6 @@
-// Package metrics measures the durations of requests and jobs for the admin port.
+// Package metrics records the durations of requests and jobs, which the admin port exports.
 //
 //	job --> Stopwatch --> Histogram <-- request
 //
-// Reading order: histogram, stopwatch.
+// Read histogram.go first, then stopwatch.go.
 package metrics

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The buckets of a histogram of durations: their upper bounds are minBucket and
-// its doubles, 0.25 ms to 8.192 s, and one without a bound.
+// The upper bounds of the histogram buckets double from 0.25 ms to 8.192 s. One additional bucket
+// has no upper bound.
 const (
 	minBucket      = 250 * time.Microsecond
 	boundedBuckets = 16
@@ -18,14 +18,14 @@ type Histogram struct {
 	Sum    time.Duration
 }
 
-// Observe counts one duration.
+// Observe adds a duration to the histogram. Negative durations count as zero.
 func (b *Histogram) Observe(d time.Duration) {
 	d = max(d, 0)
 	b.counts[bucketOf(d)]++
 	b.Sum += d
 }
 
-// bucketOf is the first bucket whose bound isn't below d.
+// bucketOf returns the index of the first bucket whose upper bound is at least d.
 func bucketOf(d time.Duration) int {
 	if d <= minBucket {
 		return 0
@@ -33,10 +33,10 @@ func bucketOf(d time.Duration) int {
 	return min(bits.Len64(uint64((d-1)/minBucket)), boundedBuckets)
 }
 
-// bucketBound is the upper bound of a bucket, in seconds.
+// bucketBound returns the upper bound of bucket i, in seconds.
 func bucketBound(i int) float64 { return (minBucket << i).Seconds() }
 
-// Merge adds the counts of c.
+// Merge adds the observations in c to b.
 func (b *Histogram) Merge(c *Histogram) {
 	for i := range b.counts {
 		b.counts[i] += c.counts[i]
@@ -44,7 +44,8 @@ func (b *Histogram) Merge(c *Histogram) {
 	b.Sum += c.Sum
 }
 
-// Cumulative returns the total count, and how many durations lie at or below each bound in seconds.
+// Cumulative returns the total number of observations and a map from each bucket's upper bound, in
+// seconds, to the number of observations at or below that bound.
 func (b *Histogram) Cumulative() (count uint64, below map[float64]uint64) {
 	below = make(map[float64]uint64, boundedBuckets)
 	for i := range boundedBuckets {
@@ -54,13 +55,13 @@ func (b *Histogram) Cumulative() (count uint64, below map[float64]uint64) {
 	return count + b.counts[boundedBuckets], below
 }
 
-// Total counts operations, and adds up how long they took.
+// Total holds a count of operations and their total duration.
 type Total struct {
-	Timed, Untimed uint64        // operations whose duration is in Sum, and others
-	Sum            time.Duration // of the timed ones
+	Timed, Untimed uint64        // number of operations with and without a measured duration
+	Sum            time.Duration // total duration of the timed operations
 }
 
-// Include adds the durations of a histogram.
+// Include adds the observations in b to t as timed operations.
 func (t *Total) Include(b *Histogram) {
 	for _, n := range b.counts {
 		t.Timed += n

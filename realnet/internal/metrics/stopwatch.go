@@ -5,27 +5,29 @@ import (
 	"time"
 )
 
-// maxWindow is the length of a window. A maximum is reported for one to two windows.
+// maxWindow is the length of the window over which a Stopwatch tracks the maximum duration. A
+// maximum is reported for the window in which it occurred and for the next one.
 const maxWindow = time.Minute
 
-// Stopwatch times jobs that run one at a time, and remembers the recent maximum: an average hides the
-// sync that took three seconds. It is safe for concurrent use.
+// Stopwatch measures the durations of jobs that run one at a time. It also tracks the recent
+// maximum, because an average would hide outliers such as a single slow fsync. It is safe for
+// concurrent use.
 type Stopwatch struct {
 	mu               sync.Mutex
 	histogram        Histogram
-	max, previousMax time.Duration // of this window and of the one before
-	windowStart      time.Time     // when this window began
-	jobStart         time.Time     // when the job that is under way began; zero: none is
+	max, previousMax time.Duration // maxima of the current and the previous window
+	windowStart      time.Time     // start of the current window
+	jobStart         time.Time     // start of the running job, or zero if none is running
 }
 
-// Begin notes that a job has begun.
+// Begin records the start of a job.
 func (s *Stopwatch) Begin(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.jobStart = now
 }
 
-// Age is for how long the present job has been under way; 0: none is.
+// Age returns how long the current job has been running, or 0 if no job is running.
 func (s *Stopwatch) Age(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -35,7 +37,7 @@ func (s *Stopwatch) Age(now time.Time) time.Duration {
 	return max(now.Sub(s.jobStart), 0)
 }
 
-// End notes that the present job has ended.
+// End records the end of the current job.
 func (s *Stopwatch) End(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +48,7 @@ func (s *Stopwatch) End(now time.Time) {
 	s.max = max(s.max, took)
 }
 
-// rotate begins a new window when the present one is over. The caller holds mu.
+// rotate starts a new window if the current one has expired. The caller must hold mu.
 func (s *Stopwatch) rotate(now time.Time) {
 	switch age := now.Sub(s.windowStart); {
 	case age >= 2*maxWindow:

@@ -2,5 +2,5 @@ package sys
 
 import "golang.org/x/sys/unix"
 
-// bootClockID counts the time of a suspension, which CLOCK_MONOTONIC leaves out.
+// bootClockID selects a clock that, unlike CLOCK_MONOTONIC, includes the time spent suspended.
 const bootClockID = unix.CLOCK_BOOTTIME

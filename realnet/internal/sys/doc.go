@@ -1,4 +1,5 @@
-// Package sys is what a node needs of the machine that it runs on: a clock that goes on while
-// the machine sleeps (clock.go), memory and file descriptors (memorylimit.go, processlimits.go),
-// ports that somebody else may hold (ports.go), and a log whose reader may have stopped (asynclog.go).
+// Package sys provides the operating system facilities that a node needs: a clock that keeps
+// running during suspension (clock.go), memory and resource limits (memorylimit.go,
+// processlimits.go), listening on ports that may be in use (ports.go), and non-blocking logging
+// (asynclog.go).
 package sys

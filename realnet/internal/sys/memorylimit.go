@@ -11,14 +11,15 @@ import (
 	"strings"
 )
 
-// MemoryLimit returns how many bytes of memory this process may take, and what says so: its
-// control group, one of the groups around that, or the machine, whichever has least. root is
-// where proc and sys are: "/". Where nothing can be read there is no limit.
+// MemoryLimit returns the number of bytes of memory available to this process and a description of
+// the source of that limit. The limit is the minimum of the machine's memory and the limits of the
+// process's cgroup and its ancestors, or math.MaxInt64 if none of these can be read. root is the
+// directory that contains proc and sys, normally "/".
 func MemoryLimit(root string) (limit int64, from string) {
 	limit = machineMemory(root)
 	from = "the machine's memory"
 	for _, g := range memoryGroups(root) {
-		for dir := g.path; ; dir = path.Dir(dir) { // a group has no more than those around it
+		for dir := g.path; ; dir = path.Dir(dir) { // the limits of ancestor cgroups also apply
 			for _, name := range g.files {
 				file := path.Join(g.mount, dir, name)
 				if n, ok := readLimit(filepath.Join(root, file)); ok && n < limit {
@@ -34,9 +35,9 @@ func MemoryLimit(root string) (limit int64, from string) {
 	return limit, from
 }
 
-// machineMemory is how much memory the machine has.
+// machineMemory returns the machine's total memory in bytes, or math.MaxInt64 if it is unknown.
 func machineMemory(root string) int64 {
-	info, _ := os.ReadFile(filepath.Join(root, "proc/meminfo")) // without it there is no limit
+	info, _ := os.ReadFile(filepath.Join(root, "proc/meminfo")) // an unreadable file means no limit
 	for line := range bytes.Lines(info) {
 		f := strings.Fields(string(line))
 		if len(f) < 2 || f[0] != "MemTotal:" {
@@ -49,20 +50,22 @@ func machineMemory(root string) int64 {
 	return math.MaxInt64
 }
 
-// memoryGroup is a control group that may limit memory.
+// memoryGroup is a cgroup that may have a memory limit.
 type memoryGroup struct {
-	mount string // of its hierarchy
-	path  string // below that; in a container perhaps as the machine outside sees it
+	mount string // mount point of the cgroup hierarchy
+	// path is the cgroup's path below mount. Inside a container, it may be the path as seen by the
+	// host.
+	path  string
 	files []string
 }
 
-// memoryGroups returns the groups of this process: of version 1, 2, or both.
+// memoryGroups returns the cgroups of this process in the v1 memory hierarchy and the v2 hierarchy.
 func memoryGroups(root string) (groups []memoryGroup) {
 	f, err := os.Open(filepath.Join(root, "proc/self/cgroup"))
 	if err != nil {
 		return nil
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // the file was only read
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		number, rest, _ := strings.Cut(lines.Text(), ":")
 		controllers, dir, ok := strings.Cut(rest, ":")
@@ -78,7 +81,8 @@ func memoryGroups(root string) (groups []memoryGroup) {
 	return groups
 }
 
-// readLimit reads a file with a number of bytes; "max" is none.
+// readLimit reads a limit in bytes from a cgroup file. It returns false if the file is unreadable
+// or specifies no limit ("max").
 func readLimit(file string) (int64, bool) {
 	b, err := os.ReadFile(file)
 	if err != nil {

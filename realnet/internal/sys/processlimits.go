@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// minLimits are the lowest resource limits with which a node starts. With lower ones it would start
-// well and fail later, when clients connect or its data grows.
+// minLimits lists the minimum resource limits that a node requires at startup. With lower limits,
+// the node would start successfully but fail later, when clients connect or its data grows.
 var minLimits = []struct {
 	resource int
 	minimum  uint64
@@ -15,22 +15,22 @@ var minLimits = []struct {
 }{
 	{unix.RLIMIT_NOFILE, 256, "256 open files (ulimit -n, or LimitNOFILE)"},
 	{unix.RLIMIT_FSIZE, unix.RLIM_INFINITY, "files of any size (ulimit -f, or LimitFSIZE)"},
-	{unix.RLIMIT_AS, 4 << 30, "4 GiB of address space (ulimit -v, or LimitAS), of which it uses little"},
+	{unix.RLIMIT_AS, 4 << 30, "4 GiB of address space (ulimit -v, or LimitAS), most of which stays unused"},
 }
 
-// RaiseLimits raises the soft resource limits to the hard ones. It fails if a hard limit is too
-// low.
+// RaiseLimits raises the soft limits on open files, file size and address space to their hard
+// limits. It returns an error if a hard limit is too low.
 func RaiseLimits() error {
 	for _, l := range minLimits {
 		var r unix.Rlimit
 		if unix.Getrlimit(l.resource, &r) != nil {
-			continue // then there is nothing to go by
+			continue // the limit is unknown, so it cannot be checked
 		}
 		if r.Cur < r.Max {
-			_ = unix.Setrlimit(l.resource, &unix.Rlimit{Cur: r.Max, Max: r.Max}) // needs no privilege
+			_ = unix.Setrlimit(l.resource, &unix.Rlimit{Cur: r.Max, Max: r.Max}) // requires no privileges
 		}
 		if r.Max < l.minimum {
-			return fmt.Errorf("realnet: the limits of this process are too low: allow it %s", l.what)
+			return fmt.Errorf("realnet: the resource limits of this process are too low: allow %s", l.what)
 		}
 	}
 	return nil

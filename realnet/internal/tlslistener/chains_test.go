@@ -31,8 +31,8 @@ func showChain(t *testing.T, p *Port, chain tls.Certificate) error {
 	go func() { _, _ = caller.Read(make([]byte, 1)) }()
 	s := newSocket(far, p.queues)
 	require.True(t, p.slots.Acquire(&s.slot, far.RemoteAddr(), s.abort))
-	defer s.endTurn()
-	s.shaking = true
+	defer s.releaseCPU()
+	s.handshaking = true
 	bundle, _ := p.cfg.Files.Last()
 	return certs.Explain(tls.Server(s, p.serverConfig(bundle, &Conn{})).Handshake())
 }

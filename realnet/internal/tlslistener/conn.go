@@ -11,19 +11,22 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// Conn is a connection that a Port has let in.
+// Conn is a connection that a Port has admitted, together with the client's verified identity.
 type Conn struct {
 	net.Conn
-	Encrypted  bool
-	Identity   certs.Identity
-	Unverified error // why a certificate that was shown proves nothing; nil if it does, or there was none
+	Encrypted bool
+	Identity  certs.Identity
+	// Unverified is the reason why the client's certificate failed verification. It is nil if the
+	// certificate is valid or the client presented none.
+	Unverified error
 
 	socket    *socket
-	onClose   func() // may be nil
+	onClose   func() // optional callback, run once by Close
 	closeOnce sync.Once
 }
 
-// Describe returns what is known of the other side of any connection.
+// Describe returns nc as a *Conn. A connection that did not come from a Port is wrapped and
+// reported as unencrypted and unauthenticated.
 func Describe(nc net.Conn) *Conn {
 	if c, ok := nc.(*Conn); ok {
 		return c
@@ -31,11 +34,12 @@ func Describe(nc net.Conn) *Conn {
 	return &Conn{Conn: nc}
 }
 
-// NetConn returns the socket below, for its options. Bytes written to it would not be encrypted.
+// NetConn returns the underlying connection so that socket options can be set. Data written to it
+// directly is not encrypted.
 func (c *Conn) NetConn() net.Conn { return c.socket.Conn }
 
-// Close closes the socket at once. That of tls.Conn first sends an alert, which waits for seconds if the
-// other side doesn't read.
+// Close closes the socket immediately. It does not call tls.Conn.Close, which first sends an alert
+// and can block for seconds if the client is not reading.
 func (c *Conn) Close() error {
 	if c.onClose != nil {
 		c.closeOnce.Do(c.onClose)
@@ -43,41 +47,44 @@ func (c *Conn) Close() error {
 	return c.socket.Close()
 }
 
-// CloseWrite closes the sending side of the socket, without an alert as well.
+// CloseWrite shuts down the sending side of the socket without sending a TLS alert.
 func (c *Conn) CloseWrite() error { return c.socket.CloseWrite() }
 
-// WriteLast writes what the socket takes of b at once. No write may follow. One that is under way fails,
-// and nothing is written then: a Read may be answering a key update of a client that doesn't read.
+// WriteLast writes as much of b as the socket accepts without blocking. No other write may follow.
+//
+// If another write is in progress, that write fails and b is not sent. This can happen even if the
+// caller is not writing, because Read may be blocked responding to a TLS key update from a client
+// that is not reading.
 func (c *Conn) WriteLast(b []byte) {
-	_ = c.socket.SetWriteDeadline(time.Unix(1, 0)) // an error means that it is closed
-	c.socket.hurried.Store(true)
-	_, _ = c.Write(b) // an error means that the other side is gone
+	_ = c.socket.SetWriteDeadline(time.Unix(1, 0)) // fails only if the socket is closed
+	c.socket.nonBlocking.Store(true)
+	_, _ = c.Write(b) // fails only if the connection is no longer usable
 }
 
-// socket is the connection below TLS. During the handshake it has a turn from the end of each read to the
-// next read or write: that is when crypto/tls computes.
+// socket is the connection beneath the TLS layer. During the handshake, it holds the CPU semaphore
+// between its reads and writes, because that is when crypto/tls performs its computations.
 type socket struct {
 	net.Conn
-	slot    guard.Slot
-	peeked  []byte      // read from Conn, and not yet by the reader
-	hurried atomic.Bool // writes don't wait
+	slot        guard.Slot
+	peeked      []byte      // data consumed by peek, to be returned by the next Read
+	nonBlocking atomic.Bool // set by WriteLast to make writes non-blocking
 
-	// Of the handshake's goroutine.
-	queues   *queues
-	queue    Turns // through which it has its turn; nil: it has none
-	shaking  bool
-	answered bool // the node has written
-	received int  // bytes
+	// The following fields are modified only by the goroutine that performs the handshake.
+	queues      *queues
+	queue       Semaphore // queue through which the CPU semaphore is held, or nil
+	handshaking bool
+	responded   bool // true once the server has written handshake data
+	received    int  // number of bytes read during the handshake
 
 	settleOnce sync.Once
-	settled    chan struct{} // closed when the socket is handed over or aborted
+	settled    chan struct{} // closed when the socket is returned by Accept or aborted
 }
 
 func newSocket(nc net.Conn, q *queues) *socket {
 	return &socket{Conn: nc, queues: q, settled: make(chan struct{})}
 }
 
-// peek waits for the first byte, and leaves it to be read.
+// peek blocks until the first byte arrives, and returns it without consuming it.
 func (s *socket) peek() (byte, error) {
 	first := make([]byte, 1)
 	if _, err := s.Conn.Read(first); err != nil {
@@ -87,11 +94,11 @@ func (s *socket) peek() (byte, error) {
 	return first[0], nil
 }
 
-// maxHandshakeBytes is after how many bytes a handshake is read no further. crypto/tls alone would keep and
-// parse 256 KiB of certificates for each.
+// maxHandshakeBytes limits the amount of data read during a handshake. Without it, crypto/tls would
+// buffer and parse up to 256 KiB of certificates per connection.
 const maxHandshakeBytes = 32 << 10
 
-var errLongHandshake = errors.New("the handshake has more than 32 KiB")
+var errLongHandshake = errors.New("the handshake exceeds 32 KiB")
 
 // Read implements net.Conn.
 func (s *socket) Read(b []byte) (int, error) {
@@ -100,16 +107,16 @@ func (s *socket) Read(b []byte) (int, error) {
 		s.peeked = s.peeked[n:]
 		return n, nil
 	}
-	if !s.shaking {
+	if !s.handshaking {
 		return s.Conn.Read(b)
 	}
-	s.endTurn()
+	s.releaseCPU()
 	if s.received > maxHandshakeBytes {
 		return 0, errLongHandshake
 	}
 	n, err := s.Conn.Read(b[:min(len(b), maxHandshakeBytes)])
 	s.received += n
-	if err == nil && !s.waitTurn() {
+	if err == nil && !s.acquireCPU() {
 		return 0, net.ErrClosed
 	}
 	return n, err
@@ -117,23 +124,25 @@ func (s *socket) Read(b []byte) (int, error) {
 
 // Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
-	if s.hurried.Load() {
+	if s.nonBlocking.Load() {
 		guard.WriteLast(s.Conn, b)
 		return len(b), nil
 	}
-	if !s.shaking {
+	if !s.handshaking {
 		return s.Conn.Write(b)
 	}
-	s.endTurn()
-	s.answered = true
+	s.releaseCPU()
+	s.responded = true
 	n, err := s.Conn.Write(b)
-	if err == nil && !s.waitTurn() { // the caller's answer may have been read already
+	// Reacquire the semaphore, because crypto/tls may have buffered the client's next message and
+	// continue computing without another Read.
+	if err == nil && !s.acquireCPU() {
 		return n, net.ErrClosed
 	}
 	return n, err
 }
 
-// CloseWrite closes the sending side.
+// CloseWrite shuts down the sending side of the connection, if the connection supports that.
 func (s *socket) CloseWrite() error {
 	if h, ok := s.Conn.(interface{ CloseWrite() error }); ok {
 		return h.CloseWrite()
@@ -141,18 +150,18 @@ func (s *socket) CloseWrite() error {
 	return nil
 }
 
-// settle notes that the socket has been handed over: abort no longer touches it.
+// settle records that the socket has been returned by Accept. From then on, abort has no effect.
 func (s *socket) settle() { s.settleOnce.Do(func() { close(s.settled) }) }
 
-// abort ends a socket that has not been handed over.
+// abort closes the socket, unless it has already been returned by Accept.
 func (s *socket) abort() {
 	s.settleOnce.Do(func() {
 		close(s.settled)
-		_ = s.Close() // nobody is left to tell
+		_ = s.Close()
 	})
 }
 
-// abortOn aborts the socket if stop is closed before it is settled.
+// abortOn blocks until the socket is settled, and aborts the socket if stop is closed first.
 func (s *socket) abortOn(stop <-chan struct{}) {
 	select {
 	case <-stop:

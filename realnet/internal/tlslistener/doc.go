@@ -1,12 +1,15 @@
-// Package tlslistener puts TLS in front of a port. A connection reaches the port's own code only once its
-// handshake has succeeded, so a stranger takes no slot of a client, a peer or an operator.
+// Package tlslistener terminates TLS for the ports of a node. Accept returns a connection only
+// after its handshake has succeeded, so a client that cannot complete the handshake never occupies
+// a connection slot needed by a client, peer or operator.
 //
-//	socket --> slot for handshakes --> first byte --TLS--> handshake, in turns --> Accept: Conn with Identity
-//	                                       +--clear text--> a sentence and the end, or Accept if allowed
+//	socket --> handshake slot --> first byte --TLS--> CPU-limited handshake --> Accept: Conn with Identity
+//	                                  +--plaintext--> error response and close, or Accept if allowed
 //
-// What strangers can take is bounded: the slots for handshakes, which a newcomer gets from the address
-// that holds most; the time to finish one; and the processors that compute them. Addresses that have
-// shown a valid certificate before keep their slots, and wait in a queue of their own.
+// Three limits bound the resources that unauthenticated clients can consume: the number of
+// concurrent handshakes, the time to complete a handshake, and the number of CPUs that compute
+// handshakes. When the first limit is reached, a new connection evicts a handshake from the address
+// that has the most. Addresses that have previously presented a valid certificate are protected
+// from eviction and wait for a CPU in a separate queue.
 //
-// Reading order: port, handshake, conn, turns.
+// Reading order: port, handshake, conn, semaphore.
 package tlslistener

@@ -11,55 +11,60 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// letIn returns the connection that a socket becomes, or nil if it is refused.
-func (p *Port) letIn(s *socket) *Conn {
-	_ = s.SetDeadline(time.Now().Add(p.cfg.Limits.HandshakeTimeout())) // an error shows at the read
+// admit detects whether the client uses TLS, and performs the handshake if it does. It returns the
+// resulting connection, or nil if the client is refused.
+func (p *Port) admit(s *socket) *Conn {
+	_ = s.SetDeadline(time.Now().Add(p.cfg.Limits.HandshakeTimeout())) // any error also makes the read fail
 	defer func() { _ = s.SetDeadline(time.Time{}) }()
 	first, err := s.peek()
 	switch {
-	case err != nil: // a probe that only connects is no news
+	case err != nil:
+		// Log nothing, because TCP health probes disconnect without sending any data.
 		return nil
 	case certs.BeginsTLS(first):
-		return p.shakeHands(s)
+		return p.handshake(s)
 	case p.cfg.Optional:
-		p.warnings.Warn("a connection in clear text is let in, since tls_optional is on", "remote", s.RemoteAddr().String())
-		return p.clearText(s)
-	case p.cfg.ClearText:
-		return p.clearText(s)
+		p.warnings.Warn("accepted a plaintext connection because tls_optional is enabled", "remote", s.RemoteAddr().String())
+		return p.plaintext(s)
+	case p.cfg.AllowPlaintext:
+		return p.plaintext(s)
 	}
-	_, _ = s.Write(p.cfg.Refusal) // an error means that the caller is gone
-	p.refuse(s, &certs.Error{Mistake: certs.SpeaksClearText})
+	_, _ = s.Write(p.cfg.Refusal) // fails only if the client has disconnected
+	p.refuse(s, &certs.Error{Reason: certs.PeerUsesPlaintext})
 	return nil
 }
 
-func (p *Port) clearText(s *socket) *Conn {
-	p.lastClear.Store(&ClearCaller{s.RemoteAddr().String(), time.Now()})
-	p.clearOpen.Add(1)
-	return &Conn{Conn: s, socket: s, onClose: func() { p.clearOpen.Add(-1) }}
+func (p *Port) plaintext(s *socket) *Conn {
+	p.lastPlaintext.Store(&PlaintextClient{s.RemoteAddr().String(), time.Now()})
+	p.plaintextOpen.Add(1)
+	return &Conn{Conn: s, socket: s, onClose: func() { p.plaintextOpen.Add(-1) }}
 }
 
-// shakeHands runs the handshake with the certificates of this moment.
-func (p *Port) shakeHands(s *socket) *Conn {
-	bundle, _ := p.cfg.Files.Last() // not Current: a file that hangs must not hold up a connection
+// handshake performs the TLS handshake using the most recently loaded certificates. It returns nil
+// if the handshake fails.
+func (p *Port) handshake(s *socket) *Conn {
+	// Use Last instead of Current, so that a hung file system cannot block the handshake.
+	bundle, _ := p.cfg.Files.Last()
 	conn := &Conn{socket: s, Encrypted: true}
 	encrypted := tls.Server(s, p.serverConfig(bundle, conn))
 	conn.Conn = encrypted
-	s.shaking = true
+	s.handshaking = true
 	err := encrypted.Handshake()
-	s.endTurn()
-	s.shaking = false
+	s.releaseCPU()
+	s.handshaking = false
 	if err != nil {
 		p.refuse(s, p.explain(s, err, bundle))
 		return nil
 	}
 	if conn.Unverified != nil {
-		p.warn("a certificate is ignored: ", s, conn.Unverified)
+		p.warn("ignored a client certificate: ", s, conn.Unverified)
 	}
 	return conn
 }
 
-// serverConfig leaves the caller's certificate to Bundle.Identify, whose work is bounded. The identity that
-// conn gets is proved only if the handshake succeeds.
+// serverConfig returns the TLS configuration for one handshake. The client's certificate is
+// verified by Bundle.Identify, which bounds the work that an attacker can cause. The identity
+// stored in conn must not be trusted unless the handshake succeeds.
 func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	c := p.cfg.Protocol.Config()
 	c.Certificates = []tls.Certificate{*b.Certificate}
@@ -79,36 +84,39 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	return c
 }
 
-// explain says why a handshake has failed. An alert doesn't tell what is wrong with this node's
-// certificate, but the node may know.
+// explain converts a handshake error to a descriptive one. If the client rejected this node's
+// certificate, the TLS alert does not give the reason, so explain checks the certificate locally to
+// find it.
 func (p *Port) explain(s *socket, err error, b *certs.Bundle) error {
 	err = certs.Explain(err)
-	if e, ok := errors.AsType[*certs.Error](err); ok && e.Mistake == certs.OwnRefused {
-		e.Detail = "it may trust another CA, or expect another node here"
-		if own, ok := errors.AsType[*certs.Error](p.ownProblem(s, b)); ok {
-			e.Detail = own.Mistake.String() + ": " + own.Detail
+	if e, ok := errors.AsType[*certs.Error](err); ok && e.Reason == certs.OwnRefused {
+		e.Detail = "it may trust a different CA, or expect a different node at this address"
+		if own, ok := errors.AsType[*certs.Error](p.checkOwnCertificate(s, b)); ok {
+			e.Detail = own.Reason.String() + ": " + own.Detail
 		}
 	}
 	return err
 }
 
-// ownProblem checks this node's certificate in a turn, since strangers can ask for that at any rate.
-func (p *Port) ownProblem(s *socket, b *certs.Bundle) error {
-	if !s.waitTurn() {
+// checkOwnCertificate verifies this node's certificate. It holds the CPU semaphore while doing so,
+// because unauthenticated clients can trigger the check at any rate.
+func (p *Port) checkOwnCertificate(s *socket, b *certs.Bundle) error {
+	if !s.acquireCPU() {
 		return nil
 	}
-	defer s.endTurn()
+	defer s.releaseCPU()
 	return b.Check(p.cfg.Node)
 }
 
-// What a refused connection may still cost.
+// Limits on draining the input of a refused connection before it is closed.
 const (
 	lingerTime  = time.Second
 	lingerBytes = 64 << 10
 )
 
-// refuse logs why a connection ends, and lets the caller read the last answer: a close with unread input
-// would reset the connection.
+// refuse logs why a connection is refused, and then drains its input for a short time. Closing a
+// socket with unread input would reset the connection, and the client might not receive the error
+// response.
 func (p *Port) refuse(s *socket, why error) {
 	if hungUp(why) {
 		return
@@ -116,22 +124,24 @@ func (p *Port) refuse(s *socket, why error) {
 	p.failed.Add(1)
 	p.warn("refused a connection: ", s, why)
 	if s.CloseWrite() == nil {
-		_ = s.SetReadDeadline(time.Now().Add(lingerTime)) // an error shows at the read
+		_ = s.SetReadDeadline(time.Now().Add(lingerTime)) // any error also makes the read fail
 		_, _ = io.CopyN(io.Discard, s, lingerBytes)
 	}
 }
 
-// hungUp reports whether the caller has gone without a complaint. That is no news: a client that looks for the
-// master calls all nodes, and drops the others at the first answer.
+// hungUp reports whether the client disconnected without sending a TLS alert. This is normal and is
+// not logged, because a client that is looking for the master connects to all nodes and drops the
+// other connections after the first response.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// warn logs each kind of mistake under a cause of its own, so that one doesn't hide another.
+// warn logs a handshake error. Each kind of error is rate-limited separately, so that a frequent
+// error cannot hide a rare one.
 func (p *Port) warn(prefix guard.Cause, s *socket, why error) {
 	if e, ok := errors.AsType[*certs.Error](why); ok {
-		p.warnings.Warn(prefix+guard.Cause(e.Mistake.String()), "remote", s.RemoteAddr().String(), "detail", e.Detail, "next", e.Mistake.Next())
+		p.warnings.Warn(prefix+guard.Cause(e.Reason.String()), "remote", s.RemoteAddr().String(), "detail", e.Detail, "next", e.Reason.Next())
 	} else {
-		p.warnings.Warn(prefix+"its TLS handshake failed", "remote", s.RemoteAddr().String(), "reason", why)
+		p.warnings.Warn(prefix+"the TLS handshake failed", "remote", s.RemoteAddr().String(), "reason", why)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// leaving closes its sending side instead of reading the answer to its hello.
+// leaving closes its sending side instead of reading the response to its hello.
 type leaving struct{ *net.TCPConn }
 
 func (l leaving) Read([]byte) (int, error) {

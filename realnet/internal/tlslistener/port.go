@@ -12,62 +12,68 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// Config describes one port of a node.
+// Config holds the settings of a Port.
 type Config struct {
-	Name      string // of the port, for the log
-	Node      string // that listens
-	Files     *certs.Files
-	Protocol  certs.Protocol
-	Mutual    bool   // a valid certificate is required; else a caller without one is a stranger, and let in
-	ClearText bool   // connections without TLS are let in too
-	Optional  bool   // the same, but only for a while: the log tells of them
-	Refusal   []byte // the answer to those if they aren't, in the port's own protocol
-	// NextProtocols are offered by ALPN. gRPC's clients insist on "h2".
+	Name     string // name of the port, used in log messages
+	Node     string // name of the local node
+	Files    *certs.Files
+	Protocol certs.Protocol
+	// Mutual requires clients to present a valid certificate. If it is false, a client without one
+	// is admitted as unauthenticated.
+	Mutual         bool
+	AllowPlaintext bool   // also accept connections without TLS
+	Optional       bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
+	Refusal        []byte // response to refused plaintext connections, in the port's own protocol
+	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".
 	NextProtocols []string
-	Turns         Turns // shared by all ports of a node
+	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
 	Limits        guard.Limits
 	Log           *slog.Logger
 }
 
-// Port is the TLS of one port, which may listen on several addresses.
+// A Port holds the TLS settings, handshake limits and statistics of one port, which may listen on
+// several addresses. It is safe for concurrent use.
 type Port struct {
 	cfg      Config
-	slots    *guard.Admission // of connections whose handshake is under way
+	slots    *guard.Admission // limits the number of concurrent handshakes
 	queues   *queues
 	warnings *guard.Warnings
 
-	failed    atomic.Uint64
-	clearOpen atomic.Int64
-	lastClear atomic.Pointer[ClearCaller]
+	failed        atomic.Uint64
+	plaintextOpen atomic.Int64
+	lastPlaintext atomic.Pointer[PlaintextClient]
 }
 
-// New returns a Port; Listen makes it serve.
+// New returns a Port with the given configuration. Call Listen to accept connections.
 func New(cfg Config) *Port {
 	return &Port{cfg: cfg, slots: guard.NewAdmission(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
-		queues: newQueues(cfg.Turns), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
+		queues: newQueues(cfg.CPU), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
 }
 
-// Stats describes a port.
+// Stats holds the connection statistics of a Port.
 type Stats struct {
-	Failed    uint64       // handshakes, since the start
-	ClearOpen int          // connections in clear text
-	LastClear *ClearCaller // nil: there was none
+	Failed        uint64           // total number of failed handshakes
+	PlaintextOpen int              // number of open plaintext connections
+	LastPlaintext *PlaintextClient // most recent plaintext connection, or nil if there was none
 }
 
-// ClearCaller is a connection in clear text that was let in.
-type ClearCaller struct {
+// PlaintextClient records the remote address and time of an admitted plaintext connection.
+type PlaintextClient struct {
 	Address string
 	Time    time.Time
 }
 
-// Stats describes the port as it is now.
+// Stats returns the current statistics of the port.
 func (p *Port) Stats() Stats {
-	open := p.clearOpen.Load() // first: a connection that is counted has its LastClear
-	return Stats{Failed: p.failed.Load(), ClearOpen: int(open), LastClear: p.lastClear.Load()}
+	// Load the count first. This guarantees that LastPlaintext is set whenever the count is
+	// nonzero.
+	open := p.plaintextOpen.Load()
+	return Stats{Failed: p.failed.Load(), PlaintextOpen: int(open), LastPlaintext: p.lastPlaintext.Load()}
 }
 
-// Listen returns a listener that yields the connections of l as *Conn, once they are let in. Closing it
-// closes l, ends the handshakes under way and waits for them.
+// Listen wraps l in a listener whose Accept method returns admitted connections as *Conn values.
+// Closing the returned listener closes l, aborts the handshakes in progress and waits for them to
+// end.
 func (p *Port) Listen(l net.Listener) net.Listener {
 	w := &listener{Listener: l, port: p, ready: make(chan *Conn), closed: make(chan struct{})}
 	w.wg.Go(w.acceptLoop)
@@ -84,7 +90,8 @@ type listener struct {
 	closed    chan struct{}
 }
 
-// acceptPause is how long to wait when a connection can't be accepted, as when no file descriptor is left.
+// acceptPause is the delay before retrying after Accept fails, for example because the process has
+// run out of file descriptors.
 const acceptPause = 10 * time.Millisecond
 
 func (l *listener) acceptLoop() {
@@ -94,7 +101,7 @@ func (l *listener) acceptLoop() {
 			return
 		}
 		if err != nil {
-			l.port.warnings.Warn("connection not accepted", "reason", err)
+			l.port.warnings.Warn("failed to accept a connection", "reason", err)
 			time.Sleep(acceptPause)
 			continue
 		}
@@ -108,10 +115,10 @@ func (l *listener) acceptLoop() {
 	}
 }
 
-// serve takes a connection from its first byte to Accept.
+// serve performs the handshake on a new socket and delivers the resulting connection to Accept.
 func (l *listener) serve(s *socket) {
 	defer s.slot.Release()
-	conn := l.port.letIn(s)
+	conn := l.port.admit(s)
 	if conn == nil {
 		s.abort()
 		return
@@ -124,7 +131,7 @@ func (l *listener) serve(s *socket) {
 	case l.ready <- conn:
 		s.settle()
 	case <-s.settled:
-		_ = conn.Close() // nobody has seen it
+		_ = conn.Close() // aborted before Accept returned the connection
 	}
 }
 

@@ -17,14 +17,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// smallPort is a mutual port of node n0 with four slots and one turn, and a dialer that it lets in.
+// smallPort is a mutual port of node n0 with four slots and one CPU, and a dialer that it admits.
 func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	require.NoError(t, ca.Issue(authority.Subject{Name: "n0", Node: true}))
 	files, err := certs.Open(certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath("n0"), Key: ca.KeyPath("n0")}, "n0")
 	require.NoError(t, err)
-	p := New(Config{Node: "n0", Files: files, Mutual: true, Turns: make(Turns, 1),
+	p := New(Config{Node: "n0", Files: files, Mutual: true, CPU: make(Semaphore, 1),
 		Limits: guard.Limits{Handshakes: 4, HandshakeMS: 60_000}, Log: slog.New(slog.DiscardHandler)})
 	l := p.Listen(nettest.Listen(t, "127.0.0.1:0"))
 	t.Cleanup(func() {
@@ -34,7 +34,7 @@ func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
 	return p, l, certs.Dialer{TLS: files.ClientConfig(certs.Protocol{}, false)}
 }
 
-// connect returns both ends of a connection that is let in.
+// connect returns both ends of an admitted connection.
 func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *Conn) {
 	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	defer cancel()
@@ -48,23 +48,23 @@ func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *
 }
 
 // Limit: TLS handshakes under way
-func TestPort_StrangersTakeNeitherTheTurnNorAConnectionThatIsIn(t *testing.T) {
+func TestPort_StalledHandshakesHoldNoCPUAndEvictNoAdmittedConnection(t *testing.T) {
 	_, l, d := smallPort(t)
 	near, far := connect(t, l, d)
 	require.Equal(t, certs.Identity{Name: "n0", Verified: true, Node: true}, far.Identity)
-	var strangers []net.Conn
+	var attackers []net.Conn
 	for range 3 * 4 {
 		conn, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
 		defer func() { _ = conn.Close() }()
-		_, _ = conn.Write([]byte("\x16\x03\x01\x01\x00half a hello")) // it may have made way already
-		strangers = append(strangers, conn)
+		_, _ = conn.Write([]byte("\x16\x03\x01\x01\x00half a hello")) // it may already have been evicted
+		attackers = append(attackers, conn)
 	}
-	closed := make(chan struct{}, len(strangers))
-	for _, conn := range strangers {
+	closed := make(chan struct{}, len(attackers))
+	for _, conn := range attackers {
 		go func() { _, _ = io.Copy(io.Discard, conn); closed <- struct{}{} }()
 	}
-	nettest.Eventually(t, "all strangers but four are gone", func() bool { return len(closed) >= len(strangers)-4 })
+	nettest.Eventually(t, "all attackers but four are gone", func() bool { return len(closed) >= len(attackers)-4 })
 	connect(t, l, d)
 
 	far.WriteLast([]byte("still here"))
@@ -75,13 +75,13 @@ func TestPort_StrangersTakeNeitherTheTurnNorAConnectionThatIsIn(t *testing.T) {
 }
 
 // Limit: TLS handshakes that compute at a time
-func TestPort_AHandshakeWaitsForItsTurn(t *testing.T) {
+func TestPort_AHandshakeWaitsForTheCPUSemaphore(t *testing.T) {
 	p, l, d := smallPort(t)
-	p.cfg.Turns <- struct{}{}
+	p.cfg.CPU <- struct{}{}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err := d.Dial(ctx, "n0", l.Addr().String())
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	<-p.cfg.Turns
+	<-p.cfg.CPU
 	connect(t, l, d)
 }

@@ -1,17 +1,21 @@
-// Package handshake is the format of what two nodes say on a new connection, before any envelope.
-// Each message is the magic and one frame of version 0; strings are a u16 and bytes.
+// Package handshake defines the messages that two nodes exchange on a new connection before any
+// consensus messages. Each message consists of the magic bytes and one frame of version 0. Strings
+// are encoded as a u16 length followed by the bytes.
 //
-//	dialler   hello         oldest u8, newest u8 (versions spoken), cluster id, sender, addressee
-//	listener  welcome       version u8 (0: refused), reason
+//	dialler   hello         oldest and newest supported version (u8 each), cluster id, sender, addressee
+//	listener  welcome       version u8 (0 if refused), reason
 //
-// If they have agreed on a version:
+// If the nodes agree on a version, they continue with:
 //
 //	dialler   introduction  0 u8, disk, proof, address
-//	listener  introduction  refusal u8 (0: none), disk, zeros, address
+//	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address
 //
-// The side that refuses closes the connection. No incarnation is told, only hashes: a node can find out
-// which process is at an address and give nothing away. The handshake stops misconfigured nodes,
-// not attackers, which only TLS below it does; safety rests on the incarnations in every envelope.
+// The side that refuses closes the connection. The handshake contains only hashes of incarnations,
+// so a node can identify the process at an address without revealing its own incarnation.
 //
-// Read handshake.go (hello, welcome), then introduction.go.
+// The handshake protects against misconfigured nodes. Protection against attackers requires TLS.
+// The safety of consensus does not depend on the handshake, but on the incarnations in every
+// envelope.
+//
+// Read handshake.go (hello, welcome) first, then introduction.go.
 package handshake

@@ -11,31 +11,33 @@ import (
 	"github.com/openvstorage/arakoon-go/core/frame"
 )
 
-// MaxName is how many bytes a node's name or a cluster id may have.
+// MaxName is the maximum length of a node name or cluster ID, in bytes.
 const MaxName = 255
 
 const (
 	peerMagic      = "ARGP"
-	maxHandshake   = 4 << 10 // bytes of a handshake frame
-	frameHandshake = 0       // version byte of a handshake
+	maxHandshake   = 4 << 10 // maximum size of a handshake frame, in bytes
+	frameHandshake = 0       // version byte of a handshake frame
 )
 
-// ErrMalformed says that bytes are no handshake.
+// ErrMalformed is returned when the input is not a valid handshake message.
 var ErrMalformed = errors.New("malformed handshake")
 
-// Hello names both ends, as the dialler sees them.
+// Hello is the first message of the handshake. The dialler uses it to state its range of supported
+// protocol versions, its cluster, its own name and the name of the node that it expects to reach.
 type Hello struct {
 	Oldest, Newest byte
 	Cluster        string
 	From, To       string
 }
 
-// AppendHello appends a hello as it goes over the connection.
+// AppendHello appends the wire encoding of h to dst.
 func AppendHello(dst []byte, h Hello) []byte {
 	return appendFramed(dst, appendString16(appendString16(appendString16([]byte{h.Oldest, h.Newest}, h.Cluster), h.From), h.To))
 }
 
-// AppendWelcome appends the answer to a hello.
+// AppendWelcome appends the wire encoding of the response to a hello. A version of 0 refuses the
+// connection for the given reason.
 func AppendWelcome(dst []byte, version byte, reason string) []byte {
 	return appendFramed(dst, appendString16([]byte{version}, reason))
 }
@@ -65,7 +67,7 @@ func cutString16(b []byte) (s string, rest []byte, ok bool) {
 	return string(b[:n]), b[n:], true
 }
 
-// DecodeHello decodes a message that Read returned.
+// DecodeHello decodes a hello message returned by Read.
 func DecodeHello(b []byte) (h Hello, err error) {
 	if len(b) < 2 {
 		return h, ErrMalformed
@@ -86,7 +88,7 @@ func DecodeHello(b []byte) (h Hello, err error) {
 	return h, nil
 }
 
-// DecodeWelcome decodes a message that Read returned.
+// DecodeWelcome decodes a welcome message returned by Read.
 func DecodeWelcome(b []byte) (version byte, reason string, err error) {
 	if len(b) < 1 {
 		return 0, "", ErrMalformed
@@ -98,14 +100,14 @@ func DecodeWelcome(b []byte) (version byte, reason string, err error) {
 	return b[0], reason, nil
 }
 
-// Read reads the magic and the one message behind it, and not a byte
-// more. first are the magic's bytes, for a hint if they are something else.
+// Read reads the magic bytes and exactly one handshake message from src. It also returns the first
+// four bytes of the input, which the caller can pass to ForeignProtocol if an error occurs.
 func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
 	if _, err := io.ReadFull(src, first[:]); err != nil {
 		return nil, first, err
 	}
 	if string(first[:]) != peerMagic {
-		return nil, first, fmt.Errorf("%w: it begins with %q", ErrMalformed, first[:])
+		return nil, first, fmt.Errorf("%w: input begins with %q", ErrMalformed, first[:])
 	}
 	var header [frame.HeaderSize]byte
 	if _, err := io.ReadFull(src, header[:]); err != nil {
@@ -129,8 +131,8 @@ func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
 	return msg, first, err
 }
 
-// Agree picks the newest version that both sides speak. It returns 0 if there is none, or if that
-// version is older than the cluster's.
+// Agree returns the newest protocol version that both sides support. It returns 0 if there is no
+// such version or if that version is older than the cluster's.
 func Agree(h Hello, cluster byte) byte {
 	v := min(h.Newest, core.Version)
 	if v < max(h.Oldest, core.OldestVersion, cluster) {
@@ -139,8 +141,8 @@ func Agree(h Hello, cluster byte) byte {
 	return v
 }
 
-// ForeignProtocol names the protocol that begins with these bytes, for a hint to a client that has
-// dialled the messaging port by mistake; "" if it is unknown.
+// ForeignProtocol returns the name of the protocol that starts with the given bytes, or "" if it is
+// not recognised. It is used to diagnose connections made to the wrong port.
 func ForeignProtocol(first [4]byte) string {
 	switch {
 	case first[0] == 0x16 && first[1] == 0x03:
@@ -148,8 +150,8 @@ func ForeignProtocol(first [4]byte) string {
 	case string(first[:]) == "\x00\x00\xff\xb1":
 		return "Arakoon client protocol"
 	}
-	for _, verb := range []string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "CONN", "PRI "} {
-		if bytes.Equal(first[:], []byte(verb)) {
+	for _, method := range []string{"GET ", "POST", "HEAD", "PUT ", "DELE", "OPTI", "CONN", "PRI "} {
+		if bytes.Equal(first[:], []byte(method)) {
 			return "HTTP"
 		}
 	}

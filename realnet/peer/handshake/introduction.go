@@ -11,10 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// Fingerprint is a hash of an incarnation. Anybody may learn it; zero: not known.
+// Fingerprint is a hash of an incarnation. It identifies a disk and, unlike the incarnation, is not
+// secret. The zero value means that the disk is unknown.
 type Fingerprint [16]byte
 
-// FingerprintOf returns the fingerprint of an incarnation, zero for zero.
+// FingerprintOf returns the fingerprint of an incarnation. The zero incarnation has the zero
+// fingerprint.
 func FingerprintOf(i core.Incarnation) Fingerprint {
 	if i.IsZero() {
 		return Fingerprint{}
@@ -23,54 +25,56 @@ func FingerprintOf(i core.Incarnation) Fingerprint {
 	return Fingerprint(sum[:])
 }
 
-// IsZero reports whether the disk is unknown.
+// IsZero reports whether f is the zero fingerprint, which represents an unknown disk.
 func (f Fingerprint) IsZero() bool { return f == Fingerprint{} }
 
-// Identity tells processes apart that have the same name.
+// Identity distinguishes processes that use the same node name.
 type Identity struct {
 	Disk    Fingerprint
-	Address string // where it listens, by its own configuration; package address reads it
+	Address string // configured listen address, in the format of package address
 }
 
-// Refusal is why an introduction isn't accepted.
+// Refusal is the listener's reason for rejecting an introduction, or Accepted.
 type Refusal byte
 
-// The answers to an introduction.
+// These are the possible responses to an introduction.
 const (
 	Accepted    Refusal = iota
-	UnknownName         // the dialler is neither a member nor in the listener's file
-	NameInUse           // the listener is connected to another process of that name
-	Replaced            // the same, and the dialler's disk has lost its vote to another one
+	UnknownName         // the dialler is neither a member nor in the listener's configuration
+	NameInUse           // the listener is connected to another process with that name
+	Replaced            // like NameInUse, and the dialler's disk has been replaced
 )
 
-// Introduction is what each end says of itself.
+// Introduction is the handshake message in which each end identifies its process.
 type Introduction struct {
 	Identity
-	Proof   [16]byte // set by the dialler; see Sign
+	Proof   [16]byte // set by the dialler using Sign
 	Refusal Refusal  // set by the listener
 }
 
-// Sign shows that the dialler knows the incarnations of the cluster and of the addressee. The proof
-// covers names and identity: a stranger that has seen it can't announce an address of its own with it.
+// Sign sets Proof to an HMAC that demonstrates knowledge of the incarnations of the cluster and the
+// addressee. The HMAC covers the hello and the identity, so an eavesdropper cannot reuse it to
+// announce a different address.
 func (in *Introduction) Sign(h Hello, cluster, addressee core.Incarnation) {
 	mac := hmac.New(sha256.New, slices.Concat(cluster[:], addressee[:]))
 	mac.Write(AppendIntroduction(AppendHello(nil, h), Introduction{Identity: in.Identity}))
 	copy(in.Proof[:], mac.Sum(nil))
 }
 
-// Signed reports whether the dialler knows both incarnations; never at a node without a cluster.
+// Signed reports whether Proof is valid for the given incarnations. It always returns false if
+// cluster is zero.
 func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 	want := *in
 	want.Sign(h, cluster, own)
 	return !cluster.IsZero() && hmac.Equal(in.Proof[:], want.Proof[:])
 }
 
-// AppendIntroduction appends an introduction as it goes over the connection.
+// AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
 	return appendFramed(dst, appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address))
 }
 
-// ReadIntroduction reads an introduction, and not a byte more.
+// ReadIntroduction reads exactly one introduction from src and validates it.
 func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	b, _, err := Read(src)
 	if err != nil {
@@ -85,7 +89,7 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 		return in, ErrMalformed
 	}
 	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0])}
-	if in.Disk.IsZero() { // it would pass for any disk
+	if in.Disk.IsZero() { // a zero fingerprint would match any disk
 		return Introduction{}, ErrMalformed
 	}
 	return in, nil

@@ -6,15 +6,15 @@ const Million = 1_000_000
 // Odds is the law of one decision: in PPM of a million cases something else than
 // choice 0 happens, and then each of 1..Ways is equally likely.
 type Odds struct {
-	PPM  int
-	Ways int
+	PPM      int
+	Outcomes int
 }
 
 // Always draws evenly from 1..ways.
-func Always(ways int) Odds { return Odds{PPM: Million, Ways: ways} }
+func Always(n int) Odds { return Odds{PPM: Million, Outcomes: n} }
 
 // Evenly draws evenly from 0..n-1.
-func Evenly(n int) Odds { return Odds{PPM: Million - Million/n, Ways: n - 1} }
+func Uniform(n int) Odds { return Odds{PPM: Million - Million/n, Outcomes: n - 1} }
 
 // Decider makes the decisions of a run. The same identity gets the same choice,
 // whatever else was asked before.
@@ -38,14 +38,14 @@ func NewRandom(seed uint64) *Random {
 
 // Choose implements Decider.
 func (r *Random) Choose(id Identity, odds Odds) int {
-	if odds.PPM <= 0 || odds.Ways <= 0 {
+	if odds.PPM <= 0 || odds.Outcomes <= 0 {
 		return 0
 	}
 	x := Mix(r.keys[id.Kind] + Mix(uint64(id.A)<<56|uint64(id.B)<<48|uint64(id.Msg)<<40|uint64(id.N)) + Golden*uint64(id.M))
 	if int(x>>32*1_000_000>>32) >= odds.PPM {
 		return 0
 	}
-	return 1 + int(Mix(x)>>32*uint64(odds.Ways)>>32)
+	return 1 + int(Mix(x)>>32*uint64(odds.Outcomes)>>32)
 }
 
 // Schedule decides by a list: what is not in it takes its default.
@@ -63,7 +63,7 @@ func NewSchedule(decisions []Decision) Schedule {
 // Choose implements Decider. A choice that the law doesn't know (of a schedule
 // from other options) is cut down to the nearest.
 func (s Schedule) Choose(id Identity, odds Odds) int {
-	return min(int(s[id]), max(odds.Ways, 0))
+	return min(int(s[id]), max(odds.Outcomes, 0))
 }
 
 // Override decides by its table where it has an entry and else by Next. It lets
@@ -90,11 +90,11 @@ type Recorder struct {
 // Choose asks the decider, and records what is not the default.
 func (r *Recorder) Choose(id Identity, odds Odds, now int64) int {
 	c := r.Next.Choose(id, odds)
-	if c < 0 || c > max(odds.Ways, 0) {
+	if c < 0 || c > max(odds.Outcomes, 0) {
 		panic("sim: decider chose outside the law: " + id.String())
 	}
 	if c > 0 {
-		r.Log = append(r.Log, Decision{Identity: id, Choice: uint32(c), Asked: now})
+		r.Log = append(r.Log, Decision{Identity: id, Choice: uint32(c), Time: now})
 	}
 	return c
 }

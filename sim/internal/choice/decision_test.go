@@ -43,14 +43,14 @@ func TestOddsHold(t *testing.T) {
 	r := NewRandom(1)
 	counts := map[int]int{}
 	for n := range uint32(100_000) {
-		counts[r.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 200_000, Ways: 4})]++
+		counts[r.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 200_000, Outcomes: 4})]++
 	}
 	require.InDelta(t, 80_000, counts[0], 1_000)
 	for c := 1; c <= 4; c++ {
 		require.InDelta(t, 5_000, counts[c], 400)
 	}
 	require.Len(t, counts, 5)
-	require.Zero(t, r.Choose(Identity{Kind: DecideLose}, Odds{PPM: 0, Ways: 4}))
+	require.Zero(t, r.Choose(Identity{Kind: DecideLose}, Odds{PPM: 0, Outcomes: 4}))
 }
 
 // Identities that differ in one field get choices that have nothing to do with
@@ -80,11 +80,11 @@ func TestScheduleReplaysWhatWasRecorded(t *testing.T) {
 	rec := Recorder{Next: NewRandom(5)}
 	var want []int
 	for n := range uint32(500) {
-		want = append(want, rec.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 300_000, Ways: 3}, 0))
+		want = append(want, rec.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 300_000, Outcomes: 3}, 0))
 	}
 	s := NewSchedule(rec.Log)
 	for n := range uint32(500) {
-		require.Equal(t, want[n], s.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 1, Ways: 3}))
+		require.Equal(t, want[n], s.Choose(Identity{Kind: DecideLose, N: n}, Odds{PPM: 1, Outcomes: 3}))
 	}
 	require.Zero(t, s.Choose(Identity{Kind: DecideLose, N: 9999}, Always(3)), "what is not in a schedule takes its default")
 }

@@ -8,7 +8,7 @@ import (
 // Law is how long something takes: a table of times in ns, ascending, each as
 // likely as the others. Tables keep floating point out of a run, and choice 0,
 // the shortest, is what shrinking reduces a delay to.
-type Law []int64
+type Distribution []int64
 
 // Band is a part of a law: so many entries, evenly from lo to hi.
 type Band struct {
@@ -16,9 +16,9 @@ type Band struct {
 	Lo, Hi  time.Duration
 }
 
-// NewLaw makes the table of times of some bands.
-func NewLaw(bands ...Band) Law {
-	var l Law
+// NewDistribution makes the table of times of some bands.
+func NewDistribution(bands ...Band) Distribution {
+	var l Distribution
 	for _, b := range bands {
 		step := int64(b.Hi-b.Lo) / int64(max(b.Entries-1, 1))
 		for i := range b.Entries {
@@ -30,7 +30,7 @@ func NewLaw(bands ...Band) Law {
 }
 
 // Mean returns the average time, in ns.
-func (l Law) Mean() (sum int64) {
+func (l Distribution) Mean() (sum int64) {
 	for _, t := range l {
 		sum += t
 	}
@@ -38,11 +38,11 @@ func (l Law) Mean() (sum int64) {
 }
 
 // Odds are those by which a time is drawn.
-func (l Law) Odds() Odds { return Always(len(l) - 1) }
+func (l Distribution) Odds() Odds { return Always(len(l) - 1) }
 
 // scaled stretches a shape, in thousandths, to a unit.
-func scaled(shape []int64, unit time.Duration) Law {
-	l := make(Law, len(shape))
+func scaled(shape []int64, unit time.Duration) Distribution {
+	l := make(Distribution, len(shape))
 	for i, x := range shape {
 		l[i] = MulDiv(x, int64(unit), 1000)
 	}
@@ -61,25 +61,25 @@ var (
 )
 
 // Names of the delay laws.
-var DelayLaws = []string{"local", "lan", "wan", "late", "constant", "exponential", "log-normal", "pareto", "distant"}
+var MessageDelayNames = []string{"local", "lan", "wan", "late", "constant", "exponential", "log-normal", "pareto", "distant"}
 
-// DelayLaw returns the law of message delays. "late" scales with the lease, so
+// MessageDelays returns the law of message delays. "late" scales with the lease, so
 // that messages of one lease arrive in the next.
-func DelayLaw(name string, lease time.Duration) Law {
+func MessageDelays(name string, lease time.Duration) Distribution {
 	const us, ms = time.Microsecond, time.Millisecond
 	switch name {
 	case "local":
-		return NewLaw(Band{32, 50 * us, 200 * us})
+		return NewDistribution(Band{32, 50 * us, 200 * us})
 	case "lan":
-		return NewLaw(Band{52, 100 * us, 500 * us}, Band{8, 1 * ms, 5 * ms}, Band{4, 10 * ms, 20 * ms})
+		return NewDistribution(Band{52, 100 * us, 500 * us}, Band{8, 1 * ms, 5 * ms}, Band{4, 10 * ms, 20 * ms})
 	case "wan":
-		return NewLaw(Band{60, 5 * ms, 12 * ms}, Band{4, 20 * ms, 60 * ms})
+		return NewDistribution(Band{60, 5 * ms, 12 * ms}, Band{4, 20 * ms, 60 * ms})
 	case "late":
-		return NewLaw(Band{44, 100 * us, 1 * ms}, Band{14, lease / 50, lease / 5}, Band{6, lease / 4, lease * 5 / 4})
+		return NewDistribution(Band{44, 100 * us, 1 * ms}, Band{14, lease / 50, lease / 5}, Band{6, lease / 4, lease * 5 / 4})
 	case "distant":
-		return NewLaw(Band{32, lease / 16, lease / 8})
+		return NewDistribution(Band{32, lease / 16, lease / 8})
 	case "constant":
-		return NewLaw(Band{1, 300 * us, 300 * us})
+		return NewDistribution(Band{1, 300 * us, 300 * us})
 	case "exponential":
 		return scaled(exponential, 500*us)
 	case "log-normal":
@@ -91,82 +91,92 @@ func DelayLaw(name string, lease time.Duration) Law {
 }
 
 // Names of the laws of syncs.
-var SyncLaws = []string{"fast", "disk", "slow"}
+var SyncTimeNames = []string{"fast", "disk", "slow"}
 
-// SyncLaw returns how long a job that syncs takes.
-func SyncLaw(name string, lease time.Duration) Law {
+// SyncTimes returns how long a job that syncs takes.
+func SyncTimes(name string, lease time.Duration) Distribution {
 	const us, ms = time.Microsecond, time.Millisecond
 	switch name {
 	case "fast":
-		return NewLaw(Band{8, 20 * us, 90 * us})
+		return NewDistribution(Band{8, 20 * us, 90 * us})
 	case "disk":
-		return NewLaw(Band{28, 200 * us, 900 * us}, Band{4, 2 * ms, 9 * ms})
+		return NewDistribution(Band{28, 200 * us, 900 * us}, Band{4, 2 * ms, 9 * ms})
 	case "slow":
-		return NewLaw(Band{24, 1 * ms, 5 * ms}, Band{8, lease / 100, lease / 8})
+		return NewDistribution(Band{24, 1 * ms, 5 * ms}, Band{8, lease / 100, lease / 8})
 	}
 	panic("sim: no sync law " + name)
 }
 
-// StallLaw returns for how long a stalled sync stalls.
-func StallLaw(lease time.Duration) Law { return NewLaw(Band{8, lease / 5, lease * 3}) }
+// StallTimes returns for how long a stalled sync stalls.
+func StallTimes(lease time.Duration) Distribution {
+	return NewDistribution(Band{8, lease / 5, lease * 3})
+}
 
-// QuickLaw returns how long an apply or read job takes.
-func QuickLaw() Law { return NewLaw(Band{8, 5 * time.Microsecond, 300 * time.Microsecond}) }
+// JobTimes returns how long an apply or read job takes.
+func JobTimes() Distribution {
+	return NewDistribution(Band{8, 5 * time.Microsecond, 300 * time.Microsecond})
+}
 
-// CrawlLaw returns how much longer an apply or read job takes now and then.
-func CrawlLaw(lease time.Duration) Law { return NewLaw(Band{8, lease / 100, lease / 4}) }
+// SlowJobDelays returns how much longer an apply or read job takes now and then.
+func SlowJobDelays(lease time.Duration) Distribution {
+	return NewDistribution(Band{8, lease / 100, lease / 4})
+}
 
-// TurnLaw returns how long a node lets inputs gather before its turn.
-func TurnLaw() Law {
-	return NewLaw(Band{12, 0, 40 * time.Microsecond}, Band{3, 100 * time.Microsecond, 300 * time.Microsecond},
+// LoopDelays returns how long a node lets inputs gather before its turn.
+func LoopDelays() Distribution {
+	return NewDistribution(Band{12, 0, 40 * time.Microsecond}, Band{3, 100 * time.Microsecond, 300 * time.Microsecond},
 		Band{1, 2 * time.Millisecond, 2 * time.Millisecond})
 }
 
-// FaultLaw returns how long a partition, a pause or a slow disk lasts.
-func FaultLaw(lease time.Duration) Law {
-	return NewLaw(Band{10, lease / 20, lease}, Band{12, lease, lease * 4})
+// FaultDurations returns how long a partition, a pause or a slow disk lasts.
+func FaultDurations(lease time.Duration) Distribution {
+	return NewDistribution(Band{10, lease / 20, lease}, Band{12, lease, lease * 4})
 }
 
-// DownLaw returns how long a dead node stays down.
-func DownLaw(lease time.Duration) Law {
-	return NewLaw(Band{12, lease / 100, lease / 4}, Band{6, lease / 2, lease * 3}, Band{2, lease * 5, lease * 8})
+// Downtimes returns how long a dead node stays down.
+func Downtimes(lease time.Duration) Distribution {
+	return NewDistribution(Band{12, lease / 100, lease / 4}, Band{6, lease / 2, lease * 3}, Band{2, lease * 5, lease * 8})
 }
 
-// RedialLaw returns how long it takes until a broken connection is replaced.
-func RedialLaw(lease time.Duration) Law {
-	return NewLaw(Band{12, lease / 500, lease / 20}, Band{4, lease / 10, lease / 4})
+// RedialDelays returns how long it takes until a broken connection is replaced.
+func RedialDelays(lease time.Duration) Distribution {
+	return NewDistribution(Band{12, lease / 500, lease / 20}, Band{4, lease / 10, lease / 4})
 }
 
-// SilenceLaw returns how long a connection leads nowhere before its sender notices.
+// HalfOpenDurations returns how long a connection leads nowhere before its sender notices.
 // It has as many entries as redialLaw.
-func SilenceLaw(lease time.Duration) Law { return NewLaw(Band{16, lease / 8, lease * 5 / 4}) }
-
-// ReplayLaw returns how much later a message comes again.
-func ReplayLaw(lease time.Duration) Law {
-	return NewLaw(Band{8, lease / 20, lease}, Band{12, lease, lease * 4}, Band{6, lease * 5, lease * 10})
+func HalfOpenDurations(lease time.Duration) Distribution {
+	return NewDistribution(Band{16, lease / 8, lease * 5 / 4})
 }
 
-// RateLaw returns how long a node's clock keeps one rate.
-func RateLaw(lease time.Duration) Law { return NewLaw(Band{16, lease / 4, lease * 4}) }
+// ReplayDelays returns how much later a message comes again.
+func ReplayDelays(lease time.Duration) Distribution {
+	return NewDistribution(Band{8, lease / 20, lease}, Band{12, lease, lease * 4}, Band{6, lease * 5, lease * 10})
+}
 
-// ThinkLaw returns how long a client waits before its next operation.
-func ThinkLaw(name string, lease time.Duration) Law {
+// ClockRateDurations returns how long a node's clock keeps one rate.
+func ClockRateDurations(lease time.Duration) Distribution {
+	return NewDistribution(Band{16, lease / 4, lease * 4})
+}
+
+// ThinkTimes returns how long a client waits before its next operation.
+func ThinkTimes(name string, lease time.Duration) Distribution {
 	switch name {
 	case "busy":
-		return NewLaw(Band{16, 0, 2 * time.Millisecond})
+		return NewDistribution(Band{16, 0, 2 * time.Millisecond})
 	case "spread":
-		return NewLaw(Band{24, 0, lease / 4}, Band{8, lease / 4, lease})
+		return NewDistribution(Band{24, 0, lease / 4}, Band{8, lease / 4, lease})
 	}
 	panic("sim: no think law " + name)
 }
 
-var ThinkLaws = []string{"busy", "spread"}
+var ThinkTimeNames = []string{"busy", "spread"}
 
 // MulDiv returns a*b/c rounded towards zero, without overflow for the spans of a
 // run (a up to years in ns, b and c around a million).
 func MulDiv(a, b, c int64) int64 { return a/c*b + a%c*b/c }
 
-// HauntLaw returns after how long an old answer comes again.
-func HauntLaw(lease time.Duration) Law {
-	return NewLaw(Band{4, 0, 400 * time.Microsecond}, Band{3, time.Millisecond, 5 * time.Millisecond}, Band{2, lease / 50, lease / 10})
+// StaleResponseDelays returns after how long an old answer comes again.
+func StaleResponseDelays(lease time.Duration) Distribution {
+	return NewDistribution(Band{4, 0, 400 * time.Microsecond}, Band{3, time.Millisecond, 5 * time.Millisecond}, Band{2, lease / 50, lease / 10})
 }

@@ -18,63 +18,63 @@ import (
 // gets its pages.
 
 // mislead draws the node, if any, that executes the next update wrongly.
-func (m *Nemesis) mislead(slot uint32) {
+func (m *Nemesis) drawDivergence(slot uint32) {
 	w := m.W
-	c := w.Choose(choice.Identity{N: slot}, choice.DecideAstray, choice.Odds{PPM: w.Opts.Astray, Ways: len(w.Nodes)})
+	c := w.Choose(choice.Identity{N: slot}, choice.DecideDiverge, choice.Odds{PPM: w.Opts.Diverge, Outcomes: len(w.Nodes)})
 	if c == 0 || w.Opts.Period == 0 {
 		return // without updates only a freeze point in time makes a store's digest known
 	}
-	if n := w.Nodes[c-1]; w.mayStray(n) {
-		n.Strays = true
+	if n := w.Nodes[c-1]; w.mayDiverge(n) {
+		n.WillDiverge = true
 	}
 }
 
-// mayStray says whether the others can tell who is right, and rebuild the node.
-func (w *World) mayStray(n *Node) bool {
-	return !w.Healed && n.Ledger.Votes() && !n.Hurt && w.Budget.astray() == 0 && w.Budget.Recoverable(w.Budget.Out().With(n.Seat), n, LosesNothing)
+// mayDiverge says whether the others can tell who is right, and rebuild the node.
+func (w *World) mayDiverge(n *Node) bool {
+	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.diverged() == 0 && w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
 }
 
 // executes returns the updates that a node's store is given in the place of a chosen value:
 // one that sets a key gets a wrong byte. So as much is counted as on the other nodes, and all
 // freeze at the same instances, where digests are compared.
-func (n *Node) executes(i core.Instance, v core.Value) core.Value {
+func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	updates, err := v.Updates()
-	if !n.Strays || err != nil || len(updates) == 0 {
+	if !n.WillDiverge || err != nil || len(updates) == 0 {
 		return v
 	}
 	u, _ := command.Decode(updates[0])
 	caller, u := command.Caller(u)
 	set, ok := u.(command.Set)
-	if !ok || len(set.Value) == 0 || !n.W.mayStray(n) {
+	if !ok || len(set.Value) == 0 || !n.W.mayDiverge(n) {
 		return v
 	}
-	n.Strays = false
-	n.Astray = true
-	n.W.Counts[config.FaultAstray]++
+	n.WillDiverge = false
+	n.Diverged = true
+	n.W.Counts[config.FaultDiverge]++
 	n.W.Line(trace.Disk, n.Id(), "executes instance %d wrongly", i)
 	set.Value = slices.Clone(set.Value)
-	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultAstray]%255) // another one each time: two nodes with the same error are a majority
+	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultDiverge]%255) // another one each time: two nodes with the same error are a majority
 	updates[0] = command.Encode(workload.Operation{Update: set}.As(caller).Update)
 	return core.EncodeBatch(updates)
 }
 
 // Lies reports whether a message has pages of a store that is wrong. A peer that was reading a
 // snapshot of it may go on with that after the node itself has got a right one.
-func (n *Node) Lies(msg core.Message) bool {
+func (n *Node) LeaksDivergedState(msg core.Message) bool {
 	chunk, ok := msg.(*core.SnapshotChunk)
-	return ok && !chunk.Gone && (n.Astray || chunk.Instance < n.WrongBelow)
+	return ok && !chunk.Gone && (n.Diverged || chunk.Instance < n.DivergedBelow)
 }
 
 // Returns looks at the store that a process begins with: an older checkpoint of it, or a
 // snapshot that the last process had just put in its place, may be right. Its chain tells, also
 // where pages of it can't be read.
-func (n *Node) Returns() {
-	n.WrongBelow = 0
-	if !n.Astray || n.Replica.Status(n.Clk.At(n.W.Now)).Rebuilding {
+func (n *Node) RecheckDivergence() {
+	n.DivergedBelow = 0
+	if !n.Diverged || n.Replica.Status(n.Clk.At(n.W.Now)).Rebuilding {
 		return
 	}
 	v := n.Machine.Newest()
 	defer v.Release()
 	i := v.Applied()
-	n.Astray = i > n.W.Truth.Ghost.Prefix || v.Chain() != n.W.Truth.Reference.Chain(i)
+	n.Diverged = i > n.W.Truth.Ghost.Prefix || v.Chain() != n.W.Truth.Reference.Chain(i)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // gap is something that production can't repair by itself yet, or not at once.
-type gap uint8
+type exemption uint8
 
 // gaps is the one table of them: a node is excused from converging for these
 // reasons and no other, and everything that loses durable data is judged by it.
@@ -22,42 +22,42 @@ type gap uint8
 //
 //   - a disk replaced by an older image of itself, where others don't know what it has
 //     forgotten, or where an old message may come again that it had refused. They remind
-//     the node at its start (core, amnesia.go), and its member id is void; but an election that
+//     the node at its start (core, rollback.go), and its member id is void; but an election that
 //     it takes part in before may lose what it had voted for. Where they know, and nothing
 //     comes again, it is injected (rollback.go).
 //   - the newest batch of a log, synced but with nothing intact behind it, is damaged and
 //     the process starts before a later batch or the seal is durable: by design that
 //     is a torn tail. A newest segment that loses its end is the same.
-var gaps = [...]struct{ name, follows string }{
-	NoGap:          {"", ""},
-	GapRepair:      {"repair of damaged files and pages", "a node whose log has lost more than records ends with an error, and a damaged page ends it when it is needed"},
-	GapRecords:     {"the vote of a damaged log", "the node has none until it has learned what is gone; it must converge, and vote again"},
-	GapReadmission: {"the vote of an older image of a disk", "once reminded the node has none until it gets a new member id; it must converge, and vote again"},
+var exemptions = [...]struct{ name, consequence string }{
+	NotExempt:         {"", ""},
+	ExemptNeedsRepair: {"repair of damaged files and pages", "a node whose log has lost more than records ends with an error, and a damaged page ends it when it is needed"},
+	ExemptLostRecords: {"the vote of a damaged log", "the node has none until it has learned what is gone; it must converge, and vote again"},
+	ExemptRolledBack:  {"the vote of an older image of a disk", "once reminded the node has none until it gets a new member id; it must converge, and vote again"},
 }
 
-// Behind NoGap, the worst comes first.
+// Behind NotExempt, the worst comes first.
 const (
-	NoGap gap = iota
-	GapRepair
-	GapRecords
-	GapReadmission
+	NotExempt exemption = iota
+	ExemptNeedsRepair
+	ExemptLostRecords
+	ExemptRolledBack
 )
 
-func (g gap) String() string { return gaps[g].name }
+func (g exemption) String() string { return exemptions[g].name }
 
 // LossBudget decides what may be lost: it knows, from the ledgers and the
 // bytes that are durable, who holds what intact, whatever the nodes say.
 type LossBudget struct {
-	W         *World
-	Overdrawn bool // something was injected that the cluster can't stand
+	W        *World
+	Exceeded bool // something was injected that the cluster can't stand
 }
 
 // Out returns the nodes that don't vote now, or may not, and those whose store is wrong.
-func (b *LossBudget) Out() core.SeatSet { return b.excused() | b.exchanged() | b.astray() }
+func (b *LossBudget) Unavailable() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
 
-func (b *LossBudget) astray() (set core.SeatSet) {
+func (b *LossBudget) diverged() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
-		if n.Astray {
+		if n.Diverged {
 			set = set.With(n.Seat)
 		}
 	}
@@ -65,12 +65,12 @@ func (b *LossBudget) astray() (set core.SeatSet) {
 }
 
 // heals reports whether the node comes through by itself, though not as a voter all the time.
-func (g gap) heals() bool { return g != GapRepair }
+func (g exemption) recoversByItself() bool { return g != ExemptNeedsRepair }
 
 // excused returns the nodes that need not converge, or not at once.
-func (b *LossBudget) excused() (set core.SeatSet) {
+func (b *LossBudget) exempt() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
-		if n.Gap != NoGap {
+		if n.Exemption != NotExempt {
 			set = set.With(n.Seat)
 		}
 	}
@@ -83,11 +83,11 @@ func (b *LossBudget) excused() (set core.SeatSet) {
 // and they hold every chosen instance, in the log or under a checkpoint, and the
 // genesis with it, which every segment repeats.
 func (b *LossBudget) Recoverable(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
-	return b.Viable(out) && b.held(out, at, lost)
+	return b.Viable(out) && b.allChosenHeld(out, at, lost)
 }
 
 // held reports whether the nodes that are not out hold every chosen instance.
-func (b *LossBudget) held(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
+func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
 	w := b.W
 	if w.Truth.Ghost.Prefix == 0 {
 		return false // before the first entry nobody may be missing
@@ -97,7 +97,7 @@ func (b *LossBudget) held(out core.SeatSet, at *Node, lost func(core.Instance) b
 		if out.Has(n.Seat) || n.Off {
 			continue
 		}
-		cover := n.Cover()
+		cover := n.CheckpointCover()
 		log := n.InLog()
 		for i := core.Instance(1); i < core.Instance(len(held)); i++ {
 			inLog := i < core.Instance(len(log)) && log[i] && !(n == at && lost(i))
@@ -119,9 +119,9 @@ func LosesNothing(core.Instance) bool { return false }
 // is allowed as long as what it takes is held elsewhere; any other excuses the node,
 // if the rest can do without. In a refusal campaign what is forbidden is done now and
 // then.
-func (b *LossBudget) allows(n *Node, h *Harm, id choice.Identity) bool {
-	out := b.Out()
-	if h.Gap != NoGap {
+func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
+	out := b.Unavailable()
+	if h.Exemption != NotExempt {
 		out = out.With(n.Seat)
 	}
 	if b.Recoverable(out, n, h.loses) {
@@ -129,21 +129,21 @@ func (b *LossBudget) allows(n *Node, h *Harm, id choice.Identity) bool {
 	}
 	id.M = 1
 	w := b.W
-	if w.Opts.Campaign != config.CampaignRefusal || w.Truth.Ghost.Prefix == 0 || w.Choose(id, choice.DecideRotIf, choice.Odds{PPM: overdraws, Ways: 1}) == 0 {
+	if w.Opts.Campaign != config.CampaignRefusal || w.Truth.Ghost.Prefix == 0 || w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: exceedBudgetPPM, Outcomes: 1}) == 0 {
 		return false
 	}
-	w.Counts[config.FaultOverdrawn]++
-	b.Overdrawn = true
+	w.Counts[config.FaultOverBudget]++
+	b.Exceeded = true
 	return true
 }
 
 // overdraws is how often a refusal campaign does what is forbidden, of a million.
-const overdraws = 200_000
+const exceedBudgetPPM = 200_000
 
 // Excuse notes that a node need not converge any more, or not at once, and why.
-func (n *Node) Excuse(g gap) {
-	if g != NoGap && (n.Gap == NoGap || g < n.Gap) {
-		n.Gap = g
+func (n *Node) Exempt(g exemption) {
+	if g != NotExempt && (n.Exemption == NotExempt || g < n.Exemption) {
+		n.Exemption = g
 		n.W.Line(trace.Fault, n.Id(), "is excused: production lacks %v", g)
 	}
 }
@@ -168,15 +168,15 @@ func (b *LossBudget) configurations() []*oracle.Configuration {
 	if g.Changing() {
 		all = append(all, g.Newest())
 	}
-	for _, m := range g.Open() {
+	for _, m := range g.PendingMemberships() {
 		all = append(all, g.Newest().After(m.Change))
 	}
-	for _, m := range append(g.Open(), g.Members()) {
+	for _, m := range append(g.PendingMemberships(), g.Members()) {
 		if m.Joining != "" {
 			all = append(all, g.Newest().After(b.W.changeOf(m.Joining, m.Replaces)))
 		}
 	}
-	if o := b.W.Nemesis.Ordered; o != nil {
+	if o := b.W.Nemesis.PendingChange; o != nil {
 		for _, c := range all {
 			all = append(all, c.After(b.W.changeOf(o.voters())))
 		}
@@ -201,16 +201,16 @@ func (b *LossBudget) Viable(out core.SeatSet) bool {
 }
 
 // Steady reports whether the voters stay as they are, and nothing is wrong with a disk.
-func (b *LossBudget) Steady() bool { return len(b.configurations()) == 1 && b.Out() == 0 }
+func (b *LossBudget) Steady() bool { return len(b.configurations()) == 1 && b.Unavailable() == 0 }
 
 // exchanged returns the nodes whose vote belongs to another disk than they have, or may be given to one.
-func (b *LossBudget) exchanged() (set core.SeatSet) {
+func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 	if b.W.Truth.Ghost.Prefix == 0 {
 		return 0
 	}
 	for _, c := range b.configurations() {
 		for _, n := range b.W.Nodes {
-			if c.Seats.Has(n.Seat) && (n.recent() || c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation) {
+			if c.Seats.Has(n.Seat) && (n.diskIsNew() || c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation) {
 				set = set.With(n.Seat)
 			}
 		}
@@ -218,10 +218,10 @@ func (b *LossBudget) exchanged() (set core.SeatSet) {
 	return set
 }
 
-// MayForget reports whether the cluster recovers if a node loses its promises and all its entries. The
+// MayLoseDisk reports whether the cluster recovers if a node loses its promises and all its entries. The
 // only voter of a datacentre may, if nothing else is wrong: the master does without it meanwhile.
-func (b *LossBudget) MayForget(n *Node) bool {
-	w, out := b.W, b.Out().With(n.Seat)
-	waived := w.Truth.Ghost.MayChange() && b.Steady() && w.Opts.Elects(w.Voters(), out)
-	return !w.Nemesis.Away().Has(n.Seat) && (waived || b.Viable(out)) && b.held(out, n, LosesNothing)
+func (b *LossBudget) MayLoseDisk(n *Node) bool {
+	w, out := b.W, b.Unavailable().With(n.Seat)
+	waived := w.Truth.Ghost.MayChange() && b.Steady() && w.Opts.CanElect(w.Voters(), out)
+	return !w.Nemesis.Swapped().Has(n.Seat) && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
 }

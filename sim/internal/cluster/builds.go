@@ -18,24 +18,24 @@ import (
 // newer build for good.
 
 // build draws the build of a node's next process.
-func (n *Node) build() {
+func (n *Node) drawVersion() {
 	w := n.W
-	n.Speaks = core.Version
-	n.Needs = 0
-	if n.upgraded || w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideBuild, choice.Odds{PPM: w.Opts.Older, Ways: 1}) == 0 {
+	n.MaxVersion = core.Version
+	n.ClusterVersion = 0
+	if n.upgraded || w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}) == 0 {
 		return
 	}
-	n.Speaks = core.OldestVersion
-	w.Counts[config.FaultOlder]++
+	n.MaxVersion = core.OldestVersion
+	w.Counts[config.FaultOldVersion]++
 }
 
-// tooOld handles that a process refused its directory because of its build; false if it
+// upgradeIfTooOld handles that a process refused its directory because of its build; false if it
 // ended for another reason.
-func (n *Node) tooOld(err error) bool {
-	if !errors.As(err, new(*core.NewerError)) || n.Speaks == core.Version {
+func (n *Node) upgradeIfTooOld(err error) bool {
+	if !errors.As(err, new(*core.NewerError)) || n.MaxVersion == core.Version {
 		return false
 	}
-	n.W.Ends(trace.GaveUp, n.Id(), "stops by itself: %v", err)
+	n.W.TraceExit(trace.FatalError, n.Id(), "stops by itself: %v", err)
 	n.upgraded = true
 	n.Deaths++
 	n.End()
@@ -46,24 +46,24 @@ func (n *Node) tooOld(err error) bool {
 
 // Outdated lets an operator replace the build of a process that the others refuse, or that
 // can't be told what is in the log: production warns of both.
-func (n *Node) Outdated() {
+func (n *Node) ScheduleUpgrade() {
 	w := n.W
-	if n.upgraded || n.Speaks == core.Version {
+	if n.upgraded || n.MaxVersion == core.Version {
 		return
 	}
 	n.upgraded = true
 	life := n.Life
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/4, Kind: EvScript, Run: func() {
-		if n.Up && n.Life == life && !n.Gone {
+		if n.Up && n.Life == life && !n.StaysDown {
 			w.Restart(n)
 		}
 	}})
 }
 
-// goesOn takes in what a process says that the cluster speaks, and since which instance.
-func (n *Node) goesOn(version byte, since core.Instance) {
-	n.W.Watch.hitIf(n.Needs != 0 && version > n.Needs && since != 0, MarkVersion)
-	n.Needs = version
+// observeVersion takes in what a process says that the cluster speaks, and since which instance.
+func (n *Node) observeVersion(version byte, since core.Instance) {
+	n.W.Coverage.hitIf(n.ClusterVersion != 0 && version > n.ClusterVersion && since != 0, MarkVersion)
+	n.ClusterVersion = version
 }
 
 // functions is how the builds of a node differ from others in their user functions.
@@ -72,16 +72,16 @@ type functions struct {
 	Missed        *core.MissingFunctionError // the call at which a process has stopped
 }
 
-// ofBuild returns those of all functions that the node's build has.
-func (f *functions) ofBuild(all command.Functions) command.Functions {
+// available returns those of all functions that the node's build has.
+func (f *functions) available(all command.Functions) command.Functions {
 	some := maps.Clone(all)
 	delete(some, f.LacksFunction)
 	return some
 }
 
-// missesFunction reports whether a process has stopped at a call of the function that it lacks.
+// stoppedForMissingFunction reports whether a process has stopped at a call of the function that it lacks.
 // Its next one has it.
-func (f *functions) missesFunction(err error) bool {
+func (f *functions) stoppedForMissingFunction(err error) bool {
 	if !errors.As(err, &f.Missed) || f.Missed.Function != f.LacksFunction {
 		return false
 	}
@@ -95,9 +95,9 @@ func (n *Node) submit(r *Request) {
 		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)})
 }
 
-// forBuilds reports whether an update was refused for the builds that nodes have: for their version,
+// isVersionRefusal reports whether an update was refused for the builds that nodes have: for their version,
 // or for a function that one lacks. That may last for the whole run, so its client goes on with the next.
-func forBuilds(err error) bool {
+func isVersionRefusal(err error) bool {
 	var refusal *command.Error
 	return errors.Is(err, replica.ErrOldVersion) || errors.As(err, new(*core.CallRefusedError)) ||
 		errors.As(err, &refusal) && command.AboutCall(refusal.Message)
@@ -108,6 +108,6 @@ func forBuilds(err error) bool {
 func (n *Node) checkVersion(r *Request) {
 	needs := command.NeedsVersion(r.Op.Update)
 	if needs != 0 && needs > n.W.Truth.Ghost.VersionAt(r.Instance) {
-		n.W.Fail("same-state", "n%d executed %s in instance %d, before all nodes speak version %d", n.Seat, r.Words(), r.Instance, needs)
+		n.W.Fail("same-state", "n%d executed %s in instance %d, before all nodes speak version %d", n.Seat, r.Describe(), r.Instance, needs)
 	}
 }

@@ -18,7 +18,7 @@ import (
 type Bulk struct {
 	W        *World
 	n        uint32 // updates so far
-	underWay bool
+	inFlight bool
 }
 
 // bulkSizes are what values have, in bytes: within a leaf, most of one, pages.
@@ -27,11 +27,11 @@ var bulkSizes = [...]int{8, 8, 8, 60, 60, 60, 60, 200, 200, 900, 1500, 5000}
 // Begin starts the load.
 func (b *Bulk) Begin() {
 	if b.W.Opts.Bulk > 0 && !b.W.Opts.Ranges {
-		b.again()
+		b.scheduleTick()
 	}
 }
 
-func (b *Bulk) again() {
+func (b *Bulk) scheduleTick() {
 	w := b.W
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: b.tick})
 }
@@ -42,26 +42,26 @@ func (b *Bulk) tick() {
 	if w.Healed {
 		return
 	}
-	b.again()
+	b.scheduleTick()
 	holder := w.Truth.Leases.Holder
-	if b.underWay || holder == core.NoSeat {
+	if b.inFlight || holder == core.NoSeat {
 		return
 	}
-	b.underWay = true
+	b.inFlight = true
 	b.n++
 	op := workload.Operation{Update: b.update()}
 	if w.Opts.Users > 0 {
 		op = op.As(workload.Admin)
 	}
 	n := w.Nodes[holder]
-	r := &Request{Op: op, Encoded: command.Encode(op.Update), Sent: w.Now, OnAnswer: func(*Request) { b.underWay = false }}
+	r := &Request{Op: op, Encoded: command.Encode(op.Update), Sent: w.Now, OnResponse: func(*Request) { b.inFlight = false }}
 	r.Node = n.Id()
 	w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 }
 
 // draw returns a number in [0, n): the m-th of this update.
 func (b *Bulk) draw(m uint32, n int) int {
-	return b.W.Choose(choice.Identity{N: b.n, M: m}, choice.DecideBulk, choice.Odds{PPM: choice.Million - choice.Million/n, Ways: n - 1})
+	return b.W.Choose(choice.Identity{N: b.n, M: m}, choice.DecideBulk, choice.Odds{PPM: choice.Million - choice.Million/n, Outcomes: n - 1})
 }
 
 func (b *Bulk) key(m uint32) string { return bulkName(b.draw(m, b.W.Opts.Bulk)) }

@@ -17,7 +17,7 @@ var nextSteps = []string{"restore", "wipe", "replace", "move", "point tlog_dir"}
 
 // Silent says what a node's last words lack that stopped by itself because of its
 // disk: which file, and what to do next. "" if nothing.
-func Silent(err error) string {
+func MissingDiagnosis(err error) string {
 	text := err.Error()
 	if !strings.Contains(text, LogDir+"/") && !strings.Contains(text, "in "+LogDir) && !strings.Contains(text, StorePath) && !strings.Contains(text, ".tlog") {
 		return "which file it is about"
@@ -30,29 +30,29 @@ func Silent(err error) string {
 	return "what to do next"
 }
 
-// MaySay judges that a process has stopped by itself, which only a disk that failed it
+// CheckFatalError judges that a process has stopped by itself, which only a disk that failed it
 // may bring about; one without room, only if it could not even start. A process that refuses to go
 // on with a damaged disk says why.
-func (n *Node) MaySay(err error) *oracle.Violation {
+func (n *Node) CheckFatalError(err error) *oracle.Violation {
 	w := n.W
-	refuses := n.Gap != NoGap || w.Nemesis.Away().Has(n.Seat)
+	refuses := n.Exemption != NotExempt || w.Nemesis.Swapped().Has(n.Seat)
 	switch {
-	case n.missesFunction(err), n.MayStop, n.Replica == nil && n.NoRoom > w.Now && errors.Is(err, disk.ErrFull):
+	case n.stoppedForMissingFunction(err), n.MayStop, n.Replica == nil && n.FullUntil > w.Now && errors.Is(err, disk.ErrFull):
 		return nil
 	case !refuses:
 		return oracle.Violated("liveness", "the process of n%d ended by itself, and should go on: %v", n.Seat, err)
 	}
-	if lacks := Silent(err); lacks != "" {
+	if lacks := MissingDiagnosis(err); lacks != "" {
 		return oracle.Violated("answer-in-time", "n%d refused to go on, and should say %s. It says: %v", n.Seat, lacks, err)
 	}
 	w.Counts[config.FaultRefused]++
-	atOnce := n.storeSaid == w.Now && n.ResumedAt != w.Now
-	return LeavesFirst(n.Seat, n.Led && atOnce, n.Voters().Len())
+	atOnce := n.storeResultAt == w.Now && n.ResumedAt != w.Now
+	return CheckStepsDownFirst(n.Seat, n.IsMaster && atOnce, n.Voters().Len())
 }
 
-// LeavesFirst judges a process that ends as soon as its store has failed: not as a master,
+// CheckStepsDownFirst judges a process that ends as soon as its store has failed: not as a master,
 // while another node may lead. Started again it would lead, and end, for ever.
-func LeavesFirst(seat core.Seat, leads bool, voters int) *oracle.Violation {
+func CheckStepsDownFirst(seat core.Seat, leads bool, voters int) *oracle.Violation {
 	if leads && voters > 1 {
 		return oracle.Violated("liveness", "the store of n%d has failed while it is master: it ends, and should let another node lead first", seat)
 	}
@@ -61,7 +61,7 @@ func LeavesFirst(seat core.Seat, leads bool, voters int) *oracle.Violation {
 
 // stalled says which excused node neither went on with the rest nor said why not; ""
 // if none did. One that is down has said it when it stopped.
-func (l *Liveness) stalled() string {
+func (l *Liveness) silentlyStalled() string {
 	top := core.Instance(0)
 	for _, n := range l.present() {
 		if n.Up && n.Machine != nil {
@@ -69,11 +69,11 @@ func (l *Liveness) stalled() string {
 		}
 	}
 	for _, n := range l.W.Nodes {
-		if n.Gap == NoGap || n.LeftOut || !n.Up || n.Replica == nil || n.Machine.Applied() >= top || n.abandoned() {
+		if n.Exemption == NotExempt || n.Excluded || !n.Up || n.Replica == nil || n.Machine.Applied() >= top || n.abandoned() {
 			continue
 		}
 		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Waiting == "" {
-			return fmt.Sprintf("n%d, excused since there is no %v, is behind %d and silent about it: %s", n.Seat, n.Gap, top, summary(s))
+			return fmt.Sprintf("n%d, excused since there is no %v, is behind %d and silent about it: %s", n.Seat, n.Exemption, top, summary(s))
 		}
 	}
 	return ""
@@ -84,14 +84,14 @@ func (l *Liveness) stalled() string {
 func (l *Liveness) expired(missing, stalled string) {
 	w := l.W
 	switch {
-	case !w.Budget.Overdrawn && missing != "":
+	case !w.Budget.Exceeded && missing != "":
 		w.failAndEnd("liveness", "the cluster should have recovered within %d lease periods after the last fault, and has not: %s", livenessBound, missing)
 	case l.acked && stalled != "":
 		w.failAndEnd("answer-in-time", "a node that is still behind %d lease periods after the last fault should say why: %s", livenessBound, stalled)
-	case !w.Budget.Overdrawn:
+	case !w.Budget.Exceeded:
 		w.failAndEnd("liveness", "every client should have its answer within %d lease periods after the last fault, and some still wait", livenessBound)
 	default:
-		w.note(trace.World, -1, "the cluster can't go on, and says so")
+		w.traceCluster(trace.World, -1, "the cluster can't go on, and says so")
 		w.Done = true
 	}
 }

@@ -20,15 +20,15 @@ const (
 	MaxInbox   = 20_000 // inputs between two turns
 	MaxJobs    = 64     // given out and not ended
 	maxExports = 16     // snapshots being read by peers
-	// maxPatience is how many requests of one client may wait: it gives up, and
+	// maxWaitingPerClient is how many requests of one client may wait: it gives up, and
 	// asks anew, before a process that holds it to the bound of answer-in-time does.
-	maxPatience = 4
+	maxWaitingPerClient = 4
 )
 
 // Bounded judges a process at one instant.
-func (n *Node) Bounded() *oracle.Violation {
+func (n *Node) CheckBounds() *oracle.Violation {
 	w := n.W
-	if !n.Up || n.Replica == nil || n.Paused > w.Now {
+	if !n.Up || n.Replica == nil || n.PausedUntil > w.Now {
 		return nil // a stopped process takes nothing out of its inbox
 	}
 	s := n.Replica.Status(n.Clk.At(w.Now))
@@ -43,10 +43,10 @@ func (n *Node) Bounded() *oracle.Violation {
 		return oracle.Violated("bounded-resources", "n%d keeps %d updates queued, and only %d requests wait for an answer", n.Seat, s.Queued, len(n.Waiting))
 	case s.Exports > maxExports:
 		return oracle.Violated("bounded-resources", "n%d keeps %d snapshots open for other nodes, of at most %d", n.Seat, s.Exports, maxExports)
-	case len(n.Waiting) > w.MayWait():
-		return oracle.Violated("bounded-resources", "n%d keeps %d requests, and clients can be waiting for %d at most", n.Seat, len(n.Waiting), w.MayWait())
-	case len(n.Jobs)+len(n.Inbox)+n.owed == 0:
-		return cmp.Or(rules.InVain(n.Seat, s.Full, n.Machine.Full()), rules.Endless(n.Seat, n.Replica.AwaitsJob()))
+	case len(n.Waiting) > w.MaxWaiting():
+		return oracle.Violated("bounded-resources", "n%d keeps %d requests, and clients can be waiting for %d at most", n.Seat, len(n.Waiting), w.MaxWaiting())
+	case len(n.Jobs)+len(n.Inbox)+n.pendingResults == 0:
+		return cmp.Or(rules.CheckNotAwaitingMemory(n.Seat, s.Full, n.Machine.Full()), rules.CheckNotAwaitingJob(n.Seat, n.Replica.AwaitsJob()))
 	}
 	return nil
 }
@@ -57,20 +57,22 @@ func (w *World) window(commit core.Instance) int {
 	return max(w.Opts.Window(), int(next.From)-int(commit)-1)
 }
 
-// MayWait is how many requests can wait at one node: of each client the last few, one
+// MaxWaiting is how many requests can wait at one node: of each client the last few, one
 // after the other or so many together, and those of operators, the bulk load and the
 // liveness phase.
-func (w *World) MayWait() int { return maxPatience*len(w.Clients)*max(1, w.Opts.Pipeline) + 32 }
+func (w *World) MaxWaiting() int {
+	return maxWaitingPerClient*len(w.Clients)*max(1, w.Opts.Pipeline) + 32
+}
 
 // Crowded judges the jobs that a process has out: hosts may run kinds side by side, so a
 // second one of a kind that is alone would touch what the first one works on.
-func Crowded(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
+func CheckJobConcurrency(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
 	var out [replica.JobKinds]int
 	for _, r := range jobs {
 		k := r.Job.Kind
 		out[k]++
-		if out[k] > atOnce(k) {
-			return oracle.Violated("bounded-resources", "n%d has %d jobs of the kind %s under way at once, of at most %d", seat, out[k], k, atOnce(k))
+		if out[k] > maxConcurrent(k) {
+			return oracle.Violated("bounded-resources", "n%d has %d jobs of the kind %s under way at once, of at most %d", seat, out[k], k, maxConcurrent(k))
 		}
 	}
 	return nil
@@ -78,17 +80,17 @@ func Crowded(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
 
 // Replacing judges the job that puts a snapshot in the state machine's place: none is out
 // beside it that touches that, or writes to the log.
-func Replacing(seat core.Seat, r *RunningJob) *oracle.Violation {
+func CheckImportExclusive(seat core.Seat, r *RunningJob) *oracle.Violation {
 	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport} {
-		if r.Beside[k] {
+		if r.Overlapped[k] {
 			return oracle.Violated("bounded-resources", "n%d put a snapshot in place while a job of the kind %s was under way", seat, k)
 		}
 	}
 	return nil
 }
 
-// atOnce says how many jobs of a kind may be out: package replica's word.
-func atOnce(k replica.JobKind) int {
+// maxConcurrent says how many jobs of a kind may be out: package replica's word.
+func maxConcurrent(k replica.JobKind) int {
 	switch k {
 	case replica.JobRead:
 		return MaxJobs
@@ -100,7 +102,7 @@ func atOnce(k replica.JobKind) int {
 }
 
 // Tidy judges the files of a node that is at rest: none is left over.
-func (n *Node) Tidy() *oracle.Violation {
+func (n *Node) CheckNoLeftoverFiles() *oracle.Violation {
 	for _, dir := range []string{".", LogDir} {
 		names, err := n.Disk.List(dir)
 		if err != nil {
@@ -115,11 +117,11 @@ func (n *Node) Tidy() *oracle.Violation {
 	return nil
 }
 
-// lacksForGood reports whether only a node that is left out has the newest state: a node that asks that
+// newestStateUnreachable reports whether only a node that is left out has the newest state: a node that asks that
 // one for a snapshot keeps what has come of it.
-func (n *Node) lacksForGood() bool {
+func (n *Node) newestStateUnreachable() bool {
 	return slices.ContainsFunc(n.W.Nodes, func(o *Node) bool {
-		return o.LeftOut && o.Up && o.Machine != nil && o.Machine.Applied() > n.Machine.Applied()
+		return o.Excluded && o.Up && o.Machine != nil && o.Machine.Applied() > n.Machine.Applied()
 	})
 }
 
@@ -130,7 +132,7 @@ func (n *Node) mayKeep(p string) bool {
 	case p == StorePath, p == LogDir, strings.HasPrefix(p, StorePath+".diverged"):
 		return true
 	case p == StorePath+".part":
-		return n.lacksForGood()
+		return n.newestStateUnreachable()
 	case path.Dir(p) != LogDir:
 		return false
 	}

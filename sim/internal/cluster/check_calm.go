@@ -9,63 +9,63 @@ import (
 // Calm is check liveness, the half about storms: a cluster that is well, and that nobody asks for
 // anything, comes to rest. For a while it is watched: hardly anybody stands for
 // election any more, and little is said beside heartbeats.
-type Calm struct {
-	since    int64  // 0: the cluster was not well yet
-	stood    uint64 // candidacies by then
-	messages uint64 // sent by then
-	starts   uint64 // of processes by then
+type Quiescence struct {
+	since     int64  // 0: the cluster was not well yet
+	campaigns uint64 // candidacies by then
+	messages  uint64 // sent by then
+	starts    uint64 // of processes by then
 
 	// Of the second half, when all has been written that had to be.
-	half  bool
-	syncs uint64        // of the logs by then
-	later uint64        // candidacies by then
-	Top   core.Instance // that was chosen by then
-	Open  uint64        // chosen, but one of them had yet to write it, or that it is
+	secondHalf      bool
+	syncs           uint64        // of the logs by then
+	campaignsAtHalf uint64        // candidacies by then
+	ChosenAtHalf    core.Instance // that was chosen by then
+	Unpersisted     uint64        // chosen, but one of them had yet to write it, or that it is
 }
 
 // What a cluster at rest may do.
 const (
-	CalmStands   = 4  // candidacies: a master that can't be heard loses its lease only now, two may stand for it, and a preferred node takes over
-	standsAgain  = 3  // after each further master that can't be heard
-	wishesAtRest = 3  // of such a node, beside the mastership that it may have at first
-	calmSyncs    = 2  // of a log, in the second half, and for each instance: it is sealed when nothing more comes
-	electSyncs   = 3  // for each candidacy: a promise, and what a new master proposes
-	calmMessages = 40 // per node beside twice the heartbeats: of nodes that are out of reach of some, and for what was late
+	IdleCampaigns            = 4  // candidacies: a master that can't be heard loses its lease only now, two may stand for it, and a preferred node takes over
+	campaignsPerFaultyMaster = 3  // after each further master that can't be heard
+	preferredAttempts        = 3  // of such a node, beside the mastership that it may have at first
+	idleSyncs                = 2  // of a log, in the second half, and for each instance: it is sealed when nothing more comes
+	electSyncs               = 3  // for each candidacy: a promise, and what a new master proposes
+	idleMessages             = 40 // per node beside twice the heartbeats: of nodes that are out of reach of some, and for what was late
 )
 
-// restBegins notes that the cluster is well.
-func (l *Liveness) restBegins() {
-	l.calm = Calm{since: l.W.Now, stood: l.Stood, messages: l.W.Stats.Messages, starts: l.W.starts()}
+// beginQuiescence notes that the cluster is well.
+func (l *Liveness) beginQuiescence() {
+	l.quiescence = Quiescence{since: l.W.Now, campaigns: l.Campaigns, messages: l.W.Stats.Messages, starts: l.W.starts()}
 }
 
-// restEnds judges the cluster when it was at rest for long enough, which it reports.
-func (l *Liveness) restEnds() bool {
+// checkQuiescence judges the cluster when it was at rest for long enough, which it reports.
+func (l *Liveness) checkQuiescence() bool {
 	w := l.W
-	c := &l.calm
+	c := &l.quiescence
 	took := w.Now - c.since
-	if !c.half && took >= rules.CalmFor/2*w.longestPeriod() {
-		c.half, c.syncs, c.later, c.Top = true, l.syncs(), l.Stood, w.Truth.Ghost.Prefix
-		c.Open = l.open(c.Top)
+	if !c.secondHalf && took >= rules.IdlePeriods/2*w.longestPeriod() {
+		c.secondHalf, c.syncs, c.campaignsAtHalf, c.ChosenAtHalf = true, l.syncs(), l.Campaigns, w.Truth.Ghost.Prefix
+		c.Unpersisted = l.unpersisted(c.ChosenAtHalf)
 	}
-	if took < rules.CalmFor*w.longestPeriod() {
+	if took < rules.IdlePeriods*w.longestPeriod() {
 		return false
 	}
-	w.Report(rules.Writing(l.syncs()-c.syncs, uint64(len(l.present()))*c.MayWrite(w.Truth.Ghost.Prefix, l.Stood)))
-	w.Report(rules.Restless(l.Stood-c.stood, w.calmStands()))
+	w.Report(rules.CheckIdleSyncs(l.syncs()-c.syncs, uint64(len(l.present()))*c.MaxSyncs(w.Truth.Ghost.Prefix, l.Campaigns)))
+	w.Report(rules.CheckIdleElections(l.Campaigns-c.campaigns, w.maxIdleCampaigns()))
 	begun := (w.starts() - c.starts) * 2 * uint64(len(w.Nodes)-1) // each asks all others what it acknowledged: a damaged node may end as soon as it has started
-	w.Report(rules.Talkative(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.questions(took)+w.reports(took)+begun+calmMessages*uint64(len(w.Nodes))))
+	w.Report(rules.CheckIdleMessages(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.preVotes(took)+w.reports(took)+begun+idleMessages*uint64(len(w.Nodes))))
 	return true
 }
 
-// MayWrite is how often each log may be synced in the second half. A master may yet propose
+// MaxSyncs is how often each log may be synced in the second half. A master may yet propose
 // where to freeze; what is open is caught up with, and proposed again by each new master,
 // maybe one by one.
-func (c *Calm) MayWrite(top core.Instance, stood uint64) uint64 {
-	return calmSyncs*uint64(1+top-c.Top) + c.Open + (electSyncs+c.Open)*(stood-c.later)
+func (c *Quiescence) MaxSyncs(top core.Instance, stood uint64) uint64 {
+	return idleSyncs*uint64(1+top-c.ChosenAtHalf) + c.Unpersisted + (electSyncs+c.Unpersisted)*(stood-c.campaignsAtHalf)
 }
 
 // open counts the chosen instances that not every log says are.
-func (l *Liveness) open(top core.Instance) uint64 {
+func (l *Liveness) unpersisted(top core.Instance) uint64 {
 	known := top
 	for _, n := range l.present() {
 		known = min(known, n.Ledger.Hard.Commit)
@@ -90,14 +90,14 @@ func (l *Liveness) syncs() (all uint64) {
 	return all
 }
 
-// calmStands is how often nodes may stand meanwhile. Of several nodes that are broken for good
+// maxIdleCampaigns is how often nodes may stand meanwhile. Of several nodes that are broken for good
 // one may lead after the other, and fail like it. A preferred node that may never win, since
 // what it needs for that gets lost for good, is given its try again, each time after twice as
 // long, and another one leads after it.
-func (w *World) calmStands() uint64 {
-	may := CalmStands + standsAgain*uint64(max(w.broken(), 1)-1)
+func (w *World) maxIdleCampaigns() uint64 {
+	may := IdleCampaigns + campaignsPerFaultyMaster*uint64(max(w.excludedCount(), 1)-1)
 	if w.Opts.Preferred&^w.present() != 0 {
-		may += 2 * wishesAtRest
+		may += 2 * preferredAttempts
 	}
 	return may
 }
@@ -111,8 +111,8 @@ func (w *World) heartbeats(took int64) uint64 {
 
 // questions is how much is said for nodes that are broken for good. One that others hear,
 // but that hears nobody, asks them ten times a period whether it may stand, and they answer.
-func (w *World) questions(took int64) uint64 {
-	return uint64(1+took*10/w.shortestPeriod()) * 2 * uint64(w.broken()*(len(w.Nodes)-1))
+func (w *World) preVotes(took int64) uint64 {
+	return uint64(1+took*10/w.shortestPeriod()) * 2 * uint64(w.excludedCount()*(len(w.Nodes)-1))
 }
 
 // reports is how much is said for nodes without a vote: five times a period each tells all others how far it is, and
@@ -127,9 +127,9 @@ func (w *World) reports(took int64) (all uint64) {
 }
 
 // broken returns how many nodes are broken for good, those that are down among them.
-func (w *World) broken() (all int) {
+func (w *World) excludedCount() (all int) {
 	for _, n := range w.Nodes {
-		if n.LeftOut {
+		if n.Excluded {
 			all++
 		}
 	}

@@ -12,14 +12,14 @@ import (
 // wants to be.
 
 // finishes has a process that is not to be woken yet look again.
-func (n *Node) finishes(now core.Time, out *replica.Output) {
+func (n *Node) checkNoWorkLeft(now core.Time, out *replica.Output) {
 	if out.Wake <= now || len(n.Inbox) > 0 || !n.Up {
 		return
 	}
 	wake := out.Wake
 	again := n.Replica.Flush(now)
-	n.W.Report(rules.Undone(n.Seat, now, wake, again))
+	n.W.Report(rules.CheckNoWorkLeft(n.Seat, now, wake, again))
 	if n.emit(now, again) {
-		n.W.Report(n.KeepsWaiting(now))
+		n.W.Report(n.CheckRejectsPromptly(now))
 	}
 }

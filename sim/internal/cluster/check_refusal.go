@@ -12,51 +12,51 @@ import (
 // has become of the rest of the cluster: one period until there is room for it in
 // the pipeline or the master steps down, one in flight, and one while a master lifts
 // its ballot. It is in lease periods, and clocks may be slow.
-const Patience = 3
+const ResponseTimeout = 3
 
 // Overdue looks for a request that has waited too long at a node.
-func (n *Node) Overdue() *oracle.Violation {
-	if !n.Up || n.Paused > n.W.Now {
+func (n *Node) CheckOverdue() *oracle.Violation {
+	if !n.Up || n.PausedUntil > n.W.Now {
 		return nil
 	}
-	free := n.owesNothing()
+	free := n.isIdleFollower()
 	for _, r := range n.Waiting {
-		if r.Order != nil {
+		if r.Admin != nil {
 			continue // a checkpoint takes its time: see ignores
 		}
 		since := max(r.Taken, n.ResumedAt)
-		if waited := n.W.Now - max(since, n.LedUntil); free && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowest()/choice.Million {
-			return oracle.Violated("answer-in-time", "n%d has not been master for %s, and should have refused a request that it still keeps: %s", n.Seat, Stamp(waited), r)
+		if waited := n.W.Now - max(since, n.MasterUntil); free && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowestClockPPM()/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not been master for %s, and should have refused a request that it still keeps: %s", n.Seat, FormatTime(waited), r)
 		}
-		if waited := n.W.Now - since; waited > Patience*n.W.longestPeriod()*n.W.slowest()/choice.Million {
-			return oracle.Violated("answer-in-time", "n%d has not answered a request for %s: %s", n.Seat, Stamp(waited), r)
+		if waited := n.W.Now - since; waited > ResponseTimeout*n.W.longestPeriod()*n.W.slowestClockPPM()/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not answered a request for %s: %s", n.Seat, FormatTime(waited), r)
 		}
 	}
 	return nil
 }
 
 // Ignores judges, in a cluster at rest, that no operator waits any more.
-func (n *Node) Ignores() *oracle.Violation {
+func (n *Node) CheckAdminAnswered() *oracle.Violation {
 	for _, r := range n.Waiting {
-		if r.Order != nil {
-			return oracle.Violated("answer-in-time", "n%d is at rest, and has not answered an operator's order for %s", n.Seat, Stamp(n.W.Now-r.Taken))
+		if r.Admin != nil {
+			return oracle.Violated("answer-in-time", "n%d is at rest, and has not answered an operator's order for %s", n.Seat, FormatTime(n.W.Now-r.Taken))
 		}
 	}
 	return nil
 }
 
-// owesNothing reports whether a process has no reason to keep clients of updates waiting:
+// isIdleFollower reports whether a process has no reason to keep clients of updates waiting:
 // it doesn't lead, and has executed all that it knows to be chosen. Some wait for a lease
 // period all the same, while it lifts its ballot for them.
-func (n *Node) owesNothing() bool {
-	return !n.Led && len(n.Jobs)+len(n.Inbox)+n.owed == 0 && n.Replica != nil && n.Machine.Applied() == n.Replica.Status(n.Clk.At(n.W.Now)).Commit
+func (n *Node) isIdleFollower() bool {
+	return !n.IsMaster && len(n.Jobs)+len(n.Inbox)+n.pendingResults == 0 && n.Replica != nil && n.Machine.Applied() == n.Replica.Status(n.Clk.At(n.W.Now)).Commit
 }
 
-// KeepsWaiting looks, between two turns, for clients that would do better elsewhere: the
+// CheckRejectsPromptly looks, between two turns, for clients that would do better elsewhere: the
 // process doesn't lead, nor did it until lately, so that it might lift its ballot for them.
-func (n *Node) KeepsWaiting(now core.Time) *oracle.Violation {
-	lately := n.W.Now-n.LedUntil <= int64(n.Period())*n.W.slowest()/choice.Million
-	if n.Led || lately || len(n.Waiting) == 0 || len(n.Inbox)+len(n.Aside)+len(n.called) > 0 {
+func (n *Node) CheckRejectsPromptly(now core.Time) *oracle.Violation {
+	lately := n.W.Now-n.MasterUntil <= int64(n.Period())*n.W.slowestClockPPM()/choice.Million
+	if n.IsMaster || lately || len(n.Waiting) == 0 || len(n.Inbox)+len(n.Deferred)+len(n.connUpdates) > 0 {
 		return nil
 	}
 	updates, reads := 0, 0
@@ -64,7 +64,7 @@ func (n *Node) KeepsWaiting(now core.Time) *oracle.Violation {
 		switch {
 		case r.Op.Update != nil:
 			updates++
-		case r.Op.Query != nil && r.Op.Strength == workload.Consistent: // others wait for a view, wherever they are
+		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent: // others wait for a view, wherever they are
 			reads++
 		}
 	}
@@ -76,7 +76,9 @@ func (n *Node) KeepsWaiting(now core.Time) *oracle.Violation {
 
 // slowest is how long a period of any clock may take, in parts of a million, with
 // some room.
-func (w *World) slowest() int64 { return choice.Million + max(50_000, 2*int64(w.Opts.Rate)) }
+func (w *World) slowestClockPPM() int64 {
+	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
+}
 
 // longestPeriod returns the longest lease period in any node's file, in ns.
 func (w *World) longestPeriod() int64 {

@@ -32,10 +32,10 @@ type Client struct {
 	failed  uint32                    // answers "not the master"
 
 	// Of one that sends several:
-	pipe   *Pipe
-	coming bool                 // it is about to send more
-	rests  int64                // until then it makes no new connection
-	again  []workload.Operation // to be sent first
+	conn        *Conn
+	scheduled   bool                 // it is about to send more
+	reconnectAt int64                // until then it makes no new connection
+	retry       []workload.Operation // to be sent first
 }
 
 // Request is one message of a client to a node, and what became of it.
@@ -43,30 +43,30 @@ type Request struct {
 	Client    *Client // nil: of the liveness phase or a scenario
 	try       uint32
 	Op        workload.Operation
-	Order     Order // of an operator, instead of op
-	stops     bool  // the order ends the process
-	collapses bool  // the order shortens the log
+	Admin     AdminOp // of an operator, instead of op
+	stops     bool    // the order ends the process
+	collapses bool    // the order shortens the log
 	Encoded   []byte
 	Node      uint8
 	Sent      int64 // true time, ns
 	Taken     int64 // when a process took it in
 
-	ended     bool // nobody waits for it any more
-	Outcome   outcome
-	Instance  core.Instance
-	result    command.Result
-	Applied   any // what the store gave for an update
-	Reply     command.QueryResult
-	Refused   string // why it was
-	forBuilds bool   // refused for the builds that nodes have
-	err       error  // that an order was answered with
-	OnAnswer  func(*Request)
+	ended          bool // nobody waits for it any more
+	Outcome        outcome
+	Instance       core.Instance
+	result         command.Result
+	Applied        any // what the store gave for an update
+	Reply          command.QueryResult
+	Refused        string // why it was
+	versionRefused bool   // refused for the builds that nodes have
+	err            error  // that an order was answered with
+	OnResponse     func(*Request)
 
 	// On a pipe:
-	Pipe   *Pipe
-	behind *Request // sent together with it, or read together
-	place  uint64   // in the session's line
-	told   bool     // its client was told that nothing happened, by the refusal of another
+	Conn           *Conn
+	next           *Request // sent together with it, or read together
+	position       uint64   // in the session's line
+	refusalImplied bool     // its client was told that nothing happened, by the refusal of another
 }
 
 // outcome says what a client may conclude.
@@ -102,7 +102,7 @@ func (c *Client) schedule() {
 		return
 	}
 	c.n++
-	d := w.Laws.Think[w.Choose(choice.Identity{A: c.Id, N: c.n}, choice.DecideClientThink, w.Laws.Think.Odds())]
+	d := w.Durations.Think[w.Choose(choice.Identity{A: c.Id, N: c.n}, choice.DecideClientThink, w.Durations.Think.Odds())]
 	w.Push(Event{At: w.Now + d, Kind: evClient, Node: c.Id})
 }
 
@@ -133,7 +133,7 @@ func (c *Client) Send(r *Request) {
 	r.try = c.tries
 	r.Node = c.master
 	r.Sent = w.Now
-	if r.Op.Strength != workload.Consistent {
+	if r.Op.Consistency != workload.Consistent {
 		r.Node = c.weakTarget()
 		r.Op.Stamp = c.stamp
 	}
@@ -142,13 +142,13 @@ func (c *Client) Send(r *Request) {
 		r.Encoded = command.Encode(r.Op.Update)
 	}
 	id := choice.Identity{A: c.Id, N: r.try}
-	if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Ways: 1}) != 0 {
+	if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Outcomes: 1}) != 0 {
 		return
 	}
 	d := w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
-	if w.Net.Unseen[r.Node] > w.Now { // no connection comes about
+	if w.Net.UnreachableUntil[r.Node] > w.Now { // no connection comes about
 		r.Outcome = NothingHappened
-		w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10 + d, Kind: EvAnswer, Node: r.Node, Req: r})
+		w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10 + d, Kind: EvResponse, Node: r.Node, Req: r})
 		return
 	}
 	w.Push(Event{At: w.Now + d, Kind: EvRequest, Node: r.Node, Life: w.Nodes[r.Node].Life, N: r.try, Req: r})
@@ -156,8 +156,8 @@ func (c *Client) Send(r *Request) {
 
 // timedOut gives up on an operation.
 func (c *Client) timedOut(r *Request) {
-	if r.Pipe != nil && !r.ended {
-		r.Pipe.end(Unknown)
+	if r.Conn != nil && !r.ended {
+		r.Conn.end(Unknown)
 		return
 	}
 	if c.Current != r || r.ended {
@@ -170,18 +170,18 @@ func (c *Client) timedOut(r *Request) {
 }
 
 // answered takes an answer in.
-func (c *Client) answered(r *Request) {
-	if r.OnAnswer != nil {
-		r.OnAnswer(r)
+func (c *Client) handleResponse(r *Request) {
+	if r.OnResponse != nil {
+		r.OnResponse(r)
 	}
-	if r.Pipe != nil {
-		r.Pipe.Heard(r)
+	if r.Conn != nil {
+		r.Conn.HandleResponse(r)
 		return
 	}
 	if c == nil || c.Current != r || r.ended {
 		return
 	}
-	if r.Outcome != NothingHappened || r.forBuilds {
+	if r.Outcome != NothingHappened || r.versionRefused {
 		c.end(r)
 		return
 	}
@@ -204,22 +204,22 @@ func (c *Client) answered(r *Request) {
 func (c *Client) end(r *Request) {
 	r.ended = true
 	c.Current = nil
-	c.conclude(r)
+	c.record(r)
 	if !c.repeat(r) {
 		c.schedule()
 	}
 }
 
 // conclude takes in what became of an operation.
-func (c *Client) conclude(r *Request) {
+func (c *Client) record(r *Request) {
 	c.w.History.add(r)
 	if r.Outcome == Unknown {
-		c.w.Watch.outcomeUnknown(r)
+		c.w.Coverage.outcomeUnknown(r)
 	}
 	if r.Outcome == Success {
 		c.Done++
 		c.learn(r)
-		c.w.Watch.usersSeen(r)
+		c.w.Coverage.usersSeen(r)
 	}
 }
 
@@ -227,7 +227,7 @@ func (c *Client) conclude(r *Request) {
 // it may then be executed twice, and the history has both.
 func (c *Client) repeat(r *Request) bool {
 	w := c.w
-	if !c.repeats(r, c.tries) {
+	if !c.shouldRepeat(r, c.tries) {
 		return false
 	}
 	c.Send(&Request{Client: c, Op: r.Op})
@@ -236,15 +236,15 @@ func (c *Client) repeat(r *Request) bool {
 }
 
 // repeats decides whether it does; n says which request of the client it was.
-func (c *Client) repeats(r *Request, n uint32) bool {
+func (c *Client) shouldRepeat(r *Request, n uint32) bool {
 	w := c.w
 	if w.Healed || r.Outcome != Unknown || r.Op.Update == nil {
 		return false
 	}
-	if w.Choose(choice.Identity{A: c.Id, N: n}, choice.DecideRepeat, choice.Odds{PPM: w.Opts.Repeat, Ways: 1}) == 0 {
+	if w.Choose(choice.Identity{A: c.Id, N: n}, choice.DecideRetry, choice.Odds{PPM: w.Opts.Retry, Outcomes: 1}) == 0 {
 		return false
 	}
-	w.Counts[config.FaultRepeat]++
+	w.Counts[config.FaultRetry]++
 	return true
 }
 
@@ -270,22 +270,22 @@ func (n *Node) request(e *Event) {
 	w := n.W
 	r := e.Req
 	switch {
-	case r.Pipe != nil && (!n.Up || e.Life != n.Life):
-		r.Pipe.unreached()
+	case r.Conn != nil && (!n.Up || e.Life != n.Life):
+		r.Conn.connectFailed()
 	case !n.Up || e.Life != n.Life:
 		n.Reply(r, NothingHappened) // it never reached a process
-	case n.Paused > w.Now:
+	case n.PausedUntil > w.Now:
 		n.held = append(n.held, *e)
-	case r.Pipe != nil:
-		r.Pipe.received(r)
-	case r.Op.Query != nil && r.Op.Strength != workload.Consistent:
+	case r.Conn != nil:
+		r.Conn.received(r)
+	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.readLocal(r)
 	case r.Op.Query != nil:
 		n.read(r)
-	case r.Order != nil:
+	case r.Admin != nil:
 		r.Taken = w.Now
 		n.Waiting = append(n.Waiting, r)
-		n.Enqueue(Input{Kind: inOrder, Req: r})
+		n.Enqueue(Input{Kind: inAdmin, Req: r})
 	default:
 		r.Taken = w.Now
 		w.Stats.Updates++
@@ -303,10 +303,10 @@ func (n *Node) read(r *Request) {
 	n.Reads++
 	rep := n.Replica
 	life := n.Life
-	var taken oracle.Offer
+	var taken oracle.ReadState
 	view, at, ok := rep.Reads().Serve(func() core.Time {
 		taken = n.offers()
-		n.stopWithinRead()
+		n.pauseWithinRead()
 		return n.readClock()
 	})
 	if n.Life != life || !n.Up {
@@ -314,20 +314,20 @@ func (n *Node) read(r *Request) {
 		return
 	}
 	if !ok {
-		w.Watch.goesLong(n)
-		for ; r != nil; r = r.behind {
+		w.Coverage.readMissedLease(n)
+		for ; r != nil; r = r.next {
 			r.Taken = w.Now
 			n.Waiting = append(n.Waiting, r)
 			n.Enqueue(Input{Kind: InRead, Req: r})
 		}
 		return
 	}
-	w.Report(taken.Stood(n.Seat, at))
+	w.Report(taken.CheckRead(n.Seat, at))
 	w.Stats.LeaseReads++
 	w.Checks.LeaseRead(n, at)
-	for next := r.behind; next != nil; next = r.behind {
+	for next := r.next; next != nil; next = r.next {
 		view.Retain() // it can't be gone: r has it
-		r.behind = nil
+		r.next = nil
 		n.finish(r, view, at)
 		r = next
 	}
@@ -339,22 +339,22 @@ func (n *Node) readClock() core.Time {
 	return n.Clk.At(n.W.Now)
 }
 
-// stopWithinRead stops the process between the pair and the clock of a read, or only
+// pauseWithinRead stops the process between the pair and the clock of a read, or only
 // the thread that reads, and lets the rest of the world go on meanwhile.
-func (n *Node) stopWithinRead() {
+func (n *Node) pauseWithinRead() {
 	w := n.W
-	c := w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadPause, choice.Odds{PPM: w.Opts.ReadPause, Ways: len(w.Laws.Fault) - 1})
-	if c == 0 || w.Healed || w.stopped {
+	c := w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadPause, choice.Odds{PPM: w.Opts.ReadPause, Outcomes: len(w.Durations.Fault) - 1})
+	if c == 0 || w.Healed || w.inReadPause {
 		return
 	}
 	w.Counts[config.FaultReadPause]++
-	until := w.Now + w.Laws.Fault[c]
-	if w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadAlone, choice.Odds{PPM: w.Opts.ReadAlone, Ways: 1}) == 0 {
+	until := w.Now + w.Durations.Fault[c]
+	if w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadAlone, choice.Odds{PPM: w.Opts.ReadAlone, Outcomes: 1}) == 0 {
 		n.Pause(until + 1) // the read goes on first
 	}
-	w.stopped = true // one stop at a time, so that they don't nest
+	w.inReadPause = true // one stop at a time, so that they don't nest
 	w.loop(until)
-	w.stopped = false
+	w.inReadPause = false
 }
 
 func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
@@ -363,7 +363,7 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 		r.Reply = view.(*kvstore.View).Query(r.Op.Query)
 		view.Release()
 		r.Instance = at
-		n.answered(r)
+		n.respondToRead(r)
 	}
 	if !n.holdView(r, read) {
 		read()
@@ -372,8 +372,8 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 
 // answered ends a read. A damaged page gives an error that says so: then there is no
 // answer to hold anybody to.
-func (n *Node) answered(r *Request) {
-	if r.Reply.Code == command.CodeUnknownFailure && n.Gap != NoGap {
+func (n *Node) respondToRead(r *Request) {
+	if r.Reply.Code == command.CodeUnknownFailure && n.Exemption != NotExempt {
 		r.Refused = r.Reply.Message
 		n.Reply(r, NothingHappened)
 		return
@@ -382,7 +382,7 @@ func (n *Node) answered(r *Request) {
 }
 
 // Answer passes a replica's answer on to its client.
-func (n *Node) Answer(a *replica.Response) {
+func (n *Node) HandleResponse(a *replica.Response) {
 	r, own := a.Tag.(*Request)
 	if !own {
 		n.W.Script.Answered(n, *a)
@@ -391,24 +391,24 @@ func (n *Node) Answer(a *replica.Response) {
 	if a.Progress != nil {
 		return // more is to come
 	}
-	n.forget(r)
+	n.removeWaiting(r)
 	switch {
-	case r.Order != nil:
-		n.obeyed(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), forBuilds(a.Err),
+	case r.Admin != nil:
+		n.finishAdmin(r, a.Err)
+	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
-		r.Refused, r.forBuilds = a.Err.Error(), forBuilds(a.Err)
-		n.W.Watch.refused(r, a.Err)
-		if r.Op.Update != nil && !r.told {
+		r.Refused, r.versionRefused = a.Err.Error(), isVersionRefusal(a.Err)
+		n.W.Coverage.refused(r, a.Err)
+		if r.Op.Update != nil && !r.refusalImplied {
 			n.W.Truth.submissions.Refused(r.Encoded)
 		}
 		n.Reply(r, NothingHappened)
 	case errors.Is(a.Err, replica.ErrOutcomeUnknown):
-		n.W.Watch.Hit(MarkStepDown)
+		n.W.Coverage.Hit(MarkStepDown)
 		n.Reply(r, Unknown)
 	case a.Err != nil:
 		n.W.Fail("answer-in-time", "n%d refused a request for a reason that no client should meet: %v", n.Seat, a.Err)
-	case r.Op.Query != nil && r.Op.Strength != workload.Consistent:
+	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.finishLocal(r, a.View, a.Instance)
 	case r.Op.Query != nil:
 		n.W.Checks.Answered(n, a.Instance)
@@ -426,28 +426,28 @@ func (n *Node) Answer(a *replica.Response) {
 // Reply sends an answer on its way.
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
-	if (n.Astray || n.Mended > 0 && r.Sent <= n.Mended) && o == Success && r.Order == nil {
+	if (n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt) && o == Success && r.Admin == nil {
 		o = Unknown
 	}
-	if r.Pipe != nil {
-		r.Pipe.settle(r, o)
+	if r.Conn != nil {
+		r.Conn.settle(r, o)
 		return
 	}
 	r.Outcome = o
 	d := int64(0)
 	if c := r.Client; c != nil {
 		id := choice.Identity{A: c.Id, N: r.try, M: 1}
-		if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Ways: 1}) != 0 || w.Net.Unseen[n.Seat] > w.Now {
+		if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Outcomes: 1}) != 0 || w.Net.UnreachableUntil[n.Seat] > w.Now {
 			return
 		}
 		d = w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
 	}
 	w.Line(trace.Client, n.Id(), "answers %s", r)
-	w.Push(Event{At: w.Now + d, Kind: EvAnswer, Node: n.Id(), Req: r})
+	w.Push(Event{At: w.Now + d, Kind: EvResponse, Node: n.Id(), Req: r})
 }
 
 // obeyed ends an operator's order.
-func (n *Node) obeyed(r *Request, err error) {
+func (n *Node) finishAdmin(r *Request, err error) {
 	if err != nil {
 		r.Refused = err.Error()
 		r.err = err
@@ -458,7 +458,7 @@ func (n *Node) obeyed(r *Request, err error) {
 	n.Reply(r, Success)
 }
 
-func (n *Node) forget(r *Request) {
+func (n *Node) removeWaiting(r *Request) {
 	for i := range n.Waiting {
 		if n.Waiting[i] == r {
 			n.Waiting = append(n.Waiting[:i], n.Waiting[i+1:]...)
@@ -482,10 +482,10 @@ func (r *Request) String() string {
 	if r.Client != nil {
 		who = fmt.Sprintf("c%d.%d", r.Client.Id, r.Client.n)
 	}
-	if r.Order != nil {
+	if r.Admin != nil {
 		return fmt.Sprintf("an operator: outcome %d %s", r.Outcome, r.Refused)
 	}
-	what := r.Words()
+	what := r.Describe()
 	switch r.Outcome {
 	case Success:
 		return fmt.Sprintf("%s %s at %d", who, what, r.Instance)
@@ -500,13 +500,13 @@ func (r *Request) String() string {
 	}
 }
 
-func (n *Node) offers() oracle.Offer {
+func (n *Node) offers() oracle.ReadState {
 	reads := n.Replica.Reads()
-	return oracle.Offer{Applied: reads.Applied(), Leased: reads.Leased(n.ClockFn)}
+	return oracle.ReadState{Applied: reads.Applied(), Leased: reads.Leased(n.ClockFn)}
 }
 
 // Words prints an operation and its result for people.
-func (r *Request) Words() string {
+func (r *Request) Describe() string {
 	var asked, got any = r.Op.Update, r.result
 	if r.Op.Query != nil {
 		asked = r.Op.Query

@@ -63,7 +63,7 @@ const Never = int64(1) << 62
 // don't try to; elsewhere it goes on, unless clocks may do what they want.
 func (n *Node) Suspend(until int64) {
 	w := n.W
-	if !n.Up || n.Replica == nil || until <= n.Paused || n.ClockStopped {
+	if !n.Up || n.Replica == nil || until <= n.PausedUntil || n.ClockStopped {
 		return
 	}
 	role := n.Replica.Status(n.Clk.At(w.Now)).Role
@@ -71,35 +71,35 @@ func (n *Node) Suspend(until int64) {
 	if w.Opts.Drift || role == core.RoleFollower || role == core.RoleLearner {
 		w.Line(trace.Clock, n.Id(), "its clock stops, too")
 		n.ClockStopped = true
-		n.StoodFrom = w.Now
-		n.ppmLater = n.Clk.Ppm
+		n.ClockStoppedAt = w.Now
+		n.ppmAfterResume = n.Clk.Ppm
 		n.Clk.SetRate(w.Now, -choice.Million)
 	}
 }
 
-// ClockGoesOn ends what suspend did to the clock.
-func (n *Node) ClockGoesOn() {
+// ResumeClock ends what suspend did to the clock.
+func (n *Node) ResumeClock() {
 	if n.ClockStopped {
 		n.ClockStopped = false
-		n.Clk.SetRate(n.W.Now, n.ppmLater)
-		n.LedUntil += n.W.Now - n.StoodFrom // to the process no time went by
+		n.Clk.SetRate(n.W.Now, n.ppmAfterResume)
+		n.MasterUntil += n.W.Now - n.ClockStoppedAt // to the process no time went by
 	}
 }
 
 // SetRate lets the clock err by so much from now on; a stopped one, when it goes on.
 func (n *Node) SetRate(ppm int64) {
 	if n.ClockStopped {
-		n.ppmLater = ppm
+		n.ppmAfterResume = ppm
 		return
 	}
 	n.Clk.SetRate(n.W.Now, ppm)
 	n.moveTimer()
 }
 
-// slowTurn is how much longer a turn of a slow node takes: with inputs gathering
+// iterationDelay is how much longer a turn of a slow node takes: with inputs gathering
 // meanwhile, and answers late.
-func (n *Node) slowTurn() int64 {
-	if n.Sluggish <= n.W.Now {
+func (n *Node) iterationDelay() int64 {
+	if n.SlowLoopUntil <= n.W.Now {
 		return 0
 	}
 	return int64(n.W.Opts.Lease) / 40
@@ -123,17 +123,17 @@ func (w *World) RestartLoop(n *Node, span int64) {
 func (n *Node) timersFirst() {
 	w := n.W
 	n.resumes++
-	if w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.resumes}, choice.DecideTimersFirst, choice.Odds{PPM: 400_000, Ways: 1}) == 0 || len(n.Inbox) == 0 {
+	if w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.resumes}, choice.DecideTimersFirst, choice.Odds{PPM: 400_000, Outcomes: 1}) == 0 || len(n.Inbox) == 0 {
 		return
 	}
 	w.Counts[config.FaultTimersFirst]++
 	life := n.Life
-	n.Inbox, n.Aside = nil, n.Inbox
-	n.turns++
-	n.turn()
+	n.Inbox, n.Deferred = nil, n.Inbox
+	n.iterations++
+	n.iterate()
 	if n.Up && n.Life == life {
-		n.Inbox = append(n.Aside, n.Inbox...)
+		n.Inbox = append(n.Deferred, n.Inbox...)
 		n.moveTimer()
 	}
-	n.Aside = nil
+	n.Deferred = nil
 }

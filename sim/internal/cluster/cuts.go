@@ -11,23 +11,23 @@ import (
 func (n *Node) Self() core.SeatSet { return core.SeatSet(0).With(n.Seat) }
 
 // Behind returns the k-th node behind n, in seat order and around.
-func (w *World) Behind(n *Node, k int) *Node { return w.Nodes[(int(n.Seat)+k)%len(w.Nodes)] }
+func (w *World) NodeAfter(n *Node, k int) *Node { return w.Nodes[(int(n.Seat)+k)%len(w.Nodes)] }
 
 // Following returns the k nodes behind n, in seat order and around.
 func (w *World) Following(n *Node, k int) (set core.SeatSet) {
 	for i := range k {
-		set = set.With(w.Behind(n, 1+i).Seat)
+		set = set.With(w.NodeAfter(n, 1+i).Seat)
 	}
 	return set
 }
 
 // Only returns the cut that leaves a link where open says so; both are told as
 // places behind n.
-func (w *World) Only(name string, n *Node, open func(from, to int) bool) *simnet.Cut {
+func (w *World) CutAllExcept(name string, n *Node, open func(from, to int) bool) *simnet.Cut {
 	c := &simnet.Cut{Name: name}
 	for i := range w.Nodes {
 		for j := range w.Nodes {
-			c.Links[w.Behind(n, i).Seat][w.Behind(n, j).Seat] = i != j && !open(i, j)
+			c.Links[w.NodeAfter(n, i).Seat][w.NodeAfter(n, j).Seat] = i != j && !open(i, j)
 		}
 	}
 	return c
@@ -39,19 +39,19 @@ func BothLinks(w *World, n *Node, span int64) {
 }
 
 // Withhold: no message of some kinds leaves a node, until then.
-func (w *World) Withhold(n *Node, g config.KindGroup, until int64) {
+func (w *World) DropOutbound(n *Node, g config.KindGroup, until int64) {
 	for to := range w.Nodes {
 		l := &w.Net.Links[n.Seat][to]
-		l.Without[g] = max(l.Without[g], until)
+		l.BlockedUntil[g] = max(l.BlockedUntil[g], until)
 	}
 }
 
 // Shorten: only short frames leave a node, until then, as where somebody drops long
 // packets and tells nobody.
-func (w *World) Shorten(n *Node, until int64) {
+func (w *World) DropLongFrames(n *Node, until int64) {
 	for to := range w.Nodes {
 		l := &w.Net.Links[n.Seat][to]
-		l.Short = max(l.Short, until)
+		l.SmallMTUUntil = max(l.SmallMTUUntil, until)
 	}
 }
 
@@ -79,7 +79,7 @@ func (w *World) StartCut(c *simnet.Cut) {
 // EndCut lets them carry messages again.
 func (w *World) EndCut(c *simnet.Cut) {
 	if !c.Ended {
-		w.note(trace.Fault, -1, "%s ends", c.Name)
+		w.traceCluster(trace.Fault, -1, "%s ends", c.Name)
 	}
 	w.Net.End(c)
 }

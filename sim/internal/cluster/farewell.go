@@ -13,38 +13,38 @@ import (
 // rest. Each process hands over if it can, writes what it has applied, closes its files and
 // ends by itself: check liveness, the part about a stop.
 
-// FarewellBound is how long that may take, in lease periods: a master looks for a successor
+// ShutdownTimeout is how long that may take, in lease periods: a master looks for a successor
 // for one, though all others stop as well, and a slow disk gets a checkpoint.
-const FarewellBound = 4
+const ShutdownTimeout = 4
 
 // stopAll tells every process that has recovered to stop, for good.
 func (l *Liveness) stopAll() {
-	l.W.note(trace.World, -1, "all are told to stop")
+	l.W.traceCluster(trace.World, -1, "all are told to stop")
 	l.Stopping = l.W.Now
 	for _, n := range l.present() {
-		n.Gone = true
+		n.StaysDown = true
 		if n.Up && n.Replica != nil {
-			l.W.Give(n, stop, nil).stops = true
+			l.W.SendAdmin(n, stop, nil).stops = true
 		}
 	}
-	l.again()
+	l.scheduleProbe()
 }
 
 func stop(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) }
 
-// WatchStop ends the run when all have stopped.
-func (l *Liveness) WatchStop() {
+// PollShutdown ends the run when all have stopped.
+func (l *Liveness) PollShutdown() {
 	running := l.running()
 	if running == "" {
-		l.W.note(trace.World, -1, "all have stopped")
+		l.W.traceCluster(trace.World, -1, "all have stopped")
 		l.W.Done = true
 		return
 	}
-	if l.W.Now > l.Stopping+FarewellBound*l.W.longestPeriod() {
-		l.W.failAndEnd("liveness", "the processes of a cluster at rest should end within %d lease periods after they were told to, and there still run %s", FarewellBound, running)
+	if l.W.Now > l.Stopping+ShutdownTimeout*l.W.longestPeriod() {
+		l.W.failAndEnd("liveness", "the processes of a cluster at rest should end within %d lease periods after they were told to, and there still run %s", ShutdownTimeout, running)
 		return
 	}
-	l.again()
+	l.scheduleProbe()
 }
 
 // running names the processes that have yet to stop.

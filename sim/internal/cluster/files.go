@@ -39,29 +39,29 @@ const (
 func (n *Node) NewestSegment() uint64 {
 	for _, off := range []int64{0, PageSize} {
 		if b, err := n.Disk.DurableBytes(IdPath, off, PageSize); err == nil && len(b) == PageSize && n.Disk.Intact(IdPath, off, PageSize) {
-			if oracle.Le.Uint32(b[8:]) == 1 {
-				return oracle.Le.Uint64(b[36:])
+			if oracle.LittleEndian.Uint32(b[8:]) == 1 {
+				return oracle.LittleEndian.Uint64(b[36:])
 			}
-			return oracle.Le.Uint64(b[45:]) // later formats say first which version reads the log
+			return oracle.LittleEndian.Uint64(b[45:]) // later formats say first which version reads the log
 		}
 	}
 	return 0
 }
 
 // intact reports whether a place of a segment can be read, from either of its files.
-func (n *Node) intact(segment uint64, p *oracle.Place) bool {
+func (n *Node) intact(segment uint64, p *oracle.Extent) bool {
 	return n.reader(segment)(p)
 }
 
 // reader returns intact for the places of one segment.
-func (n *Node) reader(segment uint64) func(*oracle.Place) bool {
+func (n *Node) reader(segment uint64) func(*oracle.Extent) bool {
 	if path := SegmentPath(segment); n.hasFile(path) {
-		return func(p *oracle.Place) bool { return n.Disk.Intact(path, p.Off, p.Size) }
+		return func(p *oracle.Extent) bool { return n.Disk.Intact(path, p.Off, p.Size) }
 	}
 	path := compressedPath(segment)
 	size, ok := n.Disk.DurableSize(path)
 	whole := ok && n.Disk.Intact(path, 0, size)
-	return func(p *oracle.Place) bool { return whole && !p.Lost }
+	return func(p *oracle.Extent) bool { return whole && !p.Lost }
 }
 
 func (n *Node) hasFile(path string) bool {
@@ -74,11 +74,11 @@ func (n *Node) hasFile(path string) bool {
 func (n *Node) InLog() []bool {
 	held := make([]bool, n.Ledger.Last+1)
 	newest := n.NewestSegment()
-	for _, segment := range slices.Sorted(maps.Keys(n.Ledger.Places)) {
+	for _, segment := range slices.Sorted(maps.Keys(n.Ledger.Extents)) {
 		if segment > newest {
 			break
 		}
-		s, intact := n.Ledger.Places[segment], n.reader(segment)
+		s, intact := n.Ledger.Extents[segment], n.reader(segment)
 		for k := range s.List {
 			p := &s.List[k]
 			if len(p.Entries) == 0 || !intact(p) {
@@ -94,7 +94,7 @@ func (n *Node) InLog() []bool {
 
 // Cover returns the instance through which the durable store holds everything,
 // whichever of its two checkpoints a start finds; 0 if it is absent or damaged.
-func (n *Node) Cover() core.Instance {
+func (n *Node) CheckpointCover() core.Instance {
 	const metaPages, magic = 3, "ARKTREE\n"
 	b, err := n.Disk.DurableBytes(StorePath, 0, 2*PageSize)
 	if err != nil || !n.Disk.Intact(StorePath, 0, PageSize) && !n.Disk.Intact(StorePath, PageSize, PageSize) || !n.pagesIntact(metaPages) {
@@ -104,10 +104,10 @@ func (n *Node) Cover() core.Instance {
 	any := false
 	for off := int64(0); off+PageSize <= int64(len(b)); off += PageSize {
 		slot := b[off:]
-		if string(slot[:8]) != magic || !n.Disk.Intact(StorePath, off, PageSize) || oracle.Le.Uint64(slot[16:]) == 0 {
+		if string(slot[:8]) != magic || !n.Disk.Intact(StorePath, off, PageSize) || oracle.LittleEndian.Uint64(slot[16:]) == 0 {
 			continue
 		}
-		if applied := core.Instance(oracle.Le.Uint64(slot[24:])); !any || applied < cover {
+		if applied := core.Instance(oracle.LittleEndian.Uint64(slot[24:])); !any || applied < cover {
 			cover = applied
 			any = true
 		}

@@ -13,113 +13,113 @@ import (
 )
 
 // Wound is a loss of durable bytes that is about to be made.
-type Wound struct {
+type Corruption struct {
 	Path       string
 	Off, Size  int64
 	unreadable bool // reads give an error, instead of other bytes
-	Short      bool // the file ends at off
-	Gone       bool // there is no file any more
+	Truncated  bool // the file ends at off
+	Deleted    bool // there is no file any more
 }
 
 // Harm is what damage does to its node, as production is meant to take it.
-type Harm struct {
-	Hidden bool // nothing could notice: not to be made (see gaps)
-	Gap    gap  // noGap: the node goes on as a voter, and must converge
-	now    bool // only if no process goes on with it: that would risk what is left
-	lost   map[core.Instance]bool
+type Impact struct {
+	Undetectable bool      // nothing could notice: not to be made (see gaps)
+	Exemption    exemption // noGap: the node goes on as a voter, and must converge
+	restartNow   bool      // only if no process goes on with it: that would risk what is left
+	lost         map[core.Instance]bool
 }
 
-func (h *Harm) loses(i core.Instance) bool { return h.lost[i] }
+func (h *Impact) loses(i core.Instance) bool { return h.lost[i] }
 
 // Judge says what damage does: to ID and BASE, to segments of the log, to the
 // store. What else lies there is made anew where it is missing or odd.
-func (n *Node) Judge(w *Wound) Harm {
+func (n *Node) AssessImpact(w *Corruption) Impact {
 	segment, tlx, ok := SegmentOf(w.Path)
 	switch {
 	case w.Path == IdPath:
-		return n.judgeCopies(w, PageSize, 0, 2)
+		return n.assessCopies(w, PageSize, 0, 2)
 	case w.Path == basePath:
-		return n.judgeBase(w)
+		return n.assessBase(w)
 	case w.Path == StorePath:
-		return n.judgeStoreWound(w)
+		return n.assessStore(w)
 	case ok && tlx:
-		return n.judgeCompressed(w, segment)
+		return n.assessCompressed(w, segment)
 	case ok:
-		return n.judgeSegment(w, segment)
+		return n.assessSegment(w, segment)
 	case w.unreadable:
-		return Harm{Gap: GapRepair} // it may become the next segment
+		return Impact{Exemption: ExemptNeedsRepair} // it may become the next segment
 	default:
-		return Harm{}
+		return Impact{}
 	}
 }
 
-// judgeCopies is for copies of one size, one behind the other: one intact is enough,
+// assessCopies is for copies of one size, one behind the other: one intact is enough,
 // if all can be read.
-func (n *Node) judgeCopies(w *Wound, size, from int64, copies int) Harm {
-	if w.unreadable || w.Gone {
-		return Harm{Gap: GapRepair}
+func (n *Node) assessCopies(w *Corruption, size, from int64, copies int) Impact {
+	if w.unreadable || w.Deleted {
+		return Impact{Exemption: ExemptNeedsRepair}
 	}
 	for k := range int64(copies) {
-		if off := from + k*size; n.Disk.Intact(w.Path, off, size) && !w.touches(off, size) {
-			return Harm{}
+		if off := from + k*size; n.Disk.Intact(w.Path, off, size) && !w.overlaps(off, size) {
+			return Impact{}
 		}
 	}
-	return Harm{Gap: GapRepair}
+	return Impact{Exemption: ExemptNeedsRepair}
 }
 
-func (w *Wound) touches(off, size int64) bool {
+func (w *Corruption) overlaps(off, size int64) bool {
 	switch {
-	case w.Gone:
+	case w.Deleted:
 		return true
-	case w.Short:
+	case w.Truncated:
 		return off+size > w.Off
 	default:
 		return w.Off < off+size && off < w.Off+w.Size
 	}
 }
 
-// judgeBase: BASE has two slots of two copies each, and the one that counts must be
+// assessBase: BASE has two slots of two copies each, and the one that counts must be
 // readable, or a segment that was removed is missed.
-func (n *Node) judgeBase(w *Wound) Harm {
+func (n *Node) assessBase(w *Corruption) Impact {
 	for slot := range int64(2) {
-		if h := n.judgeCopies(w, PageSize, 2*slot*PageSize, 2); h.Gap != NoGap {
+		if h := n.assessCopies(w, PageSize, 2*slot*PageSize, 2); h.Exemption != NotExempt {
 			return h
 		}
 	}
-	return Harm{}
+	return Impact{}
 }
 
-// judgeSegment: the header has two copies. A batch that is gone costs the node its vote
+// assessSegment: the header has two copies. A batch that is gone costs the node its vote
 // until it has learned what that held, unless all that it held is under the checkpoint, and a neighbour tells
 // what it was.
-func (n *Node) judgeSegment(w *Wound, segment uint64) Harm {
+func (n *Node) assessSegment(w *Corruption, segment uint64) Impact {
 	newest := n.NewestSegment()
-	s := n.Ledger.Places[segment]
+	s := n.Ledger.Extents[segment]
 	switch {
 	case s == nil || len(s.List) == 0:
-		return Harm{Gap: GapRepair} // what a start makes of it depends on what else is there
-	case w.Gone || w.unreadable:
-		return Harm{Gap: GapRepair} // an error at the next start
-	case n.inDoubt(w, segment, max(newest, segment)): // ID may not know of the newest yet
-		return Harm{Hidden: true}
+		return Impact{Exemption: ExemptNeedsRepair} // what a start makes of it depends on what else is there
+	case w.Deleted || w.unreadable:
+		return Impact{Exemption: ExemptNeedsRepair} // an error at the next start
+	case n.looksLikeTornTail(w, segment, max(newest, segment)): // ID may not know of the newest yet
+		return Impact{Undetectable: true}
 	case newest == 0 || segment > newest:
-		return Harm{Gap: GapRepair} // again: what else is there
-	case w.Short:
-		return Harm{Gap: GapRepair}
+		return Impact{Exemption: ExemptNeedsRepair} // again: what else is there
+	case w.Truncated:
+		return Impact{Exemption: ExemptNeedsRepair}
 	}
-	h := Harm{lost: map[core.Instance]bool{}}
-	if head := s.List[0]; head.Number == 0 && w.touches(head.Off, head.Size) {
-		h = n.judgeCopies(w, head.Size/2, 0, 2)
+	h := Impact{lost: map[core.Instance]bool{}}
+	if head := s.List[0]; head.Number == 0 && w.overlaps(head.Off, head.Size) {
+		h = n.assessCopies(w, head.Size/2, 0, 2)
 	}
 	for k := range s.List {
 		p := &s.List[k]
-		if p.Number == 0 || !w.touches(p.Off, p.Size) || n.spares(segment, k, &h) {
+		if p.Number == 0 || !w.overlaps(p.Off, p.Size) || n.batchIsExpendable(segment, k, &h) {
 			continue
 		}
 		if p.Genesis { // without it the directory is nobody's
-			h.Gap = GapRepair
-		} else if h.Gap == NoGap {
-			h.Gap = GapRecords
+			h.Exemption = ExemptNeedsRepair
+		} else if h.Exemption == NotExempt {
+			h.Exemption = ExemptLostRecords
 		}
 	}
 	return h
@@ -127,8 +127,8 @@ func (n *Node) judgeSegment(w *Wound, segment uint64) Harm {
 
 // spares notes what batch k of a segment held, and reports whether its node is a
 // voter without it.
-func (n *Node) spares(segment uint64, k int, h *Harm) bool {
-	s := n.Ledger.Places[segment]
+func (n *Node) batchIsExpendable(segment uint64, k int, h *Impact) bool {
+	s := n.Ledger.Extents[segment]
 	p := &s.List[k]
 	if h.lost == nil {
 		h.lost = map[core.Instance]bool{}
@@ -136,7 +136,7 @@ func (n *Node) spares(segment uint64, k int, h *Harm) bool {
 	for _, i := range p.Entries {
 		h.lost[i] = true
 	}
-	if p.Other || p.Top() > n.spared() || k+1 == len(s.List) {
+	if p.Other || p.MaxInstance() > n.expendableThrough() || k+1 == len(s.List) {
 		return false
 	}
 	return n.intact(segment, &s.List[k+1]) && n.intact(segment, &s.List[k-1])
@@ -144,65 +144,65 @@ func (n *Node) spares(segment uint64, k int, h *Harm) bool {
 
 // spared returns the instance through which a loss of the log changes nothing: a store that
 // is wrong will be set aside, and its checkpoint with it.
-func (n *Node) spared() core.Instance {
-	if n.Astray {
+func (n *Node) expendableThrough() core.Instance {
+	if n.Diverged {
 		return 0
 	}
-	return n.Cover()
+	return n.CheckpointCover()
 }
 
-// inDoubt reports whether damage takes the batch behind which nothing shows that it
+// looksLikeTornTail reports whether damage takes the batch behind which nothing shows that it
 // was synced: the last one of the newest segment.
-func (n *Node) inDoubt(w *Wound, segment, newest uint64) bool {
-	s := n.Ledger.Places[segment]
+func (n *Node) looksLikeTornTail(w *Corruption, segment, newest uint64) bool {
+	s := n.Ledger.Extents[segment]
 	last := &s.List[len(s.List)-1]
 	if segment != newest || last.Number <= s.Carried {
 		return false
 	}
-	return w.touches(last.Off, last.Size) || w.Short && w.Off <= last.Off
+	return w.overlaps(last.Off, last.Size) || w.Truncated && w.Off <= last.Off
 }
 
-// judgeCompressed: what a compressed segment held is under the checkpoint, and it is
+// assessCompressed: what a compressed segment held is under the checkpoint, and it is
 // read only for peers; without its header it is as good as missing.
-func (n *Node) judgeCompressed(w *Wound, segment uint64) Harm {
-	s := n.Ledger.Places[segment]
-	if w.Gone || w.unreadable || s == nil || n.hasFile(SegmentPath(segment)) {
-		return Harm{Gap: GapRepair}
+func (n *Node) assessCompressed(w *Corruption, segment uint64) Impact {
+	s := n.Ledger.Extents[segment]
+	if w.Deleted || w.unreadable || s == nil || n.hasFile(SegmentPath(segment)) {
+		return Impact{Exemption: ExemptNeedsRepair}
 	}
 	// The header is small: two copies of at most so many pages.
 	const headPages = 4
-	if w.Short || w.Off < 2*headPages*PageSize {
-		return Harm{Gap: GapRepair}
+	if w.Truncated || w.Off < 2*headPages*PageSize {
+		return Impact{Exemption: ExemptNeedsRepair}
 	}
-	h := Harm{lost: map[core.Instance]bool{}}
+	h := Impact{lost: map[core.Instance]bool{}}
 	for k := range s.List {
 		for _, i := range s.List[k].Entries {
 			h.lost[i] = true
 		}
-		if s.List[k].Top() > n.spared() {
-			h.Gap = GapRepair
+		if s.List[k].MaxInstance() > n.expendableThrough() {
+			h.Exemption = ExemptNeedsRepair
 		}
 	}
 	return h
 }
 
-// judgeStoreWound: of the two meta pages one is enough, since the log reaches back to
+// assessStore: of the two meta pages one is enough, since the log reaches back to
 // the older; a store that is gone is made anew from the log, if that is whole, or
 // from a snapshot. A damaged page ends the node when it is needed.
-func (n *Node) judgeStoreWound(w *Wound) Harm {
+func (n *Node) assessStore(w *Corruption) Impact {
 	const metas = 2 * PageSize
 	switch {
-	case w.Gone:
-		return Harm{Gap: GapRepair}
-	case w.unreadable || w.Short || w.Off >= metas+PageSize:
-		return Harm{Gap: GapRepair}
+	case w.Deleted:
+		return Impact{Exemption: ExemptNeedsRepair}
+	case w.unreadable || w.Truncated || w.Off >= metas+PageSize:
+		return Impact{Exemption: ExemptNeedsRepair}
 	case w.Off >= metas:
-		return Harm{} // the word of the last sync: without it the older one counts
+		return Impact{} // the word of the last sync: without it the older one counts
 	case !n.BothMetas() || n.writesMeta():
-		return Harm{Gap: GapRepair}
+		return Impact{Exemption: ExemptNeedsRepair}
 	default:
-		h := n.judgeCopies(w, PageSize, 0, 2)
-		h.now = true // the next checkpoint would be written over the page that is left
+		h := n.assessCopies(w, PageSize, 0, 2)
+		h.restartNow = true // the next checkpoint would be written over the page that is left
 		return h
 	}
 }
@@ -222,7 +222,7 @@ func (n *Node) BothMetas() bool {
 		return false
 	}
 	for _, meta := range [][]byte{b[:PageSize], b[PageSize:]} {
-		if oracle.Le.Uint64(meta[16:]) == 0 || bytes.Equal(meta, n.void) || !whole(meta) {
+		if oracle.LittleEndian.Uint64(meta[16:]) == 0 || bytes.Equal(meta, n.skippedMeta) || !validChecksum(meta) {
 			return false
 		}
 	}
@@ -230,14 +230,14 @@ func (n *Node) BothMetas() bool {
 }
 
 // whole reports whether a meta page has its checksum: the process may have died while it wrote it.
-func whole(meta []byte) bool {
+func validChecksum(meta []byte) bool {
 	const sum = PageSize - 4
-	return oracle.Le.Uint32(meta[sum:]) == crc32.Checksum(meta[:sum], crc32.MakeTable(crc32.Castagnoli))
+	return oracle.LittleEndian.Uint32(meta[sum:]) == crc32.Checksum(meta[:sum], crc32.MakeTable(crc32.Castagnoli))
 }
 
-// passesOver records the newest checkpoint if recovery skipped it because its sync was
+// recordSkippedMeta records the newest checkpoint if recovery skipped it because its sync was
 // never confirmed: from now on its pages are written over.
-func (n *Node) passesOver(d disk.Disk) {
+func (n *Node) recordSkippedMeta(d disk.Disk) {
 	f, err := d.Open(StorePath)
 	if err != nil {
 		return // there is none yet
@@ -248,14 +248,14 @@ func (n *Node) passesOver(d disk.Disk) {
 		return
 	}
 	newest := b[NewestMeta(b):][:PageSize]
-	if core.Instance(oracle.Le.Uint64(newest[24:])) != n.found {
-		n.void = newest
+	if core.Instance(oracle.LittleEndian.Uint64(newest[24:])) != n.openedCheckpoint {
+		n.skippedMeta = newest
 	}
 }
 
 // NewestMeta returns where of two meta pages the one of the newer checkpoint begins.
 func NewestMeta(metas []byte) int64 {
-	if oracle.Le.Uint64(metas[PageSize+16:]) > oracle.Le.Uint64(metas[16:]) {
+	if oracle.LittleEndian.Uint64(metas[PageSize+16:]) > oracle.LittleEndian.Uint64(metas[16:]) {
 		return PageSize
 	}
 	return 0

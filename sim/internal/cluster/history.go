@@ -20,9 +20,9 @@ type History struct {
 	Ops []model.Op
 }
 
-// JudgeSteps bounds the search for an order of one part of a history. Where it takes
+// MaxSearchSteps bounds the search for an order of one part of a history. Where it takes
 // more, the first judge's word stands.
-const JudgeSteps = 2_000_000
+const MaxSearchSteps = 2_000_000
 
 // searchable is how many operations a history may have that is always searched;
 // of longer ones, one seed in searchShare is.
@@ -35,7 +35,7 @@ const (
 func (h *History) add(r *Request) {
 	op := model.Op{Client: int(r.Client.Id), Call: r.Sent, Return: h.W.Now, Update: r.Op.Update, Query: r.Op.Query,
 		Result: r.result, Answer: r.Reply, Unknown: r.Outcome != Success, Refused: r.Outcome == NothingHappened,
-		Instance: r.Instance, Weak: r.Op.Strength != workload.Consistent || h.W.Opts.Drift}
+		Instance: r.Instance, Weak: r.Op.Consistency != workload.Consistent || h.W.Opts.Drift}
 	if r.Outcome == Unknown {
 		h.W.Stats.Unknown++
 	}
@@ -43,10 +43,10 @@ func (h *History) add(r *Request) {
 }
 
 // judge closes what is still open and lets both judges look.
-func (h *History) judge() {
+func (h *History) check() {
 	w := h.W
 	for _, c := range w.Clients {
-		for _, r := range c.underWay() {
+		for _, r := range c.inFlight() {
 			if r.Outcome != NothingHappened {
 				r.Outcome = Unknown
 			}
@@ -54,26 +54,26 @@ func (h *History) judge() {
 		}
 	}
 	search := len(h.Ops) <= searchable || w.Seed%searchShare == 0
-	w.Report(JudgeHistory(model.Checker{Steps: JudgeSteps, Functions: config.Functions()}, h.Ops, w.Truth.Ghost.Order(), search))
+	w.Report(CheckHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, h.Ops, w.Truth.Ghost.Order(), search))
 }
 
-// JudgeHistory asks the two judges, the second one only if search is set.
-func JudgeHistory(c model.Checker, ops []model.Op, chosen model.Chosen, search bool) *oracle.Violation {
+// CheckHistory asks the two judges, the second one only if search is set.
+func CheckHistory(c model.Checker, ops []model.Op, chosen model.Chosen, search bool) *oracle.Violation {
 	if !search {
-		return unlinear(c.Follow(ops, chosen))
+		return linearizabilityViolation(c.Follow(ops, chosen))
 	}
 	report, followed := c.Judge(ops, chosen)
 	if report.Verdict == model.Undecided {
-		return unlinear(followed)
+		return linearizabilityViolation(followed)
 	}
-	return Agree(followed, report.Err())
+	return CheckVerdictsAgree(followed, report.Err())
 }
 
 // Agree holds the two verdicts against each other; nil is a good one.
-func Agree(followed, searched error) *oracle.Violation {
+func CheckVerdictsAgree(followed, searched error) *oracle.Violation {
 	switch {
 	case (followed == nil) == (searched == nil):
-		return unlinear(followed)
+		return linearizabilityViolation(followed)
 	case followed == nil:
 		return oracle.Violated("checkers-agree", "the instances explain a history in which the search finds no order: %v", searched)
 	default:
@@ -81,7 +81,7 @@ func Agree(followed, searched error) *oracle.Violation {
 	}
 }
 
-func unlinear(err error) *oracle.Violation {
+func linearizabilityViolation(err error) *oracle.Violation {
 	if err == nil {
 		return nil
 	}

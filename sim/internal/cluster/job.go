@@ -12,12 +12,12 @@ import (
 
 // RunningJob is a Job that a process has given out and that has not ended yet.
 type RunningJob struct {
-	Job   *replica.Job
-	N     uint32 // the n-th of its kind at this node
-	given int64  // when
-	crash int    // 1 + the operations it gets before its node dies; 0: it lives
+	Job      *replica.Job
+	N        uint32 // the n-th of its kind at this node
+	issuedAt int64  // when
+	crash    int    // 1 + the operations it gets before its node dies; 0: it lives
 	// beside are the kinds of those that were out at any time while this one was.
-	Beside [replica.JobKinds]bool
+	Overlapped [replica.JobKinds]bool
 }
 
 func (j *RunningJob) String() string { return fmt.Sprintf("job %s #%d has run", j.Job.Kind, j.N) }
@@ -36,29 +36,29 @@ func Writes(k replica.JobKind) bool {
 
 // run schedules the end of a Job. Its operations happen then, all at once, or,
 // where the node dies first, as many as the decider grants.
-func (n *Node) run(j *replica.Job) {
+func (n *Node) scheduleJob(j *replica.Job) {
 	w := n.W
 	n.JobN[j.Kind]++
-	r := &RunningJob{Job: j, N: n.JobN[j.Kind], given: w.Now}
+	r := &RunningJob{Job: j, N: n.JobN[j.Kind], issuedAt: w.Now}
 	id := choice.Identity{A: n.Id(), B: uint8(j.Kind), N: r.N}
-	table := w.Laws.Quick
+	table := w.Durations.Quick
 	if Writes(j.Kind) {
-		table = w.Laws.Sync
+		table = w.Durations.Sync
 	}
 	d := table[w.Choose(id, choice.DecideJobTime, table.Odds())]
 	if !Writes(j.Kind) {
-		d += n.crawl(id)
+		d += n.slowdown(id)
 	}
 	if Writes(j.Kind) && !w.Healed {
 		d += n.stall(id)
 		r.crash = w.Choose(id, choice.DecideJobCrash, n.crashOdds(j.Kind))
 	}
 	for _, other := range n.Jobs {
-		r.Beside[other.Job.Kind] = true
-		other.Beside[j.Kind] = true
+		r.Overlapped[other.Job.Kind] = true
+		other.Overlapped[j.Kind] = true
 	}
 	n.Jobs = append(n.Jobs, r)
-	w.Report(Crowded(n.Seat, n.Jobs))
+	w.Report(CheckJobConcurrency(n.Seat, n.Jobs))
 	w.Push(Event{At: w.Now + d, Kind: evJob, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
@@ -68,42 +68,42 @@ func (n *Node) crashOdds(k replica.JobKind) choice.Odds {
 	ppm := n.W.Opts.JobCrash
 	switch k {
 	case replica.JobSync:
-		return choice.Odds{PPM: ppm, Ways: 6}
+		return choice.Odds{PPM: ppm, Outcomes: 6}
 	case replica.JobImport:
-		return choice.Odds{PPM: min(20*ppm, choice.Million), Ways: 8} // few: the one that puts it in place must be met at each
+		return choice.Odds{PPM: min(20*ppm, choice.Million), Outcomes: 8} // few: the one that puts it in place must be met at each
 	default:
-		return choice.Odds{PPM: min(4*ppm, choice.Million), Ways: 24}
+		return choice.Odds{PPM: min(4*ppm, choice.Million), Outcomes: 24}
 	}
 }
 
 // crawl returns how much longer a job takes that only applies or reads.
-func (n *Node) crawl(id choice.Identity) int64 {
+func (n *Node) slowdown(id choice.Identity) int64 {
 	w := n.W
 	if w.Healed {
 		return 0
 	}
-	c := w.Choose(id, choice.DecideCrawl, choice.Odds{PPM: w.Opts.Crawl, Ways: len(w.Laws.Crawl)})
+	c := w.Choose(id, choice.DecideSlowJob, choice.Odds{PPM: w.Opts.SlowJob, Outcomes: len(w.Durations.Crawl)})
 	if c == 0 {
 		return 0
 	}
-	w.Counts[config.FaultCrawl]++
-	return w.Laws.Crawl[c-1]
+	w.Counts[config.FaultSlowJob]++
+	return w.Durations.Crawl[c-1]
 }
 
 // stall returns how much longer a sync takes.
 func (n *Node) stall(id choice.Identity) int64 {
 	w := n.W
-	c := w.Choose(id, choice.DecideStall, choice.Odds{PPM: w.Opts.Stall, Ways: len(w.Laws.Stall) - 1})
+	c := w.Choose(id, choice.DecideStall, choice.Odds{PPM: w.Opts.Stall, Outcomes: len(w.Durations.Stall) - 1})
 	if c > 0 {
 		w.Counts[config.FaultStall]++
-		w.Line(trace.Disk, n.Id(), "sync #%d stalls for %s", id.N, Stamp(w.Laws.Stall[c]))
-		return w.Laws.Stall[c]
+		w.Line(trace.Disk, n.Id(), "sync #%d stalls for %s", id.N, FormatTime(w.Durations.Stall[c]))
+		return w.Durations.Stall[c]
 	}
-	return max(0, n.Slow-w.Now)
+	return max(0, n.SlowDiskUntil-w.Now)
 }
 
 // ran ends a Job and brings its result home, unless its node dies inside.
-func (n *Node) ran(r *RunningJob) {
+func (n *Node) completeJob(r *RunningJob) {
 	if r.crash > 0 {
 		n.failAfter(r.crash - 1)
 	}
@@ -113,49 +113,49 @@ func (n *Node) ran(r *RunningJob) {
 			break
 		}
 	}
-	n.carryOut(r)
+	n.execute(r)
 	if r.crash > 0 || n.Disk.Crashed() {
 		n.W.Counts[crashIn(r.Job.Kind)]++
 		n.Jobs = n.Jobs[:0] // no other job gets another operation
-		n.W.Watch.inside = r.Job.Kind
+		n.W.Coverage.crashingJob = r.Job.Kind
 		n.die(fmt.Sprintf("inside %s #%d", r.Job.Kind, r.N))
 		return
 	}
 	if r.Job.Kind == replica.JobSync {
 		n.W.Stats.Syncs++
-		n.W.Watch.synced(n)
+		n.W.Coverage.synced(n)
 		n.W.Checks.Synced(n)
 	}
 	if r.Job.Kind == replica.JobCheckpoint {
-		n.W.Watch.sliced(n)
+		n.W.Coverage.sliced(n)
 		n.W.Checks.Sliced(n)
 	}
-	n.looksAfter(r.Job.Kind)
-	n.W.Report(n.Tends(r.Job.Kind))
+	n.recordRetentionChange(r.Job.Kind)
+	n.W.Report(n.CheckLogMaintenance(r.Job.Kind))
 	n.W.Checks.Changed(n, r)
 	if r.Job.Kind == replica.JobCheckpoint {
 		n.W.Checks.Checkpointed(n)
 	}
-	n.home(r)
+	n.deliverResult(r)
 }
 
-// resultLate is how often the process goes on a while before it hears that a job has run.
-const resultLate = 50_000 // ppm
+// lateResultPPM is how often the process goes on a while before it hears that a job has run.
+const lateResultPPM = 50_000 // ppm
 
 // home brings a job's result to the owner: at once, or behind some of its turns. That of
 // a sync is judged at once.
-func (n *Node) home(r *RunningJob) {
+func (n *Node) deliverResult(r *RunningJob) {
 	w := n.W
 	late := 0
 	if r.Job.Kind != replica.JobSync && !w.Healed {
-		late = w.Choose(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N}, choice.DecideResult, choice.Odds{PPM: resultLate, Ways: len(w.Laws.Sync)})
+		late = w.Choose(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N}, choice.DecideResultDelay, choice.Odds{PPM: lateResultPPM, Outcomes: len(w.Durations.Sync)})
 	}
 	if late == 0 {
 		n.Enqueue(Input{Kind: inFinish, job: r})
 		return
 	}
-	n.owed++
-	w.Push(Event{At: w.Now + w.Laws.Sync[late-1], Kind: evResult, Node: n.Id(), Life: n.Life, N: r.N, job: r})
+	n.pendingResults++
+	w.Push(Event{At: w.Now + w.Durations.Sync[late-1], Kind: evResult, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
 func crashIn(k replica.JobKind) config.Fault {
@@ -163,7 +163,7 @@ func crashIn(k replica.JobKind) config.Fault {
 	case replica.JobCheckpoint:
 		return config.FaultCheckpoint
 	case replica.JobMaintenance:
-		return config.FaultUpkeep
+		return config.FaultMaintenanceCrash
 	case replica.JobImport:
 		return config.FaultInstall
 	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport:
@@ -183,9 +183,9 @@ func (n *Node) die(how string) {
 	}
 	n.Deaths++
 	id := choice.Identity{A: n.Id(), N: n.Deaths}
-	power := w.Choose(id, choice.DecideCrashPower, choice.Odds{PPM: w.Opts.Power, Ways: 1}) != 0
+	power := w.Choose(id, choice.DecideCrashPower, choice.Odds{PPM: w.Opts.Power, Outcomes: 1}) != 0
 	n.DieAs(how, power)
-	d := w.Laws.Down[w.Choose(id, choice.DecideDown, w.Laws.Down.Odds())]
+	d := w.Durations.Down[w.Choose(id, choice.DecideDown, w.Durations.Down.Odds())]
 	if w.Healed {
 		d = 0
 	}
@@ -196,19 +196,19 @@ func (n *Node) die(how string) {
 func (n *Node) DieAs(how string, power bool) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: n.Deaths}
-	n.finishSome(id)
-	power = power && !n.Late && !n.Doubtful()
-	w.Watch.dies(n, power)
+	n.runJobsPartially(id)
+	power = power && !n.LateSyncError && !n.LostWriteUndetectable()
+	w.Coverage.crashed(n, power)
 	n.End()
 	if power {
 		w.Counts[config.FaultPower]++
-		w.Ends(trace.PowerLoss, n.Id(), "loses power: %s", how)
+		w.TraceExit(trace.PowerLoss, n.Id(), "loses power: %s", how)
 		n.losePower(id)
 	} else {
 		w.Counts[config.FaultCrash]++
-		w.Ends(trace.Crash, n.Id(), "crashes: %s", how)
+		w.TraceExit(trace.Crash, n.Id(), "crashes: %s", how)
 		n.Disk.Crash()
-		n.eat(id)
+		n.failWriteback(id)
 	}
 }
 
@@ -221,12 +221,12 @@ func (n *Node) Stopped(err error) {
 		n.die("in its loop")
 		return
 	}
-	w.Ends(trace.GaveUp, n.Id(), "stops by itself: %v", err)
-	if v := n.MaySay(err); v != nil {
+	w.TraceExit(trace.FatalError, n.Id(), "stops by itself: %v", err)
+	if v := n.CheckFatalError(err); v != nil {
 		w.Report(v)
 		return
 	}
-	w.Watch.stopsItself(n)
+	w.Coverage.exitedOnError(n)
 	n.Deaths++
 	n.End()
 	n.Disk.Crash()
@@ -236,38 +236,38 @@ func (n *Node) Stopped(err error) {
 // End forgets everything that was in the memory of the process.
 func (n *Node) End() {
 	n.Up = false
-	n.Turning = false
+	n.IterationScheduled = false
 	n.closing = false
-	n.Paused = 0
-	n.ClockGoesOn()
-	n.forgetsAgain()
+	n.PausedUntil = 0
+	n.ResumeClock()
+	n.dropUnsyncedReminder()
 	n.Replica = nil
 	n.Machine = nil
 	n.LastLocal = 0
-	n.Led = false
+	n.IsMaster = false
 	n.Inbox = nil
 	n.Jobs = nil
 	n.storeFault = storeFault{}
-	for _, p := range n.pipes {
-		p.breaks()
+	for _, p := range n.conns {
+		p.reset()
 	}
 	for i := range n.held {
-		if r := n.held[i].Req; r != nil && r.Pipe != nil {
-			r.Pipe.breaks()
+		if r := n.held[i].Req; r != nil && r.Conn != nil {
+			r.Conn.reset()
 		} else if r != nil {
 			n.Waiting = append(n.Waiting, r)
 		}
 	}
 	n.held = nil
-	n.pipes = nil
-	n.called = nil
+	n.conns = nil
+	n.connUpdates = nil
 	n.Installed = false
 	n.transfer = rules.Transfer{}
-	n.Awaits = rules.Awaited{}
+	n.Chunk = rules.PendingChunk{}
 	n.Source = rules.Source{}
-	n.Upkeep = rules.Upkeep{}
-	n.owed = 0
-	n.FeedsNobody()
+	n.StoreMaintenance = rules.StoreMaintenance{}
+	n.pendingResults = 0
+	n.ResetFetches()
 	n.timerAt = Never
 	n.dropRequests()
 }
@@ -276,31 +276,31 @@ func (n *Node) End() {
 // whole sync, so that power losses find something pending.
 var CrashOps = [...]int{0, 1, 1, 1, 1, 2, 3, 5, 8, 13}
 
-// carryOut does what a job is about, in which checks may ask which one it is.
-func (n *Node) carryOut(r *RunningJob) {
+// execute does what a job is about, in which checks may ask which one it is.
+func (n *Node) execute(r *RunningJob) {
 	n.running = r
 	n.misread(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N})
 	r.Job.Run()
-	n.readsRight()
+	n.endMisread()
 }
 
-// finishSome gives the jobs under way a few more disk operations.
-func (n *Node) finishSome(id choice.Identity) {
+// runJobsPartially gives the jobs under way a few more disk operations.
+func (n *Node) runJobsPartially(id choice.Identity) {
 	if len(n.Jobs) == 0 {
 		return
 	}
 	n.failAfter(CrashOps[n.W.Choose(id, choice.DecideCrashOps, choice.Always(len(CrashOps)-1))])
 	for _, r := range n.Jobs {
 		if r.Job.Kind != replica.JobApply {
-			n.carryOut(r)
+			n.execute(r)
 		}
 	}
 }
 
-// forgetsAgain takes in that a process ends. What it was told is gone with it if the log had
+// dropUnsyncedReminder takes in that a process ends. What it was told is gone with it if the log had
 // something left to write, which may have been that.
-func (n *Node) forgetsAgain() {
-	if n.Ledger.Reminded != nil && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Log.Waiting > 0 {
-		n.Ledger.Reminded = nil
+func (n *Node) dropUnsyncedReminder() {
+	if n.Ledger.HeldAtRollback != nil && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Log.Queued > 0 {
+		n.Ledger.HeldAtRollback = nil
 	}
 }

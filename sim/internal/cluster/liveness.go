@@ -21,16 +21,16 @@ import (
 // and all nodes must come to the same state within a bounded time; otherwise it
 // names what is missing.
 type Liveness struct {
-	W      *World
-	from   int64         // when the last fault ended
-	Until  int64         // the bound
-	longer bool          // it was put off
-	Misled bool          // since then a node that is left out kept the others from recovering, and might
-	stays  time.Duration // such a node leads on so long at most, though the others learn nothing from it
-	marker *Request
-	acked  bool
-	Stood  uint64 // candidacies in the whole run
-	calm   Calm
+	W          *World
+	from       int64         // when the last fault ended
+	Deadline   int64         // the bound
+	extended   bool          // it was put off
+	Obstructed bool          // since then a node that is left out kept the others from recovering, and might
+	lagBackoff time.Duration // such a node leads on so long at most, though the others learn nothing from it
+	marker     *Request
+	acked      bool
+	Campaigns  uint64 // candidacies in the whole run
+	quiescence Quiescence
 
 	changedAt core.Instance // of the newest entry about members or the version
 	changes   int           // such entries since the last fault
@@ -45,43 +45,43 @@ const livenessBound = 8
 
 func (l *Liveness) begin() {
 	l.from, l.changedAt = l.W.Now, l.W.Truth.Ghost.LastChange()
-	l.Until = l.from + livenessBound*l.W.longestPeriod()
-	l.again()
+	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
+	l.scheduleProbe()
 }
 
 // spares puts the bound off, once: for a node that still catches up, and for a
 // cluster that was misled.
-func (l *Liveness) spares() bool {
-	more := takesIn(&l.W.Opts, l.behind())
-	if l.Misled || l.W.Budget.astray() != 0 { // what a store holds is compared at the next freeze point, behind the checkpoint under way
+func (l *Liveness) extendDeadline() bool {
+	more := catchUpTime(&l.W.Opts, l.applyLag())
+	if l.Obstructed || l.W.Budget.diverged() != 0 { // what a store holds is compared at the next freeze point, behind the checkpoint under way
 		more += livenessBound * l.W.longestPeriod()
 	}
 	if l.unsettled() != nil { // a master must have led for two periods, and a checkpoint been compared
 		more += livenessBound * l.W.longestPeriod()
 	}
-	if l.stays > 0 {
-		more += int64(l.stays) + livenessBound*l.W.longestPeriod()
+	if l.lagBackoff > 0 {
+		more += int64(l.lagBackoff) + livenessBound*l.W.longestPeriod()
 	}
-	if l.longer || more == 0 {
+	if l.extended || more == 0 {
 		return false
 	}
-	l.Until = l.W.Now + more
-	l.longer = true
+	l.Deadline = l.W.Now + more
+	l.extended = true
 	return true
 }
 
-// watchLeftOut notes when a node that is left out, or has a wrong store, misleads the cluster:
+// observeExcluded notes when a node that is left out, or has a wrong store, misleads the cluster:
 // a node that waits for its snapshot asks nobody else, and nobody else can lead while a quorum hears it.
-func (l *Liveness) watchLeftOut() {
+func (l *Liveness) observeExcluded() {
 	for _, n := range l.present() {
 		from := l.W.Nodes[n.Source.From]
-		l.Misled = l.Misled || (from.LeftOut || from.Astray) && n.Up && n.Replica.Status(n.Clk.At(l.W.Now)).Install.Running
+		l.Obstructed = l.Obstructed || (from.Excluded || from.Diverged) && n.Up && n.Replica.Status(n.Clk.At(l.W.Now)).Install.Running
 	}
 	for _, n := range l.W.Nodes {
-		if n.LeftOut && n.leads() {
+		if n.Excluded && n.leads() {
 			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Misled = l.Misled || Misleads(n.lossy(), s.StallTimeout, n.Period())
-			l.stays = max(l.stays, s.LagBackoff)
+			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, n.Period())
+			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
 		}
 	}
 }
@@ -89,27 +89,29 @@ func (l *Liveness) watchLeftOut() {
 // Misleads reports whether such a leader may keep the others from recovering in the usual time:
 // what it says or is told gets lost now and then, or it waits for longer than a lease period until
 // it gives up, since elections before had come to nothing (core/DESIGN.md, 18).
-func Misleads(lossy bool, patience, period time.Duration) bool { return lossy || patience > period }
+func Obstructs(lossy bool, stallTimeout, period time.Duration) bool {
+	return lossy || stallTimeout > period
+}
 
 // behind returns how many entries one node has applied and another hasn't.
-func (l *Liveness) behind() int64 {
+func (l *Liveness) applyLag() int64 {
 	top, last := core.Instance(0), ^core.Instance(0)
 	for _, n := range l.W.Nodes {
-		if n.Up && n.Machine != nil && !n.LeftOut {
+		if n.Up && n.Machine != nil && !n.Excluded {
 			top, last = max(top, n.Machine.Applied()), min(last, n.Machine.Applied())
 		}
 	}
 	return int64(top - min(top, last))
 }
 
-// takesIn returns how long a node may need for so many missed entries, beside the usual.
-func takesIn(o *config.Options, entries int64) (more int64) {
+// catchUpTime returns how long a node may need for so many missed entries, beside the usual.
+func catchUpTime(o *config.Options, entries int64) (more int64) {
 	more = freezes(o, entries) * int64(o.Lease) / 4 // a checkpoint for each, on the slowest disk for it
 	if o.Segment > 0 {                              // a small segment is read in small pieces: each entry may take a question, a read and an answer
 		more += entries * 3 * int64(o.Lease) / simnet.HealedDelay
 	}
 	if o.Batch > 0 && o.Batch <= 300 { // each entry may be written alone, and synced
-		more += entries * choice.SyncLaw(o.Sync, o.Lease).Mean()
+		more += entries * choice.SyncTimes(o.Sync, o.Lease).Mean()
 	}
 	return more
 }
@@ -130,54 +132,54 @@ func (l *Liveness) Probe() {
 	w := l.W
 	w.Checks.Overdue()
 	if l.Stopping > 0 {
-		l.WatchStop()
+		l.PollShutdown()
 		return
 	}
 	l.followChanges()
-	if l.calm.since > 0 {
-		l.watchRest()
+	if l.quiescence.since > 0 {
+		l.pollQuiescence()
 		return
 	}
-	l.watchLeftOut()
-	missing, stalled := l.missing(), l.stalled()
-	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hangs() && w.Now > w.Net.LateUntil {
-		w.note(trace.World, -1, "all nodes agree")
-		l.restBegins()
-		l.again()
+	l.observeExcluded()
+	missing, stalled := l.missing(), l.silentlyStalled()
+	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
+		w.traceCluster(trace.World, -1, "all nodes agree")
+		l.beginQuiescence()
+		l.scheduleProbe()
 		return
 	}
-	if w.Now > l.Until && !l.spares() {
+	if w.Now > l.Deadline && !l.extendDeadline() {
 		l.expired(missing, stalled)
 		return
 	}
 	l.waive()
 	l.assist()
-	l.mark()
-	l.again()
+	l.submitMarker()
+	l.scheduleProbe()
 }
 
 // again has the cluster looked at a little later.
-func (l *Liveness) again() {
+func (l *Liveness) scheduleProbe() {
 	l.W.Push(Event{At: l.W.Now + int64(l.W.Opts.Lease)/4, Kind: evProbe})
 }
 
-// watchRest goes on until the cluster was at rest for long enough.
-func (l *Liveness) watchRest() {
+// pollQuiescence goes on until the cluster was at rest for long enough.
+func (l *Liveness) pollQuiescence() {
 	for _, n := range l.present() {
-		n.exports()
-		n.Changes()
+		n.recordExports()
+		n.RecordDirty()
 	}
-	if !l.restEnds() {
-		l.again()
+	if !l.checkQuiescence() {
+		l.scheduleProbe()
 		return
 	}
-	l.tidy()
-	l.W.note(trace.World, -1, "all is quiet")
-	if l.W.truced && l.W.Failure == nil {
-		l.W.endTruce()
+	l.checkIdleNodes()
+	l.W.traceCluster(trace.World, -1, "all is quiet")
+	if l.W.inQuietPeriod && l.W.Failure == nil {
+		l.W.endQuietPeriod()
 		return
 	}
-	if l.W.Stays {
+	if l.W.KeepRunning {
 		l.W.Done = true
 		return
 	}
@@ -185,15 +187,15 @@ func (l *Liveness) watchRest() {
 }
 
 // tidy looks at what the nodes leave on their disks.
-func (l *Liveness) tidy() {
+func (l *Liveness) checkIdleNodes() {
 	led := slices.ContainsFunc(l.present(), (*Node).leads)
 	for _, n := range l.present() {
-		l.W.Report(n.Ignores())
-		l.W.Report(n.Tidy())
-		l.W.Report(n.Retains())
-		l.W.Report(n.shrinks())
+		l.W.Report(n.CheckAdminAnswered())
+		l.W.Report(n.CheckNoLeftoverFiles())
+		l.W.Report(n.CheckRetention())
+		l.W.Report(n.checkStoreSize())
 		if led { // only a master proposes where to freeze, and one that is broken for good may not reach them
-			l.W.Report(n.Freezes())
+			l.W.Report(n.CheckCheckpointDelay())
 		}
 	}
 }
@@ -214,16 +216,16 @@ func (l *Liveness) idle() bool {
 
 // hangs reports whether a disk is still busy with what it was given before the last
 // fault ended: more to write may have gathered behind that.
-func (l *Liveness) hangs() bool {
+func (l *Liveness) hasOldJobs() bool {
 	return slices.ContainsFunc(l.present(), func(n *Node) bool {
-		return slices.ContainsFunc(n.Jobs, func(j *RunningJob) bool { return j.given < l.from })
+		return slices.ContainsFunc(n.Jobs, func(j *RunningJob) bool { return j.issuedAt < l.from })
 	})
 }
 
 // mark hands an update that changes nothing to the master, unless one is under
 // way or was acknowledged. A node that is left out may still lead: as long as it
 // reaches a quorum, nobody else can.
-func (l *Liveness) mark() {
+func (l *Liveness) submitMarker() {
 	w := l.W
 	if l.acked || l.marker != nil && l.marker.Outcome == Pending {
 		return
@@ -233,7 +235,7 @@ func (l *Liveness) mark() {
 			continue
 		}
 		l.marker = &Request{Op: workload.Operation{Update: command.Nop{}}, Encoded: command.Encode(command.Nop{}), Sent: w.Now,
-			OnAnswer: func(r *Request) { l.acked = l.acked || r.Outcome == Success }}
+			OnResponse: func(r *Request) { l.acked = l.acked || r.Outcome == Success }}
 		w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: l.marker})
 		return
 	}
@@ -246,7 +248,7 @@ func (l *Liveness) missing() string {
 	if !l.acked {
 		lacks = append(lacks, "no update was committed")
 	}
-	top := l.owed()
+	top := l.requiredApplied()
 	for _, n := range l.present() {
 		if !n.Up || n.Machine == nil {
 			lacks = append(lacks, fmt.Sprintf("n%d is down", n.Seat))
@@ -276,13 +278,13 @@ func (l *Liveness) missing() string {
 // owed returns how far they must come at least: clients were told of that, though maybe only
 // a node that is excused has executed it. One that is broken for good and leads on may take
 // longer to tell it, since most of what it says gets lost.
-func (l *Liveness) owed() core.Instance {
+func (l *Liveness) requiredApplied() core.Instance {
 	for _, n := range l.W.Nodes {
-		if n.LeftOut && n.leads() && n.lossy() {
+		if n.Excluded && n.leads() && n.lossy() {
 			return 0
 		}
 	}
-	return l.W.Truth.Serving.Told
+	return l.W.Truth.Serving.Acknowledged
 }
 
 // present returns the nodes that must recover.
@@ -296,7 +298,9 @@ func (l *Liveness) present() []*Node {
 	return all
 }
 
-func (n *Node) present() bool { return !n.LeftOut && !n.Off && n.Gap.heals() && !n.abandoned() }
+func (n *Node) present() bool {
+	return !n.Excluded && !n.Off && n.Exemption.recoversByItself() && !n.abandoned()
+}
 
 // disagreement compares the states of nodes that have applied as much.
 func (l *Liveness) disagreement() string {

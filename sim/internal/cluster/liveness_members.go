@@ -23,7 +23,7 @@ func (l *Liveness) unsettled() (lacks []string) {
 	if g.Changing() {
 		return []string{fmt.Sprintf("the voters from instance %d on have chosen nothing", g.Newest().From)}
 	}
-	if !g.MayChange() || slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.LeftOut && n.Led }) {
+	if !g.MayChange() || slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Excluded && n.IsMaster }) {
 		return nil
 	}
 	for _, n := range l.present() {
@@ -31,8 +31,8 @@ func (l *Liveness) unsettled() (lacks []string) {
 			lacks = append(lacks, n.Name()+" "+lack)
 		}
 	}
-	if o := w.Nemesis.Ordered; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).present()) {
-		lacks = append(lacks, fmt.Sprintf("the order to %s has not ended: %s", o, o.Said))
+	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).present()) {
+		lacks = append(lacks, fmt.Sprintf("the order to %s has not ended: %s", o, o.Reason))
 	}
 	return lacks
 }
@@ -45,7 +45,7 @@ func (n *Node) unsettled() string {
 		if m.Joining == n.Name() {
 			return "has not got the vote that was ordered"
 		}
-	case n.vote() == core.VoteRetired && n.W.Nemesis.Ordered != nil: // the operator does one thing at a time
+	case n.vote() == core.VoteRetired && n.W.Nemesis.PendingChange != nil: // the operator does one thing at a time
 	case !n.Ledger.Votes() || n.vote() != core.VoteCounts:
 		return fmt.Sprintf("has not got its vote back (%v)", n.vote())
 	case g.Address(n.Name()) != n.W.Opts.Address(n.Seat, n.Moves):
@@ -65,10 +65,10 @@ func (l *Liveness) assist() {
 		}
 	}
 	for _, n := range w.Nodes {
-		if w.Nemesis.Ordered == nil && n.present() && n.Retired() {
-			w.ChangeMembers(n.Order(core.MemberOpPromote, nil))
+		if w.Nemesis.PendingChange == nil && n.present() && n.Retired() {
+			w.ChangeMembers(n.NewMemberChange(core.MemberOpPromote, nil))
 		}
-		if voting != 0 && !n.LeftOut && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
+		if voting != 0 && !n.Excluded && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
 			w.Restart(n)
 		}
 	}
@@ -86,9 +86,9 @@ func (l *Liveness) followChanges() {
 	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
 		l.changedAt = at
 		l.changes++
-		l.calm = Calm{}
-		l.longer = false
-		l.Until = max(l.Until, w.Now+livenessBound*w.longestPeriod()+takesIn(&w.Opts, int64(w.Truth.Ghost.Delta)))
+		l.quiescence = Quiescence{}
+		l.extended = false
+		l.Deadline = max(l.Deadline, w.Now+livenessBound*w.longestPeriod()+catchUpTime(&w.Opts, int64(w.Truth.Ghost.Delta)))
 	}
 }
 

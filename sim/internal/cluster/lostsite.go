@@ -27,22 +27,22 @@ func (w *World) loseSite() {
 	if w.Opts.Rule != core.RuleLocality.String() || w.Truth.Ghost.Prefix == 0 {
 		return
 	}
-	w.sites++
-	c := w.Choose(choice.Identity{N: w.sites}, choice.DecideLoseSite, choice.Odds{PPM: w.Opts.LoseSite, Ways: w.Opts.Datacentres})
+	w.siteLossDraws++
+	c := w.Choose(choice.Identity{N: w.siteLossDraws}, choice.DecideLoseSite, choice.Odds{PPM: w.Opts.LoseSite, Outcomes: w.Opts.Datacentres})
 	if c == 0 || !w.Budget.Steady() {
 		return
 	}
 	site := w.Opts.SeatsIn(c - 1)
-	if site&w.Voters() == 0 || !w.Opts.Elects(w.Voters(), site) {
+	if site&w.Voters() == 0 || !w.Opts.CanElect(w.Voters(), site) {
 		return
 	}
 	w.Live.site = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
-	w.note(trace.Fault, -1, "%s is lost for good", w.Live.site.name)
+	w.traceCluster(trace.Fault, -1, "%s is lost for good", w.Live.site.name)
 	w.Counts[config.FaultLoseSite]++
 	for _, n := range w.Nodes {
-		n.LeftOut = site.Has(n.Seat)
+		n.Excluded = site.Has(n.Seat)
 	}
-	w.cutForGood(simnet.Around("left out", site, w.Seats()))
+	w.cutPermanently(simnet.Around("left out", site, w.Seats()))
 }
 
 // waive has the operator ask the master to go on without the lost site. Once that is
@@ -54,42 +54,42 @@ func (l *Liveness) waive() {
 		return
 	}
 	for _, n := range l.present() {
-		if n.leads() && (!l.site.waived || n.restores(l.site.name)) {
-			w.Give(n, Waive(l.site.name, true), func(r *Request) { l.isWaived(r.Outcome == Success) })
+		if n.leads() && (!l.site.waived || n.isRestoring(l.site.name)) {
+			w.SendAdmin(n, Waive(l.site.name, true), func(r *Request) { l.onWaived(r.Outcome == Success) })
 		}
 	}
 }
 
 // restores reports whether a master says that updates wait for a datacentre which is waived
 // by all that is chosen: what waits is the order to restore it.
-func (n *Node) restores(datacentre string) bool {
+func (n *Node) isRestoring(datacentre string) bool {
 	s := n.Replica.Status(n.Clk.At(n.W.Now)).Protocol
 	return s.Setting.Has(datacentre) && slices.Contains(s.Awaited, datacentre)
 }
 
-func (l *Liveness) isWaived(done bool) {
+func (l *Liveness) onWaived(done bool) {
 	if !done || l.site.waived {
 		return
 	}
 	l.site.waived = true
 	l.acked = false
 	l.marker = nil
-	l.W.Watch.Hit(MarkSiteLost)
+	l.W.Coverage.Hit(MarkSiteLost)
 	for _, n := range l.present() {
 		l.W.Restart(n)
 	}
 	l.from = l.W.Now
-	l.Until = l.from + livenessBound*l.W.longestPeriod()
+	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
 }
 
-// takeBack has the operator let the site count again, some time after its return.
-func (w *World) takeBack(site lostSite) {
+// restoreSite has the operator let the site count again, some time after its return.
+func (w *World) restoreSite(site lostSite) {
 	if !site.waived {
 		return
 	}
 	w.Later(int64(w.Opts.Lease)/4, func() {
 		if s := w.Truth.Leases.Holder; s != core.NoSeat {
-			w.Give(w.Nodes[s], Waive(site.name, false), nil)
+			w.SendAdmin(w.Nodes[s], Waive(site.name, false), nil)
 		}
 	})
 }

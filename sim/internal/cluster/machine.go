@@ -29,7 +29,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	if change := n.W.Script.Store; change != nil {
 		change(&opts)
 	}
-	opts.Functions = n.ofBuild(opts.Functions)
+	opts.Functions = n.available(opts.Functions)
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Opt
 func (m *machine) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	w := m.n.W
 	if m.n.Machine == m {
-		v = m.n.executes(i, v)
+		v = m.n.maybeDiverge(i, v)
 	}
 	results, err := m.Store.Apply(i, v, wanted)
 	if err != nil {
@@ -90,7 +90,7 @@ type watchedImport struct {
 
 // Finish implements core.Import.
 func (i watchedImport) Finish() error {
-	i.n.W.Report(Replacing(i.n.Seat, i.n.running))
+	i.n.W.Report(CheckImportExclusive(i.n.Seat, i.n.running))
 	return i.Import.Finish()
 }
 

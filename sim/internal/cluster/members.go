@@ -11,29 +11,29 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// MemberOrder is a change of members that an operator waits for. It is repeated, to any node that
+// MemberChange is a change of members that an operator waits for. It is repeated, to any node that
 // takes itself for the master, until one says that it is done, or refuses it.
-type MemberOrder struct {
+type MemberChange struct {
 	core.MemberRequest
-	Back    int64  // the old machine is switched on again after so long; 0: it stays off
-	Done    bool   // a node has said so
-	Said    string // what it waits for, or why it was refused
-	waiting bool   // for an answer
-	tries   int
+	PowerOnAfter int64  // the old machine is switched on again after so long; 0: it stays off
+	Done         bool   // a node has said so
+	Reason       string // what it waits for, or why it was refused
+	waiting      bool   // for an answer
+	tries        int
 }
 
-var verbWords = map[core.MemberOp]string{ // never ranged over
+var opNames = map[core.MemberOp]string{ // never ranged over
 	core.MemberOpAdd: "add", core.MemberOpAddLearner: "add learner", core.MemberOpPromote: "promote", core.MemberOpReplace: "replace", core.MemberOpRemove: "remove"}
 
-func (o *MemberOrder) String() string {
+func (o *MemberChange) String() string {
 	if o.Old != "" {
 		return fmt.Sprintf("replace %s by %s", o.Old, o.Node.Name)
 	}
-	return verbWords[o.Op] + " " + o.Node.Name
+	return opNames[o.Op] + " " + o.Node.Name
 }
 
 // voters names the node that gets a vote by the order, and the one that has none after it; "": nobody.
-func (o *MemberOrder) voters() (in, out string) {
+func (o *MemberChange) voters() (in, out string) {
 	switch o.Op {
 	case core.MemberOpRemove:
 		return "", o.Node.Name
@@ -48,9 +48,9 @@ func (o *MemberOrder) voters() (in, out string) {
 func (n *Node) Name() string { return config.NodeName(n.Seat) }
 
 // Order words an order about a node; old is the one that it replaces, else nil.
-func (n *Node) Order(verb core.MemberOp, old *Node) *MemberOrder {
+func (n *Node) NewMemberChange(op core.MemberOp, old *Node) *MemberChange {
 	opts := &n.W.Opts
-	o := &MemberOrder{MemberRequest: core.MemberRequest{Op: verb, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
+	o := &MemberChange{MemberRequest: core.MemberRequest{Op: op, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
 		Witness: opts.Witnesses.Has(n.Seat), Address: opts.Address(n.Seat, n.Moves)}}}
 	if old != nil {
 		o.Old = old.Name()
@@ -58,66 +58,66 @@ func (n *Node) Order(verb core.MemberOp, old *Node) *MemberOrder {
 	return o
 }
 
-// MayOrder reports whether the cluster survives an order, in the place of the one under way.
-func (b *LossBudget) MayOrder(o *MemberOrder) bool {
+// MayChangeMembers reports whether the cluster survives an order, in the place of the one under way.
+func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 	m := &b.W.Nemesis
-	before := m.Ordered
+	before := m.PendingChange
 	if b.W.Truth.Ghost.Prefix == 0 || before != nil && before.waiting {
 		return false
 	}
-	m.Ordered = o
-	defer func() { m.Ordered = before }()
-	return b.Viable(b.Out())
+	m.PendingChange = o
+	defer func() { m.PendingChange = before }()
+	return b.Viable(b.Unavailable())
 }
 
 // ChangeMembers has the operator give an order. A machine that is to join is switched on first.
-func (w *World) ChangeMembers(o *MemberOrder) {
-	w.note(trace.Fault, int(config.SeatOf(o.Node.Name)), "an operator orders: %s", o)
+func (w *World) ChangeMembers(o *MemberChange) {
+	w.traceCluster(trace.Fault, int(config.SeatOf(o.Node.Name)), "an operator orders: %s", o)
 	if o.Op != core.MemberOpRemove {
 		w.Named(o.Node.Name).switchOn()
 	}
-	w.Nemesis.Ordered = o
-	w.repeat(o)
+	w.Nemesis.PendingChange = o
+	w.retryChange(o)
 }
 
 // repeat asks ten times in a lease period, but not while a cluster is watched at rest.
-func (w *World) repeat(o *MemberOrder) {
-	if w.Nemesis.Ordered != o {
+func (w *World) retryChange(o *MemberChange) {
+	if w.Nemesis.PendingChange != o {
 		return
 	}
-	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: func() { w.repeat(o) }})
+	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: func() { w.retryChange(o) }})
 	o.tries++
 	for k := range w.Nodes {
-		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.Led && !o.waiting && w.Live.calm.since == 0 {
+		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.IsMaster && !o.waiting && w.Live.quiescence.since == 0 {
 			o.waiting = true
 			ask := func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o.MemberRequest, tag) }
-			w.Give(n, ask, func(r *Request) { w.ordered(o, r) })
+			w.SendAdmin(n, ask, func(r *Request) { w.onChangeResponse(o, r) })
 		}
 	}
 }
 
 // ordered takes an answer in.
-func (w *World) ordered(o *MemberOrder, r *Request) {
+func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 	o.waiting = false
 	switch {
 	case r.Outcome == Success:
-		w.Nemesis.Ordered = nil
+		w.Nemesis.PendingChange = nil
 		o.Done = true
-		w.done(o, core.Seat(r.Node))
+		w.onChangeDone(o, core.Seat(r.Node))
 	case r.Outcome == Unknown, errors.As(r.err, new(*replica.Pending)):
 		o.Repeated = true
-		o.Said = r.Refused
+		o.Reason = r.Refused
 	case r.err != nil && !replica.RefusedFor(r.err, core.ReasonNotMaster):
-		w.Nemesis.Ordered = nil
-		o.Said = r.Refused
+		w.Nemesis.PendingChange = nil
+		o.Reason = r.Refused
 	}
 }
 
 // done takes a node at its word: the old machine loses power at that very instant.
-func (w *World) done(o *MemberOrder, said core.Seat) {
+func (w *World) onChangeDone(o *MemberChange, reporter core.Seat) {
 	in, out := o.voters()
-	w.note(trace.Fault, int(said), "n%d says that this is done: %s", said, o)
-	w.Report(w.Truth.Ghost.Done(said, w.seatsOf(in), w.seatsOf(out)))
+	w.traceCluster(trace.Fault, int(reporter), "n%d says that this is done: %s", reporter, o)
+	w.Report(w.Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
 	if out == "" {
 		return
 	}
@@ -127,8 +127,8 @@ func (w *World) done(o *MemberOrder, said core.Seat) {
 	if n.Up {
 		w.Kill(true, n)
 	}
-	if o.Back > 0 {
-		w.Later(o.Back, n.switchOn)
+	if o.PowerOnAfter > 0 {
+		w.Later(o.PowerOnAfter, n.switchOn)
 	}
 }
 
@@ -151,7 +151,7 @@ func (n *Node) switchOn() {
 // chosen, or crosses the boundary.
 
 // midChange are the classes that do.
-var midChange = []config.Fault{config.FaultIsolate, config.FaultDeaf, config.FaultLink, config.FaultHalves, config.FaultPause,
+var midChange = []config.Fault{config.FaultIsolate, config.FaultIsolateInbound, config.FaultLink, config.FaultHalves, config.FaultPause,
 	config.FaultRestart, config.FaultPower, config.FaultPowerAll, config.FaultWipe}
 
 // MidChangeWords says in schedules which of them.
@@ -167,18 +167,18 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 func (n *Node) traced(_ core.Time, e core.Event) {
 	n.W.Checks.Traced(n, &e)
 	if g := n.W.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
-		n.takesPart()
+		n.maybeFaultMidChange()
 	}
 }
 
-// takesPart draws whether a fault strikes at this step of a change. A cut takes what the turn is about to send.
-func (n *Node) takesPart() {
+// maybeFaultMidChange draws whether a fault strikes at this step of a change. A cut takes what the turn is about to send.
+func (n *Node) maybeFaultMidChange() {
 	w := n.W
 	if w.Healed {
 		return
 	}
 	n.changeSteps++
-	c := w.Choose(choice.Identity{A: n.Id(), N: n.changeSteps}, choice.DecideMidChange, choice.Odds{PPM: w.Opts.Rates[config.FaultMidChange], Ways: len(midChange)})
+	c := w.Choose(choice.Identity{A: n.Id(), N: n.changeSteps}, choice.DecideMidChange, choice.Odds{PPM: w.Opts.Rates[config.FaultMidChange], Outcomes: len(midChange)})
 	if c == 0 {
 		return
 	}

@@ -39,11 +39,11 @@ var MisreadAt = [...]int{1, 2, 3, 5, 8, 13, 21, 34}
 // misread makes one of the node's next reads wrong.
 func (n *Node) misread(id choice.Identity) {
 	w := n.W
-	c := w.Choose(id, choice.DecideMisread, choice.Odds{PPM: w.Opts.Misread, Ways: len(Misreadings) - 1})
+	c := w.Choose(id, choice.DecideMisread, choice.Odds{PPM: w.Opts.Misread, Outcomes: len(Misreadings) - 1})
 	if c == 0 || w.Healed {
 		return
 	}
-	if w.Choose(id, choice.DecideMisreadAgain, choice.Odds{PPM: 500_000, Ways: 1}) != 0 {
+	if w.Choose(id, choice.DecideMisreadAgain, choice.Odds{PPM: 500_000, Outcomes: 1}) != 0 {
 		n.Disk.MisreadAgain(Misreadings[c].Shift)
 		w.Line(trace.Disk, n.Id(), "the next second look gives %s", Misreadings[c].Word)
 		return
@@ -53,9 +53,9 @@ func (n *Node) misread(id choice.Identity) {
 	w.Line(trace.Disk, n.Id(), "read %d from now gives %s", at, Misreadings[c].Word)
 }
 
-// readsRight ends that. A node that got wrong bytes may end its process.
-func (n *Node) readsRight() {
-	if n.Disk.Misled() {
+// endMisread ends that. A node that got wrong bytes may end its process.
+func (n *Node) endMisread() {
+	if n.Disk.MisreadOccurred() {
 		n.W.Counts[config.FaultMisread]++
 		n.MayStop = true
 	}
@@ -67,11 +67,11 @@ var CutWrites = [...]int{0, 100, disk.SectorSize, PageSize, 3*PageSize + 1}
 
 // failAfter lets the process end after so many more operations, maybe inside a write.
 func (n *Node) failAfter(ops int) {
-	n.ends++
+	n.injectedCrashes++
 	n.Disk.FailAfter(ops)
 	w := n.W
-	if c := w.Choose(choice.Identity{A: n.Id(), N: n.ends}, choice.DecideCutWrite, choice.Odds{PPM: w.Opts.CutWrite, Ways: len(CutWrites) - 1}); c > 0 {
-		w.Counts[config.FaultCutWrite]++
+	if c := w.Choose(choice.Identity{A: n.Id(), N: n.injectedCrashes}, choice.DecidePartialWrite, choice.Odds{PPM: w.Opts.PartialWrite, Outcomes: len(CutWrites) - 1}); c > 0 {
+		w.Counts[config.FaultPartialWrite]++
 		n.Disk.FailInside(CutWrites[c])
 	}
 }

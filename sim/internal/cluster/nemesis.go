@@ -15,12 +15,12 @@ type Nemesis struct {
 	W    *World
 	Cuts []*simnet.Cut // under way
 	// Ordered is the change of members that an operator waits for; nil: none.
-	Ordered *MemberOrder
+	PendingChange *MemberChange
 	// sourcesDie is how many of the next sources of snapshots do.
-	SourcesDie int
-	Outrun     *simnet.Cut // of the node that the others leave behind; nil: none was
-	swaps      int
-	swapped    *swapped // nil: none at present
+	SourcesToKill int
+	LagCut        *simnet.Cut // of the node that the others leave behind; nil: none was
+	swaps         int
+	swapped       *swapped // nil: none at present
 }
 
 // Begin lets the first fault slot come.
@@ -35,9 +35,9 @@ func (m *Nemesis) Begin() {
 func (m *Nemesis) slot(n uint32) {
 	w := m.W
 	w.Checks.Overdue()
-	w.endExcuses()
-	m.operate(n)
-	m.mislead(n)
+	w.endExemptions()
+	m.drawAdminOp(n)
+	m.drawDivergence(n)
 	if w.Healed {
 		return
 	}
@@ -57,27 +57,27 @@ const slotShare = 8
 
 // slotOdds is the law by which a class fills a slot.
 func (w *World) slotOdds(f config.Fault) choice.Odds {
-	return choice.Odds{PPM: min(w.Opts.Fault*max(w.faults[f].Weight, 1)/slotShare, choice.Million), Ways: 1}
+	return choice.Odds{PPM: min(w.Opts.Fault*max(w.faults[f].Weight, 1)/slotShare, choice.Million), Outcomes: 1}
 }
 
 // Strike lets the fault of a slot happen.
-func (m *Nemesis) Strike(f config.Fault, n uint32) {
+func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	w := m.W
 	if w.Healed {
 		return
 	}
 	id := choice.Identity{A: uint8(f), N: n}
-	who := w.Nodes[w.Choose(id, choice.DecideFaultWho, choice.Always(len(w.Nodes)))%len(w.Nodes)]
-	span := w.Laws.Fault[w.Choose(id, choice.DecideFaultFor, w.Laws.Fault.Odds())]
+	who := w.Nodes[w.Choose(id, choice.DecideFaultTarget, choice.Always(len(w.Nodes)))%len(w.Nodes)]
+	span := w.Durations.Fault[w.Choose(id, choice.DecideFaultDuration, w.Durations.Fault.Odds())]
 	w.Inject(f, who, span)
 }
 
 // SlotFault is what a class that fills slots does: to which node, for how long.
 type SlotFault struct {
-	Strike   func(w *World, n *Node, span int64)
-	AtMaster bool // aims at the node that serves, while one does
-	Counts   bool // counts itself, where it happens
-	Weight   int  // how often it comes, against the others; 0 means 1
+	Inject       func(w *World, n *Node, span int64)
+	AtMaster     bool // aims at the node that serves, while one does
+	CountsItself bool // counts itself, where it happens
+	Weight       int  // how often it comes, against the others; 0 means 1
 }
 
 // Faults has a line per class that fills slots.
@@ -89,22 +89,22 @@ func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	if s := w.Truth.Leases.Holder; f.AtMaster && s != core.NoSeat {
 		who = w.Nodes[s]
 	}
-	if !f.Counts {
+	if !f.CountsItself {
 		w.Counts[what]++
 	}
-	w.note(trace.Fault, int(who.Seat), "fault %v n%d for %s", what, who.Seat, Stamp(span))
-	f.Strike(w, who, span)
+	w.traceCluster(trace.Fault, int(who.Seat), "fault %v n%d for %s", what, who.Seat, FormatTime(span))
+	f.Inject(w, who, span)
 }
 
 // DropMaster has an operator tell a node to step down.
 func (w *World) DropMaster(n *Node) {
 	if n.Up {
-		w.Give(n, DropMaster, nil)
+		w.SendAdmin(n, DropMaster, nil)
 	}
 }
 
 // But returns all nodes except one.
-func (w *World) But(not *Node) []*Node {
+func (w *World) Except(not *Node) []*Node {
 	var all []*Node
 	for _, n := range w.Nodes {
 		if n != not {
@@ -120,9 +120,9 @@ func (w *World) Kill(power bool, nodes ...*Node) {
 		if n.Up {
 			n.Deaths++
 			n.DieAs("a fault", power)
-			d := w.Laws.Down[w.Choose(choice.Identity{A: n.Id(), N: n.Deaths}, choice.DecideDown, w.Laws.Down.Odds())]
+			d := w.Durations.Down[w.Choose(choice.Identity{A: n.Id(), N: n.Deaths}, choice.DecideDown, w.Durations.Down.Odds())]
 			w.Push(Event{At: w.Now + d, Kind: EvStart, Node: n.Id()})
-		} else if power && !n.Late && !n.Doubtful() {
+		} else if power && !n.LateSyncError && !n.LostWriteUndetectable() {
 			w.Counts[config.FaultPower]++
 			n.losePower(choice.Identity{A: n.Id(), N: n.Deaths, B: 1})
 		}
@@ -142,7 +142,7 @@ func (w *World) Restart(n *Node) {
 // Forget keeps one node out of the reach of the node that serves until its grant is
 // over, and restarts those whose grants still count: what they granted must bind
 // them although they don't remember it.
-func (w *World) Forget(master *Node, span int64) {
+func (w *World) RestartGrantors(master *Node, span int64) {
 	BothLinks(w, master, span)
 	every := int64(w.Opts.Lease) / 3
 	for at := every * 4; at < span; at += every {
@@ -163,9 +163,9 @@ func (w *World) Seats() (all core.SeatSet) {
 	return all
 }
 
-// healForGood makes the liveness phase the last, if there is one by then.
-func (w *World) healForGood() {
-	w.truced = false
+// healPermanently makes the liveness phase the last, if there is one by then.
+func (w *World) healPermanently() {
+	w.inQuietPeriod = false
 	if !w.Healed {
 		w.Heal()
 	}
@@ -174,7 +174,7 @@ func (w *World) healForGood() {
 // Heal ends all faults, except that a minority may be left out, and begins
 // the liveness phase.
 func (w *World) Heal() {
-	w.note(trace.World, -1, "all faults end")
+	w.traceCluster(trace.World, -1, "all faults end")
 	w.Healed = true
 	w.swapBack()
 	for _, c := range w.Nemesis.Cuts {
@@ -182,18 +182,18 @@ func (w *World) Heal() {
 	}
 	w.Net.Heal()
 	w.loseSite()
-	w.LeaveOut()
+	w.ExcludeNodes()
 	for _, n := range w.Nodes {
-		n.Slow = 0
-		n.Sluggish = 0
-		n.NoRoom = w.Now
+		n.SlowDiskUntil = 0
+		n.SlowLoopUntil = 0
+		n.FullUntil = w.Now
 		if w.Opts.Drift {
 			n.SetRate(0)
 		}
 		n.Disk.SetCapacity(0)
 		n.Disk.FailSync(0)
-		if n.Paused > w.Now {
-			n.Paused = w.Now
+		if n.PausedUntil > w.Now {
+			n.PausedUntil = w.Now
 			n.Resume()
 		}
 		if !n.Up {
@@ -204,15 +204,15 @@ func (w *World) Heal() {
 }
 
 // Sees takes in a message that leaves a node.
-func (m *Nemesis) Sees(n *Node, msg core.Message) {
+func (m *Nemesis) ObserveSend(n *Node, msg core.Message) {
 	w := m.W
 	if a, ok := msg.(*core.Accept); ok && len(a.Values) == 1 && a.Values[0].Kind() == core.KindMembers {
-		n.takesPart()
+		n.maybeFaultMidChange()
 	}
-	if c, ok := msg.(*core.SnapshotChunk); !ok || c.Done || c.Gone || m.SourcesDie == 0 || w.Healed {
+	if c, ok := msg.(*core.SnapshotChunk); !ok || c.Done || c.Gone || m.SourcesToKill == 0 || w.Healed {
 		return
 	}
-	m.SourcesDie--
+	m.SourcesToKill--
 	life := n.Life
 	w.Push(Event{At: w.Now, Kind: EvScript, Run: func() {
 		if n.Up && n.Life == life {

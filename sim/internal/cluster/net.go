@@ -30,21 +30,23 @@ func (r netRun) Schedule(at int64, p *simnet.Packet) {
 // Receive implements simnet.Run.
 func (r netRun) Receive(env *core.Envelope) {
 	r.w.TraceMessage(uint8(env.To), "recv", env)
-	r.w.Watch.Received(env)
+	r.w.Coverage.Received(env)
 	r.w.Nodes[env.To].Enqueue(Input{Kind: InMessage, Env: *env})
 }
 
 // Lies implements simnet.Run.
-func (r netRun) Lies(env *core.Envelope) bool { return r.w.Nodes[env.From].Lies(env.Msg) }
+func (r netRun) HasDivergedData(env *core.Envelope) bool {
+	return r.w.Nodes[env.From].LeaksDivergedState(env.Msg)
+}
 
 // Meet implements simnet.Run.
-func (r netRun) Meet(from, to uint8, understood bool) {
+func (r netRun) NoteVersionMismatch(from, to uint8, understood bool) {
 	if understood {
-		r.w.Watch.Hit(MarkMixed)
+		r.w.Coverage.Hit(MarkMixed)
 		return
 	}
-	r.w.Nodes[from].Outdated()
-	r.w.Nodes[to].Outdated()
+	r.w.Nodes[from].ScheduleUpgrade()
+	r.w.Nodes[to].ScheduleUpgrade()
 }
 
 // Count implements simnet.Run.

@@ -9,19 +9,19 @@ import (
 
 // New makes a world at true time 0 in which nothing has happened yet. judge returns the Observer
 // that holds what happens against the checks.
-func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, judge func(*World) Observer) *World {
+func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, newObserver func(*World) Observer) *World {
 	lease := opts.Lease
 	opts.Trim()
 	w := &World{Opts: opts, faults: faults, Seed: seed, Rec: choice.Recorder{Next: d}, Hash: choice.FnvOffset,
-		Laws: Laws{Sync: choice.SyncLaw(opts.Sync, lease), Stall: choice.StallLaw(lease), Quick: choice.QuickLaw(), Turn: choice.TurnLaw(),
-			Fault: choice.FaultLaw(lease), Down: choice.DownLaw(lease), Rate: choice.RateLaw(lease), Think: choice.ThinkLaw(opts.Think, lease),
-			Redial: choice.RedialLaw(lease), Silence: choice.SilenceLaw(lease), Replay: choice.ReplayLaw(lease), Haunt: choice.HauntLaw(lease), Crawl: choice.CrawlLaw(lease)}}
+		Durations: Durations{Sync: choice.SyncTimes(opts.Sync, lease), Stall: choice.StallTimes(lease), Quick: choice.JobTimes(), Turn: choice.LoopDelays(),
+			Fault: choice.FaultDurations(lease), Down: choice.Downtimes(lease), Rate: choice.ClockRateDurations(lease), Think: choice.ThinkTimes(opts.Think, lease),
+			Redial: choice.RedialDelays(lease), Silence: choice.HalfOpenDurations(lease), Replay: choice.ReplayDelays(lease), Haunt: choice.StaleResponseDelays(lease), Crawl: choice.SlowJobDelays(lease)}}
 	w.Nemesis = Nemesis{W: w}
 	w.Live = Liveness{W: w}
 	w.Bulk = &Bulk{W: w}
 	w.Budget = LossBudget{W: w}
 	w.History = History{W: w}
-	w.Watch = NewWatch(w)
+	w.Coverage = NewCoverage(w)
 	for i := range opts.Nodes {
 		w.Nodes = append(w.Nodes, NewNode(w, core.Seat(i)))
 	}
@@ -31,9 +31,9 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, jud
 		ledgers[i] = n.Ledger
 	}
 	w.Truth = NewTruth(&w.Opts, ledgers)
-	w.Checks = judge(w)
-	w.Truth.Proposals.Fresh = w.Watch.Proposed
-	w.Truth.Ghost.Changed = w.changed
+	w.Checks = newObserver(w)
+	w.Truth.Proposals.OnNew = w.Coverage.Proposed
+	w.Truth.Ghost.Changed = w.votersChanged
 	return w
 }
 
@@ -46,6 +46,6 @@ func (w *World) Begin() {
 		w.Clients[i].Begin()
 	}
 	w.Bulk.Begin()
-	w.Truces()
+	w.ScheduleQuietPeriods()
 	w.Push(Event{At: w.End(), Kind: EvHeal})
 }

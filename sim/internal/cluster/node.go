@@ -24,50 +24,50 @@ type Node struct {
 	W    *World
 	Seat core.Seat
 	simnet.Process
-	pace
-	losses
-	strayed
-	exchanges
-	looked
-	judged
+	timingState
+	diskFaultState
+	divergenceState
+	diskChangeState
+	imageCheckState
+	processCheckState
 	functions
-	Disk      *simdisk.Mem
-	Clk       Clock
-	Ledger    *oracle.Ledger
-	Wire      *tap
-	Deaths    uint32
-	rates     uint32 // pieces of the clock so far
-	LeftOut   bool   // out of reach in the liveness phase
-	Gone      bool   // and down
-	Off       bool   // no member any more, and switched off
-	closing   bool   // a clean stop has come to its end: close when no job is out
-	ends      uint32 // of its processes inside an operation
-	turns     uint32
-	upgraded  bool // it gets no older build any more
-	Replica   *replica.Replica
-	Machine   *machine
-	cache     *tree.Cache
-	Inbox     []Input
-	Aside     []Input // what it is to take in once it has looked at its clock
-	taken     []Input // by the newest turn: memory for the next inbox
-	Turning   bool    // a turn is scheduled
-	timer     uint32  // generation of the timer
-	timerAt   int64
-	Jobs      []*RunningJob
-	renames   uint32 // of files
-	JobN      [replica.JobKinds]uint32
-	Reads     uint32
-	Waiting   []*Request    // requests that the process owes an answer
-	Led       bool          // it is a master
-	LedUntil  int64         // when it last ceased to be one
-	running   *RunningJob   // the job that runs, or ran last
-	found     core.Instance // of the newest checkpoint at its start
-	void      []byte        // the meta page of one that its start passed over: its pages are free
-	Installed bool          // a snapshot, since the log's last sync
-	owed      int           // results of jobs that are on their way
-	pipes     []*Pipe       // that have reached this process
-	called    []*Request    // updates that came on them, for the next turn
-	ClockFn   func() core.Time
+	Disk               *simdisk.Mem
+	Clk                Clock
+	Ledger             *oracle.Ledger
+	Tap                *tap
+	Deaths             uint32
+	rates              uint32 // pieces of the clock so far
+	Excluded           bool   // out of reach in the liveness phase
+	StaysDown          bool   // and down
+	Off                bool   // no member any more, and switched off
+	closing            bool   // a clean stop has come to its end: close when no job is out
+	injectedCrashes    uint32 // of its processes inside an operation
+	iterations         uint32
+	upgraded           bool // it gets no older build any more
+	Replica            *replica.Replica
+	Machine            *machine
+	cache              *tree.Cache
+	Inbox              []Input
+	Deferred           []Input // what it is to take in once it has looked at its clock
+	spareInbox         []Input // by the newest turn: memory for the next inbox
+	IterationScheduled bool    // a turn is scheduled
+	timer              uint32  // generation of the timer
+	timerAt            int64
+	Jobs               []*RunningJob
+	renames            uint32 // of files
+	JobN               [replica.JobKinds]uint32
+	Reads              uint32
+	Waiting            []*Request    // requests that the process owes an answer
+	IsMaster           bool          // it is a master
+	MasterUntil        int64         // when it last ceased to be one
+	running            *RunningJob   // the job that runs, or ran last
+	openedCheckpoint   core.Instance // of the newest checkpoint at its start
+	skippedMeta        []byte        // the meta page of one that its start passed over: its pages are free
+	Installed          bool          // a snapshot, since the log's last sync
+	pendingResults     int           // results of jobs that are on their way
+	conns              []*Conn       // that have reached this process
+	connUpdates        []*Request    // updates that came on them, for the next turn
+	ClockFn            func() core.Time
 }
 
 // inputKind says what waits in an inbox.
@@ -78,7 +78,7 @@ const (
 	inUpdate
 	InRead
 	inFinish
-	inOrder
+	inAdmin
 	inTimer
 	inLocal
 	inCall
@@ -95,7 +95,7 @@ type Input struct {
 
 // NewNode makes a machine that has never run.
 func NewNode(w *World, seat core.Seat) *Node {
-	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Process: simnet.Process{Speaks: core.Version}, Ledger: oracle.NewLedger(seat), looked: looked{LookAt: RecoveryEvery}, running: new(RunningJob)}
+	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Process: simnet.Process{MaxVersion: core.Version}, Ledger: oracle.NewLedger(seat), imageCheckState: imageCheckState{NextRecoveryCheck: RecoveryEvery}, running: new(RunningJob)}
 	n.ClockFn = func() core.Time { return n.Clk.At(w.Now) }
 	return n
 }
@@ -113,15 +113,15 @@ func (n *Node) Config() replica.Config {
 	dice.State += uint64(n.Life) * choice.Golden * 1_000_003
 	cfg := replica.Config{
 		Core: core.Config{ClusterID: oracle.ClusterID, Self: n.Seat, LeasePeriod: n.Period(),
-			Alpha: core.DefaultAlpha, Seed: dice.Next(), Speaks: n.Speaks},
+			Alpha: core.DefaultAlpha, Seed: dice.Next(), MaxVersion: n.MaxVersion},
 		Dir:   LogDir,
 		Rand:  dice.Fill,
 		Trace: n.traced,
 	}
 	cfg.Core.ProcessID = cfg.Core.Seed
-	w.Opts.Roles(&cfg.Core)
-	n.editFile(&cfg.Core)
-	w.Opts.Files(&cfg)
+	w.Opts.ApplyRoles(&cfg.Core)
+	n.applyConfigFile(&cfg.Core)
+	w.Opts.ApplyStorage(&cfg)
 	if w.Script.Config != nil {
 		w.Script.Config(n, &cfg)
 	}
@@ -131,12 +131,12 @@ func (n *Node) Config() replica.Config {
 // Start begins a new process. It may die inside, after any disk operation.
 func (n *Node) Start() {
 	w := n.W
-	if n.Up || n.Gone || n.Off {
+	if n.Up || n.StaysDown || n.Off {
 		return
 	}
 	n.Life++
-	n.Tended = 0
-	n.unfrozen = 0
+	n.LogMaintenanceJobs = 0
+	n.dirtySince = 0
 	// A clock means nothing to another process: let it start anywhere.
 	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
 	n.Disk.FailAfter(-1)
@@ -147,9 +147,9 @@ func (n *Node) Start() {
 	if w.Script.Starts != nil {
 		w.Script.Starts(n)
 	}
-	n.build()
-	n.updateFile()
-	w.Line(trace.Process, n.Id(), "start, life %d, speaks %d", n.Life, n.Speaks)
+	n.drawVersion()
+	n.updateConfigFile()
+	w.Line(trace.Process, n.Id(), "start, life %d, speaks %d", n.Life, n.MaxVersion)
 	r, err := n.open()
 	if errors.Is(err, disk.ErrCrashed) {
 		w.Counts[config.FaultOpenCrash]++
@@ -157,7 +157,7 @@ func (n *Node) Start() {
 		n.die("inside its start")
 		return
 	}
-	if n.tooOld(err) {
+	if n.upgradeIfTooOld(err) {
 		return
 	}
 	if err != nil {
@@ -167,16 +167,16 @@ func (n *Node) Start() {
 	if ops > 0 {
 		n.Disk.FailAfter(-1)
 	}
-	if w.Nemesis.Away().Has(n.Seat) {
+	if w.Nemesis.Swapped().Has(n.Seat) {
 		w.Fail("answer-in-time", "n%d started on another node's disk, and should refuse it", n.Seat)
 	}
 	n.Replica = r
 	n.Up = true
-	n.Late = false
-	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.Owing())
+	n.LateSyncError = false
+	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.SyncErrorPending())
 	w.Checks.Restarted(n)
 	n.Unopened = false
-	w.Watch.started(n)
+	w.Coverage.started(n)
 	w.Checks.Started(n)
 	if w.Script.Started != nil {
 		w.Script.Started(n)
@@ -191,16 +191,16 @@ func (n *Node) Start() {
 // open recovers store and log.
 func (n *Node) open() (*replica.Replica, error) {
 	n.misread(choice.Identity{A: n.Id(), B: uint8(replica.JobKinds), N: n.Life})
-	defer n.readsRight()
+	defer n.endMisread()
 	d := n.tap()
 	m, err := n.openStore(d)
 	if err != nil {
 		return nil, err
 	}
 	n.Machine = m
-	n.found, _ = m.Checkpoints()
-	n.Ledger.Below = max(n.Ledger.Below, n.found)
-	n.passesOver(d)
+	n.openedCheckpoint, _ = m.Checkpoints()
+	n.Ledger.InStore = max(n.Ledger.InStore, n.openedCheckpoint)
+	n.recordSkippedMeta(d)
 	return replica.Open(n.Config(), d, m, n.Clk.At(n.W.Now))
 }
 
@@ -210,20 +210,20 @@ func (n *Node) openCrash() int {
 	if w.Healed {
 		return 0
 	}
-	return w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOpenCrash, choice.Odds{PPM: w.Opts.OpenCrash, Ways: 24})
+	return w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOpenCrash, choice.Odds{PPM: w.Opts.OpenCrash, Outcomes: 24})
 }
 
-// mayDieUnnamed decides whether the process ends with a file in its new place, whose name
+// maybeCrashAfterRename decides whether the process ends with a file in its new place, whose name
 // isn't durable yet. So much rests on names that one in a few dozen ends, drawn by the
 // number of operations alone, met this moment too rarely.
-func (n *Node) mayDieUnnamed() {
+func (n *Node) maybeCrashAfterRename() {
 	w := n.W
 	ppm := min(4*n.W.Opts.JobCrash, choice.Million)
 	if !n.Up {
 		ppm = n.W.Opts.OpenCrash / 4 // it starts
 	}
 	n.renames++
-	if !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideUnnamed, choice.Odds{PPM: ppm, Ways: 1}) != 0 {
+	if !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideRenameCrash, choice.Odds{PPM: ppm, Outcomes: 1}) != 0 {
 		n.Disk.FailAfter(0)
 	}
 }
@@ -231,22 +231,22 @@ func (n *Node) mayDieUnnamed() {
 // Enqueue puts an input into the inbox and makes sure that a turn takes it.
 func (n *Node) Enqueue(in Input) {
 	n.Inbox = append(n.Inbox, in)
-	n.turnSoon()
+	n.scheduleIteration()
 }
 
 // Call has the next turn of the process run f, for clients that are not the world's own.
 func (n *Node) Call(f func(*replica.Replica, core.Time)) { n.Enqueue(Input{Kind: inCall, call: f}) }
 
-// turnSoon makes sure that there is a turn.
-func (n *Node) turnSoon() {
-	if n.Turning {
+// scheduleIteration makes sure that there is a turn.
+func (n *Node) scheduleIteration() {
+	if n.IterationScheduled {
 		return
 	}
-	n.Turning = true
-	n.turns++
+	n.IterationScheduled = true
+	n.iterations++
 	w := n.W
-	c := w.Choose(choice.Identity{A: n.Id(), N: n.turns}, choice.DecideTurn, choice.Odds{PPM: 400_000, Ways: len(w.Laws.Turn) - 1})
-	w.Push(Event{At: w.Now + w.Laws.Turn[c] + n.slowTurn(), Kind: evTurn, Node: n.Id(), Life: n.Life})
+	c := w.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLoopDelay, choice.Odds{PPM: 400_000, Outcomes: len(w.Durations.Turn) - 1})
+	w.Push(Event{At: w.Now + w.Durations.Turn[c] + n.iterationDelay(), Kind: evIteration, Node: n.Id(), Life: n.Life})
 }
 
 // handle lets an event of this node's process happen.
@@ -259,21 +259,21 @@ func (n *Node) handle(e *Event) {
 	if !n.Up || e.Life != n.Life {
 		return
 	}
-	if n.Paused > w.Now && e.Kind != evDie {
+	if n.PausedUntil > w.Now && e.Kind != evDie {
 		n.held = append(n.held, *e)
 		return
 	}
 	switch e.Kind {
-	case evTurn:
-		n.turn()
+	case evIteration:
+		n.iterate()
 	case evWake:
-		if e.N == n.timer && !n.Turning {
+		if e.N == n.timer && !n.IterationScheduled {
 			n.Enqueue(Input{Kind: inTimer})
 		}
 	case evJob:
-		n.ran(e.job)
+		n.completeJob(e.job)
 	case evResult:
-		n.owed--
+		n.pendingResults--
 		n.Enqueue(Input{Kind: inFinish, job: e.job})
 	case evDie:
 		n.die("a fault")
@@ -284,24 +284,24 @@ func (n *Node) handle(e *Event) {
 
 // Pause stops the process: nothing of it runs until then, and its clock goes on.
 func (n *Node) Pause(until int64) {
-	if !n.Up || until <= n.Paused {
+	if !n.Up || until <= n.PausedUntil {
 		return
 	}
-	n.Paused = until
-	n.W.Watch.pauses(n)
-	n.W.Line(trace.Process, n.Id(), "stops until %s", Stamp(until))
+	n.PausedUntil = until
+	n.W.Coverage.paused(n)
+	n.W.Line(trace.Process, n.Id(), "stops until %s", FormatTime(until))
 	n.W.Push(Event{At: until, Kind: evResume, Node: n.Id()})
 }
 
 // Resume lets everything that happened meanwhile reach the process, in order.
 func (n *Node) Resume() {
-	if n.Paused > n.W.Now {
+	if n.PausedUntil > n.W.Now {
 		return // another pause has begun
 	}
 	n.ResumedAt = n.W.Now
-	n.ClockGoesOn()
-	n.hearsLate()
-	n.W.Watch.goesOn(n)
+	n.ResumeClock()
+	n.restampFetches()
+	n.W.Coverage.resumed(n)
 	held := n.held
 	n.held = nil
 	for _, readers := range []bool{true, false} { // readers don't wait for the owner's turn
@@ -318,27 +318,27 @@ func (n *Node) Resume() {
 }
 
 // turn is the host's loop body: take what is there, flush, carry out in order.
-func (n *Node) turn() {
+func (n *Node) iterate() {
 	w := n.W
-	n.Turning = false
+	n.IterationScheduled = false
 	inputs := n.Inbox
-	n.Inbox = n.taken
-	n.taken = nil
+	n.Inbox = n.spareInbox
+	n.spareInbox = nil
 	for i := range inputs {
-		n.take(&inputs[i])
+		n.handleInput(&inputs[i])
 		w.Checks.AfterEvent() // readers may look at any time
 	}
-	n.handCalls()
+	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
 	out := n.Replica.Flush(now)
-	w.Report(oracle.Repeats(out.Send, len(inputs)))
+	w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
 	clear(inputs)
-	n.taken = inputs[:0]
+	n.spareInbox = inputs[:0]
 	if !n.emit(now, out) {
 		return
 	}
-	n.finishes(now, out)
-	n.stopAfterTurn()
+	n.checkNoWorkLeft(now, out)
+	n.pauseAfterIteration()
 	n.closeWhenIdle()
 }
 
@@ -346,37 +346,37 @@ func (n *Node) turn() {
 func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	w := n.W
 	if out.Fatal != nil {
-		w.Report(rules.Ending(n.Seat, out.Jobs))
+		w.Report(rules.CheckNoWritesAfterFatal(n.Seat, out.Jobs))
 		n.Stopped(out.Fatal)
 		return false
 	}
-	w.Report(n.Asks(now, out))
-	n.goesOn(out.Version, out.Since)
+	w.Report(n.CheckSnapshotRequests(now, out))
+	n.observeVersion(out.Version, out.Since)
 	for i := range out.Send {
 		w.Checks.Sent(&out.Send[i])
-		w.Nemesis.Sees(n, out.Send[i].Msg)
+		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
 		w.Stats.Messages++
 		w.Net.Send(&out.Send[i])
 	}
 	w.Net.Flush(n.Id())
 	for _, j := range out.Jobs {
-		n.run(j)
+		n.scheduleJob(j)
 	}
 	for i := range out.Responses {
-		n.Answer(&out.Responses[i])
+		n.HandleResponse(&out.Responses[i])
 	}
 	n.setTimer(out.Wake)
 	return true
 }
 
-// stopAfterTurn stops the process with its messages just out and the answers still
+// pauseAfterIteration stops the process with its messages just out and the answers still
 // to come: to it they will seem to take that long.
-func (n *Node) stopAfterTurn() {
+func (n *Node) pauseAfterIteration() {
 	w := n.W
-	c := w.Choose(choice.Identity{A: n.Id(), N: n.turns}, choice.DecideTurnPause, choice.Odds{PPM: w.Opts.TurnPause, Ways: len(w.Laws.Fault) - 1})
+	c := w.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLoopPause, choice.Odds{PPM: w.Opts.LoopPause, Outcomes: len(w.Durations.Fault) - 1})
 	if c > 0 && !w.Healed {
-		w.Counts[config.FaultTurnPause]++
-		n.Pause(w.Now + w.Laws.Fault[c])
+		w.Counts[config.FaultLoopPause]++
+		n.Pause(w.Now + w.Durations.Fault[c])
 	}
 }
 
@@ -384,7 +384,7 @@ func (n *Node) stopAfterTurn() {
 func (n *Node) Period() time.Duration { return n.W.Opts.PeriodOf(n.Seat) }
 
 // take hands one input over, with a clock sample that was taken after it.
-func (n *Node) take(in *Input) {
+func (n *Node) handleInput(in *Input) {
 	now := n.Clk.At(n.W.Now)
 	switch in.Kind {
 	case InMessage:
@@ -396,15 +396,15 @@ func (n *Node) take(in *Input) {
 	case inLocal:
 		n.Replica.ReadLocal(in.Req)
 	case inFinish:
-		if k := in.job.Job.Kind; n.Led && (k == replica.JobApply || k == replica.JobCheckpoint) {
-			n.storeSaid = n.W.Now
+		if k := in.job.Job.Kind; n.IsMaster && (k == replica.JobApply || k == replica.JobCheckpoint) {
+			n.storeResultAt = n.W.Now
 		}
 		n.Replica.Finish(now, in.job.Job)
-		if in.job.Job.Kind == replica.JobRead && !n.Hurt && !n.Astray { // it may have found that the log lacks something
-			n.W.Report(rules.Lacks(n.Seat, n.Replica.Status(now)))
+		if in.job.Job.Kind == replica.JobRead && !n.Damaged && !n.Diverged { // it may have found that the log lacks something
+			n.W.Report(rules.CheckSnapshotNeeded(n.Seat, n.Replica.Status(now)))
 		}
-	case inOrder:
-		in.Req.Order(n.Replica, now, in.Req)
+	case inAdmin:
+		in.Req.Admin(n.Replica, now, in.Req)
 	case inCall:
 		in.call(n.Replica, now)
 	case inTimer:
@@ -426,7 +426,7 @@ func (n *Node) setTimer(wake core.Time) {
 	if at > n.W.Now+1000 {
 		n.spins = 0
 	}
-	n.W.Report(rules.Spinning(n.Seat, n.spins))
+	n.W.Report(rules.CheckSpins(n.Seat, n.spins))
 	if at == n.timerAt {
 		return
 	}
@@ -439,10 +439,10 @@ func (n *Node) setTimer(wake core.Time) {
 func (n *Node) changeRate(piece uint32) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: piece}
-	rate := int64(w.Opts.Rate)
+	rate := int64(w.Opts.ClockError)
 	// The order is from the smallest to the largest; an adversary ignores the draw.
-	ppm := [...]int64{0, -rate, rate, -rate / 2, rate / 2, rate / 3}[w.Choose(id, choice.DecideRate, choice.Always(5))]
-	if w.Opts.Adverse && ppm != 0 {
+	ppm := [...]int64{0, -rate, rate, -rate / 2, rate / 2, rate / 3}[w.Choose(id, choice.DecideClockRate, choice.Always(5))]
+	if w.Opts.AdverseClocks && ppm != 0 {
 		ppm = rate
 		if w.Truth.Leases.Holder == n.Seat {
 			ppm = -rate
@@ -452,21 +452,21 @@ func (n *Node) changeRate(piece uint32) {
 		return
 	}
 	if ppm != n.Clk.Ppm {
-		w.Counts[config.FaultRate]++
+		w.Counts[config.FaultClockRate]++
 		w.Line(trace.Clock, n.Id(), "clock errs by %d ppm", ppm)
 		n.SetRate(ppm)
 	}
-	if w.Opts.Rate == 0 {
+	if w.Opts.ClockError == 0 {
 		return
 	}
 	n.rates = piece + 1
-	w.Push(Event{At: w.Now + w.Laws.Rate[w.Choose(id, choice.DecideRateFor, w.Laws.Rate.Odds())], Kind: evRate, Node: n.Id(), N: n.rates})
+	w.Push(Event{At: w.Now + w.Durations.Rate[w.Choose(id, choice.DecideClockRateDuration, w.Durations.Rate.Odds())], Kind: evRate, Node: n.Id(), N: n.rates})
 }
 
 // moveTimer lets the process look again: its clock now reaches the wake at another
 // true time, and a flush too early does no harm.
 func (n *Node) moveTimer() {
-	if n.Up && !n.Turning {
+	if n.Up && !n.IterationScheduled {
 		n.Enqueue(Input{Kind: inTimer})
 	}
 }

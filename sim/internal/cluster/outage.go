@@ -16,7 +16,7 @@ var tears = map[string][]simdisk.FateKind{ // looked up, never ranged over
 
 // enumerated is up to how many pending operations a power loss leaves one of all
 // images that are legal.
-const enumerated = 10
+const maxEnumeratedOps = 10
 
 // losePower lets the decider say what becomes of the pending operations: one image of
 // all, or each operation on its own, or by a rule.
@@ -24,22 +24,22 @@ func (n *Node) losePower(id choice.Identity) {
 	w := n.W
 	if !w.Opts.Images {
 		n.loseEach(id, func(id choice.Identity, _ simdisk.Op) bool {
-			return w.Choose(id, choice.DecideImage, choice.Odds{PPM: w.Opts.Lost, Ways: 1}) != 0
+			return w.Choose(id, choice.DecideImage, choice.Odds{PPM: w.Opts.Lost, Outcomes: 1}) != 0
 		})
 		return
 	}
-	if labels := n.Disk.Outcomes(enumerated, w.Opts.Torn > 0 && tears[w.Opts.Sectors] != nil); labels != nil {
+	if labels := n.Disk.Outcomes(maxEnumeratedOps, w.Opts.Torn > 0 && tears[w.Opts.Sectors] != nil); labels != nil {
 		w.Counts[config.FaultImage]++
-		label := labels[w.Choose(id, choice.DecideImages, choice.Evenly(len(labels)))]
+		label := labels[w.Choose(id, choice.DecideImages, choice.Uniform(len(labels)))]
 		n.Disk.PowerLossAs(label, func(op simdisk.Op) simdisk.Fate {
 			id.M++
 			return n.torn(w.Choose(id, choice.DecideTorn, choice.Always(disk.SectorSize-1)))
 		})
 		return
 	}
-	rule := imageRules[w.Choose(id, choice.DecideImages, choice.Evenly(len(imageRules)))]
+	rule := imageRules[w.Choose(id, choice.DecideImages, choice.Uniform(len(imageRules)))]
 	id.M = 1
-	from := w.Choose(id, choice.DecideImages, choice.Evenly(len(n.Disk.Pending())))
+	from := w.Choose(id, choice.DecideImages, choice.Uniform(len(n.Disk.Pending())))
 	id.M = 0
 	n.loseEach(id, func(id choice.Identity, op simdisk.Op) bool { return rule(int(id.M)-1, from, op) })
 }
@@ -66,7 +66,7 @@ func (n *Node) loseEach(id choice.Identity, lost func(choice.Identity, simdisk.O
 		if tears[w.Opts.Sectors] == nil {
 			return simdisk.Fate{Kind: simdisk.Lost}
 		}
-		cut := w.Choose(id, choice.DecideTorn, choice.Odds{PPM: w.Opts.Torn, Ways: disk.SectorSize - 1})
+		cut := w.Choose(id, choice.DecideTorn, choice.Odds{PPM: w.Opts.Torn, Outcomes: disk.SectorSize - 1})
 		if cut == 0 || op.Kind != simdisk.OpWrite {
 			return simdisk.Fate{Kind: simdisk.Lost}
 		}

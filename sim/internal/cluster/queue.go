@@ -94,7 +94,7 @@ type eventKind uint8
 
 const (
 	EvStart         eventKind = 1 + iota // a process starts
-	evTurn                               // a node takes its inputs and flushes
+	evIteration                          // a node takes its inputs and flushes
 	evWake                               // a node's timer
 	EvDeliver                            // a frame arrives at a node
 	evJob                                // a job has run
@@ -107,7 +107,7 @@ const (
 	evRate                               // a clock changes its rate
 	evClient                             // a client issues its next operation
 	EvRequest                            // a request arrives at a node
-	EvAnswer                             // an answer arrives at a client
+	EvResponse                           // an answer arrives at a client
 	evClientTimeout                      // a client gives up waiting
 	EvHeal                               // all faults end
 	evProbe                              // the liveness phase looks whether all is well

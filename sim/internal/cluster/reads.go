@@ -44,17 +44,17 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	defer view.Release()
 	v := view.(*kvstore.View)
 	n.W.Checks.ServedLocal(n, v, at)
-	if r.Op.Strength == workload.AtLeast && r.Op.Stamp > at {
+	if r.Op.Consistency == workload.AtLeast && r.Op.Stamp > at {
 		n.Reply(r, NothingHappened)
 		return
 	}
 	r.Reply = v.Query(r.Op.Query)
 	r.Instance = at
-	n.answered(r)
+	n.respondToRead(r)
 }
 
-// NotBack judges that a process's weak reads don't go back, and takes this one in.
-func NotBack(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
+// CheckMonotonicRead judges that a process's weak reads don't go back, and takes this one in.
+func CheckMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
 	before := *last
 	*last = at
 	if at < before {
@@ -74,12 +74,12 @@ func (n *Node) holdView(r *Request, read func()) bool {
 	if r.Client == nil || w.Healed {
 		return false
 	}
-	c := w.Choose(choice.Identity{A: r.Client.Id, N: r.try}, choice.DecideReadHold, choice.Odds{PPM: w.Opts.ReadHold, Ways: len(w.Laws.Fault) - 1})
+	c := w.Choose(choice.Identity{A: r.Client.Id, N: r.try}, choice.DecideReadHold, choice.Odds{PPM: w.Opts.ReadHold, Outcomes: len(w.Durations.Fault) - 1})
 	if c == 0 {
 		return false
 	}
 	life := n.Life
-	w.Push(Event{At: w.Now + w.Laws.Fault[c], Kind: EvScript, Run: func() {
+	w.Push(Event{At: w.Now + w.Durations.Fault[c], Kind: EvScript, Run: func() {
 		if n.Up && n.Life == life {
 			read()
 		} else {

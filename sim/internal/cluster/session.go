@@ -12,51 +12,51 @@ import (
 // A session is the node's end of a pipe. It goes by connorder.Pipeline, like the service of
 // production; reads that follow each other are served from one view, as there.
 type session struct {
-	came   []*Request // and not begun
-	line   connorder.Pipeline[*Request]
-	shown  oracle.Shown // by the answers that have left
-	closed bool
-	wake   *Request // comes when what waits may go on: a reader never runs within the owner's turn
-	waking bool
+	queued   []*Request // and not begun
+	pipeline connorder.Pipeline[*Request]
+	shown    oracle.ResponseOrder // by the answers that have left
+	closed   bool
+	wake     *Request // comes when what waits may go on: a reader never runs within the owner's turn
+	waking   bool
 }
 
 // received takes in what has come together.
-func (p *Pipe) received(first *Request) {
+func (p *Conn) received(first *Request) {
 	if p.closed {
 		return
 	}
 	if first == p.wake {
 		p.waking = false
-		p.goOn()
+		p.dispatch()
 		return
 	}
-	if !p.met {
-		p.met = true
-		p.Node.pipes = append(p.Node.pipes, p)
+	if !p.accepted {
+		p.accepted = true
+		p.Node.conns = append(p.Node.conns, p)
 	}
 	for r := first; r != nil; {
-		next := r.behind
-		r.behind = nil
-		p.came = append(p.came, r)
+		next := r.next
+		r.next = nil
+		p.queued = append(p.queued, r)
 		r = next
 	}
-	p.goOn()
+	p.dispatch()
 }
 
-// goOn begins what may be begun.
-func (p *Pipe) goOn() {
-	for !p.closed && p.mayGoOn() {
-		reads := p.came[0].Op.Query != nil
+// dispatch begins what may be begun.
+func (p *Conn) dispatch() {
+	for !p.closed && p.canDispatch() {
+		reads := p.queued[0].Op.Query != nil
 		run := 0
 		holds := false
-		for run < len(p.came) && (p.came[run].Op.Query != nil) == reads && (reads || !holds) {
-			r := p.came[run]
+		for run < len(p.queued) && (p.queued[run].Op.Query != nil) == reads && (reads || !holds) {
+			r := p.queued[run]
 			holds = reads || command.MayClose(r.Op.Update)
-			r.place = p.line.Begin(r, holds)
+			r.position = p.pipeline.Begin(r, holds)
 			run++
 		}
-		together := p.came[:run]
-		p.came = p.came[run:]
+		together := p.queued[:run]
+		p.queued = p.queued[run:]
 		if reads {
 			p.read(together)
 		} else {
@@ -65,31 +65,33 @@ func (p *Pipe) goOn() {
 	}
 }
 
-// mayGoOn reports whether something waits that may begin.
-func (p *Pipe) mayGoOn() bool { return len(p.came) > 0 && p.line.MayBegin(p.came[0].Op.Query != nil) }
+// canDispatch reports whether something waits that may begin.
+func (p *Conn) canDispatch() bool {
+	return len(p.queued) > 0 && p.pipeline.MayBegin(p.queued[0].Op.Query != nil)
+}
 
 // read serves a run of reads from one view.
-func (p *Pipe) read(run []*Request) {
+func (p *Conn) read(run []*Request) {
 	for k, r := range run[1:] {
-		run[k].behind = r
+		run[k].next = r
 	}
 	p.Node.read(run[0])
 }
 
 // submit hands updates to the replica, all or none of them: there is room for so many
 // between two turns.
-func (p *Pipe) submit(updates []*Request) {
+func (p *Conn) submit(updates []*Request) {
 	n := p.Node
 	w := n.W
 	n.W.Stats.Updates += uint64(len(updates))
-	if w.Opts.Room > 0 && len(n.called)+len(updates) > w.Opts.Room {
-		w.Watch.Hit(MarkBusy)
+	if w.Opts.MaxPending > 0 && len(n.connUpdates)+len(updates) > w.Opts.MaxPending {
+		w.Coverage.Hit(MarkBusy)
 		for _, r := range updates {
 			r.Refused = replica.ErrBusy.Error()
 			r.Outcome = NothingHappened
-			p.line.Settle(r.place, true)
+			p.pipeline.Settle(r.position, true)
 		}
-		p.answer()
+		p.sendResponses()
 		return
 	}
 	for _, r := range updates {
@@ -98,29 +100,29 @@ func (p *Pipe) submit(updates []*Request) {
 		w.Truth.orders.Taken(r.Encoded, p.number, r.try)
 	}
 	n.Waiting = append(n.Waiting, updates...)
-	n.called = append(n.called, updates...)
-	n.turnSoon()
+	n.connUpdates = append(n.connUpdates, updates...)
+	n.scheduleIteration()
 }
 
-// callLate is how often some of what came on pipes is taken to have come when the turn had
+// lateUpdatePPM is how often some of what came on pipes is taken to have come when the turn had
 // begun: by the next one, the answers of this one may have made it void.
-const callLate = 300_000 // ppm
+const lateUpdatePPM = 300_000 // ppm
 
-// handCalls gives the replica what came on pipes: like the host of production behind
+// submitConnUpdates gives the replica what came on pipes: like the host of production behind
 // everything else, and nothing behind a refusal on the same connection.
-func (n *Node) handCalls() {
-	if len(n.called) == 0 {
+func (n *Node) submitConnUpdates() {
+	if len(n.connUpdates) == 0 {
 		return
 	}
-	late := min(n.W.Choose(choice.Identity{A: n.Id(), N: n.turns}, choice.DecideCallLate, choice.Odds{PPM: callLate, Ways: 3}), len(n.called))
-	calls := n.called[:len(n.called)-late]
-	n.called = n.called[len(calls):]
+	late := min(n.W.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLateRequests, choice.Odds{PPM: lateUpdatePPM, Outcomes: 3}), len(n.connUpdates))
+	calls := n.connUpdates[:len(n.connUpdates)-late]
+	n.connUpdates = n.connUpdates[len(calls):]
 	if late > 0 {
-		n.turnSoon()
+		n.scheduleIteration()
 	}
 	for _, r := range calls {
-		if r.Pipe.line.Void(r.place) {
-			n.forget(r)
+		if r.Conn.pipeline.Void(r.position) {
+			n.removeWaiting(r)
 			continue
 		}
 		n.submit(r)
@@ -129,18 +131,18 @@ func (n *Node) handCalls() {
 }
 
 // settle notes an answer, and sends what may leave.
-func (p *Pipe) settle(r *Request, o outcome) {
+func (p *Conn) settle(r *Request, o outcome) {
 	r.Outcome = o
 	if p.closed {
 		return // the process or the connection has ended
 	}
-	p.line.Settle(r.place, r.ends())
-	p.answer()
-	if p.mayGoOn() && !p.waking {
+	p.pipeline.Settle(r.position, r.closesConn())
+	p.sendResponses()
+	if p.canDispatch() && !p.waking {
 		p.waking = true
 		n := p.Node
 		if p.wake == nil {
-			p.wake = &Request{Pipe: p}
+			p.wake = &Request{Conn: p}
 		}
 		n.W.Push(Event{At: n.W.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: p.wake})
 	}
@@ -148,53 +150,53 @@ func (p *Pipe) settle(r *Request, o outcome) {
 
 // ends reports whether an answer ends the connection: what a user function failed with,
 // or a refusal; a full disk still takes deletes, and other builds all other updates.
-func (r *Request) ends() bool {
+func (r *Request) closesConn() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
-		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.forBuilds
+		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.versionRefused
 }
 
 // answer sends the answers that may leave.
-func (p *Pipe) answer() {
+func (p *Conn) sendResponses() {
 	w := p.Node.W
-	for r, last, ok := p.line.Next(); ok && !p.closed; r, last, ok = p.line.Next() {
+	for r, last, ok := p.pipeline.Next(); ok && !p.closed; r, last, ok = p.pipeline.Next() {
 		if r.Outcome == Success {
 			w.Report(p.shown.Next(r.Op.Query != nil, r.Instance))
 		}
 		id := choice.Identity{A: p.Client.Id, N: r.try, M: 1}
-		if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Ways: 1}) != 0 || w.Net.Unseen[p.Node.Seat] > w.Now {
-			p.breaks()
+		if w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Outcomes: 1}) != 0 || w.Net.UnreachableUntil[p.Node.Seat] > w.Now {
+			p.reset()
 			return
 		}
-		p.back = max(p.back, w.Now+w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())])
+		p.lastResponse = max(p.lastResponse, w.Now+w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())])
 		w.Line(trace.Client, p.Node.Id(), "answers %s", r)
-		w.Push(Event{At: p.back, Kind: EvAnswer, Node: p.Node.Id(), Req: r})
+		w.Push(Event{At: p.lastResponse, Kind: EvResponse, Node: p.Node.Id(), Req: r})
 		if last {
-			p.refuse()
+			p.closeAfterRefusal()
 		}
 	}
 }
 
 // refuse ends the session behind a refusal: whatever came behind it was not executed,
 // and will not be.
-func (p *Pipe) refuse() {
+func (p *Conn) closeAfterRefusal() {
 	n := p.Node
-	for r := range p.line.InFlight {
-		n.W.Watch.Hit(MarkRefusedBehind)
+	for r := range p.pipeline.InFlight {
+		n.W.Coverage.Hit(MarkRefusedBehind)
 		if r.Op.Update != nil && r.Outcome != NothingHappened && r.Taken > 0 {
 			n.W.Truth.submissions.Refused(r.Encoded)
-			r.told = true
+			r.refusalImplied = true
 		}
 	}
 	p.shut()
 }
 
-func (p *Pipe) shut() {
+func (p *Conn) shut() {
 	p.closed = true
-	p.came = nil
+	p.queued = nil
 }
 
 // breaks ends a connection that both ends see break, the client a little later.
-func (p *Pipe) breaks() {
+func (p *Conn) reset() {
 	if !p.closed {
 		p.shut()
 		p.endSoon(Unknown)
@@ -202,15 +204,15 @@ func (p *Pipe) breaks() {
 }
 
 // unreached ends a connection that no process takes.
-func (p *Pipe) unreached() {
-	if p.met {
+func (p *Conn) connectFailed() {
+	if p.accepted {
 		p.endSoon(Unknown) // the one that it led to is gone
 	} else {
 		p.endSoon(NothingHappened)
 	}
 }
 
-func (p *Pipe) endSoon(o outcome) {
+func (p *Conn) endSoon(o outcome) {
 	w := p.Node.W
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/100, Kind: EvScript, Run: func() { p.end(o) }})
 }

@@ -23,32 +23,32 @@ type tap struct {
 }
 
 func (n *Node) tap() disk.Disk {
-	n.Wire = &tap{Mem: n.Disk, n: n, written: map[string][]oracle.Batch{}}
-	return n.Wire
+	n.Tap = &tap{Mem: n.Disk, n: n, written: map[string][]oracle.Batch{}}
+	return n.Tap
 }
 
 // Scan takes what has become durable into the ledger.
 func (n *Node) Scan() (found *oracle.Violation) {
-	t := n.Wire
+	t := n.Tap
 	if t.err != nil {
 		found = oracle.Violated("exact-recovery", "n%d: %v", n.Seat, t.err)
 	}
 	if n.Installed && len(t.synced) > 0 {
 		n.Installed = false
-		found = oracle.Earlier(found, oracle.BeginsAbove(n.Seat, t.synced))
+		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, t.synced))
 	}
-	if n.Ledger.Whole {
-		n.Ledger.Founded = false
-		n.Ledger.Whole = false
+	if n.Ledger.SyncReported {
+		n.Ledger.JustBootstrapped = false
+		n.Ledger.SyncReported = false
 	}
 	for i := range t.synced {
 		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.W.Truth.Ghost))
 	}
 	t.synced = t.synced[:0]
-	if n.Hurt || n.Astray {
+	if n.Damaged || n.Diverged {
 		return found
 	}
-	return oracle.Earlier(found, n.Ledger.Rests(n.W.Truth.Ghost))
+	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.W.Truth.Ghost))
 }
 
 // Open implements disk.Disk.
@@ -62,7 +62,7 @@ func (t *tap) Create(path string) (disk.File, error) {
 	f, err := t.Mem.Create(path)
 	delete(t.written, path)
 	if segment, _, ok := SegmentOf(path); ok {
-		t.n.Ledger.Unplace(segment)
+		t.n.Ledger.ForgetSegment(segment)
 	}
 	return t.wrap(f, path), err
 }
@@ -71,7 +71,7 @@ func (t *tap) Create(path string) (disk.File, error) {
 // was wrong with it.
 func (t *tap) Rename(oldPath, newPath string) error {
 	if segment, tlx, ok := SegmentOf(newPath); ok && tlx {
-		if s := t.n.Ledger.Places[segment]; s != nil {
+		if s := t.n.Ledger.Extents[segment]; s != nil {
 			for k := range s.List {
 				p := &s.List[k]
 				p.Lost = !t.n.intact(segment, p)
@@ -81,7 +81,7 @@ func (t *tap) Rename(oldPath, newPath string) error {
 	if err := t.Mem.Rename(oldPath, newPath); err != nil {
 		return err
 	}
-	t.n.mayDieUnnamed()
+	t.n.maybeCrashAfterRename()
 	return nil
 }
 
@@ -93,7 +93,7 @@ func (t *tap) Remove(path string) error {
 			other = SegmentPath(segment)
 		}
 		if !t.n.hasFile(other) {
-			t.n.W.Report(t.n.Removes(segment, t.n.running.given))
+			t.n.W.Report(t.n.CheckSegmentRemoval(segment, t.n.running.issuedAt))
 		}
 	}
 	return t.Mem.Remove(path)
@@ -129,7 +129,7 @@ func (f *tapFile) WriteAt(p []byte, off int64) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	b, err := oracle.ReadWrite(p)
+	b, err := oracle.ParseWrite(p)
 	if err != nil {
 		f.t.err = fmt.Errorf("%s at %d: %w", f.path, off, err)
 	} else if b != nil {
@@ -147,14 +147,14 @@ func (f *tapFile) Sync() error {
 	err := f.File.Sync()
 	f.t.Failed = f.t.Failed || err != nil
 	if err == nil {
-		f.t.synced = append(f.t.synced, oracle.AsItStands(f.t.written[f.path])...)
+		f.t.synced = append(f.t.synced, oracle.HeaderFirst(f.t.written[f.path])...)
 		delete(f.t.written, f.path)
 	}
 	return err
 }
 
 // Durable returns what is left of the node's disk if power fails now.
-func (n *Node) Durable() *simdisk.Mem {
+func (n *Node) DurableImage() *simdisk.Mem {
 	d := n.Disk.Clone()
 	d.SetCapacity(0)
 	d.PowerLoss(simdisk.LoseAll)

@@ -13,15 +13,15 @@ import (
 // Listener hears all that the trace tells, and may look at the nodes after every event. It
 // must change nothing: a run with one is the same run.
 type Listener interface {
-	Begins(e *Event)
-	Tell(e trace.Event)
+	BeforeEvent(e *Event)
+	Record(e trace.Event)
 	Message(what string, env *core.Envelope)
-	Look()
+	AfterEvent()
 }
 
 // fold takes an event into the trace hash: everything about it that is the same
 // in every run of the same seed.
-func (w *World) fold(e *Event) {
+func (w *World) hashEvent(e *Event) {
 	h := w.Hash
 	h = (h ^ uint64(e.At)) * choice.FnvPrime
 	h = (h ^ uint64(e.Kind)<<24 ^ uint64(e.Node)<<16 ^ uint64(e.From)<<8 ^ uint64(e.Life)<<32 ^ uint64(e.N)) * choice.FnvPrime
@@ -32,29 +32,29 @@ func (w *World) fold(e *Event) {
 	}
 	w.Hash = choice.Mix(h)
 	if w.Listener != nil {
-		w.Listener.Begins(e)
+		w.Listener.BeforeEvent(e)
 	}
-	if w.IsTold() {
+	if w.Tracing() {
 		w.traceEvent(e)
 	}
 }
 
-// FoldWord takes a number into the trace hash.
-func (w *World) FoldWord(x uint64) { w.Hash = choice.Mix((w.Hash ^ x) * choice.FnvPrime) }
+// HashWord takes a number into the trace hash.
+func (w *World) HashWord(x uint64) { w.Hash = choice.Mix((w.Hash ^ x) * choice.FnvPrime) }
 
-// IsTold reports whether anybody reads what happens. Callers that print much ask first: a line
+// Tracing reports whether anybody reads what happens. Callers that print much ask first: a line
 // costs memory even where it goes nowhere.
-func (w *World) IsTold() bool { return w.out != nil || w.Listener != nil }
+func (w *World) Tracing() bool { return w.out != nil || w.Listener != nil }
 
 func (w *World) traceEvent(e *Event) {
 	switch e.Kind {
-	case evTurn, evWake, evResult, evResume, evProbe, evEndCut, evFaultSlot:
+	case evIteration, evWake, evResult, evResume, evProbe, evEndCut, evFaultSlot:
 		return // what they lead to is printed
 	case EvDeliver:
 		return // printed when decoded
 	case evJob:
 		w.Line(trace.Job, e.Node, "%s", e.job)
-	case evClient, EvAnswer, EvRequest, evClientTimeout, EvScript, evFault, EvHeal, evRate, EvStart, evDie:
+	case evClient, EvResponse, EvRequest, evClientTimeout, EvScript, evFault, EvHeal, evRate, EvStart, evDie:
 		return // printed where they happen
 	default:
 		panic("sim: event of kind " + e.Kind.String())
@@ -62,40 +62,40 @@ func (w *World) traceEvent(e *Event) {
 }
 
 // Stamp prints true time in seconds, to the microsecond.
-func Stamp(t int64) string { return fmt.Sprintf("%d.%06d", t/1_000_000_000, t%1_000_000_000/1000) }
+func FormatTime(t int64) string { return fmt.Sprintf("%d.%06d", t/1_000_000_000, t%1_000_000_000/1000) }
 
 // Line tells what a node does, or what happens to it.
 func (w *World) Line(kind trace.Kind, node uint8, format string, args ...any) {
-	w.tell("n"+strconv.Itoa(int(node)), trace.Event{Kind: kind, Node: int(node)}, format, args)
+	w.emitTrace("n"+strconv.Itoa(int(node)), trace.Event{Kind: kind, Node: int(node)}, format, args)
 }
 
 // Ends tells how a process ends.
-func (w *World) Ends(how trace.Ending, node uint8, format string, args ...any) {
-	w.tell("n"+strconv.Itoa(int(node)), trace.Event{Kind: trace.Process, Node: int(node), Ending: how}, format, args)
+func (w *World) TraceExit(how trace.ExitKind, node uint8, format string, args ...any) {
+	w.emitTrace("n"+strconv.Itoa(int(node)), trace.Event{Kind: trace.Process, Node: int(node), Exit: how}, format, args)
 }
 
 // note tells what happens to the cluster; node -1: to no node more than to others.
-func (w *World) note(kind trace.Kind, node int, format string, args ...any) {
-	w.tell("--", trace.Event{Kind: kind, Node: node}, format, args)
+func (w *World) traceCluster(kind trace.Kind, node int, format string, args ...any) {
+	w.emitTrace("--", trace.Event{Kind: kind, Node: node}, format, args)
 }
 
 // tell prints one line of the readable trace: true time, subject, what.
-func (w *World) tell(subject string, e trace.Event, format string, args []any) {
-	if !w.IsTold() {
+func (w *World) emitTrace(subject string, e trace.Event, format string, args []any) {
+	if !w.Tracing() {
 		return
 	}
 	e.At, e.Text = w.Now, fmt.Sprintf(format, args...)
 	if w.Listener != nil {
-		w.Listener.Tell(e)
+		w.Listener.Record(e)
 	}
 	if w.out != nil {
-		fmt.Fprintf(w.out, "%s %s %s\n", Stamp(w.Now), subject, e.Text)
+		fmt.Fprintf(w.out, "%s %s %s\n", FormatTime(w.Now), subject, e.Text)
 	}
 }
 
 // TraceMessage prints what happens to a message.
 func (w *World) TraceMessage(node uint8, what string, env *core.Envelope) {
-	if !w.IsTold() {
+	if !w.Tracing() {
 		return
 	}
 	epoch := ""

@@ -7,10 +7,10 @@ import "github.com/openvstorage/arakoon-go/sim/internal/trace"
 // Much goes wrong only where trouble ends, and without quiet periods a run has one such moment.
 
 // Truces schedules them, each so long before the end that something comes of it.
-func (w *World) Truces() {
-	every := int64(w.Opts.Truce) * int64(w.Opts.Lease)
+func (w *World) ScheduleQuietPeriods() {
+	every := int64(w.Opts.QuietInterval) * int64(w.Opts.Lease)
 	for at := every; every > 0 && at+every <= w.End(); at += every {
-		w.Push(Event{At: at, Kind: EvScript, Run: w.truce})
+		w.Push(Event{At: at, Kind: EvScript, Run: w.beginQuietPeriod})
 	}
 }
 
@@ -19,40 +19,40 @@ func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.Opts.Leases) 
 
 // truce begins one, unless the last lasts still. A cluster that has lost more than it can
 // make good needs no more of them, nor one whose clocks go wrong for good.
-func (w *World) truce() {
-	if w.Healed || w.Budget.Overdrawn || w.Opts.Drift {
+func (w *World) beginQuietPeriod() {
+	if w.Healed || w.Budget.Exceeded || w.Opts.Drift {
 		return
 	}
-	w.truced = true
+	w.inQuietPeriod = true
 	w.Heal()
 }
 
-// endTruce lets the faults begin again, and the clients.
-func (w *World) endTruce() {
-	w.note(trace.World, -1, "the truce is over")
-	w.Watch.Hit(MarkTruce)
+// endQuietPeriod lets the faults begin again, and the clients.
+func (w *World) endQuietPeriod() {
+	w.traceCluster(trace.World, -1, "the truce is over")
+	w.Coverage.Hit(MarkQuietPeriod)
 	w.Healed = false
-	w.truced = false
-	w.takeBack(w.Live.site)
-	w.Live = Liveness{W: w, Stood: w.Live.Stood}
-	w.bringBack()
+	w.inQuietPeriod = false
+	w.restoreSite(w.Live.site)
+	w.Live = Liveness{W: w, Campaigns: w.Live.Campaigns}
+	w.restoreExcluded()
 	for _, c := range w.Clients {
 		c.Begin()
 	}
 	w.Bulk.Begin()
 }
 
-// bringBack ends what a minority was left with.
-func (w *World) bringBack() {
-	for _, c := range w.left {
+// restoreExcluded ends what a minority was left with.
+func (w *World) restoreExcluded() {
+	for _, c := range w.permanentCuts {
 		w.Net.End(c)
 	}
-	w.left = nil
+	w.permanentCuts = nil
 	w.Net.Heal()
 	for _, n := range w.Nodes {
-		n.LeftOut = false
-		if n.Gone {
-			n.Gone = false
+		n.Excluded = false
+		if n.StaysDown {
+			n.StaysDown = false
 			w.Push(Event{At: w.Now, Kind: EvStart, Node: n.Id()})
 		}
 		w.Net.Break(n.Seat, false)

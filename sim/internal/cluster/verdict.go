@@ -19,19 +19,19 @@ type Failure struct {
 }
 
 func (f *Failure) String() string {
-	return fmt.Sprintf("%s at %s: %s", f.Check, Stamp(f.At), f.Text)
+	return fmt.Sprintf("%s at %s: %s", f.Check, FormatTime(f.At), f.Text)
 }
 
-// goOnFor bounds, in events, how long a run goes on after its first failure.
-const goOnFor = 200_000
+// maxEventsAfterFailure bounds, in events, how long a run goes on after its first failure.
+const maxEventsAfterFailure = 200_000
 
-// GoOn lets the run go on after a failed check, so that its Result also lists what
+// ContinueAfterFailure lets the run go on after a failed check, so that its Result also lists what
 // other checks would have found (Result.Also): that tells which check sees what.
-func (w *World) GoOn() { w.GoesOn = true }
+func (w *World) ContinueAfterFailure() { w.ContinueOnFailure = true }
 
 // over reports whether the run has come to its end.
 func (w *World) over() bool {
-	return w.Done || w.Limit > 0 && w.Stats.Events >= w.Limit || w.Failure != nil && (!w.GoesOn || w.Stats.Events > w.failedAt+goOnFor)
+	return w.Done || w.Limit > 0 && w.Stats.Events >= w.Limit || w.Failure != nil && (!w.ContinueOnFailure || w.Stats.Events > w.failedAt+maxEventsAfterFailure)
 }
 
 // Fail notes what a check found: the first decides what the run failed of, and ends
@@ -46,10 +46,10 @@ func (w *World) fail(v *oracle.Violation) {
 	case w.Failure == nil:
 		w.Failure = &f
 		w.failedAt = w.Stats.Events
-		w.note(trace.Failure, -1, "FAIL %s", &f)
-	case w.GoesOn && !w.fired(v.Check):
+		w.traceCluster(trace.Failure, -1, "FAIL %s", &f)
+	case w.ContinueOnFailure && !w.fired(v.Check):
 		w.also = append(w.also, f)
-		w.note(trace.Failure, -1, "ALSO %s", &f)
+		w.traceCluster(trace.Failure, -1, "ALSO %s", &f)
 	}
 }
 
@@ -90,7 +90,7 @@ func (w *World) Found() *oracle.Violation {
 // of it looks into a node.
 type Truth struct {
 	Ghost     *oracle.Ghost
-	Sends     *oracle.Externalize
+	Sends     *oracle.DurableBeforeSend
 	Proposals *oracle.Proposals
 	Ballots   *oracle.Ballots
 	Commits   *oracle.Commits
@@ -100,14 +100,14 @@ type Truth struct {
 	Serving   oracle.Serving
 	Locality  oracle.Locality
 	HandOvers *oracle.HandOvers
-	Abstains  oracle.Abstains
-	Wishes    oracle.Wishes
+	Abstains  oracle.StepDownBackoff
+	Wishes    oracle.PreferredBackoff
 	Reference *oracle.Reference
 	Digests   oracle.Digests
 	Cache     *tree.Cache // of the stores that images hold: everything is read once
 
 	submissions oracle.Submissions
-	orders      oracle.Orders
+	orders      oracle.ConnectionOrder
 	Steps       *oracle.Steps
 }
 
@@ -115,8 +115,8 @@ type Truth struct {
 func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) Truth {
 	g := oracle.NewGhost(opts.Voters())
 	r := &oracle.Reference{Ghost: g}
-	return Truth{Ghost: g, Sends: oracle.NewExternalize(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
+	return Truth{Ghost: g, Sends: oracle.NewDurableBeforeSend(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
 		Commits: oracle.NewCommits(len(ledgers), g), Applies: oracle.NewApplies(len(ledgers), g), Leases: oracle.Leases{Holder: core.NoSeat},
 		Locality: oracle.Locality{Ghost: g, Opts: opts}, Reference: r, Digests: oracle.Digests{Reference: r}, Cache: tree.NewCache(0),
-		HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewOrders(), Steps: oracle.NewSteps(opts)}
+		HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
 }

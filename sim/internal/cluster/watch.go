@@ -16,70 +16,70 @@ import (
 
 // watch counts the marks of a run: it looks at trace events, at the wire, at starts
 // and deaths, and at the end at what the disks held. It changes nothing.
-type watch struct {
+type coverage struct {
 	w      *World
 	counts MarkCounts
-	seats  [config.MaxNodes]watched
+	seats  [config.MaxNodes]nodeCoverage
 
-	leader     lead
-	holder     core.Seat // who served last, and until when as far as was seen
-	heldAt     int64
-	handedOver int64 // when a master last handed over, and to whom
-	heir       core.Seat
-	inside     replica.JobKind // in which a node is dying; noJob: in none
-	unknown    [][]byte        // updates of unknown outcome, encoded
+	leader      masterProcess
+	holder      core.Seat // who served last, and until when as far as was seen
+	heldAt      int64
+	handedOver  int64 // when a master last handed over, and to whom
+	successor   core.Seat
+	crashingJob replica.JobKind // in which a node is dying; noJob: in none
+	unknown     [][]byte        // updates of unknown outcome, encoded
 }
 
 // lead is who became master last.
-type lead struct {
+type masterProcess struct {
 	seat core.Seat
 	life uint32
 }
 
 // watched is what is known of a node since its last start.
-type watched struct {
-	ballot    core.Ballot // that it leads in; zero: none
-	stood     core.Ballot // that it stood in last
-	stoodAt   int64
-	commit    core.Instance
-	refused   bool // somebody, as it had just restarted
-	batches   int  // synced
-	installed bool // a snapshot, above which its log has not begun yet
-	fetching  bool
-	source    core.Seat
-	served    bool  // when it stopped
-	fileBytes int64 // of its store, by the last slice of a checkpoint
+type nodeCoverage struct {
+	ballot         core.Ballot // that it leads in; zero: none
+	campaignBallot core.Ballot // that it stood in last
+	campaignAt     int64
+	commit         core.Instance
+	refused        bool // somebody, as it had just restarted
+	batches        int  // synced
+	installed      bool // a snapshot, above which its log has not begun yet
+	fetching       bool
+	source         core.Seat
+	served         bool  // when it stopped
+	fileBytes      int64 // of its store, by the last slice of a checkpoint
 	// From before the last start:
 	powerBefore bool // the process before ended in a power loss
 	full        int  // operations that found no room, by the last sync
 }
 
-// NewWatch notes the marks of a run.
-func NewWatch(w *World) watch {
-	return watch{w: w, leader: lead{seat: core.NoSeat}, holder: core.NoSeat, heir: core.NoSeat, inside: noJob}
+// NewCoverage notes the marks of a run.
+func NewCoverage(w *World) coverage {
+	return coverage{w: w, leader: masterProcess{seat: core.NoSeat}, holder: core.NoSeat, successor: core.NoSeat, crashingJob: noJob}
 }
 
 // noJob is above every kind of job.
 const noJob = replica.JobKind(255)
 
 // Hit notes that a situation came up.
-func (k *watch) Hit(m Mark) { k.counts[m]++ }
+func (k *coverage) Hit(m Mark) { k.counts[m]++ }
 
-func (k *watch) hitIf(cond bool, m Mark) {
+func (k *coverage) hitIf(cond bool, m Mark) {
 	if cond {
 		k.Hit(m)
 	}
 }
 
 // Traced takes in a spec action of a node.
-func (k *watch) Traced(n *Node, e *core.Event) {
+func (k *coverage) Traced(n *Node, e *core.Event) {
 	s := &k.seats[n.Seat]
 	s.commit = e.Commit
 	switch e.Action {
 	case core.ActStart:
-		k.stands(n, e.Ballot)
+		k.campaignStarted(n, e.Ballot)
 	case core.ActMaster:
-		k.leads(n, e.Ballot)
+		k.becameMaster(n, e.Ballot)
 	case core.ActStepDown:
 		s.ballot = core.Ballot{}
 	case core.ActPromise:
@@ -88,43 +88,43 @@ func (k *watch) Traced(n *Node, e *core.Event) {
 	case core.ActHandOver:
 		k.Hit(MarkHandOver)
 		k.handedOver = k.w.Now
-		k.heir = e.From
+		k.successor = e.From
 	case core.ActCatchUp:
 		k.Hit(MarkCaughtUp)
-		k.hitIf(n.recent(), MarkWipedLearns)
+		k.hitIf(n.diskIsNew(), MarkWipedLearns)
 	case core.ActInstall:
 		s.installed = true
 		s.fetching = false
 		k.Hit(MarkSnapshot)
-		k.hitIf(n.recent(), MarkWipedLearns)
+		k.hitIf(n.diskIsNew(), MarkWipedLearns)
 	case core.ActSetting:
-		k.hitIf(k.w.Truth.Ghost.Waives(), MarkWaived)
+		k.hitIf(k.w.Truth.Ghost.HasWaivers(), MarkWaived)
 	default: // the others are too common to tell much
 	}
 }
 
-func (k *watch) stands(n *Node, b core.Ballot) {
+func (k *coverage) campaignStarted(n *Node, b core.Ballot) {
 	for i := range k.w.Nodes {
 		o := &k.seats[i]
-		rival := i != int(n.Seat) && !o.stood.IsZero() && o.ballot.IsZero() && k.w.Now-o.stoodAt < int64(k.w.Opts.Lease)/4
+		rival := i != int(n.Seat) && !o.campaignBallot.IsZero() && o.ballot.IsZero() && k.w.Now-o.campaignAt < int64(k.w.Opts.Lease)/4
 		k.hitIf(rival, MarkDuel)
 	}
-	k.seats[n.Seat].stood, k.seats[n.Seat].stoodAt = b, k.w.Now
+	k.seats[n.Seat].campaignBallot, k.seats[n.Seat].campaignAt = b, k.w.Now
 }
 
-func (k *watch) leads(n *Node, b core.Ballot) {
+func (k *coverage) becameMaster(n *Node, b core.Ballot) {
 	for i := range k.w.Nodes {
 		k.hitIf(i != int(n.Seat) && !k.seats[i].ballot.IsZero(), MarkTwoMasters)
 	}
-	k.hitIf(k.leader == lead{n.Seat, n.Life}, MarkRaise)
-	k.hitIf(k.heir == n.Seat && k.w.Now-k.handedOver < int64(k.w.Opts.Lease)/2, MarkHandOverQuick)
-	k.heir = core.NoSeat
-	k.leader = lead{n.Seat, n.Life}
+	k.hitIf(k.leader == masterProcess{n.Seat, n.Life}, MarkRaise)
+	k.hitIf(k.successor == n.Seat && k.w.Now-k.handedOver < int64(k.w.Opts.Lease)/2, MarkHandOverQuick)
+	k.successor = core.NoSeat
+	k.leader = masterProcess{n.Seat, n.Life}
 	k.seats[n.Seat].ballot = b
 }
 
 // Sent takes in a message that leaves.
-func (k *watch) Sent(env *core.Envelope) {
+func (k *coverage) Sent(env *core.Envelope) {
 	s := &k.seats[env.From]
 	switch m := env.Msg.(type) {
 	case *core.Behind:
@@ -138,11 +138,11 @@ func (k *watch) Sent(env *core.Envelope) {
 	case *core.Accept:
 		k.hitIf(len(m.Values) > 0 && k.leader.seat != env.From && k.leader.seat != core.NoSeat, MarkOldMaster)
 	case *core.Entries:
-		k.w.Nodes[env.From].Feeds(env.To, m)
+		k.w.Nodes[env.From].RecordEntriesSent(env.To, m)
 	case *core.SnapshotOffer:
 		n := k.w.Nodes[env.From]
-		k.hitIf(n.Replica != nil && n.Fed[env.To].Asked >= max(n.Replica.Status(n.Clk.At(k.w.Now)).Log.Base, 1), MarkSnapshotFaster)
-		n.OffersSnapshot(env.To)
+		k.hitIf(n.Replica != nil && n.Fetches[env.To].From >= max(n.Replica.Status(n.Clk.At(k.w.Now)).Log.Base, 1), MarkSnapshotFaster)
+		n.RecordSnapshotOffer(env.To)
 	case *core.SnapshotFetch:
 		k.hitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
 		s.fetching = true
@@ -152,7 +152,7 @@ func (k *watch) Sent(env *core.Envelope) {
 }
 
 // Received takes in a message that arrives.
-func (k *watch) Received(env *core.Envelope) {
+func (k *coverage) Received(env *core.Envelope) {
 	s := &k.seats[env.To]
 	leads := !s.ballot.IsZero()
 	switch m := env.Msg.(type) {
@@ -161,17 +161,17 @@ func (k *watch) Received(env *core.Envelope) {
 	case *core.Nack:
 		k.hitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
 	case *core.Promise:
-		k.hitIf(m.B != s.stood, MarkLatePromise)
+		k.hitIf(m.B != s.campaignBallot, MarkLatePromise)
 	case *core.Accepted:
 		k.hitIf(m.B != s.ballot, MarkLateAccepted)
 	case *core.Fetch:
-		k.w.Nodes[env.To].Asked(env.From, m)
+		k.w.Nodes[env.To].RecordFetch(env.From, m)
 	default: // says nothing rare
 	}
 }
 
 // Proposed takes in a value that a ballot proposes for the first time.
-func (k *watch) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
+func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
 	g := k.w.Truth.Ghost
 	if i >= core.Instance(len(g.Slots)) {
 		return
@@ -195,17 +195,17 @@ func (k *watch) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest 
 }
 
 // started takes in that a process has recovered what its disk holds.
-func (k *watch) started(n *Node) {
+func (k *coverage) started(n *Node) {
 	torn := func(said string) bool { return strings.Contains(said, "torn, never acknowledged") }
 	k.hitIf(slices.ContainsFunc(n.Replica.Recovery(), torn), MarkTornTail)
 }
 
 // synced takes in that a batch of a node's log is durable.
-func (k *watch) synced(n *Node) {
+func (k *coverage) synced(n *Node) {
 	s := &k.seats[n.Seat]
 	s.batches++
 	s.installed = false
-	if n.NoRoom > k.w.Now {
+	if n.FullUntil > k.w.Now {
 		return
 	}
 	full := n.Disk.Counters().Full
@@ -214,20 +214,20 @@ func (k *watch) synced(n *Node) {
 }
 
 // sliced takes in that a slice of a checkpoint has run.
-func (k *watch) sliced(n *Node) {
+func (k *coverage) sliced(n *Node) {
 	s, size := &k.seats[n.Seat], n.Machine.Stats().Tree.FileBytes
 	k.hitIf(size < s.fileBytes, MarkVacuum)
 	s.fileBytes = size
 }
 
 // dies takes in that a process is about to end, inside a job or anywhere.
-func (k *watch) dies(n *Node, power bool) {
+func (k *coverage) crashed(n *Node, power bool) {
 	s := &k.seats[n.Seat]
 	k.hitIf(power && s.powerBefore && s.batches == 0, MarkPowerTwice)
 	k.hitIf(power && n.Replica == nil, MarkPowerInStart)
 	k.hitIf(s.installed, MarkInstallLog)
-	k.hitIf(power && k.inside == replica.JobCheckpoint, MarkCheckpointCut)
-	if k.inside == replica.JobImport {
+	k.hitIf(power && k.crashingJob == replica.JobCheckpoint, MarkCheckpointCut)
+	if k.crashingJob == replica.JobImport {
 		renamed := slices.ContainsFunc(n.Disk.Pending(), func(op simdisk.Op) bool { return op.Kind == simdisk.OpRename && op.To == StorePath })
 		k.hitIf(renamed, MarkInstallRenamed)
 		k.hitIf(!renamed, MarkInstallWriting)
@@ -238,28 +238,28 @@ func (k *watch) dies(n *Node, power bool) {
 		}
 	}
 	up := slices.ContainsFunc(k.w.Nodes, func(o *Node) bool { return o != n && o.Up })
-	k.hitIf(power && !up, MarkDark)
-	k.seats[n.Seat] = watched{powerBefore: power, full: s.full}
-	k.inside = noJob
+	k.hitIf(power && !up, MarkAllDown)
+	k.seats[n.Seat] = nodeCoverage{powerBefore: power, full: s.full}
+	k.crashingJob = noJob
 }
 
-// stopsItself takes in that a process ends because its disk failed it.
-func (k *watch) stopsItself(n *Node) {
+// exitedOnError takes in that a process ends because its disk failed it.
+func (k *coverage) exitedOnError(n *Node) {
 	k.Hit(MarkStopsItself)
-	k.seats[n.Seat] = watched{full: k.seats[n.Seat].full}
+	k.seats[n.Seat] = nodeCoverage{full: k.seats[n.Seat].full}
 }
 
-// pauses takes in that a process stops, goesOn that it goes on.
-func (k *watch) pauses(n *Node) { k.seats[n.Seat].served = k.w.Truth.Leases.Holder == n.Seat }
+// pauses takes in that a process stops, observeVersion that it goes on.
+func (k *coverage) paused(n *Node) { k.seats[n.Seat].served = k.w.Truth.Leases.Holder == n.Seat }
 
-func (k *watch) goesOn(n *Node) {
+func (k *coverage) resumed(n *Node) {
 	h := k.w.Truth.Leases.Holder
-	k.hitIf(k.seats[n.Seat].served && h != core.NoSeat && h != n.Seat, MarkOverslept)
+	k.hitIf(k.seats[n.Seat].served && h != core.NoSeat && h != n.Seat, MarkMasterResumedLate)
 	k.seats[n.Seat].served = false
 }
 
 // Holds takes in who would serve at a true instant.
-func (k *watch) Holds(seat core.Seat) {
+func (k *coverage) ObserveLeaseHolder(seat core.Seat) {
 	if seat == core.NoSeat {
 		return
 	}
@@ -270,13 +270,13 @@ func (k *watch) Holds(seat core.Seat) {
 	k.heldAt = k.w.Now
 }
 
-// goesLong takes in a read that finds no view under a lease.
-func (k *watch) goesLong(n *Node) {
+// readMissedLease takes in a read that finds no view under a lease.
+func (k *coverage) readMissedLease(n *Node) {
 	k.hitIf(!k.seats[n.Seat].ballot.IsZero() && !n.Replica.Reads().Leased(n.ClockFn), MarkReadRefused)
 }
 
 // refused takes in that a process has refused a request.
-func (k *watch) refused(r *Request, why error) {
+func (k *coverage) refused(r *Request, why error) {
 	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
 	if errors.Is(why, replica.ErrBusy) {
 		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
@@ -287,7 +287,7 @@ func (k *watch) refused(r *Request, why error) {
 
 // outcomeUnknown takes in an update whose client doesn't know. Others than a Set may
 // have been chosen for another client as well.
-func (k *watch) outcomeUnknown(r *Request) {
+func (k *coverage) outcomeUnknown(r *Request) {
 	_, u := command.Caller(r.Op.Update)
 	if _, ok := u.(command.Set); ok {
 		k.unknown = append(k.unknown, r.Encoded)
@@ -295,7 +295,7 @@ func (k *watch) outcomeUnknown(r *Request) {
 }
 
 // usersSeen takes in the answer that a client got.
-func (k *watch) usersSeen(r *Request) {
+func (k *coverage) usersSeen(r *Request) {
 	_, bare := command.Caller(r.Op.Update)
 	_, changes := bare.(command.UserChange)
 	_, revokes := bare.(command.RevokeRole)
@@ -306,17 +306,17 @@ func (k *watch) usersSeen(r *Request) {
 }
 
 // finish looks at what the disks held in the whole run.
-func (k *watch) finish() {
+func (k *coverage) finish() {
 	g := k.w.Truth.Ghost
 	for i := range g.Slots {
-		k.slot(&g.Slots[i], g.Configuration(core.Instance(i)))
+		k.scanSlot(&g.Slots[i], g.Configuration(core.Instance(i)))
 	}
 	for _, n := range k.w.Nodes {
 		for _, all := range n.Ledger.Accepted {
 			k.hitIf(slices.ContainsFunc(all, func(h oracle.Held) bool { return h.Digest != all[0].Digest }), MarkVoteReplaced)
 		}
 	}
-	k.hitIf(k.w.Truth.orders.Together, MarkTogether)
+	k.hitIf(k.w.Truth.orders.Batched, MarkTogether)
 	if k.w.Failure != nil {
 		return // what is chosen may be beyond telling
 	}
@@ -330,7 +330,7 @@ func (k *watch) finish() {
 	}
 }
 
-func (k *watch) slot(s *oracle.Slot, c *oracle.Configuration) {
+func (k *coverage) scanSlot(s *oracle.Slot, c *oracle.Configuration) {
 	k.hitIf(len(s.Votes) >= 3, MarkThreeBallots)
 	k.hitIf(len(s.Values) >= 3, MarkThreeValues)
 	k.hitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)

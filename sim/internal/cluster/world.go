@@ -19,39 +19,39 @@ type World struct {
 	Now  int64 // true time, ns since the run began
 	Rec  choice.Recorder
 	Queue
-	Net     *simnet.Network
-	Nodes   []*Node
-	Clients []*Client
-	pipes   uint32 // connections so far
-	Nemesis Nemesis
-	Bulk    *Bulk
-	Truth   Truth
-	Checks  Observer
-	History History
-	Live    Liveness
-	Budget  LossBudget
-	Watch   watch
-	Laws    Laws
+	Net       *simnet.Network
+	Nodes     []*Node
+	Clients   []*Client
+	connCount uint32 // connections so far
+	Nemesis   Nemesis
+	Bulk      *Bulk
+	Truth     Truth
+	Checks    Observer
+	History   History
+	Live      Liveness
+	Budget    LossBudget
+	Coverage  coverage
+	Durations Durations
 
-	faults   *Faults
-	Script   script
-	stopped  bool // a node is stopped within a read
-	Counts   config.FaultCounts
-	Stats    Stats
-	Healed   bool
-	truced   bool          // only for a while
-	Stays    bool          // the nodes run on at the end, for a script to look at
-	left     []*simnet.Cut // of those that are left out
-	lefts    uint32        // nodes that may have been left out so far
-	sites    uint32        // how often a datacentre might have been lost for good
-	Done     bool
-	Failure  *Failure  // the first
-	also     []Failure // what other checks found later; see GoOn
-	failedAt uint64    // events by the first
-	GoesOn   bool
-	Muted    bool   // judge by the outcome alone: what checks find on the way is ignored
-	Limit    uint64 // events after which it is over; 0: none
-	Unjudged bool   // nobody asks whether the history is linearizable
+	faults            *Faults
+	Script            script
+	inReadPause       bool // a node is stopped within a read
+	Counts            config.FaultCounts
+	Stats             Stats
+	Healed            bool
+	inQuietPeriod     bool          // only for a while
+	KeepRunning       bool          // the nodes run on at the end, for a script to look at
+	permanentCuts     []*simnet.Cut // of those that are left out
+	exclusionDraws    uint32        // nodes that may have been left out so far
+	siteLossDraws     uint32        // how often a datacentre might have been lost for good
+	Done              bool
+	Failure           *Failure  // the first
+	also              []Failure // what other checks found later; see ContinueAfterFailure
+	failedAt          uint64    // events by the first
+	ContinueOnFailure bool
+	Muted             bool   // judge by the outcome alone: what checks find on the way is ignored
+	Limit             uint64 // events after which it is over; 0: none
+	SkipHistoryCheck  bool   // nobody asks whether the history is linearizable
 
 	Hash     uint64
 	out      io.Writer // readable trace, nil for none
@@ -59,9 +59,9 @@ type World struct {
 }
 
 // Laws are the tables that this world draws times from.
-type Laws struct {
-	Sync, Stall, Quick, Turn, Fault, Down, Rate, Think choice.Law
-	Redial, Silence, Replay, Haunt, Crawl              choice.Law
+type Durations struct {
+	Sync, Stall, Quick, Turn, Fault, Down, Rate, Think choice.Distribution
+	Redial, Silence, Replay, Haunt, Crawl              choice.Distribution
 }
 
 // Stats are counts of what happened in a run.
@@ -103,12 +103,12 @@ func (w *World) Trace(out io.Writer) { w.out = out }
 // Run lets events happen until the run is over, and judges it.
 func (w *World) Run() Result {
 	w.RunUntil(Never)
-	if w.Failure == nil || w.GoesOn {
-		if !w.Unjudged {
-			w.History.judge()
+	if w.Failure == nil || w.ContinueOnFailure {
+		if !w.SkipHistoryCheck {
+			w.History.check()
 		}
-		w.Report(w.Truth.submissions.Judge(w.Truth.Ghost.Order()))
-		w.Report(w.Truth.orders.Judge(w.Truth.Ghost.Order()))
+		w.Report(w.Truth.submissions.Check(w.Truth.Ghost.Order()))
+		w.Report(w.Truth.orders.Check(w.Truth.Ghost.Order()))
 		w.Checks.Ended()
 	}
 	return w.result()
@@ -143,11 +143,11 @@ func (w *World) loop(t int64) {
 			w.failAndEnd("liveness", "the cluster makes a storm: %d events by now, more than any run needs", w.Stats.Events)
 			return
 		}
-		w.fold(&e)
+		w.hashEvent(&e)
 		w.Handle(&e)
 		w.Checks.AfterEvent()
 		if w.Listener != nil {
-			w.Listener.Look()
+			w.Listener.AfterEvent()
 		}
 	}
 }
@@ -160,26 +160,26 @@ func (w *World) Handle(e *Event) {
 		w.Nodes[e.Node].Start()
 	case EvDeliver:
 		w.Net.Arrive(e.Packet)
-	case evTurn, evWake, evJob, evResult, EvRequest, evDie:
+	case evIteration, evWake, evJob, evResult, EvRequest, evDie:
 		w.Nodes[e.Node].handle(e)
 	case evFaultSlot:
 		w.Nemesis.slot(e.N)
 	case evFault:
-		w.Nemesis.Strike(config.Fault(e.Node), e.N)
+		w.Nemesis.InjectSlotFault(config.Fault(e.Node), e.N)
 	case evEndCut:
 		w.EndCut(e.cut)
 	case evRate:
 		w.Nodes[e.Node].changeRate(e.N)
 	case evClient:
 		w.Clients[e.Node].issue()
-	case EvAnswer:
-		e.Req.Client.answered(e.Req)
+	case EvResponse:
+		e.Req.Client.handleResponse(e.Req)
 	case evClientTimeout:
 		e.Req.Client.timedOut(e.Req)
 	case evResume:
 		w.Nodes[e.Node].Resume()
 	case EvHeal:
-		w.healForGood()
+		w.healPermanently()
 	case evProbe:
 		w.Live.Probe()
 	case EvScript:
@@ -214,8 +214,8 @@ func (w *World) result() Result {
 		w.Stats.Lives += uint64(n.Life)
 		w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
 	}
-	w.Watch.finish()
-	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Stats: w.Stats, Faults: w.Counts, Marks: w.Watch.counts,
+	w.Coverage.finish()
+	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts,
 		Virtual: w.Now, Decisions: w.Rec.Log}
 }
 

@@ -7,39 +7,39 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// bareStep keeps the seeds of focused runs apart: 20000000000007 is the second beside seed 7.
-const bareStep = 10_000_000_000_000
+// focusedSeedStep keeps the seeds of focused runs apart: 20000000000007 is the second beside seed 7.
+const focusedSeedStep = 10_000_000_000_000
 
 // Bare says whether a seed is that of a focused run: a few seconds of a small cluster with one
 // kind of trouble. Most bugs need but few things together. In a large run these have to fall
 // into one moment among much else; of many small ones with little in the way, some soon have
 // just them. What takes a long history, or several kinds of trouble, is for the other seeds.
-func Bare(seed uint64) bool { return seed >= bareStep }
+func IsFocused(seed uint64) bool { return seed >= focusedSeedStep }
 
-// WithBare returns the seeds that a search runs for one: itself, and one of each bare theme.
+// WithFocused returns the seeds that a search runs for one: itself, and one of each bare theme.
 // All of these together take about half of the time.
-func WithBare(seed uint64) []uint64 {
+func WithFocused(seed uint64) []uint64 {
 	all := []uint64{seed}
-	if Bare(seed) {
+	if IsFocused(seed) {
 		return all
 	}
-	for k := range BareThemes {
-		all = append(all, seed+uint64(k+1)*bareStep)
+	for k := range FocusedPresets {
+		all = append(all, seed+uint64(k+1)*focusedSeedStep)
 	}
 	return all
 }
 
-// BareThemes are drawn by their numbers: a new one goes to the end.
-var BareThemes = []theme{
+// FocusedPresets are drawn by their numbers: a new one goes to the end.
+var FocusedPresets = []preset{
 	{"bare disks", func(o *Options, s *choice.Stream) { // that lose what was durable, under processes that read wrongly what is left
-		o.bare(FaultRestart, FaultPower, FaultFlip)
+		o.minimize(FaultRestart, FaultPower, FaultFlip)
 		if s.Below(2) == 0 {
-			o.Faults = o.Faults.With(choice.Pick(s, FaultZeroed, FaultCutShort, FaultFileLost, FaultUnreadable, FaultPhantom, FaultMisdirected, FaultRollback))
+			o.Faults = o.Faults.With(choice.Pick(s, FaultZeroed, FaultTruncateFile, FaultFileLost, FaultUnreadable, FaultLostWrite, FaultMisdirected, FaultRollback))
 		}
-		o.Nodes, o.Rot, o.Misread, o.Cache = choice.Pick(s, 2, 2, 3), choice.Million, choice.Pick(s, 0, 400_000), choice.Pick(s, 0, 1)
+		o.Nodes, o.DiskCorruption, o.Misread, o.Cache = choice.Pick(s, 2, 2, 3), choice.Million, choice.Pick(s, 0, 400_000), choice.Pick(s, 0, 1)
 	}},
 	{"bare starts", func(o *Options, s *choice.Stream) { // one after the other, on a log that is cut all the time
-		o.calm(FaultRestart)
+		o.onlyFaults(FaultRestart)
 		o.Nodes, o.Misread, o.Leases, o.Ops, o.Keys, o.Bulk = 1, choice.Million, choice.Pick(s, 4, 6), choice.Pick(s, 30, 100), 1, 10
 		o.shortLog()
 		o.MaxEntries = choice.Pick(s, 4, 8)
@@ -47,7 +47,7 @@ var BareThemes = []theme{
 		o.Period = 1
 	}},
 	{"bare memory", func(o *Options, s *choice.Stream) { // that is full, since checkpoints stall, while masters change
-		o.calm(FaultDropMaster)
+		o.onlyFaults(FaultDropMaster)
 		o.Nodes = choice.Pick(s, 2, 3)
 		o.Think = "busy"
 		o.Ops = 100
@@ -55,16 +55,16 @@ var BareThemes = []theme{
 		o.Bulk = 30
 		o.FreezeEntries = 1
 		o.Stall = 300_000
-		o.Orders = 300_000
+		o.AdminRequests = 300_000
 	}},
 	{"bare reads", func(o *Options, s *choice.Stream) { // of what was damaged under a process that keeps hardly anything in memory
-		o.calm(FaultFlip)
+		o.onlyFaults(FaultFlip)
 		if s.Below(2) == 0 {
 			o.Faults = o.Faults.With(FaultRestart).With(FaultIsolate)
 		}
 		o.Fault = choice.Million
-		o.Rot = choice.Million
-		o.Crawl = 300_000
+		o.DiskCorruption = choice.Million
+		o.SlowJob = 300_000
 		o.Cache = 1
 		o.Pages = 1 << 12
 		o.Lease = 200 * time.Millisecond
@@ -75,27 +75,27 @@ var BareThemes = []theme{
 		o.FreezeEntries = 10
 	}},
 	{"bare digests", func(o *Options, s *choice.Stream) { // that differ, while nodes fall behind a short log
-		o.calm(FaultIsolate)
+		o.onlyFaults(FaultIsolate)
 		if s.Below(2) == 0 {
 			o.Faults = o.Faults.With(FaultIsolateMaster).With(FaultKillMaster).With(FaultPauseMaster)
 		}
 		o.shortLog()
-		o.Astray, o.Period, o.FreezeEntries = choice.Million, 1, choice.Pick(s, 5, 20)
+		o.Diverge, o.Period, o.FreezeEntries = choice.Million, 1, choice.Pick(s, 5, 20)
 		o.Lease = 200 * time.Millisecond
 		o.Leases = 6
 		o.Clients = 4
 		o.Ops = 100
 		o.Think = "busy"
-		o.Lose, o.Crawl, o.LeaveOut = choice.Pick(s, 0, 100_000), choice.Pick(s, 0, 300_000), s.Below(2) == 0
+		o.Lose, o.SlowJob, o.LeaveOut = choice.Pick(s, 0, 100_000), choice.Pick(s, 0, 300_000), s.Below(2) == 0
 		o.Sync = choice.Pick(s, "fast", "slow")
 		if s.Below(2) == 0 {
 			o.Faults = o.Faults.With(FaultUnreadable)
-			o.Rot = choice.Million
+			o.DiskCorruption = choice.Million
 		}
 		o.Weak = choice.Pick(s, 0, 700_000)
 	}},
 	{"bare remains", func(o *Options, s *choice.Stream) { // of a cluster that forgot how far it was, one node of which stays half broken
-		o.calm(FaultPowerAll, FaultPowerMost)
+		o.onlyFaults(FaultPowerAll, FaultPowerMost)
 		if s.Below(2) == 0 {
 			o.shortLog()
 			o.FreezeEntries = choice.Pick(s, 5, 20)
@@ -113,28 +113,28 @@ var BareThemes = []theme{
 		o.LeaveOut = true
 	}},
 	{"bare losses", func(o *Options, s *choice.Stream) { // of what came last, where one node alone may lead and the other's log is damaged
-		o.calm(FaultCrashAll, FaultFlip)
-		o.Nodes, o.Masters, o.Fault, o.Rot, o.Orders = 2, core.SeatSet(0).With(1), choice.Million, choice.Million, choice.Million
+		o.onlyFaults(FaultCrashAll, FaultFlip)
+		o.Nodes, o.Masters, o.Fault, o.DiskCorruption, o.AdminRequests = 2, core.SeatSet(0).With(1), choice.Million, choice.Million, choice.Million
 		o.Lease = 200 * time.Millisecond
 		o.Leases = 10
 		o.Ops = 5
 		o.Keys = 1
 		o.Cache = 1
-		o.Sync, o.Lost, o.Eaten, o.Evict, o.Freed = "disk", choice.Million, choice.Pick(s, 500_000, choice.Million), choice.Million, true
+		o.Sync, o.Lost, o.WritebackError, o.Evict, o.ExposeFreed = "disk", choice.Million, choice.Pick(s, 500_000, choice.Million), choice.Million, true
 		o.FreezeEntries = 5
 		o.Period = 1
 		o.Hold = 5
 	}},
 	{"bare heads", func(o *Options, s *choice.Stream) { // of files, both copies of which are damaged in time
-		o.calm(FaultFlip)
+		o.onlyFaults(FaultFlip)
 		o.Fault = choice.Million
-		o.Rot = choice.Million
-		o.Heads = choice.Million
+		o.DiskCorruption = choice.Million
+		o.HeaderCorruption = choice.Million
 		o.Period = 1
 		o.Lease, o.Leases, o.Ops, o.Keys = 200*time.Millisecond, 40, choice.Pick(s, 0, 10), 1
 	}},
 	{"bare sites", func(o *Options, _ *choice.Stream) { // one of which has a single voter, which must hold every update
-		o.calm(FaultRestart)
+		o.onlyFaults(FaultRestart)
 		o.Datacentres, o.Rule, o.Masters = 2, core.RuleLocality.String(), core.SeatSet(0).With(0)
 		o.Lease = 200 * time.Millisecond
 		o.Leases = 40
@@ -151,13 +151,13 @@ var BareThemes = []theme{
 		o.JobCrash = 50_000
 		o.Period = 1
 	}},
-	{"bare members", bareMembers},
+	{"bare members", focusedMembers},
 	{"bare revisions", func(o *Options, s *choice.Stream) { // with locks and watchers, in stores that come from checkpoints and snapshots
-		o.calm(FaultRestart, FaultIsolate, FaultOutrun, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.onlyFaults(FaultRestart, FaultIsolate, FaultForceSnapshot, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
 		o.Lease = choice.Pick(s, 200*time.Millisecond, time.Second)
 		o.Leases = 6
 		o.Ops = 5
-		o.Revisions = 2
+		o.MVCCClients = 2
 		o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan"), choice.Pick(s, "fast", "disk"), choice.Pick(s, 0, 0, 100_000)
 		if s.Below(3) > 0 {
 			o.shortLog()
@@ -167,16 +167,16 @@ var BareThemes = []theme{
 }
 
 // bare leaves out even more than plain, and makes what is left small and quick.
-func (o *Options) bare(faults ...Fault) {
-	o.plain(faults...)
+func (o *Options) minimize(faults ...Fault) {
+	o.simplify(faults...)
 	o.Delay = "local"
 	o.FIFO = true
 	o.Lose = 0
 	o.Duplicate = 0
 	o.Reset = 0
 	o.Replay = 0
-	o.Echo = 0
-	o.Haunt = 0
+	o.LeaseReplay = 0
+	o.StaleResponse = 0
 	o.Lease = 200 * time.Millisecond
 	o.Leases = 10
 	o.Clients = 1
@@ -185,8 +185,8 @@ func (o *Options) bare(faults ...Fault) {
 }
 
 // calm leaves nothing but those faults, in most slots.
-func (o *Options) calm(faults ...Fault) {
-	*o = Calm()
+func (o *Options) onlyFaults(faults ...Fault) {
+	*o = FaultFree()
 	o.Clients = 1
 	o.Ranges = false
 	o.Fault = 700_000

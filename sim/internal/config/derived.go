@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// ComeBack says whether messages of an earlier process of a node may reach a later one.
-func (o *Options) ComeBack() bool {
-	return o.Replay > 0 || o.Echo > 0 || o.Haunt > 0 || o.Delay == "late"
+// AllowsStaleMessages says whether messages of an earlier process of a node may reach a later one.
+func (o *Options) AllowsStaleMessages() bool {
+	return o.Replay > 0 || o.LeaseReplay > 0 || o.StaleResponse > 0 || o.Delay == "late"
 }
 
 // DefaultDelta is how many instances behind its entry a change of voters is in force, unless the options say.

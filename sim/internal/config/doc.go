@@ -2,7 +2,7 @@
 // which fault is injected.
 //
 // A seed draws its own [Options] ([Swarm]), so that runs differ in kind and not only in luck:
-// many leave whole classes of faults out, and some are drawn for one subject ([ThemeOf]).
+// many leave whole classes of faults out, and some are drawn for one subject ([PresetOf]).
 // Options have a text form, name=value,…, by which a run is repeated or changed.
 //
 // options.go has them all, with their text form; swarm.go, theme.go, bare.go and spec_options.go

@@ -12,17 +12,17 @@ var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollbac
 
 // Those of them that take a disk's promises, and those that are an operator's.
 const (
-	diskLosses   FaultSet = 1<<FaultWipe | 1<<FaultLogLost | 1<<FaultUnmounted | 1<<FaultRollback
-	memberOrders FaultSet = 1<<FaultAdd | 1<<FaultRemove | 1<<FaultReplace | 1<<FaultPromote
+	diskLosses    FaultSet = 1<<FaultWipe | 1<<FaultLogLost | 1<<FaultUnmounted | 1<<FaultRollback
+	memberChanges FaultSet = 1<<FaultAdd | 1<<FaultRemove | 1<<FaultReplace | 1<<FaultPromote
 )
 
 // swarmMembers lets disks and members come and go in one run of six, whatever else it is about.
 // In the others no operator changes the voters: there a cluster keeps the size that was drawn.
 func (o *Options) swarmMembers(s *choice.Stream) {
-	o.Faults &^= memberOrders
+	o.Faults &^= memberChanges
 	o.Addresses = s.Below(2) == 0
 	if s.Below(6) == 0 {
-		o.Faults |= memberOrders | diskLosses&FaultSet(s.Next())
+		o.Faults |= memberChanges | diskLosses&FaultSet(s.Next())
 		o.AddSpares(s.Below(3))
 	}
 	o.swarmDelta(s)
@@ -44,16 +44,16 @@ func (o *Options) AddSpares(n int) {
 	}
 }
 
-// bareMembers is the focused run in which disks or members come and go, beside one other kind of trouble.
-func bareMembers(o *Options, s *choice.Stream) {
-	o.calm(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
+// focusedMembers is the focused run in which disks or members come and go, beside one other kind of trouble.
+func focusedMembers(o *Options, s *choice.Stream) {
+	o.onlyFaults(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
 	o.Lease = 200 * time.Millisecond
 	o.Leases = 16
 	o.Fault = choice.Million
 	o.Addresses = true
-	o.Faults |= choice.Pick(s, diskLosses, memberOrders, diskLosses|memberOrders, diskLosses|memberOrders, 1<<FaultRollback, 1<<FaultRollback|memberOrders)
-	o.bareCluster(s)
-	o.Orders, o.Astray = choice.Pick(s, 0, 0, 400_000), choice.Pick(s, 0, 0, 0, 200_000)
+	o.Faults |= choice.Pick(s, diskLosses, memberChanges, diskLosses|memberChanges, diskLosses|memberChanges, 1<<FaultRollback, 1<<FaultRollback|memberChanges)
+	o.focusedCluster(s)
+	o.AdminRequests, o.Diverge = choice.Pick(s, 0, 0, 400_000), choice.Pick(s, 0, 0, 0, 200_000)
 	if s.Below(3) == 0 {
 		o.shortLog()
 	}
@@ -62,15 +62,15 @@ func bareMembers(o *Options, s *choice.Stream) {
 	o.Rates[FaultMidChange], o.Replay = choice.Pick(s, 0, 100_000, 300_000), choice.Pick(s, 0, 0, 50_000)
 	if s.Below(4) == 0 {
 		o.Faults = o.Faults.With(FaultFlip)
-		o.Rot = choice.Million
+		o.DiskCorruption = choice.Million
 	}
 	o.swarmDelta(s)
 }
 
-// bareCluster draws its nodes: with spare ones if an operator has a use for them, and often under the locality rule.
-func (o *Options) bareCluster(s *choice.Stream) {
+// focusedCluster draws its nodes: with spare ones if an operator has a use for them, and often under the locality rule.
+func (o *Options) focusedCluster(s *choice.Stream) {
 	spares := 0
-	if o.Faults&memberOrders != 0 {
+	if o.Faults&memberChanges != 0 {
 		o.Nodes, spares = choice.Pick(s, 1, 2, 3, 3, 3), 1+s.Below(2)
 	}
 	switch s.Below(3) {

@@ -23,73 +23,73 @@ type Options struct {
 	Duplicate int    // per message
 	FIFO      bool   // messages of a link don't overtake each other
 
-	Sites     int    // nodes are dealt out to so many, in turn; 0: all are at one
-	Far       string // law of message delays from a site to a later one; "same": as within
-	FarBack   string // and from a site to an earlier one
-	Share     bool   // messages of one turn to one peer share a frame
-	Burst     int    // per message: a bad patch of its link begins, which swallows most
-	LoseKind  string // kinds of messages that get lost; "none"
-	LoseThose int    // per message of those kinds
-	Bandwidth int    // of a link, bytes per virtual second; 0: no bound
-	Queue     int    // bytes that may wait for it
-	Reset     int    // per frame: its connection breaks behind it
-	Corrupt   int    // per frame: it is damaged on its way
-	Replay    int    // per message: it comes again, much later
-	Echo      int    // per message about a lease or its end, eight times: likewise
-	Haunt     int    // per answer to earlier ballots when one begins or is won: it comes again
+	Sites         int    // nodes are dealt out to so many, in turn; 0: all are at one
+	Far           string // law of message delays from a site to a later one; "same": as within
+	FarBack       string // and from a site to an earlier one
+	ShareFrames   bool   // messages of one turn to one peer share a frame
+	Burst         int    // per message: a bad patch of its link begins, which swallows most
+	LoseKind      string // kinds of messages that get lost; "none"
+	LoseKindRate  int    // per message of those kinds
+	Bandwidth     int    // of a link, bytes per virtual second; 0: no bound
+	Queue         int    // bytes that may wait for it
+	Reset         int    // per frame: its connection breaks behind it
+	Corrupt       int    // per frame: it is damaged on its way
+	Replay        int    // per message: it comes again, much later
+	LeaseReplay   int    // per message about a lease or its end, eight times: likewise
+	StaleResponse int    // per answer to earlier ballots when one begins or is won: it comes again
 
-	Sync  string // law of sync times
-	Stall int    // per job that syncs
-	Crawl int    // per job that applies or reads: it takes long
+	Sync    string // law of sync times
+	Stall   int    // per job that syncs
+	SlowJob int    // per job that applies or reads: it takes long
 
-	Fault     int      // per slot of half a lease period
-	Faults    FaultSet // what may fill a slot
-	JobCrash  int      // per job that syncs: the node dies inside
-	OpenCrash int      // per start: the node dies inside
-	Power     int      // per death that may be either: it is a power loss
-	Lost      int      // per pending operation of a power loss: it is lost
-	Torn      int      // per lost operation: it is torn instead
-	Eaten     int      // per crash: the system fails to write back what the process left, and tells nobody
-	Evict     int      // probability that the page cache drops dirty pages after a failed write-back
-	Freed     bool     // files that grow may show bytes of removed ones after a power loss
-	CutWrite  int      // per death inside an operation: if it is a write, its beginning is there
-	Misread   int      // per job: one of its reads gives other bytes, once
+	Fault          int      // per slot of half a lease period
+	Faults         FaultSet // what may fill a slot
+	JobCrash       int      // per job that syncs: the node dies inside
+	OpenCrash      int      // per start: the node dies inside
+	Power          int      // per death that may be either: it is a power loss
+	Lost           int      // per pending operation of a power loss: it is lost
+	Torn           int      // per lost operation: it is torn instead
+	WritebackError int      // per crash: the system fails to write back what the process left, and tells nobody
+	Evict          int      // probability that the page cache drops dirty pages after a failed write-back
+	ExposeFreed    bool     // files that grow may show bytes of removed ones after a power loss
+	PartialWrite   int      // per death inside an operation: if it is a write, its beginning is there
+	Misread        int      // per job: one of its reads gives other bytes, once
 
-	Older int // per start: the process is of the build before, which speaks one version less
+	OldVersion int // per start: the process is of the build before, which speaks one version less
 
-	Rate      int  // clocks err by up to this; 19,600 is what the margin of two drift bounds of 2 % stands
-	Drift     bool // clocks may err by more than the declared bound: overlapping leases are counted, and reads may be stale
-	Adverse   bool // the master gets the slowest clock, the others the fastest
-	Uneven    bool // nodes have different lease periods in their files
-	TurnPause int  // per turn: the process stops right after it
-	ReadPause int  // per read at a node that serves
-	ReadAlone int  // per such stop: only the reader stops, and the rest of its process goes on
-	ReadHold  int  // per read: its reader is slow, and keeps the view meanwhile
+	ClockError    int  // clocks err by up to this; 19,600 is what the margin of two drift bounds of 2 % stands
+	Drift         bool // clocks may err by more than the declared bound: overlapping leases are counted, and reads may be stale
+	AdverseClocks bool // the master gets the slowest clock, the others the fastest
+	UnevenLeases  bool // nodes have different lease periods in their files
+	LoopPause     int  // per turn: the process stops right after it
+	ReadPause     int  // per read at a node that serves
+	ReadAlone     int  // per such stop: only the reader stops, and the rest of its process goes on
+	ReadHold      int  // per read: its reader is slow, and keeps the view meanwhile
 
-	LeaveOut bool // a minority never comes back: down or cut off for good
-	Astray   int  // per slot: a store executes an update wrongly
-	LoseSite int  // when all faults end: a whole datacentre never comes back, and is waived
-	Truce    int  // lease periods from one quiet period to the next, in which all must recover; 0: none
+	LeaveOut      bool // a minority never comes back: down or cut off for good
+	Diverge       int  // per slot: a store executes an update wrongly
+	LoseSite      int  // when all faults end: a whole datacentre never comes back, and is waived
+	QuietInterval int  // lease periods from one quiet period to the next, in which all must recover; 0: none
 
-	Clients    int // concurrent clients, each with one operation under way
-	Ops        int // operations per client
-	Keys       int // distinct keys, skewed: low ones are hot
-	Ranges     bool
-	Long       bool   // keys are long, and begin alike
-	Sized      bool   // many values are as long as something in a page or in memory, or a byte more or less
-	Odd        bool   // keys are the beginning of others, and hold any byte
-	Pipeline   int    // requests of a client that may be under way on one connection; up to 1: it waits for each
-	Room       int    // updates that may wait in a process, and reads; 0: the defaults, more than ever wait
-	Think      string // law of the pause between a client's operations
-	ClientLose int    // per request, and per answer
-	Wide       bool   // operations of all kinds, values from nothing to more than a page
-	Weak       int    // per query: it is content with an older state, and asks any node
-	Repeat     int    // per update of unknown outcome: its client repeats it
-	Alike      int    // per operation: it takes a lock or gives it back, in the same bytes as everybody's
-	Mixed      int    // per operation: it is a sequence of any steps
-	Users      int    // per operation: it changes or lists users; 0: no client has an identity
-	Bulk       int    // distinct keys of a load beside the clients that nobody reads; 0: none
-	Revisions  int    // so many clients of each kind for the revised key space; not with Users
+	Clients     int // concurrent clients, each with one operation under way
+	Ops         int // operations per client
+	Keys        int // distinct keys, skewed: low ones are hot
+	Ranges      bool
+	LongKeys    bool   // keys are long, and begin alike
+	EdgeSizes   bool   // many values are as long as something in a page or in memory, or a byte more or less
+	BinaryKeys  bool   // keys are the beginning of others, and hold any byte
+	Pipeline    int    // requests of a client that may be under way on one connection; up to 1: it waits for each
+	MaxPending  int    // updates that may wait in a process, and reads; 0: the defaults, more than ever wait
+	Think       string // law of the pause between a client's operations
+	ClientLose  int    // per request, and per answer
+	Wide        bool   // operations of all kinds, values from nothing to more than a page
+	Weak        int    // per query: it is content with an older state, and asks any node
+	Retry       int    // per update of unknown outcome: its client repeats it
+	LockOps     int    // per operation: it takes a lock or gives it back, in the same bytes as everybody's
+	Mixed       int    // per operation: it is a sequence of any steps
+	Users       int    // per operation: it changes or lists users; 0: no client has an identity
+	Bulk        int    // distinct keys of a load beside the clients that nobody reads; 0: none
+	MVCCClients int    // so many clients of each kind for the revised key space; not with Users
 
 	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
 	Rule        string       // "majority" or "locality"
@@ -100,16 +100,16 @@ type Options struct {
 	Addresses   bool         // nodes have addresses, which the log keeps
 	Delta       int          // instances from a change of voters to its boundary; 0: the default
 
-	MaxEntries int // of a log segment; 0: no rule
-	Cache      int // bytes of log kept in memory; 0: the default, more than a run writes
-	Batch      int // bytes of log written at a time, about; 0: the default, more than ever waits
-	Flight     int // bytes of undecided values, unless there is one only; 0: the default, more than clients send
-	Segment    int // bytes of a log segment; 0: the default, more than a run writes
-	Retain     int // entries of the log that stay below the checkpoints
-	Hold       int // how long a peer that was fed holds the log, in tenths of a lease; 0: the default
-	Compress   bool
-	Reserve    int // bytes of log reserved for a full disk
-	Preallot   int // bytes of zeros that are written ahead of the log at a time
+	MaxEntries  int // of a log segment; 0: no rule
+	Cache       int // bytes of log kept in memory; 0: the default, more than a run writes
+	Batch       int // bytes of log written at a time, about; 0: the default, more than ever waits
+	Flight      int // bytes of undecided values, unless there is one only; 0: the default, more than clients send
+	Segment     int // bytes of a log segment; 0: the default, more than a run writes
+	Retain      int // entries of the log that stay below the checkpoints
+	Hold        int // how long a peer that was fed holds the log, in tenths of a lease; 0: the default
+	Compress    bool
+	Reserve     int // bytes of log reserved for a full disk
+	Preallocate int // bytes of zeros that are written ahead of the log at a time
 
 	FreezeEntries int // keys written until the next freeze point; 0: the default, more than a run writes
 	FreezeBytes   int // or keys and values, bytes; 0: the default
@@ -120,20 +120,20 @@ type Options struct {
 	Skip          int // bytes of replay from which on a snapshot may take their place; 0: the default, more than a run writes
 	Vacuum        int // free pages from which on a store's file is made smaller; 0: the default, more than a run frees
 
-	Rot      int    // per slot of a class that loses durable bytes: it does
-	Heads    int    // per such loss: it is in what a file of the log begins with
-	Campaign string // "recoverable" or "refusal": how much of that
-	Sectors  string // what power losses tear: "any" bytes of a sector, "psow": of what is written, "atomic": nothing
-	Images   bool   // a power loss leaves one of all its legal images, if they are few
+	DiskCorruption   int    // per slot of a class that loses durable bytes: it does
+	HeaderCorruption int    // per such loss: it is in what a file of the log begins with
+	Campaign         string // "recoverable" or "refusal": how much of that
+	Sectors          string // what power losses tear: "any" bytes of a sector, "psow": of what is written, "atomic": nothing
+	Images           bool   // a power loss leaves one of all its legal images, if they are few
 
-	Orders int // per slot of half a lease period: an operator's order
+	AdminRequests int // per slot of half a lease period: an operator's order
 
 	Rates [faultEnd]int // of classes of faults that have no other option (see FaultClass.PPM)
 }
 
 // Calm returns options without any fault.
-func Calm() Options {
-	return Options{Nodes: 3, Lease: time.Second, Leases: 6, Delay: "local", FIFO: true, Far: sameLaw, FarBack: sameLaw, LoseKind: noKind,
+func FaultFree() Options {
+	return Options{Nodes: 3, Lease: time.Second, Leases: 6, Delay: "local", FIFO: true, Far: sameDelay, FarBack: sameDelay, LoseKind: noKind,
 		Sync: "fast", Power: 500_000, Lost: 500_000,
 		Clients: 2, Ops: 20, Keys: 4, Ranges: true, Think: "spread", Rule: "majority", Campaign: campaignRecoverable, Sectors: SectorsAny, MaxEntries: 64, Retain: 1 << 30, Pages: 1 << 20}
 }
@@ -234,27 +234,27 @@ var Fields = append([]field{
 			return nil
 		}},
 	intField("leases", 1, 1000, func(o *Options) *int { return &o.Leases }),
-	nameField("delay", choice.DelayLaws, func(o *Options) *string { return &o.Delay }),
+	nameField("delay", choice.MessageDelayNames, func(o *Options) *string { return &o.Delay }),
 	ppmField("lose", func(o *Options) *int { return &o.Lose }),
 	ppmField("duplicate", func(o *Options) *int { return &o.Duplicate }),
 	boolField("fifo", func(o *Options) *bool { return &o.FIFO }),
 	intField("sites", 0, MaxNodes, func(o *Options) *int { return &o.Sites }),
-	nameField("far", farLaws, func(o *Options) *string { return &o.Far }),
-	nameField("far-back", farLaws, func(o *Options) *string { return &o.FarBack }),
-	boolField("share", func(o *Options) *bool { return &o.Share }),
+	nameField("far", farDelayNames, func(o *Options) *string { return &o.Far }),
+	nameField("far-back", farDelayNames, func(o *Options) *string { return &o.FarBack }),
+	boolField("share", func(o *Options) *bool { return &o.ShareFrames }),
 	ppmField("burst", func(o *Options) *int { return &o.Burst }),
 	nameField("lose-kind", loseKinds, func(o *Options) *string { return &o.LoseKind }),
-	ppmField("lose-those", func(o *Options) *int { return &o.LoseThose }),
+	ppmField("lose-those", func(o *Options) *int { return &o.LoseKindRate }),
 	intField("bandwidth", 0, 1<<30, func(o *Options) *int { return &o.Bandwidth }),
 	intField("queue", 0, 1<<30, func(o *Options) *int { return &o.Queue }),
 	ppmField("reset", func(o *Options) *int { return &o.Reset }),
 	ppmField("corrupt", func(o *Options) *int { return &o.Corrupt }),
 	ppmField("replay", func(o *Options) *int { return &o.Replay }),
-	ppmField("echo", func(o *Options) *int { return &o.Echo }),
-	ppmField("haunt", func(o *Options) *int { return &o.Haunt }),
-	nameField("sync", choice.SyncLaws, func(o *Options) *string { return &o.Sync }),
+	ppmField("echo", func(o *Options) *int { return &o.LeaseReplay }),
+	ppmField("haunt", func(o *Options) *int { return &o.StaleResponse }),
+	nameField("sync", choice.SyncTimeNames, func(o *Options) *string { return &o.Sync }),
 	ppmField("stall", func(o *Options) *int { return &o.Stall }),
-	ppmField("crawl", func(o *Options) *int { return &o.Crawl }),
+	ppmField("crawl", func(o *Options) *int { return &o.SlowJob }),
 	ppmField("fault", func(o *Options) *int { return &o.Fault }),
 	{Name: "faults",
 		Print: func(o *Options) string { return o.Faults.String() },
@@ -264,43 +264,43 @@ var Fields = append([]field{
 	ppmField("power", func(o *Options) *int { return &o.Power }),
 	ppmField("lost", func(o *Options) *int { return &o.Lost }),
 	ppmField("torn", func(o *Options) *int { return &o.Torn }),
-	ppmField("eaten", func(o *Options) *int { return &o.Eaten }),
+	ppmField("eaten", func(o *Options) *int { return &o.WritebackError }),
 	ppmField("evict", func(o *Options) *int { return &o.Evict }),
-	boolField("freed", func(o *Options) *bool { return &o.Freed }),
-	ppmField("cut-write", func(o *Options) *int { return &o.CutWrite }),
+	boolField("freed", func(o *Options) *bool { return &o.ExposeFreed }),
+	ppmField("cut-write", func(o *Options) *int { return &o.PartialWrite }),
 	ppmField("misread", func(o *Options) *int { return &o.Misread }),
-	ppmField("older", func(o *Options) *int { return &o.Older }),
-	intField("rate", 0, 200_000, func(o *Options) *int { return &o.Rate }),
+	ppmField("older", func(o *Options) *int { return &o.OldVersion }),
+	intField("rate", 0, 200_000, func(o *Options) *int { return &o.ClockError }),
 	boolField("drift", func(o *Options) *bool { return &o.Drift }),
-	boolField("adverse", func(o *Options) *bool { return &o.Adverse }),
-	boolField("uneven", func(o *Options) *bool { return &o.Uneven }),
-	ppmField("turn-pause", func(o *Options) *int { return &o.TurnPause }),
+	boolField("adverse", func(o *Options) *bool { return &o.AdverseClocks }),
+	boolField("uneven", func(o *Options) *bool { return &o.UnevenLeases }),
+	ppmField("turn-pause", func(o *Options) *int { return &o.LoopPause }),
 	ppmField("read-pause", func(o *Options) *int { return &o.ReadPause }),
 	ppmField("read-alone", func(o *Options) *int { return &o.ReadAlone }),
 	boolField("wide", func(o *Options) *bool { return &o.Wide }),
 	ppmField("weak", func(o *Options) *int { return &o.Weak }),
-	ppmField("repeat", func(o *Options) *int { return &o.Repeat }),
-	ppmField("alike", func(o *Options) *int { return &o.Alike }),
+	ppmField("repeat", func(o *Options) *int { return &o.Retry }),
+	ppmField("alike", func(o *Options) *int { return &o.LockOps }),
 	ppmField("mixed", func(o *Options) *int { return &o.Mixed }),
 	ppmField("users", func(o *Options) *int { return &o.Users }),
 	ppmField("read-hold", func(o *Options) *int { return &o.ReadHold }),
 	boolField("leave-out", func(o *Options) *bool { return &o.LeaveOut }),
 	ppmField("lose-site", func(o *Options) *int { return &o.LoseSite }),
-	ppmField("astray", func(o *Options) *int { return &o.Astray }),
-	intField("truce", 0, 1000, func(o *Options) *int { return &o.Truce }),
+	ppmField("astray", func(o *Options) *int { return &o.Diverge }),
+	intField("truce", 0, 1000, func(o *Options) *int { return &o.QuietInterval }),
 	intField("clients", 0, 64, func(o *Options) *int { return &o.Clients }),
 	intField("ops", 0, 100_000, func(o *Options) *int { return &o.Ops }),
 	intField("keys", 1, 1000, func(o *Options) *int { return &o.Keys }),
 	boolField("ranges", func(o *Options) *bool { return &o.Ranges }),
-	boolField("long", func(o *Options) *bool { return &o.Long }),
-	boolField("sized", func(o *Options) *bool { return &o.Sized }),
-	boolField("odd", func(o *Options) *bool { return &o.Odd }),
+	boolField("long", func(o *Options) *bool { return &o.LongKeys }),
+	boolField("sized", func(o *Options) *bool { return &o.EdgeSizes }),
+	boolField("odd", func(o *Options) *bool { return &o.BinaryKeys }),
 	intField("pipeline", 0, 256, func(o *Options) *int { return &o.Pipeline }),
-	intField("room", 0, 1_000_000, func(o *Options) *int { return &o.Room }),
-	nameField("think", choice.ThinkLaws, func(o *Options) *string { return &o.Think }),
+	intField("room", 0, 1_000_000, func(o *Options) *int { return &o.MaxPending }),
+	nameField("think", choice.ThinkTimeNames, func(o *Options) *string { return &o.Think }),
 	ppmField("client-lose", func(o *Options) *int { return &o.ClientLose }),
 	intField("bulk", 0, 10_000, func(o *Options) *int { return &o.Bulk }),
-	intField("revisions", 0, 16, func(o *Options) *int { return &o.Revisions }),
+	intField("revisions", 0, 16, func(o *Options) *int { return &o.MVCCClients }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
 	nameField("rule", []string{core.RuleMajority.String(), core.RuleLocality.String()}, func(o *Options) *string { return &o.Rule }),
 	seatsField("witnesses", func(o *Options) *core.SeatSet { return &o.Witnesses }),
@@ -318,7 +318,7 @@ var Fields = append([]field{
 	intField("hold", 0, 100_000, func(o *Options) *int { return &o.Hold }),
 	boolField("compress", func(o *Options) *bool { return &o.Compress }),
 	intField("reserve", 0, 1<<30, func(o *Options) *int { return &o.Reserve }),
-	intField("preallot", 0, 1<<30, func(o *Options) *int { return &o.Preallot }),
+	intField("preallot", 0, 1<<30, func(o *Options) *int { return &o.Preallocate }),
 	intField("freeze-entries", 0, 1<<30, func(o *Options) *int { return &o.FreezeEntries }),
 	intField("freeze-bytes", 0, 1<<30, func(o *Options) *int { return &o.FreezeBytes }),
 	intField("period", 0, 100_000, func(o *Options) *int { return &o.Period }),
@@ -327,12 +327,12 @@ var Fields = append([]field{
 	intField("chunk", 0, 1<<30, func(o *Options) *int { return &o.Chunk }),
 	intField("skip", 0, 1<<30, func(o *Options) *int { return &o.Skip }),
 	intField("vacuum", 0, 1<<20, func(o *Options) *int { return &o.Vacuum }),
-	ppmField("rot", func(o *Options) *int { return &o.Rot }),
-	ppmField("heads", func(o *Options) *int { return &o.Heads }),
+	ppmField("rot", func(o *Options) *int { return &o.DiskCorruption }),
+	ppmField("heads", func(o *Options) *int { return &o.HeaderCorruption }),
 	nameField("campaign", Campaigns, func(o *Options) *string { return &o.Campaign }),
 	nameField("sectors", sectorRules, func(o *Options) *string { return &o.Sectors }),
 	boolField("images", func(o *Options) *bool { return &o.Images }),
-	ppmField("orders", func(o *Options) *int { return &o.Orders }),
+	ppmField("orders", func(o *Options) *int { return &o.AdminRequests }),
 }, rateFields()...)
 
 // rateFields are the options of classes of faults that have nothing but a rate.
@@ -374,7 +374,7 @@ func (o Options) String() string {
 }
 
 // Beside prints the options that differ from those of base, for ParseOptions with it.
-func (o Options) Beside(base Options) string {
+func (o Options) Diff(base Options) string {
 	var parts []string
 	for _, f := range Fields {
 		if value := f.Print(&o); value != f.Print(&base) {

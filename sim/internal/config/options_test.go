@@ -9,13 +9,13 @@ import (
 func TestOptionsTextRoundTrips(t *testing.T) {
 	for seed := range uint64(300) {
 		o := Swarm(seed)
-		got, err := ParseOptions(Calm(), o.String())
+		got, err := ParseOptions(FaultFree(), o.String())
 		require.NoError(t, err, "seed %d: %s", seed, o)
 		require.Equal(t, o, got, "seed %d", seed)
 	}
 }
 
-func TestOptionsSayWhatIsWrong(t *testing.T) {
+func TestOptionErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"nodes=0":       "from 1 to 7",
 		"nodes=x":       "from 1 to 7",
@@ -29,10 +29,10 @@ func TestOptionsSayWhatIsWrong(t *testing.T) {
 		"rate=-5":       "from 0",
 		"faults=crash+": `"" is none of`,
 	} {
-		_, err := ParseOptions(Calm(), text)
+		_, err := ParseOptions(FaultFree(), text)
 		require.ErrorContains(t, err, want, text)
 	}
-	o, err := ParseOptions(Calm(), " nodes=5 , faults=none,")
+	o, err := ParseOptions(FaultFree(), " nodes=5 , faults=none,")
 	require.NoError(t, err)
 	require.Equal(t, 5, o.Nodes)
 	require.Zero(t, o.Faults)
@@ -45,9 +45,9 @@ func TestOptionsThatDontGoTogether(t *testing.T) {
 		"witnesses=n0+n1+n2":    "no node could ever be master",
 		"uneven=true,lease=1h":  "lease period 2h0m0s",
 	} {
-		o, err := ParseOptions(Calm(), text)
+		o, err := ParseOptions(FaultFree(), text)
 		require.NoError(t, err, text)
-		if err = o.Fit(); want == "" {
+		if err = o.Validate(); want == "" {
 			require.NoError(t, err, text)
 		} else {
 			require.ErrorContains(t, err, want, text)
@@ -55,7 +55,7 @@ func TestOptionsThatDontGoTogether(t *testing.T) {
 	}
 	for seed := range uint64(500) {
 		o := Swarm(seed)
-		require.NoError(t, o.Fit())
+		require.NoError(t, o.Validate())
 	}
 }
 
@@ -65,13 +65,13 @@ func TestOptionsOfSeedsGiveWay(t *testing.T) {
 		for seed := range uint64(300) {
 			o, err := Swarm(seed).With(text)
 			require.NoError(t, err, "%s seed %d", text, seed)
-			require.NoError(t, o.Fit(), "%s seed %d", text, seed)
+			require.NoError(t, o.Validate(), "%s seed %d", text, seed)
 			again, err := ParseOptions(o, text)
 			require.NoError(t, err)
 			require.Equal(t, again, o)
 		}
 	}
-	_, err := Calm().With("datacentres=0,rule=locality")
+	_, err := FaultFree().With("datacentres=0,rule=locality")
 	require.ErrorContains(t, err, "needs a datacentre")
 }
 
@@ -80,7 +80,7 @@ func TestOptionsOfSeedsGiveWay(t *testing.T) {
 func TestSwarmReachesEverything(t *testing.T) {
 	var all FaultSet
 	seen := map[string]map[string]bool{}
-	seeds := WithBare(0)
+	seeds := WithFocused(0)
 	for seed := range uint64(500) {
 		seeds = append(seeds, seed)
 	}
@@ -93,7 +93,7 @@ func TestSwarmReachesEverything(t *testing.T) {
 			}
 			seen[f.Name][f.Print(&o)] = true
 		}
-		require.LessOrEqual(t, o.Rate, 19_600, "seed %d: clocks must stay within the declared drift", seed)
+		require.LessOrEqual(t, o.ClockError, 19_600, "seed %d: clocks must stay within the declared drift", seed)
 	}
 	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)
 	require.Equal(t, map[string]bool{"false": true}, seen["drift"], "clocks beyond their bound are a control, with other expectations")

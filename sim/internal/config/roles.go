@@ -46,11 +46,11 @@ func (o *Options) Address(s core.Seat, moves int) string {
 	return fmt.Sprintf("10.0.%d.%d", moves, s)
 }
 
-// sameLaw says that messages between sites take as long as those within; farLaws
+// sameDelay says that messages between sites take as long as those within; farDelayNames
 // are what the options of such delays may say.
-const sameLaw = "same"
+const sameDelay = "same"
 
-var farLaws = append([]string{sameLaw}, choice.DelayLaws...)
+var farDelayNames = append([]string{sameDelay}, choice.MessageDelayNames...)
 
 // Site returns where a seat stands in the network.
 func (o *Options) Site(s core.Seat) int { return int(s) % max(o.Sites, 1) }
@@ -58,16 +58,16 @@ func (o *Options) Site(s core.Seat) int { return int(s) % max(o.Sites, 1) }
 // DelayBetween returns the name of the law of delays of a directed link.
 func (o *Options) DelayBetween(from, to core.Seat) string {
 	switch a, b := o.Site(from), o.Site(to); {
-	case a < b && o.Far != sameLaw:
+	case a < b && o.Far != sameDelay:
 		return o.Far
-	case a > b && o.FarBack != sameLaw:
+	case a > b && o.FarBack != sameDelay:
 		return o.FarBack
 	}
 	return o.Delay
 }
 
 // Roles fills in what the configuration file says about all nodes.
-func (o *Options) Roles(c *core.Config) {
+func (o *Options) ApplyRoles(c *core.Config) {
 	c.Seats = make([]core.SeatConfig, o.Nodes)
 	for s := range core.Seat(o.Nodes) {
 		c.Seats[s] = core.SeatConfig{Name: NodeName(s), Datacentre: o.Datacentre(s), Learner: o.Learners.Has(s), Witness: o.Witnesses.Has(s), Address: o.Address(s, 0)}
@@ -82,7 +82,7 @@ func (o *Options) Roles(c *core.Config) {
 
 // period returns the lease period in a node's configuration file.
 func (o *Options) PeriodOf(s core.Seat) time.Duration {
-	if !o.Uneven {
+	if !o.UnevenLeases {
 		return o.Lease
 	}
 	return o.Lease * []time.Duration{2, 1, 4}[int(s)%3] / 2
@@ -90,11 +90,11 @@ func (o *Options) PeriodOf(s core.Seat) time.Duration {
 
 // Fit says why core would refuse a configuration file that the options make: each of
 // them is right by itself, and some don't go together.
-func (o Options) Fit() error {
+func (o Options) Validate() error {
 	o.Trim()
 	for s := range core.Seat(o.Nodes) {
 		c := core.Config{Self: s, Incarnation: core.Incarnation{1}, LeasePeriod: o.PeriodOf(s)}
-		o.Roles(&c)
+		o.ApplyRoles(&c)
 		if err := c.Validate(); err != nil {
 			return fmt.Errorf("sim: options that don't go together: %w", err)
 		}
@@ -106,22 +106,22 @@ func (o Options) Fit() error {
 // configuration file gives way where it doesn't go together with these changes.
 func (o Options) With(changes string) (Options, error) {
 	changed, err := ParseOptions(o, changes)
-	if err != nil || changed.Fit() == nil {
+	if err != nil || changed.Validate() == nil {
 		return changed, err
 	}
 	o.Witnesses = 0
 	o.Learners = 0
 	o.Preferred = 0
 	o.Masters = 0
-	o.Datacentres, o.Rule, o.Uneven = 2, core.RuleMajority.String(), false
+	o.Datacentres, o.Rule, o.UnevenLeases = 2, core.RuleMajority.String(), false
 	if changed, err = ParseOptions(o, changes); err == nil {
-		err = changed.Fit()
+		err = changed.Validate()
 	}
 	return changed, err
 }
 
 // Files fills in how a node writes its log and its checkpoints.
-func (o *Options) Files(c *replica.Config) {
+func (o *Options) ApplyStorage(c *replica.Config) {
 	c.TLogMaxEntries = o.MaxEntries
 	c.LogCacheBytes = int64(o.Cache)
 	c.TLogMaxSize = int64(o.Segment)
@@ -130,7 +130,7 @@ func (o *Options) Files(c *replica.Config) {
 	c.Reserve = int64(o.Reserve)
 	c.BatchBytes = o.Batch
 	if o.Segment > 0 { // else a whole large one would be prepared
-		c.Preallocate = int64(o.Preallot)
+		c.Preallocate = int64(o.Preallocate)
 	}
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
 	c.ChunkBytes = o.Chunk
@@ -138,19 +138,19 @@ func (o *Options) Files(c *replica.Config) {
 	if o.Chunk > 0 && o.Bulk > 100 { // else the bound of the liveness phase is too short for all chunks
 		c.ChunkBytes = 10 * max(o.Chunk, 2000)
 	}
-	if o.Room > 0 {
-		c.Limits = replica.Limits{Updates: o.Room, Reads: o.Room, Bytes: roomBytes, Log: 10 * roomBytes}
+	if o.MaxPending > 0 {
+		c.Limits = replica.Limits{Updates: o.MaxPending, Reads: o.MaxPending, Bytes: maxPendingBytes, Log: 10 * maxPendingBytes}
 	}
 	c.MinSkippedBytes = int64(o.Skip)
 	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10
 }
 
-// roomBytes is how much room there is where little may wait: for the largest update that
+// maxPendingBytes is how much room there is where little may wait: for the largest update that
 // clients send, and a few small ones.
-const roomBytes = 24_000
+const maxPendingBytes = 24_000
 
 // Standers returns those of some voters that may lead.
-func (o *Options) Standers(voters core.SeatSet) core.SeatSet {
+func (o *Options) Eligible(voters core.SeatSet) core.SeatSet {
 	set := voters &^ o.Witnesses
 	if o.Masters != 0 {
 		set &= o.Masters
@@ -165,13 +165,13 @@ func (o *Options) Viable(voters, out core.SeatSet) bool {
 			return false
 		}
 	}
-	return o.Elects(voters, out)
+	return o.CanElect(voters, out)
 }
 
 // Elects says whether the voters that are not out are a majority, and one of them may lead.
-func (o *Options) Elects(voters, out core.SeatSet) bool {
+func (o *Options) CanElect(voters, out core.SeatSet) bool {
 	left := voters &^ out
-	return 2*left.Len() > voters.Len() && o.Standers(left) != 0
+	return 2*left.Len() > voters.Len() && o.Eligible(left) != 0
 }
 
 // SeatsIn returns the seats of a datacentre.
@@ -186,10 +186,10 @@ func (o *Options) SeatsIn(datacentre int) (set core.SeatSet) {
 
 // Lacks reports whether a set has nobody of a datacentre that has voters.
 func (o *Options) Lacks(voters, set core.SeatSet, datacentre int) bool {
-	return o.somebodyIn(voters, datacentre) && !o.somebodyIn(set, datacentre)
+	return o.hasNodeIn(voters, datacentre) && !o.hasNodeIn(set, datacentre)
 }
 
-func (o *Options) somebodyIn(set core.SeatSet, datacentre int) bool {
+func (o *Options) hasNodeIn(set core.SeatSet, datacentre int) bool {
 	return set&o.SeatsIn(datacentre) != 0
 }
 
@@ -209,7 +209,7 @@ func (o *Options) swarmRoles(s *choice.Stream) {
 	}
 	if voters >= 3 && s.Below(5) == 0 {
 		w := core.Seat(s.Below(voters))
-		if o.Rule != core.RuleLocality.String() || o.Datacentres == 0 || o.somebodyIn(o.Voters()&^core.SeatSet(0).With(w), int(w)%o.Datacentres) {
+		if o.Rule != core.RuleLocality.String() || o.Datacentres == 0 || o.hasNodeIn(o.Voters()&^core.SeatSet(0).With(w), int(w)%o.Datacentres) {
 			o.Witnesses = o.Witnesses.With(w)
 		}
 	}

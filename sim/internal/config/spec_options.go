@@ -10,7 +10,7 @@ import (
 // SpecOptions are a seed's own options, made short enough for a model checker that
 // walks every step, and without what other specs than TLogPaxos treat: lost disks and
 // identities, datacentres, damage, clocks that err by more than they may. A sample of
-// them has clusters of all sizes, and runs about each of specThemes.
+// them has clusters of all sizes, and runs about each of specPresets.
 func SpecOptions(seed uint64) Options {
 	o := Swarm(seed)
 	s := choice.NamedStream(seed, "options/spec")
@@ -20,16 +20,16 @@ func SpecOptions(seed uint64) Options {
 	o.Datacentres = 0
 	o.Rule = "majority"
 	o.Sites = 0
-	o.Far = sameLaw
-	o.FarBack = sameLaw
-	o.Rot = 0
+	o.Far = sameDelay
+	o.FarBack = sameDelay
+	o.DiskCorruption = 0
 	o.Bulk = 0
-	o.Uneven = false
+	o.UnevenLeases = false
 	o.Drift = false
 	o.ReadPause = 0
 	// what comes together is one instance, and there is less to tell
 	o.Pipeline = 0
-	o.Room = 0
+	o.MaxPending = 0
 	// the spec's disk has all of a step or nothing
 	o.Campaign = campaignRecoverable
 	o.Batch = 0
@@ -37,7 +37,7 @@ func SpecOptions(seed uint64) Options {
 	o.Addresses = false
 	o.Delta = 0
 	o.Users = 0
-	specThemes[s.Below(len(specThemes))](&o, s)
+	specPresets[s.Below(len(specPresets))](&o, s)
 	return o
 }
 
@@ -58,22 +58,22 @@ func (o *Options) specCluster(s *choice.Stream) {
 	}
 }
 
-// specThemes are what a run may be about.
-var specThemes = []func(o *Options, s *choice.Stream){
+// specPresets are what a run may be about.
+var specPresets = []func(o *Options, s *choice.Stream){
 	func(o *Options, s *choice.Stream) { // masters come and go
 		o.Faults = (o.Faults &^ specFaults).With(choice.Pick(s, FaultCrash, FaultPower, FaultKillMaster, FaultPowerAll)).
 			With(choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultAccepts, FaultPauseMaster))
 		o.Fault = max(o.Fault, 300_000)
-		o.Orders = 100_000
+		o.AdminRequests = 100_000
 	},
 	func(o *Options, s *choice.Stream) { // they hand over, and die in the middle of it
 		o.Faults = FaultSet(0).With(FaultDropMaster).With(choice.Pick(s, FaultCrash, FaultKillMaster, FaultMasterLink))
-		o.specCalm()
-		o.Orders = 400_000
+		o.specSimplify()
+		o.AdminRequests = 400_000
 	},
 	func(o *Options, s *choice.Stream) { // a node that was away needs a snapshot
-		o.Faults = FaultSet(0).With(FaultIsolate).With(choice.Pick(s, FaultMute, FaultRestart, FaultPower))
-		o.specCalm()
+		o.Faults = FaultSet(0).With(FaultIsolate).With(choice.Pick(s, FaultIsolateOutbound, FaultRestart, FaultPower))
+		o.specSimplify()
 		o.MaxEntries = 1
 		o.FreezeEntries = 2
 		o.Retain = 0
@@ -83,20 +83,20 @@ var specThemes = []func(o *Options, s *choice.Stream){
 	},
 }
 
-// specCalm leaves a run to its faults: what they do takes the others to go on meanwhile.
-func (o *Options) specCalm() {
+// specSimplify leaves a run to its faults: what they do takes the others to go on meanwhile.
+func (o *Options) specSimplify() {
 	o.Delay = "lan"
 	o.Sync = "fast"
 	o.Lose = 0
 	o.Stall = 0
-	o.Crawl = 0
+	o.SlowJob = 0
 	o.LeaveOut = false
 	o.Nodes = max(o.Nodes, 3)
 	o.Leases = 8
 	o.Fault = choice.Million
-	o.Orders = 0
+	o.AdminRequests = 0
 }
 
 // specFaults take durable bytes, or whole disks, or change the voters.
-var specFaults = (diskLosses | memberOrders).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultCutShort).
-	With(FaultFileLost).With(FaultPhantom).With(FaultMisdirected)
+var specFaults = (diskLosses | memberChanges).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultTruncateFile).
+	With(FaultFileLost).With(FaultLostWrite).With(FaultMisdirected)

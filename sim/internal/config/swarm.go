@@ -28,9 +28,9 @@ func Swarm(seed uint64) Options {
 	o.swarmClients(choice.NamedStream(seed, "options/clients"))
 	o.swarmLog(choice.NamedStream(seed, "options/log"))
 	o.swarmDisk(choice.NamedStream(seed, "options/disk"))
-	o.swarmRot(choice.NamedStream(seed, "options/rot"))
+	o.swarmCorruption(choice.NamedStream(seed, "options/rot"))
 	o.swarmStore(choice.NamedStream(seed, "options/store"))
-	o.Orders = choice.Pick(choice.NamedStream(seed, "options/orders"), 0, 0, 100_000, 400_000)
+	o.AdminRequests = choice.Pick(choice.NamedStream(seed, "options/orders"), 0, 0, 100_000, 400_000)
 	if b := choice.NamedStream(seed, "options/bulk"); b.Below(5) == 0 && !o.Ranges {
 		o.Bulk = choice.Pick(b, 10, 100, 1000, 9999)
 	}
@@ -42,37 +42,37 @@ func Swarm(seed uint64) Options {
 	o.Skip = choice.Pick(choice.NamedStream(seed, "options/skip"), 0, 0, 1, 10_000)
 	o.ReadHold = choice.Pick(choice.NamedStream(seed, "options/read-hold"), 0, 0, 20_000, 200_000)
 	o.ReadAlone = choice.Pick(choice.NamedStream(seed, "options/read-alone"), 0, 500_000, choice.Million)
-	o.Echo = choice.Pick(choice.NamedStream(seed, "options/echo"), 0, 0, 0, 20_000)
-	o.swarmPieces(choice.NamedStream(seed, "options/pieces"))
-	o.Freed = choice.NamedStream(seed, "options/freed").Below(3) == 0
-	o.CutWrite = choice.Pick(choice.NamedStream(seed, "options/cut-write"), 0, 200_000, 500_000)
+	o.LeaseReplay = choice.Pick(choice.NamedStream(seed, "options/echo"), 0, 0, 0, 20_000)
+	o.swarmWriteSizes(choice.NamedStream(seed, "options/pieces"))
+	o.ExposeFreed = choice.NamedStream(seed, "options/freed").Below(3) == 0
+	o.PartialWrite = choice.Pick(choice.NamedStream(seed, "options/cut-write"), 0, 200_000, 500_000)
 	o.Misread = choice.Pick(choice.NamedStream(seed, "options/misread"), 0, 0, 0, 2_000, 20_000)
-	o.Haunt = choice.Pick(choice.NamedStream(seed, "options/haunt"), 0, 0, 0, 50_000, 400_000)
-	o.Crawl = choice.Pick(choice.NamedStream(seed, "options/crawl"), 0, 0, 0, 5_000, 50_000)
+	o.StaleResponse = choice.Pick(choice.NamedStream(seed, "options/haunt"), 0, 0, 0, 50_000, 400_000)
+	o.SlowJob = choice.Pick(choice.NamedStream(seed, "options/crawl"), 0, 0, 0, 5_000, 50_000)
 	o.swarmPipeline(choice.NamedStream(seed, "options/pipeline"))
-	o.Alike = choice.Pick(choice.NamedStream(seed, "options/alike"), 0, 0, 0, 100_000, choice.Million)
-	o.Long = choice.NamedStream(seed, "options/long").Below(6) == 0
-	o.Sized = o.Bandwidth == 0 && choice.NamedStream(seed, "options/sized").Below(5) == 0
+	o.LockOps = choice.Pick(choice.NamedStream(seed, "options/alike"), 0, 0, 0, 100_000, choice.Million)
+	o.LongKeys = choice.NamedStream(seed, "options/long").Below(6) == 0
+	o.EdgeSizes = o.Bandwidth == 0 && choice.NamedStream(seed, "options/sized").Below(5) == 0
 	o.Mixed = choice.Pick(choice.NamedStream(seed, "options/mixed"), 0, 0, 200_000, choice.Million)
-	o.Odd = choice.NamedStream(seed, "options/odd").Below(4) == 0
+	o.BinaryKeys = choice.NamedStream(seed, "options/odd").Below(4) == 0
 	if choice.NamedStream(seed, "options/keys").Below(8) == 0 {
 		o.Keys = 40 // more than a leaf of the store holds
 	}
 	if choice.NamedStream(seed, "options/distant").Below(10) == 0 {
 		o.Delay = "distant"
 	}
-	o.Astray = choice.Pick(choice.NamedStream(seed, "options/astray"), 0, 50_000, 200_000)
+	o.Diverge = choice.Pick(choice.NamedStream(seed, "options/astray"), 0, 50_000, 200_000)
 	o.LoseSite = choice.Pick(choice.NamedStream(seed, "options/lose-site"), 0, 500_000, choice.Million)
-	o.Heads = choice.Pick(choice.NamedStream(seed, "options/heads"), 0, 0, 300_000)
-	o.Older = choice.Pick(choice.NamedStream(seed, "options/older"), 0, 0, 300_000, 700_000)
-	o.Truce = choice.Pick(choice.NamedStream(seed, "options/truce"), 0, 8, 12, 20) // for long runs
+	o.HeaderCorruption = choice.Pick(choice.NamedStream(seed, "options/heads"), 0, 0, 300_000)
+	o.OldVersion = choice.Pick(choice.NamedStream(seed, "options/older"), 0, 0, 300_000, 700_000)
+	o.QuietInterval = choice.Pick(choice.NamedStream(seed, "options/truce"), 0, 8, 12, 20) // for long runs
 	for f := range faultEnd {
 		if rates := f.Class().PPM; rates != nil {
 			o.Rates[f] = choice.Pick(choice.NamedStream(seed, "options/"+f.String()), rates...)
 		}
 	}
-	o.swarmTheme(seed)
-	if !Bare(seed) {
+	o.swarmPreset(seed)
+	if !IsFocused(seed) {
 		o.swarmMembers(choice.NamedStream(seed, "options/members"))
 		o.Users = choice.Pick(choice.NamedStream(seed, "options/users"), 0, 0, 0, 0, 0, 0, 0, 0, 50_000, 250_000)
 	}
@@ -103,25 +103,25 @@ func (o *Options) swarmSites(s *choice.Stream) {
 	if o.Datacentres > 0 {
 		o.Sites = o.Datacentres
 	}
-	o.Far, o.FarBack = choice.Pick(s, sameLaw, "wan", "late", "log-normal"), choice.Pick(s, sameLaw, sameLaw, "wan", "pareto")
+	o.Far, o.FarBack = choice.Pick(s, sameDelay, "wan", "late", "log-normal"), choice.Pick(s, sameDelay, sameDelay, "wan", "pareto")
 	if o.Lease < 500*time.Millisecond && (o.Far == "wan" || o.FarBack == "wan") {
 		o.Far = "lan"
 		o.FarBack = "pareto"
 	}
 	if o.Sites == 0 {
-		o.Far = sameLaw
-		o.FarBack = sameLaw
+		o.Far = sameDelay
+		o.FarBack = sameDelay
 	}
-	if law := choice.Pick(s, "", "", "", "", "constant", "exponential", "log-normal", "pareto"); law != "" {
-		o.Delay = law
+	if name := choice.Pick(s, "", "", "", "", "constant", "exponential", "log-normal", "pareto"); name != "" {
+		o.Delay = name
 	}
 }
 
 // swarmLinks draws what links do to messages beside losing and doubling them.
 func (o *Options) swarmLinks(s *choice.Stream) {
-	o.Share = s.Below(2) == 0
+	o.ShareFrames = s.Below(2) == 0
 	o.Burst = choice.Pick(s, 0, 0, 0, 2_000, 20_000)
-	o.LoseKind, o.LoseThose = noKind, choice.Pick(s, 100_000, 500_000, 900_000)
+	o.LoseKind, o.LoseKindRate = noKind, choice.Pick(s, 100_000, 500_000, 900_000)
 	if s.Below(6) == 0 {
 		o.LoseKind = kindGroupNames[s.Below(int(KindGroupEnd))]
 	}
@@ -140,11 +140,11 @@ func (o *Options) swarmNodes(s *choice.Stream) {
 	o.Power = choice.Pick(s, 0, 500_000, 900_000)
 	o.Lost = choice.Pick(s, 300_000, 700_000, choice.Million)
 	o.Torn = choice.Pick(s, 0, 0, 300_000)
-	o.Rate = choice.Pick(s, 0, 1_000, 10_000, 19_000)
-	o.Adverse = s.Below(2) == 0
+	o.ClockError = choice.Pick(s, 0, 1_000, 10_000, 19_000)
+	o.AdverseClocks = s.Below(2) == 0
 	o.LeaveOut = s.Below(3) == 0
-	o.Uneven = s.Below(6) == 0
-	o.TurnPause = choice.Pick(s, 0, 0, 1_000, 5_000)
+	o.UnevenLeases = s.Below(6) == 0
+	o.LoopPause = choice.Pick(s, 0, 0, 1_000, 5_000)
 	o.ReadPause = choice.Pick(s, 0, 0, 30_000)
 	o.MaxEntries = choice.Pick(s, 0, 16, 64)
 }
@@ -160,14 +160,14 @@ func (o *Options) swarmClients(s *choice.Stream) {
 func (o *Options) swarmWorkload(s *choice.Stream) {
 	o.Wide = s.Below(2) == 0
 	o.Weak = choice.Pick(s, 0, 0, 200_000, 700_000)
-	o.Repeat = choice.Pick(s, 0, 500_000, choice.Million)
+	o.Retry = choice.Pick(s, 0, 500_000, choice.Million)
 }
 
 // swarmPipeline draws whether clients have several requests under way on a connection,
 // and how many a process lets wait.
 func (o *Options) swarmPipeline(s *choice.Stream) {
 	o.Pipeline = choice.Pick(s, 0, 0, 0, 4, 16)
-	o.Room = choice.Pick(s, 0, 0, 5, 20)
+	o.MaxPending = choice.Pick(s, 0, 0, 5, 20)
 }
 
 // swarmLog draws how much of the log is kept in memory: with hardly any, entries
@@ -178,22 +178,22 @@ func (o *Options) swarmLog(s *choice.Stream) {
 
 // swarmDisk draws what happens to bytes that never became durable.
 func (o *Options) swarmDisk(s *choice.Stream) {
-	o.Eaten = choice.Pick(s, 0, 200_000, 500_000)
+	o.WritebackError = choice.Pick(s, 0, 200_000, 500_000)
 	o.Evict = choice.Pick(s, 0, 500_000, choice.Million)
 }
 
-// swarmRot draws whether durable bytes get lost, within the budget or beyond, and what
+// swarmCorruption draws whether durable bytes get lost, within the budget or beyond, and what
 // a power loss makes of sectors.
-func (o *Options) swarmRot(s *choice.Stream) {
-	o.Rot = choice.Pick(s, 0, 0, 0, 500_000, choice.Million)
+func (o *Options) swarmCorruption(s *choice.Stream) {
+	o.DiskCorruption = choice.Pick(s, 0, 0, 0, 500_000, choice.Million)
 	o.Campaign = choice.Pick(s, campaignRecoverable, campaignRecoverable, CampaignRefusal)
 	o.Sectors = choice.Pick(s, sectorRules...)
 	o.Images = s.Below(2) == 0
 }
 
-// swarmPieces draws in how small pieces log and store are written, and what is undecided
+// swarmWriteSizes draws in how small pieces log and store are written, and what is undecided
 // is sent: what is one step mostly may be interrupted then.
-func (o *Options) swarmPieces(s *choice.Stream) {
+func (o *Options) swarmWriteSizes(s *choice.Stream) {
 	o.Batch = choice.Pick(s, 0, 0, 0, 1, 300, 2_000)
 	o.Slice = choice.Pick(s, 0, 0, 1, 4)
 	o.Flight = choice.Pick(s, 0, 0, 500, 4_000)
@@ -210,7 +210,7 @@ func (o *Options) swarmStore(s *choice.Stream) {
 	o.Segment = choice.Pick(s, 0, 0, 1<<15, 1<<17)
 	o.Compress = s.Below(2) == 0
 	o.Reserve = choice.Pick(s, 0, 1<<15)
-	o.Preallot = choice.Pick(s, 0, 0, 1<<14)
+	o.Preallocate = choice.Pick(s, 0, 0, 1<<14)
 	o.Chunk = choice.Pick(s, 0, 300, 4_000)
 	o.Hold = choice.Pick(s, 0, 1, 1, 5, 20)
 	if s.Below(4) == 0 { // the log is hardly longer than what no checkpoint has

@@ -8,7 +8,7 @@ import (
 // wipe replaces a node's disk by an empty one, if the cluster can stand it. What would have
 // lasted long takes the whole machine: the next one has another address.
 func wipe(w *cluster.World, n *cluster.Node, span int64) {
-	if !w.Budget.MayForget(n) {
+	if !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultWipe]++
@@ -22,7 +22,7 @@ func wipe(w *cluster.World, n *cluster.Node, span int64) {
 // loseLog takes a node's log and leaves its store, if that says which cluster it is of: any other
 // is refused until an operator moves it away, which is a wipe.
 func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
-	if !n.Sound() || n.Astray || w.Truth.Ghost.InForce(n.Cover()).Members.Instance == 0 || !w.Budget.MayForget(n) {
+	if !n.DiskHealthy() || n.Diverged || w.Truth.Ghost.InForce(n.CheckpointCover()).Members.Instance == 0 || !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultLogLost]++
@@ -33,19 +33,19 @@ func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
 // unmount lets a node start on an empty directory, and later on its own disk again. That has forgotten
 // nothing; its vote may have gone to the other one meanwhile, which is lost in its turn.
 func unmount(w *cluster.World, n *cluster.Node, span int64) {
-	if !n.Sound() || n.Astray || !w.Budget.MayForget(n) {
+	if !n.DiskHealthy() || n.Diverged || !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultUnmounted]++
 	takeDown(w, n, "to start without its disk")
-	own := n.Durable()
+	own := n.DurableImage()
 	holds := n.Ledger.Clone()
 	n.ReplaceDisk()
-	exchanged := n.Exchanged
+	exchanged := n.DiskChanges
 	w.Later(span*3/2, func() {
-		if n.Exchanged == exchanged && (w.Budget.MayForget(n) || w.Budget.Out() == n.Self() && !w.Nemesis.Away().Has(n.Seat)) {
+		if n.DiskChanges == exchanged && (w.Budget.MayLoseDisk(n) || w.Budget.Unavailable() == n.Self() && !w.Nemesis.Swapped().Has(n.Seat)) {
 			takeDown(w, n, "to get its own disk back")
-			n.Exchange(own, holds)
+			n.SetDisk(own, holds)
 		}
 	})
 }

@@ -18,61 +18,61 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	if !mayRollBack(w, n) {
 		return
 	}
-	image := n.Durable()
+	image := n.DurableImage()
 	was := n.Ledger.Clone()
-	astray := n.Astray
-	exchanged := n.Exchanged
+	astray := n.Diverged
+	exchanged := n.DiskChanges
 	w.Push(cluster.Event{At: w.Now + span, Kind: cluster.EvScript, Run: func() {
 		if w.Healed || !n.Up || !mayRollBack(w, n) {
 			return
 		}
 		n.Deaths++
 		n.DieAs("to be rolled back", false)
-		w.Push(cluster.Event{At: w.Now + leaseOver*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
-			if !n.Up && !w.Healed && n.Exchanged == exchanged && mayRollBack(w, n) && w.Budget.MayForget(n) && othersKnow(w, n, was) {
-				becomes(n, image, was)
-				n.Astray = astray
+		w.Push(cluster.Event{At: w.Now + leaseExpiryPeriods*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
+			if !n.Up && !w.Healed && n.DiskChanges == exchanged && mayRollBack(w, n) && w.Budget.MayLoseDisk(n) && stateHeldByPeers(w, n, was) {
+				restoreImage(n, image, was)
+				n.Diverged = astray
 			}
 			n.Start()
 		}})
 	}})
 }
 
-// leaseOver is after how many lease periods no grant counts any more: one is given for
+// leaseExpiryPeriods is after how many lease periods no grant counts any more: one is given for
 // twice the period where periods are uneven.
-const leaseOver = 3
+const leaseExpiryPeriods = 3
 
 // mayRollBack says whether the node is a voter with a disk in order.
 func mayRollBack(w *cluster.World, n *cluster.Node) bool {
-	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.Sound()
+	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
 }
 
 // becomes gives the node an older image of its disk.
-func becomes(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
+func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultRollback]++
 	w.Line(trace.Disk, n.Id(), "has the disk that it had when it held instance %d, of %d", was.Last, n.Ledger.Last)
 	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
-	was.Hurt = true
-	was.Older = true
-	was.Reminded = nil
-	n.Exchange(image, was)
-	n.Excuse(cluster.GapReadmission)
+	was.Damaged = true
+	was.RolledBack = true
+	was.HeldAtRollback = nil
+	n.SetDisk(image, was)
+	n.Exempt(cluster.ExemptRolledBack)
 }
 
-// othersKnow reports whether all that a node has promised and accepted since its ledger
+// stateHeldByPeers reports whether all that a node has promised and accepted since its ledger
 // was like that is known to so many others that each quorum has one of them.
-func othersKnow(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
+func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
 	promised := n.Ledger.Hard.Promised
-	if was.Hard.Promised != promised && w.Opts.ComeBack() {
+	if was.Hard.Promised != promised && w.Opts.AllowsStaleMessages() {
 		return false // an Accept that it had refused may come again before anybody reminds it
 	}
-	if !known(w, n, n.Ledger.Hard.Commit+1, func(o *oracle.Ledger) bool { return !o.Hard.Promised.Less(promised) }) {
+	if !everyMajorityHas(w, n, n.Ledger.Hard.Commit+1, func(o *oracle.Ledger) bool { return !o.Hard.Promised.Less(promised) }) {
 		return false
 	}
 	for i := range core.Instance(len(n.Ledger.Accepted)) {
 		for _, h := range n.Ledger.Accepted[i] {
-			if !was.Holds(i, h.Ballot) && !known(w, n, i, func(o *oracle.Ledger) bool { return o.Below >= i || o.Holds(i, h.Ballot) }) {
+			if !was.Holds(i, h.Ballot) && !everyMajorityHas(w, n, i, func(o *oracle.Ledger) bool { return o.InStore >= i || o.Holds(i, h.Ballot) }) {
 				return false
 			}
 		}
@@ -81,11 +81,11 @@ func othersKnow(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
 }
 
 // known reports whether each majority of the voters of instance i has another one than n whose disk knows something.
-func known(w *cluster.World, n *cluster.Node, i core.Instance, knows func(*oracle.Ledger) bool) bool {
+func everyMajorityHas(w *cluster.World, n *cluster.Node, i core.Instance, has func(*oracle.Ledger) bool) bool {
 	c := w.Truth.Ghost.Configuration(i)
 	without := c.Seats
-	for _, o := range w.But(n) {
-		if o.Gap == cluster.NoGap && o.Ledger.VotesAt(i) && knows(o.Ledger) {
+	for _, o := range w.Except(n) {
+		if o.Exemption == cluster.NotExempt && o.Ledger.VotesAt(i) && has(o.Ledger) {
 			without &^= o.Self()
 		}
 	}

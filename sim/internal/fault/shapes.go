@@ -18,12 +18,12 @@ func Isolate(w *cluster.World, n *cluster.Node, span int64) {
 }
 
 // Deaf: nobody reaches it.
-func Deaf(w *cluster.World, n *cluster.Node, span int64) {
+func CutInbound(w *cluster.World, n *cluster.Node, span int64) {
 	w.CutFor(simnet.Between("deaf", w.Seats()&^n.Self(), n.Self()), span)
 }
 
 // Mute: it reaches nobody.
-func Mute(w *cluster.World, n *cluster.Node, span int64) {
+func CutOutbound(w *cluster.World, n *cluster.Node, span int64) {
 	w.CutFor(simnet.Between("mute", n.Self(), w.Seats()&^n.Self()), span)
 }
 
@@ -48,7 +48,7 @@ func Bridge(w *cluster.World, n *cluster.Node, span int64) {
 // that takes one-way links.
 func Ring(w *cluster.World, n *cluster.Node, span int64) {
 	size := len(w.Nodes)
-	w.CutFor(w.Only("ring", n, func(from, to int) bool {
+	w.CutFor(w.CutAllExcept("ring", n, func(from, to int) bool {
 		ahead := (from - to + size) % size
 		if size < 5 {
 			return ahead <= size/2
@@ -59,7 +59,7 @@ func Ring(w *cluster.World, n *cluster.Node, span int64) {
 
 // Chain: nodes in a row, each in reach of its neighbours only.
 func Chain(w *cluster.World, n *cluster.Node, span int64) {
-	w.CutFor(w.Only("chain", n, func(from, to int) bool { return from-to == 1 || to-from == 1 }), span)
+	w.CutFor(w.CutAllExcept("chain", n, func(from, to int) bool { return from-to == 1 || to-from == 1 }), span)
 }
 
 // hubOf is the only node that the others still reach in a star around the second
@@ -69,16 +69,16 @@ func hubOf(w *cluster.World, n *cluster.Node) int { return min(2, len(w.Nodes)-1
 // Star: the links to one node are all that is left, and n isn't that one.
 func Star(w *cluster.World, n *cluster.Node, span int64) {
 	hub := hubOf(w, n)
-	w.CutFor(w.Only("star", n, func(from, to int) bool { return from == hub || to == hub }), span)
+	w.CutFor(w.CutAllExcept("star", n, func(from, to int) bool { return from == hub || to == hub }), span)
 }
 
 // Constrained: one node misses for a while what is chosen; then n is cut off, and
 // the others reach only the one that has missed it.
 func Constrained(w *cluster.World, n *cluster.Node, span int64) {
 	hub := hubOf(w, n)
-	w.CutFor(simnet.Around("constrained", w.Behind(n, hub).Self(), w.Seats()), span/2)
+	w.CutFor(simnet.Around("constrained", w.NodeAfter(n, hub).Self(), w.Seats()), span/2)
 	w.Later(span/2, func() {
-		w.CutFor(w.Only("constrained", n, func(from, to int) bool {
+		w.CutFor(w.CutAllExcept("constrained", n, func(from, to int) bool {
 			return from != 0 && to != 0 && (from == hub || to == hub)
 		}), span)
 	})
@@ -102,8 +102,8 @@ func FlapLink(w *cluster.World, n *cluster.Node, span int64) {
 	flapping(w, span, func() *simnet.Cut { return simnet.Around("flap-link", n.Self(), n.Self()|w.Following(n, 1)) })
 }
 
-// WholeSite: the site of a node loses its links to the others.
-func WholeSite(w *cluster.World, n *cluster.Node, span int64) {
+// IsolateSite: the site of a node loses its links to the others.
+func IsolateSite(w *cluster.World, n *cluster.Node, span int64) {
 	var site core.SeatSet
 	for _, o := range w.Nodes {
 		if w.Opts.Site(o.Seat) == w.Opts.Site(n.Seat) {
@@ -116,54 +116,54 @@ func WholeSite(w *cluster.World, n *cluster.Node, span int64) {
 	w.CutFor(simnet.Around("site", site, w.Seats()), span)
 }
 
-// LoseAndWaive cuts off a datacentre where the node that serves doesn't stand. With
+// IsolateAndWaive cuts off a datacentre where the node that serves doesn't stand. With
 // the rule of localities updates wait for it then, and an operator waives it while they
 // do; later it counts again.
-func LoseAndWaive(w *cluster.World, n *cluster.Node, span int64) {
+func IsolateAndWaive(w *cluster.World, n *cluster.Node, span int64) {
 	if w.Opts.Datacentres < 2 {
 		return
 	}
-	next := w.Behind(n, 1).Seat
+	next := w.NodeAfter(n, 1).Seat
 	lost := w.Opts.Datacentre(next)
 	site := w.Opts.SeatsIn(int(next) % w.Opts.Datacentres)
 	w.Counts[config.FaultWaive]++
 	w.CutFor(simnet.Around("waive", site, w.Seats()), span)
 	lease := int64(w.Opts.Lease)
-	w.Later(lease/4, func() { w.Give(n, cluster.Waive(lost, true), nil) })
+	w.Later(lease/4, func() { w.SendAdmin(n, cluster.Waive(lost, true), nil) })
 	w.Later(span+lease/4, func() {
 		if s := w.Truth.Leases.Holder; s != core.NoSeat {
-			w.Give(w.Nodes[s], cluster.Waive(lost, false), nil)
+			w.SendAdmin(w.Nodes[s], cluster.Waive(lost, false), nil)
 		}
 	})
 }
 
-// outrunFor is how long a node stays away at most, in lease periods.
-const outrunFor = 6
+// maxLagPeriods is how long a node stays away at most, in lease periods.
+const maxLagPeriods = 6
 
 // Outrun: one node loses all links until no log holds what it lacks any more, so that it
 // needs a snapshot when it is back. One at a time: the others must get on.
-func Outrun(w *cluster.World, n *cluster.Node, _ int64) {
-	if m := &w.Nemesis; m.Outrun != nil && !m.Outrun.Ended {
+func LagBehindLog(w *cluster.World, n *cluster.Node, _ int64) {
+	if m := &w.Nemesis; m.LagCut != nil && !m.LagCut.Ended {
 		return
 	}
-	w.Counts[config.FaultOutrun]++
+	w.Counts[config.FaultForceSnapshot]++
 	c := simnet.Around("outrun", n.Self(), w.Seats())
-	w.Nemesis.Outrun = c
+	w.Nemesis.LagCut = c
 	w.StartCut(c)
-	outruns(w, c, n, w.Now+outrunFor*int64(w.Opts.Lease))
+	pollLag(w, c, n, w.Now+maxLagPeriods*int64(w.Opts.Lease))
 }
 
 // outruns looks now and then whether the others are ahead enough.
-func outruns(w *cluster.World, c *simnet.Cut, n *cluster.Node, until int64) {
-	if w.Now >= until || outran(w, n) {
+func pollLag(w *cluster.World, c *simnet.Cut, n *cluster.Node, until int64) {
+	if w.Now >= until || needsSnapshot(w, n) {
 		w.EndCut(c)
 		return
 	}
-	w.Later(int64(w.Opts.Lease)/10, func() { outruns(w, c, n, until) })
+	w.Later(int64(w.Opts.Lease)/10, func() { pollLag(w, c, n, until) })
 }
 
 // outran reports whether a node lacks what no other's log holds.
-func outran(w *cluster.World, n *cluster.Node) bool {
+func needsSnapshot(w *cluster.World, n *cluster.Node) bool {
 	for _, o := range w.Nodes {
 		if o != n && o.Up && o.Replica != nil && o.Replica.Status(o.Clk.At(w.Now)).Log.Base <= n.Ledger.Last+1 {
 			return false
@@ -172,33 +172,33 @@ func outran(w *cluster.World, n *cluster.Node) bool {
 	return true
 }
 
-// StopGroup: no message of some kinds passes anywhere.
-func StopGroup(g config.KindGroup) func(*cluster.World, *cluster.Node, int64) {
+// DropEverywhere: no message of some kinds passes anywhere.
+func DropEverywhere(g config.KindGroup) func(*cluster.World, *cluster.Node, int64) {
 	return func(w *cluster.World, _ *cluster.Node, span int64) {
-		w.Net.Stopped[g] = max(w.Net.Stopped[g], w.Now+span)
+		w.Net.BlockedUntil[g] = max(w.Net.BlockedUntil[g], w.Now+span)
 	}
 }
 
 // Withheld: nothing of some kinds leaves n. Of a master that still sends heartbeats,
 // or of a voter that still grants leases, this makes one that holds the others up.
-func Withheld(g config.KindGroup) func(*cluster.World, *cluster.Node, int64) {
-	return func(w *cluster.World, n *cluster.Node, span int64) { w.Withhold(n, g, w.Now+span) }
+func DropFromNode(g config.KindGroup) func(*cluster.World, *cluster.Node, int64) {
+	return func(w *cluster.World, n *cluster.Node, span int64) { w.DropOutbound(n, g, w.Now+span) }
 }
 
 // Clog: nothing reaches n, and nothing is lost either.
 func Clog(w *cluster.World, n *cluster.Node, span int64) {
 	for from := range w.Nodes {
 		l := &w.Net.Links[from][n.Seat]
-		l.Clogged = max(l.Clogged, w.Now+span)
+		l.CloggedUntil = max(l.CloggedUntil, w.Now+span)
 	}
 }
 
 // Unseen: clients don't reach n and about half of the others.
-func Unseen(w *cluster.World, n *cluster.Node, span int64) {
+func CutClients(w *cluster.World, n *cluster.Node, span int64) {
 	set := n.Self() | w.Following(n, len(w.Nodes)/2)
-	for s := range w.Net.Unseen {
+	for s := range w.Net.UnreachableUntil {
 		if set.Has(core.Seat(s)) {
-			w.Net.Unseen[s] = max(w.Net.Unseen[s], w.Now+span)
+			w.Net.UnreachableUntil[s] = max(w.Net.UnreachableUntil[s], w.Now+span)
 		}
 	}
 }

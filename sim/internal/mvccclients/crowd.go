@@ -16,12 +16,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Crowd is the clients of a run: Options.Revisions of each kind.
-type Crowd struct {
+// Crowd is the clients of a run: Options.MVCCClients of each kind.
+type Group struct {
 	Counts Counts
 
 	w       *cluster.World
-	truth   *oracle.Revised
+	checker *oracle.MVCC
 	fence   oracle.Fence
 	clients []*client
 	indexes map[process]*mvcc.Index // never ranged over
@@ -39,17 +39,17 @@ type process struct {
 
 // client is what all kinds have in common.
 type client struct {
-	*Crowd
-	mvcctest.Drawer
+	*Group
+	mvcctest.Generator
 	act     func()
 	due     int64            // true time at which it acts next
-	waiting *cluster.Request // its update that is under way
+	pending *cluster.Request // its update that is under way
 }
 
 // New returns the clients that the options ask for.
-func New(w *cluster.World) *Crowd {
-	c := &Crowd{w: w, truth: oracle.NewRevised(w.Truth.Ghost), indexes: map[process]*mvcc.Index{}}
-	for k := 0; k < w.Opts.Revisions && w.Opts.Users == 0; k++ {
+func New(w *cluster.World) *Group {
+	c := &Group{w: w, checker: oracle.NewMVCC(w.Truth.Ghost), indexes: map[process]*mvcc.Index{}}
+	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
 		writer := c.add("writer", k)
 		writer.act = writer.write
 		locker := &locker{client: c.add("locker", k), lease: int64(k+1) * leasesPerLocker}
@@ -62,27 +62,27 @@ func New(w *cluster.World) *Crowd {
 	return c
 }
 
-func (c *Crowd) add(kind string, k int) *client {
+func (c *Group) add(kind string, k int) *client {
 	name := fmt.Sprint(kind, " ", k)
-	added := &client{Crowd: c, Drawer: mvcctest.Drawer{Name: fmt.Sprint(k), Below: choice.NamedStream(c.w.Seed, name).Below}}
+	added := &client{Group: c, Generator: mvcctest.Generator{Name: fmt.Sprint(k), Below: choice.NamedStream(c.w.Seed, name).Below}}
 	c.clients = append(c.clients, added)
 	return added
 }
 
 // Act lets those clients act whose time has come.
-func (c *Crowd) Act() {
+func (c *Group) Act() {
 	for _, one := range c.clients {
 		if c.w.Now >= one.due {
-			one.rest(1 + one.Below(8))
-			one.Revision = c.truth.Newest().Revision()
-			one.waiting = nil
+			one.sleep(1 + one.Below(8))
+			one.Revision = c.checker.Newest().Revision()
+			one.pending = nil
 			one.act()
 		}
 	}
 }
 
 // rest lets the client act again after so many 64ths of a lease period.
-func (c *client) rest(n int) { c.due = c.w.Now + int64(c.w.Opts.Lease)*int64(n)/64 }
+func (c *client) sleep(n int) { c.due = c.w.Now + int64(c.w.Opts.Lease)*int64(n)/64 }
 
 // submit hands an update to the master, if there is one, and waits for a while. done hears only of a success.
 func (c *client) submit(u command.Update, done func(*cluster.Request)) {
@@ -91,18 +91,18 @@ func (c *client) submit(u command.Update, done func(*cluster.Request)) {
 		return
 	}
 	n := c.w.Nodes[holder]
-	c.waiting = &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), Node: n.Id(), Sent: c.w.Now}
-	c.waiting.OnAnswer = func(r *cluster.Request) {
-		if r != c.waiting {
+	c.pending = &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), Node: n.Id(), Sent: c.w.Now}
+	c.pending.OnResponse = func(r *cluster.Request) {
+		if r != c.pending {
 			return
 		}
-		c.rest(1 + c.Below(4))
+		c.sleep(1 + c.Below(4))
 		if r.Outcome == cluster.Success {
 			done(r)
 		}
 	}
-	c.rest(128)
-	c.w.Push(cluster.Event{At: c.w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: c.waiting})
+	c.sleep(128)
+	c.w.Push(cluster.Event{At: c.w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: c.pending})
 }
 
 // update sends a request through the log, or first the update that enables the key space.
@@ -111,7 +111,7 @@ func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
 		c.submit(command.EnableFeature{Name: command.FeatureRevisions}, func(*cluster.Request) { c.enabled = true })
 		return
 	}
-	c.submit(oracle.Enveloped(request), func(r *cluster.Request) {
+	c.submit(oracle.WrapMVCC(request), func(r *cluster.Request) {
 		result, err := kvstore.MVCCResultOf(r.Applied)
 		if err != nil {
 			c.report(c.w.Nodes[r.Node], oracle.Violated("revised-answers", "%s failed: %v", revisions.Words(request), err))
@@ -119,13 +119,13 @@ func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
 		}
 		c.Counts.Updates++
 		done(result)
-		c.report(c.w.Nodes[r.Node], c.truth.Executed(r.Instance, request, result))
+		c.report(c.w.Nodes[r.Node], c.checker.CheckUpdate(r.Instance, request, result))
 	})
 }
 
 // read gives the newest state of a process to a reader, unless there is none that a client would see.
 func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) bool {
-	if !c.answers(p) {
+	if !c.available(p) {
 		return false
 	}
 	view := p.node.Machine.Newest()
@@ -138,9 +138,9 @@ func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) b
 }
 
 // answers reports whether a process runs, and has a state that a client would see.
-func (c *client) answers(p process) bool {
+func (c *client) available(p process) bool {
 	n := p.node
-	return n.Up && n.Life == p.life && n.Replica != nil && !n.Astray && n.Gap == cluster.NoGap && n.Paused <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
+	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.Exemption == cluster.NotExempt && n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
 }
 
 func (c *client) anyProcess() process {

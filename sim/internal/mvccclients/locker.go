@@ -42,7 +42,7 @@ func (l *locker) step() {
 			l.token = 0
 		})
 	case l.Below(6) == 0:
-		l.rest(64)
+		l.sleep(64)
 	default:
 		l.writeFenced()
 	}

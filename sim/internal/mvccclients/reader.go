@@ -20,10 +20,10 @@ func (r *reader) step() {
 		return
 	}
 	switch n := r.at.node; {
-	case !r.answers(r.at):
+	case !r.available(r.at):
 		r.at = process{}
 	case n.Replica.Reads().Applied() >= r.index:
-		r.report(n, oracle.FreshEnough(n.Replica.Reads().Applied(), r.seen))
+		r.report(n, oracle.CheckFreshness(n.Replica.Reads().Applied(), r.seen))
 		r.finish()
 	}
 }
@@ -32,7 +32,7 @@ func (r *reader) step() {
 func (r *reader) begin() (begun bool) {
 	r.seen = 0
 	for _, n := range r.w.Nodes {
-		if !r.answers(process{n, n.Life}) {
+		if !r.available(process{n, n.Life}) {
 			continue
 		}
 		r.seen = max(r.seen, n.Replica.Reads().Applied())
@@ -49,7 +49,7 @@ func (r *reader) finish() {
 		if r.at.node.Seat != r.w.Truth.Leases.Holder {
 			r.Counts.FollowerReads++
 		}
-		r.report(r.at.node, r.truth.Answered(at, query, mvcc.Query(space, query, maxAnswerBytes)))
+		r.report(r.at.node, r.checker.CheckQuery(at, query, mvcc.Query(space, query, maxResponseBytes)))
 	})
 	r.at = process{}
 }

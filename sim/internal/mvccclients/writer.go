@@ -5,8 +5,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// maxAnswerBytes is more than any answer has.
-const maxAnswerBytes = 1 << 20
+// maxResponseBytes is more than any answer has.
+const maxResponseBytes = 1 << 20
 
 // write asks any node a question, and sends an update.
 func (c *client) write() {
@@ -14,7 +14,7 @@ func (c *client) write() {
 	query := c.Query()
 	c.read(p, func(r mvcc.Reader, at core.Instance) {
 		c.Counts.Queries++
-		c.report(p.node, c.truth.Answered(at, query, mvcc.Query(r, query, maxAnswerBytes)))
+		c.report(p.node, c.checker.CheckQuery(at, query, mvcc.Query(r, query, maxResponseBytes)))
 	})
 	c.update(c.Update(), func(mvcc.Result) {})
 }

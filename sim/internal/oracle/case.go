@@ -13,12 +13,12 @@ import (
 // check needs a new case that shows what it is for.
 type Case struct {
 	Flaw string
-	Play func(flawed bool) *Violation
+	Run  func(flawed bool) *Violation
 }
 
 // Trouble plays both histories, and returns what is wrong with the check of that name; "" if nothing.
-func (t Case) Trouble(check string) string {
-	bad, good := t.Play(true), t.Play(false)
+func (t Case) Verify(check string) string {
+	bad, good := t.Run(true), t.Run(false)
 	switch {
 	case good != nil:
 		return fmt.Sprintf("fires without the flaw: %s", good)
@@ -40,8 +40,8 @@ func Pick[T any](flawed bool, bad, good T) T {
 }
 
 // FirstOf returns the first find of several calls made in order.
-func FirstOf(finds ...*Violation) *Violation {
-	for _, v := range finds {
+func FirstOf(violations ...*Violation) *Violation {
+	for _, v := range violations {
 		if v != nil {
 			return v
 		}
@@ -50,7 +50,7 @@ func FirstOf(finds ...*Violation) *Violation {
 }
 
 // Three is the ghost of a cluster of three voters.
-func Three() *Ghost { return NewGhost(0b111) }
+func ThreeVoters() *Ghost { return NewGhost(0b111) }
 
 // Ballot names a ballot.
 func Ballot(round uint64, member core.MemberID) core.Ballot {
@@ -95,7 +95,7 @@ func TestLedgers(g *Ghost) []*Ledger {
 		if v := l.Add(&Batch{Records: []core.Record{genesis}}, g); v != nil {
 			panic(v)
 		}
-		l.Founded = false
+		l.JustBootstrapped = false
 		all = append(all, l)
 	}
 	return all
@@ -104,7 +104,7 @@ func TestLedgers(g *Ghost) []*Ledger {
 // ChosenValues is a ghost for which two of three hold these values, from instance
 // 1 on.
 func ChosenValues(values ...core.Value) *Ghost {
-	g := Three()
+	g := ThreeVoters()
 	for k, v := range values {
 		for _, seat := range []core.Seat{0, 1} {
 			i := core.Instance(k + 1)

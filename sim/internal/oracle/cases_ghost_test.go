@@ -9,14 +9,14 @@ import (
 // What the disks say: agreement, promises-only-grow, one-value-per-ballot, exact-recovery.
 
 var agreementCases = []Case{
-	{Flaw: "two values get quorums at one instance", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "two values get quorums at one instance", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		other := Pick(flawed, uint64(11), 10)
 		return FirstOf(g.Record(0, 1, Ballot(1, 1), 10), g.Record(1, 1, Ballot(1, 1), 10),
 			g.Record(1, 1, Ballot(2, 2), other), g.Record(2, 1, Ballot(2, 2), other))
 	}},
-	{Flaw: "the second value comes much later, and by another quorum", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "the second value comes much later, and by another quorum", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		finds := []*Violation{g.Record(0, 1, Ballot(1, 1), 10), g.Record(1, 1, Ballot(1, 1), 10)}
 		for i := core.Instance(2); i < 50; i++ {
 			finds = append(finds, g.Record(0, i, Ballot(1, 1), 10), g.Record(1, i, Ballot(1, 1), 10))
@@ -27,21 +27,21 @@ var agreementCases = []Case{
 }
 
 var ballotCases = []Case{
-	{Flaw: "two values in one ballot at one instance", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "two values in one ballot at one instance", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		return FirstOf(g.Record(0, 1, Ballot(1, 1), 10), g.Record(1, 1, Ballot(1, 1), Pick(flawed, uint64(11), 10)))
 	}},
-	{Flaw: "a proposer sends two values in one ballot at one instance", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "a proposer sends two values in one ballot at one instance", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		p := NewProposals(promisedTo(g, Ballot(1, 1)), g)
 		return FirstOf(p.Sent(Accept(0, Ballot(1, 1), 1, "a")), p.Sent(Accept(0, Ballot(1, 1), 1, Pick(flawed, "b", "a"))))
 	}},
-	{Flaw: "a ballot is used again after a restart", Play: func(flawed bool) *Violation {
+	{Flaw: "a ballot is used again after a restart", Run: func(flawed bool) *Violation {
 		b := NewBallots()
 		return FirstOf(b.Sent(From(0, &core.Prepare{B: Ballot(2, 1)}), 1),
 			b.Sent(From(0, &core.Prepare{B: Ballot(Pick(flawed, uint64(2), 3), 1)}), 2))
 	}},
-	{Flaw: "a ballot is used by two nodes", Play: func(flawed bool) *Violation {
+	{Flaw: "a ballot is used by two nodes", Run: func(flawed bool) *Violation {
 		b := NewBallots()
 		return FirstOf(b.Sent(From(0, &core.Heartbeat{B: Ballot(2, 1)}), 1),
 			b.Sent(From(1, &core.Accept{B: Ballot(2, Pick(flawed, core.MemberID(1), 2))}), 1))
@@ -60,25 +60,25 @@ func promisedTo(g *Ghost, b core.Ballot) []*Ledger {
 }
 
 var promiseCases = []Case{
-	{Flaw: "the durable promise goes back", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "the durable promise goes back", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		l := TestLedgers(g)[0]
 		return FirstOf(l.Add(&Batch{Hard: Promise(Ballot(2, 1))}, g), l.Add(&Batch{Hard: Promise(Pick(flawed, Ballot(1, 3), Ballot(2, 1)))}, g))
 	}},
-	{Flaw: "the longest lease goes back", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "the longest lease goes back", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		l := TestLedgers(g)[0]
 		return FirstOf(l.Add(&Batch{Hard: core.HardState{LongestLease: 2}}, g),
 			l.Add(&Batch{Hard: core.HardState{LongestLease: Pick(flawed, core.HardState{}.LongestLease, 2)}}, g))
 	}},
-	{Flaw: "an entry is accepted below the durable promise", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "an entry is accepted below the durable promise", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		l := TestLedgers(g)[0]
 		return FirstOf(l.Add(&Batch{Hard: Promise(Ballot(2, 2))}, g),
 			l.Add(&Batch{Hard: Promise(Ballot(2, 2)), Records: []core.Record{Entry(1, Pick(flawed, Ballot(1, 1), Ballot(2, 2)), "a")}}, g))
 	}},
-	{Flaw: "an entry below the promise is stored as chosen, which it is not", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "an entry below the promise is stored as chosen, which it is not", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		ledgers := TestLedgers(g)
 		b := &Batch{Hard: Promise(Ballot(1, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a")}}
 		return FirstOf(ledgers[1].Add(b, g), ledgers[2].Add(b, g), ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 2))}, g),
@@ -86,7 +86,7 @@ var promiseCases = []Case{
 	}},
 }
 
-var recoveryCases = slices.Concat(recordCases, restsCases, damagedCases, []Case{
+var recoveryCases = slices.Concat(recordCases, commitDurableCases, damagedCases, []Case{
 	restoredCase("a lower promise", func(r *core.Restored) { r.Promised = Ballot(1, 1) }),
 	restoredCase("a shorter lease", func(r *core.Restored) { r.LongestLease = 0 }),
 	restoredCase("no genesis", func(r *core.Restored) { r.Genesis = nil }),
@@ -113,7 +113,7 @@ var damagedCases = []Case{
 // damagedCase is a hurt log that gets an entry of an older ballot again, in a batch that an
 // open carried over or a new one.
 func damagedCase(flaw string, last func(flawed bool) (carried int, value string)) Case {
-	return Case{Flaw: "a damaged log gives back " + flaw, Play: func(flawed bool) *Violation {
+	return Case{Flaw: "a damaged log gives back " + flaw, Run: func(flawed bool) *Violation {
 		carried, value := last(flawed)
 		g := ChosenValues(core.Value("k"), core.Value("a"))
 		l := TestLedgers(g)[0]
@@ -122,37 +122,37 @@ func damagedCase(flaw string, last func(flawed bool) (carried int, value string)
 		if v := l.Add(before, g); v != nil {
 			return v
 		}
-		l.Hurt = true
+		l.Damaged = true
 		l.Add(&Batch{Header: true, Segment: 1, Carried: uint64(carried), Incarnation: l.Incarnation}, g)
 		l.Add(&Batch{Segment: 1, Number: 1, Records: []core.Record{old}}, g)
-		return l.Knows(&core.Restored{Entries: []core.Entry{{Instance: 2, Ballot: Ballot(1, 2), Value: core.Value(value)}}}, g)
+		return l.CheckDamagedRecovery(&core.Restored{Entries: []core.Entry{{Instance: 2, Ballot: Ballot(1, 2), Value: core.Value(value)}}}, g)
 	}}
 }
 
-// restsCases are commit indexes that say more than what is durable with them.
-var restsCases = []Case{
-	{Flaw: "a commit index is durable before an entry below it", Play: func(flawed bool) *Violation {
+// commitDurableCases are commit indexes that say more than what is durable with them.
+var commitDurableCases = []Case{
+	{Flaw: "a commit index is durable before an entry below it", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"), Set("b"))
 		l := TestLedgers(g)[0]
 		b := &Batch{Hard: core.HardState{Promised: Ballot(1, 1), Commit: 2}, Records: []core.Record{Entry(1, Ballot(1, 1), string(Set("a")))}}
 		if !flawed {
 			b.Records = append(b.Records, Entry(2, Ballot(1, 1), string(Set("b"))))
 		}
-		return FirstOf(l.Add(b, g), l.Rests(g))
+		return FirstOf(l.Add(b, g), l.CheckCommitDurable(g))
 	}},
-	{Flaw: "a commit index is durable before the locality setting that it brings", Play: func(flawed bool) *Violation {
+	{Flaw: "a commit index is durable before the locality setting that it brings", Run: func(flawed bool) *Violation {
 		word := core.WaiverValue(core.Waiver{Datacentre: "east", Waived: true})
 		g := ChosenValues(word)
 		l := TestLedgers(g)[0]
 		b := &Batch{Hard: core.HardState{Promised: Ballot(1, 1), Commit: 1}, Records: []core.Record{Entry(1, Ballot(1, 1), string(word)),
 			{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{Instance: Pick[core.Instance](flawed, 0, 1), Waived: []string{"east"}})}}}
-		return FirstOf(l.Add(b, g), l.Rests(g))
+		return FirstOf(l.Add(b, g), l.CheckCommitDurable(g))
 	}},
 }
 
 // restoredCase is a log that gives something else back than what is durable.
 func restoredCase(flaw string, spoil func(*core.Restored)) Case {
-	return Case{Flaw: "the log gives back " + flaw, Play: func(flawed bool) *Violation {
+	return Case{Flaw: "the log gives back " + flaw, Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("k"))
 		l := TestLedgers(g)[0]
 		b := &Batch{Hard: core.HardState{Promised: Ballot(2, 1), LongestLease: 5, Commit: 1}, Records: []core.Record{
@@ -165,7 +165,7 @@ func restoredCase(flaw string, spoil func(*core.Restored)) Case {
 		if flawed {
 			spoil(r)
 		}
-		return l.Matches(r, g)
+		return l.CheckRecovery(r, g)
 	}}
 }
 
@@ -175,13 +175,13 @@ var recordCases = []Case{
 	recordCase("a genesis that doesn't decode", core.Record{Kind: core.RecordGenesis, Bytes: []byte("x")}),
 	recordCase("an adoption that doesn't decode", core.Record{Kind: core.RecordAdopted, Bytes: []byte("x")}),
 	recordCase("a setting that doesn't decode", core.Record{Kind: core.RecordSetting, Bytes: []byte("x")}),
-	{Flaw: "the directory changes its incarnation", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "the directory changes its incarnation", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		l := TestLedgers(g)[0]
 		return l.Add(&Batch{Header: true, Incarnation: core.Incarnation{Pick[byte](flawed, 7, 1)}}, g)
 	}},
-	{Flaw: "a write to a segment that is neither a batch nor a header", Play: func(flawed bool) *Violation {
-		if _, err := ReadWrite([]byte(Pick(flawed, "BTCX", "\x00\x00\x00\x00"))); err != nil {
+	{Flaw: "a write to a segment that is neither a batch nor a header", Run: func(flawed bool) *Violation {
+		if _, err := ParseWrite([]byte(Pick(flawed, "BTCX", "\x00\x00\x00\x00"))); err != nil {
 			return Violated("exact-recovery", "%v", err)
 		}
 		return nil
@@ -189,8 +189,8 @@ var recordCases = []Case{
 }
 
 func recordCase(flaw string, r core.Record) Case {
-	return Case{Flaw: flaw, Play: func(flawed bool) *Violation {
-		g := Three()
+	return Case{Flaw: flaw, Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		return TestLedgers(g)[0].Add(&Batch{Records: []core.Record{Pick(flawed, r, Entry(1, Ballot(0, 0), "a"))}}, g)
 	}}
 }

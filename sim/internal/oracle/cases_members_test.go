@@ -20,7 +20,7 @@ type changed struct {
 }
 
 func change(spoil func(*core.Membership)) *changed {
-	g := Three()
+	g := ThreeVoters()
 	c := &changed{Members: Members{Ghost: g, Ledgers: TestLedgers(g)}, entry: TestGenesis().Membership()}
 	c.Ledgers = append(c.Ledgers, &Ledger{seat: 3, ghost: g, Incarnation: core.Incarnation{4}})
 	c.entry.Instance, c.entry.LastID = 1, 4
@@ -48,19 +48,19 @@ func filled() *changed {
 	return c
 }
 
-func (c *changed) says(seat core.Seat, epoch core.Instance, msg core.Message) *changed {
+func (c *changed) sends(seat core.Seat, epoch core.Instance, msg core.Message) *changed {
 	c.found = Earlier(c.found, c.Sent(&core.Envelope{From: seat, Epoch: epoch, Msg: msg}))
 	return c
 }
 
 func entryCase(flaw string, spoil func(*core.Membership)) Case {
-	return Case{Flaw: flaw, Play: func(flawed bool) *Violation { return change(Pick(flawed, spoil, nil)).found }}
+	return Case{Flaw: flaw, Run: func(flawed bool) *Violation { return change(Pick(flawed, spoil, nil)).found }}
 }
 
 // voteCase is a word in the new voters' first ballot, of the node that left or of the one that came.
 func voteCase(what string, vote core.Message) Case {
-	return Case{Flaw: what + " of a disk that has left", Play: func(flawed bool) *Violation {
-		return filled().says(0, firstNew, &core.Prepare{B: Ballot(2, 1), From: firstNew}).says(Pick[core.Seat](flawed, 1, 3), firstNew, vote).found
+	return Case{Flaw: what + " of a disk that has left", Run: func(flawed bool) *Violation {
+		return filled().sends(0, firstNew, &core.Prepare{B: Ballot(2, 1), From: firstNew}).sends(Pick[core.Seat](flawed, 1, 3), firstNew, vote).found
 	}}
 }
 
@@ -71,50 +71,50 @@ var memberCases = []Case{
 	voteCase("a promise", &core.Promise{B: Ballot(2, 1)}),
 	voteCase("a vote", &core.Accepted{B: Ballot(2, 1)}),
 	voteCase("a grant", &core.HeartbeatReply{B: Ballot(2, 1), Granted: true}),
-	{Flaw: "a second change is made from one that is not in force", Play: func(flawed bool) *Violation {
+	{Flaw: "a second change is made from one that is not in force", Run: func(flawed bool) *Violation {
 		c := change(nil)
 		c.entry.Instance, c.entry.Change = 2, core.Change{From: firstNew + 1, Removed: "n2"}
 		return c.hold(2, Ballot(1, 1), core.MembersValue(Pick[core.Instance](flawed, 1, 0), c.entry), 0, 1).found
 	}},
-	{Flaw: "an entry is accepted whose voters nobody knows", Play: func(flawed bool) *Violation {
+	{Flaw: "an entry is accepted whose voters nobody knows", Run: func(flawed bool) *Violation {
 		return change(nil).hold(Pick(flawed, firstNew+1, firstNew), Ballot(2, 1), Set("a"), 0).found
 	}},
-	{Flaw: "a ballot goes on behind its boundary, on a disk", Play: func(flawed bool) *Violation {
+	{Flaw: "a ballot goes on behind its boundary, on a disk", Run: func(flawed bool) *Violation {
 		return filled().hold(firstNew, Ballot(Pick[uint64](flawed, 1, 2), 1), Set("a"), 0).found
 	}},
-	{Flaw: "a ballot goes on behind its boundary, on the wire", Play: func(flawed bool) *Violation {
-		return filled().says(0, 0, &core.Accept{B: Ballot(1, 1), First: 1, From: Pick(flawed, firstNew, firstNew-1), Values: []core.Value{Set("a")}}).found
+	{Flaw: "a ballot goes on behind its boundary, on the wire", Run: func(flawed bool) *Violation {
+		return filled().sends(0, 0, &core.Accept{B: Ballot(1, 1), First: 1, From: Pick(flawed, firstNew, firstNew-1), Values: []core.Value{Set("a")}}).found
 	}},
-	{Flaw: "a new voter stands under the old member id", Play: func(flawed bool) *Violation {
-		return filled().says(3, firstNew, &core.Prepare{B: Ballot(2, Pick[core.MemberID](flawed, 2, 4)), From: firstNew}).found
+	{Flaw: "a new voter stands under the old member id", Run: func(flawed bool) *Violation {
+		return filled().sends(3, firstNew, &core.Prepare{B: Ballot(2, Pick[core.MemberID](flawed, 2, 4)), From: firstNew}).found
 	}},
-	{Flaw: "a node behind the boundary grants a ballot from before it", Play: func(flawed bool) *Violation {
-		return filled().says(2, Pick(flawed, firstNew, 0), &core.HeartbeatReply{B: Ballot(1, 1), Granted: true}).found
+	{Flaw: "a node behind the boundary grants a ballot from before it", Run: func(flawed bool) *Violation {
+		return filled().sends(2, Pick(flawed, firstNew, 0), &core.HeartbeatReply{B: Ballot(1, 1), Granted: true}).found
 	}},
-	{Flaw: "a voter is reminded of what another member id acknowledged", Play: func(flawed bool) *Violation {
-		return filled().says(2, firstNew, &core.Identity{Acked: core.Acknowledged{B: Ballot(1, 1)}, AckedBy: Pick[core.MemberID](flawed, 4, 1)}).found
+	{Flaw: "a voter is reminded of what another member id acknowledged", Run: func(flawed bool) *Violation {
+		return filled().sends(2, firstNew, &core.Identity{Acked: core.Acknowledged{B: Ballot(1, 1)}, AckedBy: Pick[core.MemberID](flawed, 4, 1)}).found
 	}},
-	{Flaw: "a lease outlives its voters", Play: func(flawed bool) *Violation {
+	{Flaw: "a lease outlives its voters", Run: func(flawed bool) *Violation {
 		c := filled()
-		c.Leads(0, 0)
-		return c.Serves(0, Pick(flawed, firstNew-1, firstNew-2))
+		c.BecameMaster(0, 0)
+		return c.CheckServing(0, Pick(flawed, firstNew-1, firstNew-2))
 	}},
-	{Flaw: "a change is called done before the new voters have chosen anything", Play: func(flawed bool) *Violation {
-		return filled().hold(firstNew, Ballot(2, 1), Set("a"), 0, Pick[core.Seat](flawed, 1, 3)).Ghost.Done(0, 0b1000, 0b0010)
+	{Flaw: "a change is called done before the new voters have chosen anything", Run: func(flawed bool) *Violation {
+		return filled().hold(firstNew, Ballot(2, 1), Set("a"), 0, Pick[core.Seat](flawed, 1, 3)).Ghost.CheckChangeDone(0, 0b1000, 0b0010)
 	}},
-	{Flaw: "a disk lacks a change that is not in force yet", Play: func(flawed bool) *Violation {
+	{Flaw: "a disk lacks a change that is not in force yet", Run: func(flawed bool) *Violation {
 		c := change(nil)
 		c.entry.Change = Pick(flawed, core.Change{}, c.entry.Change)
-		return c.Ghost.Knows("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
+		return c.Ghost.CheckStoredSetting("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
 	}},
-	{Flaw: "a process goes by the old voters behind the boundary", Play: func(flawed bool) *Violation {
+	{Flaw: "a process goes by the old voters behind the boundary", Run: func(flawed bool) *Violation {
 		c := filled()
-		return c.Ghost.GoesBy("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
+		return c.Ghost.CheckSetting("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
 	}},
-	{Flaw: "a second cluster is founded", Play: func(flawed bool) *Violation {
+	{Flaw: "a second cluster is founded", Run: func(flawed bool) *Violation {
 		genesis := TestGenesis()
 		genesis.Cluster[1] = Pick[byte](flawed, 1, 0)
-		return change(nil).Ghost.found(0, genesis)
+		return change(nil).Ghost.noteGenesis(0, genesis)
 	}},
 }
 

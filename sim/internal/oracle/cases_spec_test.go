@@ -36,7 +36,7 @@ func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) 
 		p.pos[seat]++
 		e.Durable = p.pos[seat]
 	}
-	p.found = Earlier(p.found, p.s.Took(seat, true, p.now, &e))
+	p.found = Earlier(p.found, p.s.CheckStep(seat, true, p.now, &e))
 	return p
 }
 
@@ -48,7 +48,7 @@ func (p *enacted) syncs(seats ...core.Seat) *enacted {
 }
 
 // stands lets a node win a ballot with the promise of another; the nodes that are named sync.
-func (p *enacted) stands(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
+func (p *enacted) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
 	p.takes(seat, core.Event{Action: core.ActStart, Ballot: b}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleCandidate })
 	p.syncs(seat)
 	p.takes(voter, core.Event{Action: core.ActPromise, Ballot: b, From: seat}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleFollower })
@@ -85,7 +85,7 @@ func (p *enacted) restarts(seat core.Seat, promised core.Ballot, held ...core.Ev
 // elected is a run in which node 0 leads in ballot 1.1 with node 1's promise.
 func elected() (*enacted, core.Ballot) {
 	b := Ballot(1, 1)
-	return enact().stands(0, 1, b, 1).leads(0, b, 0b011), b
+	return enact().campaigns(0, 1, b, 1).leads(0, b, 0b011), b
 }
 
 // atBoundary is a run in which node 0 has got all chosen before a boundary, behind which node 1 has
@@ -100,8 +100,8 @@ func atBoundary() (*enacted, core.Ballot) {
 	return p, b
 }
 
-// behindBoundary is that run when nodes 0 and 2 have entered the new configuration.
-func behindBoundary() *enacted {
+// afterBoundary is that run when nodes 0 and 2 have entered the new configuration.
+func afterBoundary() *enacted {
 	p, b := atBoundary()
 	enters := core.Event{Action: core.ActSwitch, Instance: 3}
 	p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
@@ -109,50 +109,50 @@ func behindBoundary() *enacted {
 }
 
 var stepCases = []Case{
-	{Flaw: "a ballot goes on behind its boundary", Play: func(flawed bool) *Violation {
+	{Flaw: "a ballot goes on behind its boundary", Run: func(flawed bool) *Violation {
 		p, b := atBoundary()
 		if !flawed {
 			b = Ballot(2, 1)
-			p = behindBoundary().stands(0, 2, b, 2).leads(0, b, 0b101)
+			p = afterBoundary().campaigns(0, 2, b, 2).leads(0, b, 0b101)
 		}
 		return p.proposes(0, b, 3, 8).found
 	}},
-	{Flaw: "an old voter promises a ballot of the new ones", Play: func(flawed bool) *Violation {
-		return behindBoundary().stands(0, Pick[core.Seat](flawed, 1, 2), Ballot(2, 1)).found
+	{Flaw: "an old voter promises a ballot of the new ones", Run: func(flawed bool) *Violation {
+		return afterBoundary().campaigns(0, Pick[core.Seat](flawed, 1, 2), Ballot(2, 1)).found
 	}},
-	{Flaw: "a node stands under the member id that it had before", Play: func(flawed bool) *Violation {
-		return behindBoundary().stands(2, 0, Pick(flawed, Ballot(2, 3), Ballot(2, 4))).found
+	{Flaw: "a node stands under the member id that it had before", Run: func(flawed bool) *Violation {
+		return afterBoundary().campaigns(2, 0, Pick(flawed, Ballot(2, 3), Ballot(2, 4))).found
 	}},
-	{Flaw: "a promise counts before it is durable", Play: func(flawed bool) *Violation {
-		p := enact().stands(0, 1, Ballot(1, 1))
+	{Flaw: "a promise counts before it is durable", Run: func(flawed bool) *Violation {
+		p := enact().campaigns(0, 1, Ballot(1, 1))
 		if !flawed {
 			p.syncs(1)
 		}
 		return p.leads(0, Ballot(1, 1), 0b011).found
 	}},
-	{Flaw: "a master that no majority promised", Play: func(flawed bool) *Violation {
+	{Flaw: "a master that no majority promised", Run: func(flawed bool) *Violation {
 		b := Ballot(1, 1)
-		return enact().stands(0, 1, b, 1).leads(0, b, Pick[core.SeatSet](flawed, 0b001, 0b011)).found
+		return enact().campaigns(0, 1, b, 1).leads(0, b, Pick[core.SeatSet](flawed, 0b001, 0b011)).found
 	}},
-	{Flaw: "a report of a promise is not proposed again", Play: func(flawed bool) *Violation {
+	{Flaw: "a report of a promise is not proposed again", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
 		next := Ballot(2, 3)
-		return p.stands(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, Pick[uint64](flawed, 8, 7)).found
+		return p.campaigns(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, Pick[uint64](flawed, 8, 7)).found
 	}},
-	{Flaw: "a value is accepted that nobody proposed", Play: func(flawed bool) *Violation {
+	{Flaw: "a value is accepted that nobody proposed", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		return p.proposes(0, b, 1, 7).accepts(1, b, 1, Pick[uint64](flawed, 8, 7)).found
 	}},
-	{Flaw: "an accept below the promise", Play: func(flawed bool) *Violation {
+	{Flaw: "an accept below the promise", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7)
 		if flawed {
-			p.stands(2, 1, Ballot(2, 3), 1)
+			p.campaigns(2, 1, Ballot(2, 3), 1)
 		}
 		return p.accepts(1, b, 1, 7).found
 	}},
-	{Flaw: "an instance is committed before the second vote is durable", Play: func(flawed bool) *Violation {
+	{Flaw: "an instance is committed before the second vote is durable", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7)
 		if !flawed {
@@ -160,18 +160,18 @@ var stepCases = []Case{
 		}
 		return p.commits(0, b, 1).found
 	}},
-	{Flaw: "a report that differs from the spec's state", Play: func(flawed bool) *Violation {
+	{Flaw: "a report that differs from the spec's state", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
 		return p.takes(0, core.Event{Action: core.ActCommit, Ballot: b, Instance: 1}, func(e *core.Event) { e.Commit = Pick[core.Instance](flawed, 2, 1) }).found
 	}},
-	{Flaw: "a promise against a grant that still counts", Play: func(flawed bool) *Violation {
+	{Flaw: "a promise against a grant that still counts", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
 		p.now += core.Time(Pick(flawed, time.Second, 2*time.Second))
-		return p.stands(2, 1, Ballot(2, 3), 1).found
+		return p.campaigns(2, 1, Ballot(2, 3), 1).found
 	}},
-	{Flaw: "a lease that a minority granted", Play: func(flawed bool) *Violation {
+	{Flaw: "a lease that a minority granted", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).syncs(0)
 		if !flawed {
@@ -179,29 +179,29 @@ var stepCases = []Case{
 		}
 		return p.leased(0, b, core.ActHold, 1).found
 	}},
-	{Flaw: "reads after the lease", Play: func(flawed bool) *Violation {
+	{Flaw: "reads after the lease", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1).syncs(0, 1).leased(0, b, core.ActHold, 1)
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
-		return FirstOf(p.found, p.s.Serves(0, p.now+core.Time(Pick(flawed, 2*time.Second, time.Millisecond))))
+		return FirstOf(p.found, p.s.CheckServing(0, p.now+core.Time(Pick(flawed, 2*time.Second, time.Millisecond))))
 	}},
-	{Flaw: "a node says that it holds what it holds in an older ballot", Play: func(flawed bool) *Violation {
+	{Flaw: "a node says that it holds what it holds in an older ballot", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
 		next := Ballot(2, 3)
-		p.stands(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, 7)
+		p.campaigns(2, 1, next, 1).leads(2, next, 0b110).proposes(2, next, 1, 7)
 		if !flawed {
 			p.accepts(1, next, 1, 7)
 		}
-		return FirstOf(p.found, p.s.Says(1, &core.HeartbeatReply{B: next, Last: 1}, 1))
+		return FirstOf(p.found, p.s.CheckReply(1, &core.HeartbeatReply{B: next, Last: 1}, 1))
 	}},
-	{Flaw: "a restart has forgotten a vote", Play: func(flawed bool) *Violation {
+	{Flaw: "a restart has forgotten a vote", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).accepts(1, b, 1, 7).syncs(1)
 		held := []core.Event{{Action: core.ActHeld, Ballot: b, Instance: 1, ValueHash: 7}}
 		return p.restarts(1, b, Pick(flawed, nil, held)...).found
 	}},
-	{Flaw: "a grant is dropped without a Release", Play: func(flawed bool) *Violation {
+	{Flaw: "a grant is dropped without a Release", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
 		p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })

@@ -13,7 +13,7 @@ import (
 var cases = map[string][]Case{ // each on its own: order can't matter
 	"agreement":            agreementCases,
 	"promises-only-grow":   promiseCases,
-	"durable-before-send":  externalizeCases,
+	"durable-before-send":  durableBeforeSendCases,
 	"one-value-per-ballot": ballotCases,
 	"proposal-from-quorum": proposalCases,
 	"commit-is-chosen":     commitCases,
@@ -21,8 +21,8 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"one-configuration":    memberCases,
 	"spec-step":            stepCases,
 	"told-once":            watchCases,
-	"revised-answers":      revisedAnswerCases,
-	"revised-events":       revisedEventCases,
+	"revised-answers":      mvccResponseCases,
+	"revised-events":       mvccEventCases,
 	"fence-holds":          fenceCases,
 	"clean-handover":       handOverCases,
 }
@@ -31,13 +31,13 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 func TestCases(t *testing.T) {
 	for check, all := range cases {
 		for _, c := range all {
-			t.Run(check+"/"+c.Flaw, func(t *testing.T) { require.Empty(t, c.Trouble(check)) })
+			t.Run(check+"/"+c.Flaw, func(t *testing.T) { require.Empty(t, c.Verify(check)) })
 		}
 	}
 }
 
 // A case whose check is blind, fires always, or fires as another one, is reported.
-func TestCaseTellsWhatIsWrong(t *testing.T) {
+func TestCaseReportsFaultyChecks(t *testing.T) {
 	v := Violated("agreement", "something")
 	for what, play := range map[string]func(bool) *Violation{
 		"":                    func(flawed bool) *Violation { return Pick(flawed, v, nil) },
@@ -45,15 +45,15 @@ func TestCaseTellsWhatIsWrong(t *testing.T) {
 		"fires without":       func(bool) *Violation { return v },
 		"another check fires": func(flawed bool) *Violation { return Pick(flawed, Violated("promises-only-grow", "x"), nil) },
 	} {
-		trouble := Case{Flaw: "a flaw", Play: play}.Trouble("agreement")
+		trouble := Case{Flaw: "a flaw", Run: play}.Verify("agreement")
 		require.True(t, strings.HasPrefix(trouble, what) && (what != "" || trouble == ""), "%q: %q", what, trouble)
 	}
 }
 
 // A node that damage made forget its promise must not vote.
-func TestExternalize_VoteOfANodeThatForgot(t *testing.T) {
+func TestDurableBeforeSend_VoteAfterLostPromise(t *testing.T) {
 	x, ledgers, g := audit()
-	ledgers[0].Hurt = true
+	ledgers[0].Damaged = true
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g))
 	require.Nil(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})))
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g))

@@ -7,10 +7,10 @@ import (
 )
 
 // hears judges a watcher of all keys. Instances 1 and 2 set a and b; 3 is refused; 4 deletes a and sets it again.
-func hears(batches ...watch.Batch) *Violation {
+func checkBatches(batches ...watch.Batch) *Violation {
 	refused := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "c"})})
 	again := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "a"}), command.Encode(command.Set{Key: "a", Value: []byte("a")})})
-	told := NewTold(NewEffects(ChosenValues(Set("a"), Set("b"), refused, again)), "")
+	told := NewWatchChecker(NewEffects(ChosenValues(Set("a"), Set("b"), refused, again)), "")
 	for _, b := range batches {
 		if v := told.Batch(b); v != nil {
 			return v
@@ -28,7 +28,7 @@ func sets(i uint64, keys ...string) watch.Batch {
 	return b
 }
 
-func anew(i uint64, keys ...string) watch.Batch {
+func resetBatch(i uint64, keys ...string) watch.Batch {
 	b := sets(i, keys...)
 	b.Reset, b.Content = true, true
 	return b
@@ -36,29 +36,29 @@ func anew(i uint64, keys ...string) watch.Batch {
 
 // Cases of told-once.
 var watchCases = []Case{
-	{Flaw: "an instance is left out", Play: func(flawed bool) *Violation {
-		return hears(anew(1, "a"), Pick(flawed, sets(2), sets(2, "b")))
+	{Flaw: "an instance is left out", Run: func(flawed bool) *Violation {
+		return checkBatches(resetBatch(1, "a"), Pick(flawed, sets(2), sets(2, "b")))
 	}},
-	{Flaw: "an instance is told twice", Play: func(flawed bool) *Violation {
-		return hears(anew(1, "a"), sets(2, "b"), Pick(flawed, sets(2, "b"), sets(2)))
+	{Flaw: "an instance is told twice", Run: func(flawed bool) *Violation {
+		return checkBatches(resetBatch(1, "a"), sets(2, "b"), Pick(flawed, sets(2, "b"), sets(2)))
 	}},
-	{Flaw: "a refused update is told", Play: func(flawed bool) *Violation {
-		return hears(anew(2, "a", "b"), Pick(flawed, sets(3, "a"), sets(3)))
+	{Flaw: "a refused update is told", Run: func(flawed bool) *Violation {
+		return checkBatches(resetBatch(2, "a", "b"), Pick(flawed, sets(3, "a"), sets(3)))
 	}},
-	{Flaw: "a change is left out that a later one of its instance undoes", Play: func(flawed bool) *Violation {
+	{Flaw: "a change is left out that a later one of its instance undoes", Run: func(flawed bool) *Violation {
 		both := sets(4, "a", "a")
 		both.Changes[0].Kind = watch.Delete
-		return hears(anew(3, "a", "b"), Pick(flawed, sets(4, "a"), both))
+		return checkBatches(resetBatch(3, "a", "b"), Pick(flawed, sets(4, "a"), both))
 	}},
-	{Flaw: "the content lacks a key, and is not marked as partial", Play: func(flawed bool) *Violation {
-		first := anew(2, "a")
+	{Flaw: "the content lacks a key, and is not marked as partial", Run: func(flawed bool) *Violation {
+		first := resetBatch(2, "a")
 		first.Place.Partial = !flawed
-		return hears(first)
+		return checkBatches(first)
 	}},
-	{Flaw: "content anew goes back", Play: func(flawed bool) *Violation {
-		return hears(anew(2, "a", "b"), Pick(flawed, anew(1, "a"), anew(2, "a", "b")))
+	{Flaw: "content anew goes back", Run: func(flawed bool) *Violation {
+		return checkBatches(resetBatch(2, "a", "b"), Pick(flawed, resetBatch(1, "a"), resetBatch(2, "a", "b")))
 	}},
-	{Flaw: "a place is not chosen", Play: func(flawed bool) *Violation {
-		return hears(anew(Pick[uint64](flawed, 5, 4), "a", "b"))
+	{Flaw: "a place is not chosen", Run: func(flawed bool) *Violation {
+		return checkBatches(resetBatch(Pick[uint64](flawed, 5, 4), "a", "b"))
 	}},
 }

@@ -13,15 +13,15 @@ func Accept(seat core.Seat, b core.Ballot, i core.Instance, value string) *core.
 }
 
 // An audit is check durable-before-send over three ledgers.
-func audit() (*Externalize, []*Ledger, *Ghost) {
-	g := Three()
+func audit() (*DurableBeforeSend, []*Ledger, *Ghost) {
+	g := ThreeVoters()
 	ledgers := TestLedgers(g)
-	return NewExternalize(ledgers, g), ledgers, g
+	return NewDurableBeforeSend(ledgers, g), ledgers, g
 }
 
 // claimCase is a message that claims promise 2.2, on a disk that has 2.1 or 2.2.
 func claimCase(what string, msg core.Message) Case {
-	return Case{Flaw: what + " without a durable promise", Play: func(flawed bool) *Violation {
+	return Case{Flaw: what + " without a durable promise", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Pick(flawed, Ballot(2, 1), Ballot(2, 2)))}, g), x.Sent(From(0, msg)))
 	}}
@@ -31,11 +31,11 @@ func claimCase(what string, msg core.Message) Case {
 // it was told that it had acknowledged more. The good one had not, or its disk isn't older
 // but damaged.
 func forgotCase(what string, older bool, vote core.Message) Case {
-	return Case{Flaw: what + " of a node that knows that it has forgotten", Play: func(flawed bool) *Violation {
+	return Case{Flaw: what + " of a node that knows that it has forgotten", Run: func(flawed bool) *Violation {
 		x, v := voted()
-		x.ledgers[1].Hurt, x.ledgers[1].Older = true, flawed || older
+		x.ledgers[1].Damaged, x.ledgers[1].RolledBack = true, flawed || older
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 5}
-		v = FirstOf(v, x.Reminded(1, 2, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
+		v = FirstOf(v, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
 		more := &Batch{Hard: core.HardState{Promised: Ballot(3, 1), LongestLease: time.Second}, Records: []core.Record{Entry(6, Ballot(2, 1), "f")}}
 		return FirstOf(v, x.ledgers[1].Add(more, x.ghost), x.ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, x.ghost),
 			x.Sent(From(0, &core.Heartbeat{B: Ballot(3, 1), Round: 1, Period: time.Second, First: 4})), x.Sent(From(1, vote)))
@@ -45,14 +45,14 @@ func forgotCase(what string, older bool, vote core.Message) Case {
 // acknowledgedCase is a node on a disk in order that holds the same, and is told what it
 // acknowledged.
 func acknowledgedCase(what string, more core.Acknowledged) Case {
-	return Case{Flaw: what + " that its node no longer holds", Play: func(flawed bool) *Violation {
+	return Case{Flaw: what + " that its node no longer holds", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 5}
-		return FirstOf(v, x.Reminded(1, 2, Pick(flawed, more, held), held))
+		return FirstOf(v, x.CheckAcknowledged(1, 2, Pick(flawed, more, held), held))
 	}}
 }
 
-var externalizeCases = []Case{
+var durableBeforeSendCases = []Case{
 	acknowledgedCase("a promise", core.Acknowledged{B: Ballot(2, 2), Through: 5}),
 	acknowledgedCase("a vote", core.Acknowledged{B: Ballot(1, 1), Through: 6}),
 	forgotCase("a vote", true, &core.Accepted{B: Ballot(2, 1), Through: 6, Commit: 5}),
@@ -66,56 +66,56 @@ var externalizeCases = []Case{
 	claimCase("a Heartbeat", &core.Heartbeat{B: Ballot(2, 2), First: 1}),
 	{"a Promise keeps the last vote back", keepsBack(1)},
 	{"a Promise keeps the first vote back", keepsBack(0)},
-	{Flaw: "a Promise tells an older vote", Play: func(flawed bool) *Violation {
+	{Flaw: "a Promise tells an older vote", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		b := &Batch{Hard: Promise(Ballot(2, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a"), Entry(1, Ballot(2, 1), "b")}}
 		told := []core.Entry{{Instance: 1, Ballot: Pick(flawed, Ballot(1, 1), Ballot(2, 1))}}
 		return FirstOf(ledgers[0].Add(b, g), ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
 			x.Sent(From(0, &core.Promise{B: Ballot(3, 1), From: 1, Entries: told})))
 	}},
-	{Flaw: "a vote for an instance that is not durable", Play: func(flawed bool) *Violation {
+	{Flaw: "a vote for an instance that is not durable", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: Pick(flawed, core.Instance(6), 5), Commit: 4})))
 	}},
-	{Flaw: "a vote for an instance that is durable in an older ballot", Play: func(flawed bool) *Violation {
+	{Flaw: "a vote for an instance that is durable in an older ballot", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: Pick(flawed, core.Instance(3), 4)})))
 	}},
-	{Flaw: "a ballot that says it began behind what it proposed", Play: func(flawed bool) *Violation {
+	{Flaw: "a ballot that says it began behind what it proposed", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		claim := &core.Heartbeat{B: Ballot(2, 1), First: Pick(flawed, core.Instance(5), 4)}
 		return FirstOf(v, x.Sent(From(0, claim)))
 	}},
-	{Flaw: "a vote of a directory that is no voter's", Play: func(flawed bool) *Violation {
+	{Flaw: "a vote of a directory that is no voter's", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		x.ledgers[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
 		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: 4})))
 	}},
-	{Flaw: "a grant longer than the disk knows", Play: func(flawed bool) *Violation {
+	{Flaw: "a grant longer than the disk knows", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		hard := core.HardState{Promised: Ballot(1, 1), LongestLease: time.Second}
 		return FirstOf(ledgers[0].Add(&Batch{Hard: hard}, g), ledgers[1].Add(&Batch{Hard: hard}, g),
 			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: Pick(flawed, 2*time.Second, time.Second)})),
 			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true})))
 	}},
-	{Flaw: "a grant that nobody asked for", Play: func(flawed bool) *Violation {
+	{Flaw: "a grant that nobody asked for", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		hard := core.HardState{Promised: Ballot(1, 1), LongestLease: time.Second}
 		return FirstOf(ledgers[0].Add(&Batch{Hard: hard}, g), ledgers[1].Add(&Batch{Hard: hard}, g),
 			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: time.Second})),
 			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: Pick(flawed, uint64(9), 7), Granted: true})))
 	}},
-	{Flaw: "a holder of the genesis says that it is blank", Play: func(flawed bool) *Violation {
+	{Flaw: "a holder of the genesis says that it is blank", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
-		ledgers[0].Founded = !flawed // else the message has waited for the sync that made the genesis durable
+		ledgers[0].JustBootstrapped = !flawed // else the message has waited for the sync that made the genesis durable
 		return x.Sent(From(0, &core.Identity{Blank: true}))
 	}},
-	{Flaw: "an adoption that was not logged", Play: func(flawed bool) *Violation {
+	{Flaw: "an adoption that was not logged", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
 		ledgers[1].adopted = Pick(flawed, core.SeatSet(0), 0b100)
 		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}))
 	}},
-	{Flaw: "an adoption of a disk that has no genesis", Play: func(flawed bool) *Violation {
+	{Flaw: "an adoption of a disk that has no genesis", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
 		ledgers[1].adopted = 0b100
 		if flawed {
@@ -123,24 +123,24 @@ var externalizeCases = []Case{
 		}
 		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}))
 	}},
-	{Flaw: "an incarnation that is not the disk's", Play: func(flawed bool) *Violation {
+	{Flaw: "an incarnation that is not the disk's", Run: func(flawed bool) *Violation {
 		x, _, _ := audit()
 		env := From(0, &core.Identity{Genesis: TestGenesis(), Adopted: 0b001})
 		env.FromInc = core.Incarnation{Pick[byte](flawed, 99, 1)}
 		return x.Sent(env)
 	}},
-	{Flaw: "a success that rests on what is not chosen", Play: func(flawed bool) *Violation {
-		return AnswerRestsOn(ChosenValues(Set("a")), 0, Pick(flawed, core.Instance(2), 1))
+	{Flaw: "a success that rests on what is not chosen", Run: func(flawed bool) *Violation {
+		return CheckResponseChosen(ChosenValues(Set("a")), 0, Pick(flawed, core.Instance(2), 1))
 	}},
-	{Flaw: "a success for what another master had chosen", Play: func(flawed bool) *Violation {
-		return DoneHere(ChosenValues(Set("a")), 0, Pick[core.MemberID](flawed, 2, 1), 1)
+	{Flaw: "a success for what another master had chosen", Run: func(flawed bool) *Violation {
+		return CheckChosenInOwnBallot(ChosenValues(Set("a")), 0, Pick[core.MemberID](flawed, 2, 1), 1)
 	}},
-	{Flaw: "a success for what too few hold in its ballot", Play: func(flawed bool) *Violation {
+	{Flaw: "a success for what too few hold in its ballot", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"))
 		for _, seat := range []core.Seat{0, 1}[:Pick(flawed, 1, 2)] {
 			g.Record(seat, 1, Ballot(2, 2), DigestOf(Set("a")))
 		}
-		return DoneHere(g, 1, 2, 1)
+		return CheckChosenInOwnBallot(g, 1, 2, 1)
 	}},
 }
 
@@ -160,7 +160,7 @@ func keepsBack(which int) func(bool) *Violation {
 
 // voted is an audit in which n1 holds instance 4 of an older ballot and 5 of 2.1,
 // in which n0 proposed both.
-func voted() (*Externalize, *Violation) {
+func voted() (*DurableBeforeSend, *Violation) {
 	x, ledgers, g := audit()
 	return x, FirstOf(
 		ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 1)), Records: []core.Record{Entry(4, Ballot(1, 1), "old"), Entry(5, Ballot(2, 1), "new")}}, g),
@@ -169,8 +169,8 @@ func voted() (*Externalize, *Violation) {
 }
 
 var proposalCases = []Case{
-	{Flaw: "not the value of the highest vote", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "not the value of the highest vote", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		ledgers := TestLedgers(g)
 		return FirstOf(
 			ledgers[0].Add(&Batch{Hard: Promise(Ballot(1, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a")}}, g),
@@ -178,23 +178,23 @@ var proposalCases = []Case{
 			ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g), ledgers[1].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
 			NewProposals(ledgers, g).Sent(Accept(0, Ballot(3, 1), 1, Pick(flawed, "a", "b"))))
 	}},
-	{Flaw: "a value of its own where a vote was reported", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "a value of its own where a vote was reported", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		ledgers := TestLedgers(g)
 		return FirstOf(
 			ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 2)), Records: []core.Record{Entry(1, Ballot(2, 2), "b")}}, g),
 			ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g), ledgers[1].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
 			NewProposals(ledgers, g).Sent(Accept(0, Ballot(3, 1), Pick(flawed, core.Instance(1), 2), "new")))
 	}},
-	{Flaw: "no quorum of promises", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "no quorum of promises", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		ledgers := TestLedgers(g)
 		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Ballot(1, 1))}, g),
 			ledgers[2].Add(&Batch{Hard: Promise(Pick(flawed, Ballot(0, 3), Ballot(1, 1)))}, g),
 			NewProposals(ledgers, g).Sent(Accept(0, Ballot(1, 1), 1, "a")))
 	}},
-	{Flaw: "a promise of a directory that is no voter's", Play: func(flawed bool) *Violation {
-		g := Three()
+	{Flaw: "a promise of a directory that is no voter's", Run: func(flawed bool) *Violation {
+		g := ThreeVoters()
 		ledgers := promisedTo(g, Ballot(1, 1))
 		ledgers[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
 		return NewProposals(ledgers, g).Sent(Accept(0, Ballot(1, 1), 1, "a"))
@@ -213,17 +213,17 @@ var commitCases = []Case{
 	commitCase("an Entries", func(i core.Instance) core.Message { return &core.Entries{Commit: i} }),
 	commitCase("a TimeoutNow", func(i core.Instance) core.Message { return &core.TimeoutNow{Commit: i} }),
 	commitCase("a SnapshotOffer", func(i core.Instance) core.Message { return &core.SnapshotOffer{Instance: i} }),
-	{Flaw: "an entry is handed out that is not the chosen one", Play: func(flawed bool) *Violation {
+	{Flaw: "an entry is handed out that is not the chosen one", Run: func(flawed bool) *Violation {
 		c := NewCommits(3, ChosenValues(Set("a")))
 		e := core.Entry{Instance: 1, Ballot: Ballot(1, 1), Value: Pick(flawed, Set("b"), Set("a"))}
 		return c.Sent(From(0, &core.Entries{Commit: 1, Entries: []core.Entry{e}}))
 	}},
-	{Flaw: "an entry is handed out where nothing is chosen", Play: func(flawed bool) *Violation {
+	{Flaw: "an entry is handed out where nothing is chosen", Run: func(flawed bool) *Violation {
 		c := NewCommits(3, ChosenValues(Set("a")))
 		e := core.Entry{Instance: Pick(flawed, core.Instance(2), 1), Ballot: Ballot(1, 1), Value: Set("a")}
 		return c.Sent(From(0, &core.Entries{Commit: 1, Entries: []core.Entry{e}}))
 	}},
-	{Flaw: "a commit index decreases without a restart", Play: func(flawed bool) *Violation {
+	{Flaw: "a commit index decreases without a restart", Run: func(flawed bool) *Violation {
 		c := NewCommits(3, ChosenValues(Set("a"), Set("b")))
 		finds := []*Violation{c.Observed(0, 2)}
 		if !flawed {
@@ -231,7 +231,7 @@ var commitCases = []Case{
 		}
 		return FirstOf(append(finds, c.Observed(0, 1))...)
 	}},
-	{Flaw: "a commit index is logged that is not chosen", Play: func(flawed bool) *Violation {
+	{Flaw: "a commit index is logged that is not chosen", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"))
 		return TestLedgers(g)[0].Add(&Batch{Hard: core.HardState{Commit: Pick(flawed, core.Instance(2), 1)}}, g)
 	}},
@@ -239,7 +239,7 @@ var commitCases = []Case{
 
 // commitCase is a message with a commit index of 2 or 1, where 1 is chosen.
 func commitCase(what string, msg func(core.Instance) core.Message) Case {
-	return Case{Flaw: what + " that is ahead of what is chosen", Play: func(flawed bool) *Violation {
+	return Case{Flaw: what + " that is ahead of what is chosen", Run: func(flawed bool) *Violation {
 		return NewCommits(3, ChosenValues(Set("a"))).Sent(From(0, msg(Pick(flawed, core.Instance(2), 1))))
 	}}
 }

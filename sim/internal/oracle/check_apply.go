@@ -23,7 +23,7 @@ func (a *Applies) Recovered(seat core.Seat, i core.Instance) { a.Last[seat] = i 
 // Applied judges that seat executed this value at instance i, and its chain after
 // it: three checks, each of which sees what the others don't.
 func (a *Applies) Applied(seat core.Seat, i core.Instance, v core.Value, chain [32]byte) (order, chosen, same *Violation) {
-	return a.inOrder(seat, i), a.isChosen(seat, i, v), a.IsSame(seat, i, chain)
+	return a.inOrder(seat, i), a.isChosen(seat, i, v), a.CheckChain(seat, i, chain)
 }
 
 func (a *Applies) inOrder(seat core.Seat, i core.Instance) *Violation {

@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// BeginsAbove judges what a log makes durable next after a snapshot was put in place: a
+// CheckSegmentAfterSnapshot judges what a log makes durable next after a snapshot was put in place: a
 // new segment, above it. Else it has a gap that nobody sees until the next start.
-func BeginsAbove(seat core.Seat, synced []Batch) *Violation {
+func CheckSegmentAfterSnapshot(seat core.Seat, synced []Batch) *Violation {
 	if !slices.ContainsFunc(synced, func(b Batch) bool { return b.Header }) {
 		return Violated("no-log-gap", "n%d has installed a snapshot; its log should go on behind that, and goes on behind what it held before", seat)
 	}

@@ -16,19 +16,19 @@ import (
 
 // chainAt is the apply chain after an instance, of the first node that got there.
 type chainAt struct {
-	known bool
-	seat  core.Seat
-	chain [32]byte
-	told  bool // dirty is known
-	dirty bool // something was applied since the last freeze point
+	known      bool
+	seat       core.Seat
+	chain      [32]byte
+	dirtyKnown bool // dirty is known
+	dirty      bool // something was applied since the last freeze point
 }
 
-// IsPoint wants freeze points at the same instances everywhere: else there is nothing
+// CheckFreezePoint wants freeze points at the same instances everywhere: else there is nothing
 // at which digests could be compared. It comes after isSame.
-func (a *Applies) IsPoint(seat core.Seat, i core.Instance, dirty bool) *Violation {
+func (a *Applies) CheckFreezePoint(seat core.Seat, i core.Instance, dirty bool) *Violation {
 	c := &a.chains[i]
-	if !c.told {
-		c.told = true
+	if !c.dirtyKnown {
+		c.dirtyKnown = true
 		c.dirty = dirty
 		return nil
 	}
@@ -38,8 +38,8 @@ func (a *Applies) IsPoint(seat core.Seat, i core.Instance, dirty bool) *Violatio
 	return nil
 }
 
-// IsSame judges the chain of digests that a node has after an instance.
-func (a *Applies) IsSame(seat core.Seat, i core.Instance, chain [32]byte) *Violation {
+// CheckChain judges the chain of digests that a node has after an instance.
+func (a *Applies) CheckChain(seat core.Seat, i core.Instance, chain [32]byte) *Violation {
 	for core.Instance(len(a.chains)) <= i {
 		a.chains = append(a.chains, chainAt{})
 	}
@@ -57,30 +57,30 @@ func (a *Applies) IsSame(seat core.Seat, i core.Instance, chain [32]byte) *Viola
 // Digests are the marks that the nodes' stores tell, for the nodes to compare.
 type Digests struct {
 	Reference *Reference // nil: marks are compared with each other only
-	told      map[markAt]markOf
+	reported  map[digestKey]reportedDigest
 }
 
-type markAt struct {
+type digestKey struct {
 	instance core.Instance
 	kind     core.DigestKind
 }
 
-type markOf struct {
+type reportedDigest struct {
 	seat core.Seat
 	sum  [16]byte
 }
 
 // Mark judges a mark of a node's store: the first at its instance by the chosen
 // values, the others by the first.
-func (d *Digests) Mark(seat core.Seat, m core.Digest) *Violation {
-	at := markAt{m.Instance, m.Kind}
-	first, known := d.told[at]
+func (d *Digests) Check(seat core.Seat, m core.Digest) *Violation {
+	at := digestKey{m.Instance, m.Kind}
+	first, known := d.reported[at]
 	if !known {
-		if d.told == nil {
-			d.told = map[markAt]markOf{}
+		if d.reported == nil {
+			d.reported = map[digestKey]reportedDigest{}
 		}
-		d.told[at] = markOf{seat, m.Sum}
-		return d.isRight(seat, m)
+		d.reported[at] = reportedDigest{seat, m.Sum}
+		return d.checkAgainstReference(seat, m)
 	}
 	if first.sum != m.Sum {
 		return Violated("same-state", "after instance %d n%d has the digest %v %x, and n%d has %x", m.Instance, seat, m.Kind, m.Sum, first.seat, first.sum)
@@ -88,7 +88,7 @@ func (d *Digests) Mark(seat core.Seat, m core.Digest) *Violation {
 	return nil
 }
 
-func (d *Digests) isRight(seat core.Seat, m core.Digest) *Violation {
+func (d *Digests) checkAgainstReference(seat core.Seat, m core.Digest) *Violation {
 	if d.Reference == nil {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (d *Digests) chain(i core.Instance) [16]byte {
 // Content returns the digest of the state after an instance.
 func (d *Digests) Content(i core.Instance) [16]byte {
 	c := d.Reference.content(i)
-	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.revised, c.policy))
+	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.mvcc, c.policy))
 	return [16]byte(sum[:16])
 }
 

@@ -9,7 +9,7 @@ import (
 // Externalize is check durable-before-send: at the moment a message leaves, what it claims must
 // survive a power loss of its sender now. It is judged against the ledgers, so a
 // bug in the order of sync and send shows at its first message, no crash needed.
-type Externalize struct {
+type DurableBeforeSend struct {
 	ledgers []*Ledger
 	ghost   *Ghost
 	// asked is the period that each lease round on the wire asked for, first the
@@ -23,18 +23,18 @@ type round struct {
 	number uint64
 }
 
-// NewExternalize judges by these disks.
-func NewExternalize(ledgers []*Ledger, g *Ghost) *Externalize {
-	return &Externalize{ledgers: ledgers, ghost: g, asked: map[round]time.Duration{}, First: map[core.Ballot]core.Instance{}}
+// NewDurableBeforeSend judges by these disks.
+func NewDurableBeforeSend(ledgers []*Ledger, g *Ghost) *DurableBeforeSend {
+	return &DurableBeforeSend{ledgers: ledgers, ghost: g, asked: map[round]time.Duration{}, First: map[core.Ballot]core.Instance{}}
 }
 
 // Sent judges one message that leaves.
-func (x *Externalize) Sent(env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	l := x.ledgers[env.From]
-	if l.forgot && votes(env.Msg) {
+	if l.lostPromise && votes(env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, though damage of its disk made it forget what it promised: it must not vote", l.seat, Describe(env.Msg))
 	}
-	if l.Reminded != nil && l.MemberAt(env.Epoch) <= l.void && beyond(l.Reminded, env.Msg) {
+	if l.HeldAtRollback != nil && l.MemberAt(env.Epoch) <= l.lostID && beyond(l.HeldAtRollback, env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, though others told it that its disk has lost what it acknowledged: it must not vote", l.seat, Describe(env.Msg))
 	}
 	switch m := env.Msg.(type) {
@@ -75,7 +75,7 @@ func votes(msg core.Message) bool {
 }
 
 // promised wants the durable promise to cover ballot b.
-func (x *Externalize) promised(l *Ledger, b core.Ballot, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) promised(l *Ledger, b core.Ballot, env *core.Envelope) *Violation {
 	if l.Hard.Promised.Less(b) {
 		held := "no promise"
 		if !l.Hard.Promised.IsZero() {
@@ -88,7 +88,7 @@ func (x *Externalize) promised(l *Ledger, b core.Ballot, env *core.Envelope) *Vi
 
 // begins wants a ballot to name one first instance for good, and none behind what it
 // proposes: votes are cumulative from there on, and what is left out is not judged.
-func (x *Externalize) begins(l *Ledger, b core.Ballot, first, from core.Instance, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) begins(l *Ledger, b core.Ballot, first, from core.Instance, env *core.Envelope) *Violation {
 	before, known := x.First[b]
 	if !known {
 		x.First[b] = first
@@ -102,7 +102,7 @@ func (x *Externalize) begins(l *Ledger, b core.Ballot, first, from core.Instance
 
 // promise wants, besides, that no vote in a lower ballot is kept back. (Later ones
 // may exist: the message has waited for its sync.)
-func (x *Externalize) promise(l *Ledger, m *core.Promise, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelope) *Violation {
 	if v := x.promised(l, m.B, env); v != nil {
 		return v
 	}
@@ -124,7 +124,7 @@ func (x *Externalize) promise(l *Ledger, m *core.Promise, env *core.Envelope) *V
 
 // accepted wants every instance of the claim to be durable in the ballot: above
 // the sender's commit index, from the ballot's first proposal on.
-func (x *Externalize) accepted(l *Ledger, m *core.Accepted, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Envelope) *Violation {
 	if !l.VotesAt(x.First[m.B]) {
 		return Violated("durable-before-send", "n%d sent %s, and it is no voter", l.seat, Describe(m))
 	}
@@ -138,7 +138,7 @@ func (x *Externalize) accepted(l *Ledger, m *core.Accepted, env *core.Envelope) 
 
 // granted wants the promise and the length of the grant to be durable: after a
 // restart the node must know whom to honour, and for how long.
-func (x *Externalize) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envelope) *Violation {
 	if !m.Granted {
 		return nil
 	}
@@ -157,12 +157,12 @@ func (x *Externalize) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envel
 
 // identity wants the genesis and every adoption that is told to be durable, and
 // true: the seat's own disk must hold the genesis.
-func (x *Externalize) identity(l *Ledger, m *core.Identity, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) identity(l *Ledger, m *core.Identity, env *core.Envelope) *Violation {
 	if env.FromInc != l.Incarnation {
 		return Violated("durable-before-send", "n%d says that its log directory is %v; that on its disk is %v", l.seat, env.FromInc, l.Incarnation)
 	}
 	if m.Blank {
-		if l.Genesis != nil && !l.Founded {
+		if l.Genesis != nil && !l.JustBootstrapped {
 			return Violated("durable-before-send", "n%d says that it knows of no cluster yet, and its disk holds a genesis", l.seat)
 		}
 		return nil
@@ -184,17 +184,17 @@ func (x *Externalize) identity(l *Ledger, m *core.Identity, env *core.Envelope) 
 	return nil
 }
 
-// AnswerRestsOn wants what a client is told to rest on what is chosen.
-func AnswerRestsOn(g *Ghost, seat core.Seat, i core.Instance) *Violation {
+// CheckResponseChosen wants what a client is told to rest on what is chosen.
+func CheckResponseChosen(g *Ghost, seat core.Seat, i core.Instance) *Violation {
 	if i > g.Prefix {
 		return Violated("durable-before-send", "n%d answered a client with the outcome of instance %d, and only instances through %d are chosen", seat, i, g.Prefix)
 	}
 	return nil
 }
 
-// DoneHere wants an update that a node calls done to be chosen in one of its own ballots:
+// CheckChosenInOwnBallot wants an update that a node calls done to be chosen in one of its own ballots:
 // what another master had chosen there may be another client's, in the same bytes.
-func DoneHere(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
+func CheckChosenInOwnBallot(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
 	s := g.slot(i)
 	for _, v := range s.Votes {
 		if v.Ballot.Member == member && g.Configuration(i).Majority(v.Seats) {

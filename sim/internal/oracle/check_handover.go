@@ -9,9 +9,9 @@ import (
 // safe without it, by leases and promises, so no other check would see that a master
 // leaves updates in doubt, or that a grant comes back which holds its successor up.
 type HandOvers struct {
-	proposed map[core.Ballot]core.Instance // the last one of each ballot
-	left     map[core.Ballot]core.Instance // what was chosen when its master handed it over
-	released [config.MaxNodes]releasedBallot
+	proposed    map[core.Ballot]core.Instance // the last one of each ballot
+	transferred map[core.Ballot]core.Instance // what was chosen when its master handed it over
+	released    [config.MaxNodes]releasedBallot
 }
 
 // releasedBallot is the highest ballot that a process was told is handed over: it need
@@ -23,7 +23,7 @@ type releasedBallot struct {
 
 // NewHandOvers begins with a run.
 func NewHandOvers() *HandOvers {
-	return &HandOvers{proposed: map[core.Ballot]core.Instance{}, left: map[core.Ballot]core.Instance{}}
+	return &HandOvers{proposed: map[core.Ballot]core.Instance{}, transferred: map[core.Ballot]core.Instance{}}
 }
 
 // Sent wants no proposal in a ballot that was handed over, beyond what was chosen.
@@ -42,7 +42,7 @@ func (h *HandOvers) Traced(seat core.Seat, life uint32, e *core.Event) *Violatio
 	r := &h.released[seat]
 	switch {
 	case e.Action == core.ActHandOver:
-		h.left[e.Ballot] = e.Instance
+		h.transferred[e.Ballot] = e.Instance
 		return h.inDoubt(seat, e.Ballot)
 	case e.Action == core.ActRelease:
 		if r.life != life || r.ballot.Less(e.Ballot) {
@@ -55,7 +55,7 @@ func (h *HandOvers) Traced(seat core.Seat, life uint32, e *core.Event) *Violatio
 }
 
 func (h *HandOvers) inDoubt(seat core.Seat, b core.Ballot) *Violation {
-	chosen, left := h.left[b]
+	chosen, left := h.transferred[b]
 	if !left || h.proposed[b] <= chosen {
 		return nil
 	}

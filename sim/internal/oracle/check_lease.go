@@ -13,7 +13,7 @@ type Leases struct {
 }
 
 // Look takes the seats that would serve at one true instant.
-func (l *Leases) Look(serving core.SeatSet) *Violation {
+func (l *Leases) Check(serving core.SeatSet) *Violation {
 	l.Holder = core.NoSeat
 	for s := range core.Seat(config.MaxNodes) {
 		if !serving.Has(s) {

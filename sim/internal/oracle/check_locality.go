@@ -33,7 +33,7 @@ func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 }
 
 // Waives reports whether anybody has said a word on a datacentre.
-func (g *Ghost) Waives() bool { return len(g.waivers) > 0 }
+func (g *Ghost) HasWaivers() bool { return len(g.waivers) > 0 }
 
 // chosenWaivers yields the waivers that are chosen, also beyond the prefix.
 func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
@@ -72,7 +72,7 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 		return nil
 	}
 	for at := l.through + 1; at <= min(i, l.Ghost.Prefix); at++ {
-		if l.Ghost.fills(at) {
+		if l.Ghost.isPadding(at) {
 			continue
 		}
 		held, voters := l.Ghost.holders(at), l.Ghost.Configuration(at).Seats
@@ -89,7 +89,7 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 
 // fills reports whether instance i only leads up to a boundary. It has no update, so a majority
 // is enough: else a datacentre that is lost then would block the change, with no room for a waiver.
-func (g *Ghost) fills(i core.Instance) bool {
+func (g *Ghost) isPadding(i core.Instance) bool {
 	for _, c := range g.Configurations[1:] {
 		if c.At+core.Instance(g.Genesis.Alpha) < i && i < c.From {
 			updates, err := g.Value(i).Updates()

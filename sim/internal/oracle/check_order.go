@@ -8,30 +8,30 @@ import (
 
 // Check connection-order: the updates of one connection are executed in the order in which they
 // were sent, whatever becomes of each. linearizable has no word on that, since they overlap.
-type Orders struct {
-	sent     map[uint64]turnOf // by the digest of the encoded update; never ranged over
-	Together bool              // an instance has several of one connection
+type ConnectionOrder struct {
+	sent    map[uint64]requestPosition // by the digest of the encoded update; never ranged over
+	Batched bool                       // an instance has several of one connection
 }
 
-// turnOf is where an update stands among all that were sent.
-type turnOf struct {
+// requestPosition is where an update stands among all that were sent.
+type requestPosition struct {
 	connection, nth uint32
-	more            bool // the same bytes were sent again: nobody can tell which one was executed
+	duplicate       bool // the same bytes were sent again: nobody can tell which one was executed
 }
 
-// NewOrders begins with a run.
-func NewOrders() Orders { return Orders{sent: map[uint64]turnOf{}} }
+// NewConnectionOrder begins with a run.
+func NewConnectionOrder() ConnectionOrder { return ConnectionOrder{sent: map[uint64]requestPosition{}} }
 
 // Shown is how far the answers of one connection have come: its reads see exactly the
 // updates before them.
-type Shown struct {
+type ResponseOrder struct {
 	updated core.Instance // of the newest update
 	viewed  core.Instance // what the newest read saw
 }
 
 // Next judges the next answer that leaves: of an update executed in instance i, or of a
 // read that saw the state after it.
-func (p *Shown) Next(read bool, i core.Instance) *Violation {
+func (p *ResponseOrder) Next(read bool, i core.Instance) *Violation {
 	switch {
 	case read && i < p.updated:
 		return Violated("connection-order", "a read saw the state after instance %d; an update before it on the same connection was executed in instance %d, and it should see that", i, p.updated)
@@ -46,14 +46,14 @@ func (p *Shown) Next(read bool, i core.Instance) *Violation {
 }
 
 // Taken notes the n-th request of a connection.
-func (o *Orders) Taken(encoded []byte, connection, nth uint32) {
+func (o *ConnectionOrder) Taken(encoded []byte, connection, nth uint32) {
 	d := DigestOf(encoded)
-	_, more := o.sent[d]
-	o.sent[d] = turnOf{connection, nth, more}
+	_, duplicate := o.sent[d]
+	o.sent[d] = requestPosition{connection, nth, duplicate}
 }
 
 // Judge goes through everything that was chosen.
-func (o *Orders) Judge(chosen model.Chosen) *Violation {
+func (o *ConnectionOrder) Check(chosen model.Chosen) *Violation {
 	if len(o.sent) == 0 {
 		return nil
 	}
@@ -63,16 +63,16 @@ func (o *Orders) Judge(chosen model.Chosen) *Violation {
 		if err != nil {
 			return nil // answer-in-time says so
 		}
-		before := turnOf{}
+		before := requestPosition{}
 		for _, u := range updates {
 			t, ok := o.sent[DigestOf(u)]
-			if !ok || t.more {
+			if !ok || t.duplicate {
 				continue
 			}
 			if t.nth < last[t.connection] {
-				return Violated("connection-order", "instance %d executes request %d of a connection after its request %d: %s", i, t.nth, last[t.connection], Show(u))
+				return Violated("connection-order", "instance %d executes request %d of a connection after its request %d: %s", i, t.nth, last[t.connection], DescribeUpdate(u))
 			}
-			o.Together = o.Together || t.connection == before.connection
+			o.Batched = o.Batched || t.connection == before.connection
 			last[t.connection] = t.nth
 			before = t
 		}
@@ -81,7 +81,7 @@ func (o *Orders) Judge(chosen model.Chosen) *Violation {
 }
 
 // Show prints an encoded update.
-func Show(encoded []byte) string {
+func DescribeUpdate(encoded []byte) string {
 	u, err := command.Decode(encoded)
 	if err != nil {
 		return err.Error()

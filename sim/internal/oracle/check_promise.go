@@ -8,7 +8,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // found anew, each with its own; exact-recovery looks at what they give back.
 
 // keeps judges what the head of a newer batch says.
-func (l *Ledger) keeps(next *core.HardState) *Violation {
+func (l *Ledger) checkMonotonic(next *core.HardState) *Violation {
 	switch last := &l.Hard; {
 	case next.Promised.Less(last.Promised):
 		return Violated("promises-only-grow", "n%d's durable promise went from %v back to %v", l.seat, last.Promised, next.Promised)
@@ -21,7 +21,7 @@ func (l *Ledger) keeps(next *core.HardState) *Violation {
 
 // above judges an entry that isn't known to be chosen, by the durable promise before
 // its batch.
-func (l *Ledger) above(promised core.Ballot, i core.Instance, b core.Ballot) *Violation {
+func (l *Ledger) checkAbovePromise(promised core.Ballot, i core.Instance, b core.Ballot) *Violation {
 	if b.Less(promised) {
 		return Violated("promises-only-grow", "n%d accepted instance %d in ballot %v below its durable promise %v", l.seat, i, b, promised)
 	}

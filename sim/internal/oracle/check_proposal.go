@@ -10,7 +10,7 @@ type Proposals struct {
 	ledgers []*Ledger // of all directories that there ever were
 	ghost   *Ghost
 	seen    map[proposal]uint64 // digest of what was proposed
-	Fresh   func(core.Seat, core.Ballot, core.Instance, uint64)
+	OnNew   func(core.Seat, core.Ballot, core.Instance, uint64)
 }
 
 type proposal struct {
@@ -43,8 +43,8 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 		}
 		p.seen[proposal{m.B, i}] = digest
 		p.ghost.noteMembers(i, digest, value)
-		if p.Fresh != nil {
-			p.Fresh(env.From, m.B, i, digest)
+		if p.OnNew != nil {
+			p.OnNew(env.From, m.B, i, digest)
 		}
 		if chosen, ok := p.ghost.Chosen(i); ok && chosen == digest {
 			continue // always safe, and votes for it may look like entries caught up

@@ -19,7 +19,7 @@ type Reference struct {
 	front, back *kvstore.Store
 	chains      []kvstore.Chain             // as far as front is
 	contents    map[core.Instance]contentAt // never ranged over
-	hashed      Hashed
+	cache       DigestCache
 }
 
 // contentAt is what a state holds.
@@ -28,7 +28,7 @@ type contentAt struct {
 	entries uint64
 	digest  kvstore.Digest
 	policy  []byte // users and roles, encoded
-	revised []byte // as scanRevised gives it
+	mvcc    []byte // as scanMVCC gives it
 }
 
 // Chain returns the apply chain after instance i, which is chosen.
@@ -62,7 +62,7 @@ func (r *Reference) content(i core.Instance) contentAt {
 	if err != nil {
 		panic(err) // it is in memory
 	}
-	second, _ := scanRevised(v)
+	second, _ := scanMVCC(v)
 	if r.contents == nil {
 		r.contents = map[core.Instance]contentAt{}
 	}
@@ -72,18 +72,18 @@ func (r *Reference) content(i core.Instance) contentAt {
 
 // Scan reads all entries of a state, and returns the number and digest of the plain ones.
 func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
-	if r.hashed == nil {
-		r.hashed = Hashed{}
+	if r.cache == nil {
+		r.cache = DigestCache{}
 	}
-	if _, err := scanRevised(v); err != nil {
+	if _, err := scanMVCC(v); err != nil {
 		return 0, content, err
 	}
-	return r.hashed.Scan(v)
+	return r.cache.Scan(v)
 }
 
-// scanRevised returns the number and the digest of all entries of the revised key space's map, history
+// scanMVCC returns the number and the digest of all entries of the revised key space's map, history
 // included, as bytes; nil while that is off.
-func scanRevised(v *kvstore.View) ([]byte, error) {
+func scanMVCC(v *kvstore.View) ([]byte, error) {
 	r := v.MVCC()
 	if r == nil {
 		return nil, nil
@@ -144,8 +144,8 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 		return Violated("same-state", "%s at instance %d holds %d entries of digest %v, the chosen values make %d of %v: %v", what, i, entries, digest,
 			want.keys, want.digest, err)
 	}
-	if second, _ := scanRevised(got); !bytes.Equal(second, want.revised) {
-		return Violated("same-state", "%s at instance %d holds a revised key space of digest %x, the chosen values make %x", what, i, second, want.revised)
+	if second, _ := scanMVCC(got); !bytes.Equal(second, want.mvcc) {
+		return Violated("same-state", "%s at instance %d holds a revised key space of digest %x, the chosen values make %x", what, i, second, want.mvcc)
 	}
 	return nil
 }

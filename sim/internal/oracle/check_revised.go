@@ -13,38 +13,38 @@ import (
 // Revised is what the chosen values make of the model of the revised key space, in a cluster without
 // users. It is checks revised-answers (results, with their revisions, are the model's) and
 // revised-events (so is what watchers hear).
-type Revised struct {
+type MVCC struct {
 	ghost     *Ghost
 	model     *revisions.Model
 	enabled   bool
-	ballot    string            // the highest whose barrier has come since
-	instances []revisedInstance // by instance
+	ballot    string         // the highest whose barrier has come since
+	instances []mvccInstance // by instance
 }
 
-type revisedInstance struct {
+type mvccInstance struct {
 	after *revisions.Model
-	steps []revisedStep // that no client has claimed yet
+	steps []mvccStep // that no client has claimed yet
 }
 
-type revisedStep struct {
+type mvccStep struct {
 	encoded string
 	result  mvcc.Result
 }
 
-// NewRevised follows what is chosen.
-func NewRevised(g *Ghost) *Revised {
-	return &Revised{ghost: g, model: revisions.New(), instances: []revisedInstance{{after: revisions.New()}}}
+// NewMVCC follows what is chosen.
+func NewMVCC(g *Ghost) *MVCC {
+	return &MVCC{ghost: g, model: revisions.New(), instances: []mvccInstance{{after: revisions.New()}}}
 }
 
 // Enveloped returns the update that carries a request through the log.
-func Enveloped(request mvcc.Request) command.Update {
+func WrapMVCC(request mvcc.Request) command.Update {
 	return command.MVCCUpdate{Request: mvcc.Encode(request)}
 }
 
 // Newest returns the model after all that is chosen.
-func (r *Revised) Newest() *revisions.Model {
+func (r *MVCC) Newest() *revisions.Model {
 	for i := core.Instance(len(r.instances)); i <= r.ghost.Prefix; i++ {
-		var steps []revisedStep
+		var steps []mvccStep
 		if b, isBarrier := r.ghost.Value(i).Barrier(); isBarrier && r.enabled {
 			r.ballot = max(r.ballot, lessor.BallotBytes(b))
 		}
@@ -54,18 +54,18 @@ func (r *Revised) Newest() *revisions.Model {
 				steps = append(steps, r.apply(u)...)
 			}
 		}
-		r.instances = append(r.instances, revisedInstance{r.model.Frozen(), steps})
+		r.instances = append(r.instances, mvccInstance{r.model.Frozen(), steps})
 	}
 	return r.model
 }
 
-func (r *Revised) apply(u command.Update) []revisedStep {
+func (r *MVCC) apply(u command.Update) []mvccStep {
 	switch _, u := command.Caller(u); u := u.(type) {
 	case command.EnableFeature:
 		r.enabled = true
 	case command.MVCCUpdate:
 		if request, err := mvcc.Decode(u.Request); err == nil && r.enabled && (u.Ballot == "" || u.Ballot >= r.ballot) {
-			return []revisedStep{{string(u.Request), r.model.Apply(request)}}
+			return []mvccStep{{string(u.Request), r.model.Apply(request)}}
 		}
 	default:
 	}
@@ -73,16 +73,16 @@ func (r *Revised) apply(u command.Update) []revisedStep {
 }
 
 // at returns an instance. One that isn't chosen is empty: other checks tell of a node that has got there.
-func (r *Revised) at(i core.Instance) *revisedInstance {
+func (r *MVCC) at(i core.Instance) *mvccInstance {
 	r.Newest()
 	if i > r.ghost.Prefix {
-		return &revisedInstance{after: r.model.Frozen()}
+		return &mvccInstance{after: r.model.Frozen()}
 	}
 	return &r.instances[i]
 }
 
 // Executed judges the result that a client has heard for its update of instance i.
-func (r *Revised) Executed(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
+func (r *MVCC) CheckUpdate(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
 	instance := r.at(i)
 	encoded := string(mvcc.Encode(request))
 	var others []mvcc.Result
@@ -98,15 +98,15 @@ func (r *Revised) Executed(i core.Instance, request mvcc.Request, got mvcc.Resul
 }
 
 // Answered judges the answer to a query from the state after instance i.
-func (r *Revised) Answered(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
+func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
 	if want := r.at(i).after.Apply(request); !revisions.Agree(got, want) {
 		return Violated("revised-answers", "%s gave %+v after instance %d, and in the model %+v", revisions.Words(request), got, i, want)
 	}
 	return nil
 }
 
-// FreshEnough judges a linearizable read of the state after instance i, which began when some node showed the state after seen.
-func FreshEnough(i, seen core.Instance) *Violation {
+// CheckFreshness judges a linearizable read of the state after instance i, which began when some node showed the state after seen.
+func CheckFreshness(i, seen core.Instance) *Violation {
 	if i < seen {
 		return Violated("revised-answers", "a linearizable read sees the state after instance %d, and clients could see that after %d before it began", i, seen)
 	}
@@ -114,7 +114,7 @@ func FreshEnough(i, seen core.Instance) *Violation {
 }
 
 // Hears judges the next batch of a watcher.
-func (r *Revised) Hears(told *revisions.Told, b mvcc.Batch) *Violation {
+func (r *MVCC) CheckBatch(told *revisions.Told, b mvcc.Batch) *Violation {
 	if err := told.Hear(r.Newest(), b); err != nil {
 		return Violated("revised-events", "a watcher of %q %v", told.Watcher.Span, err)
 	}
@@ -122,9 +122,9 @@ func (r *Revised) Hears(told *revisions.Told, b mvcc.Batch) *Violation {
 }
 
 // Sleeps judges a watcher that has not been woken by the state after instance i.
-func (r *Revised) Sleeps(i core.Instance, told revisions.Told) *Violation {
+func (r *MVCC) CheckIdle(i core.Instance, told revisions.Told) *Violation {
 	now := r.at(i).after.Revision()
-	if cursor := told.Watcher.Cursor; cursor < now && r.Hears(&told, mvcc.Batch{Revision: now, Progress: now}) != nil {
+	if cursor := told.Watcher.Cursor; cursor < now && r.CheckBatch(&told, mvcc.Batch{Revision: now, Progress: now}) != nil {
 		return Violated("revised-events", "a watcher of %q is not woken, though it has events above revision %d, up to %d", told.Watcher.Span, cursor, now)
 	}
 	return nil

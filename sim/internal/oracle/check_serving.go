@@ -10,23 +10,23 @@ import (
 // client was told before. A stale read needs a client that asks at the wrong moment;
 // this needs the moment only.
 type Serving struct {
-	Told core.Instance // the highest instance that any answer has rested on
+	Acknowledged core.Instance // the highest instance that any answer has rested on
 }
 
 // Answered takes in that an answer which rests on instance i leaves.
-func (s *Serving) Answered(i core.Instance) { s.Told = max(s.Told, i) }
+func (s *Serving) Responded(i core.Instance) { s.Acknowledged = max(s.Acknowledged, i) }
 
 // Look judges a node that would serve reads of what it has published.
-func (s *Serving) Look(seat core.Seat, published core.Instance) *Violation {
-	if published < s.Told {
-		return Violated("one-lease-holder", "n%d would serve consistent reads of the state after instance %d, and clients have been told of instance %d already", seat, published, s.Told)
+func (s *Serving) Check(seat core.Seat, published core.Instance) *Violation {
+	if published < s.Acknowledged {
+		return Violated("one-lease-holder", "n%d would serve consistent reads of the state after instance %d, and clients have been told of instance %d already", seat, published, s.Acknowledged)
 	}
 	return nil
 }
 
 // Offer is what a node showed readers at one instant, and whether it held a lease by
 // its own clock.
-type Offer struct {
+type ReadState struct {
 	Applied core.Instance
 	Leased  bool
 }
@@ -34,7 +34,7 @@ type Offer struct {
 // Stood judges a read of the state after instance i by what the node offered when the
 // reader took it. What became of the lease since doesn't matter: the read was under way
 // then, and nobody had been told of anything newer.
-func (o Offer) Stood(seat core.Seat, i core.Instance) *Violation {
+func (o ReadState) CheckRead(seat core.Seat, i core.Instance) *Violation {
 	if !o.Leased {
 		return Violated("one-lease-holder", "n%d served a consistent read from a view that it took after its lease had ended by its own clock", seat)
 	}
@@ -46,7 +46,7 @@ func (o Offer) Stood(seat core.Seat, i core.Instance) *Violation {
 
 // Shows judges, for linearizable, that a view is the state after the instance that its reader
 // hears of.
-func Shows(seat core.Seat, v *kvstore.View, at core.Instance) *Violation {
+func CheckView(seat core.Seat, v *kvstore.View, at core.Instance) *Violation {
 	if v.Applied() != at {
 		return Violated("linearizable", "n%d served the state after instance %d, and calls it that after instance %d", seat, v.Applied(), at)
 	}

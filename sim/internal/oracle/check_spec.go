@@ -18,10 +18,10 @@ import (
 // The instances between two boundaries are judged as a cluster of their own, whose voters
 // are told by Changed.
 type Steps struct {
-	spec  *spec.State
-	Lost  bool // a step was refused: what follows is no run of the spec's
-	taken uint64
-	read  spec.Args // of the newest read: they come after every event
+	spec   *spec.State
+	Failed bool // a step was refused: what follows is no run of the spec's
+	taken  uint64
+	read   spec.Args // of the newest read: they come after every event
 }
 
 // NewSteps begins with a run.
@@ -40,36 +40,36 @@ func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
 }
 
 // Deciding returns the first instance of the configuration that a node is in, by the spec.
-func (s *Steps) Deciding(seat core.Seat) core.Instance {
+func (s *Steps) Epoch(seat core.Seat) core.Instance {
 	return core.Instance(max(1, s.spec.Epoch(int(seat))))
 }
 
 // Took judges a step of a node, whose disk votes at Deciding or not, at an instant of its clock.
-func (s *Steps) Took(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
-	if s.Lost {
+func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
+	if s.Failed {
 		return nil
 	}
 	s.taken++
 	s.spec.Vote(int(seat), voter)
 	s.spec.Clock(int(seat), int64(now))
-	return s.judge(refine.Step(s.spec, seat, now, e))
+	return s.report(refine.Step(s.spec, seat, now, e))
 }
 
 // Restarted judges what a process has found on its disk.
 func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Time, found []core.Event) *Violation {
-	if s.Lost {
+	if s.Failed {
 		return nil
 	}
 	s.spec.Vote(int(seat), voter)
-	return s.judge(refine.Restart(s.spec, seat, damaged, now, found))
+	return s.report(refine.Restart(s.spec, seat, damaged, now, found))
 }
 
-func (s *Steps) judge(no string) *Violation {
-	if no == "" {
+func (s *Steps) report(reason string) *Violation {
+	if reason == "" {
 		return nil
 	}
-	s.Lost = true
-	return Violated("spec-step", "%s", no)
+	s.Failed = true
+	return Violated("spec-step", "%s", reason)
 }
 
 // Wiped tells that a seat's disk is another one, and blank.
@@ -78,9 +78,9 @@ func (s *Steps) Wiped(seat core.Seat) { s.spec.Lost(int(seat)) }
 // Says judges what an answer to a heartbeat tells its master that the node holds in the
 // master's ballot, which began at instance first: what it says without effect is never sent
 // again. (By now it may hold it in a higher one.)
-func (s *Steps) Says(seat core.Seat, m *core.HeartbeatReply, first core.Instance) *Violation {
+func (s *Steps) CheckReply(seat core.Seat, m *core.HeartbeatReply, first core.Instance) *Violation {
 	n := int(seat)
-	for i := max(first, m.Commit+1); i <= m.Last && !s.Lost; i++ {
+	for i := max(first, m.Commit+1); i <= m.Last && !s.Failed; i++ {
 		if spec.Inst(i) > s.spec.Commit(n) && s.spec.Accepted(n, spec.Inst(i)) < refine.Ballot(m.B) {
 			return Violated("spec-step", "n%d sent %s. That says it holds instance %d in that ballot, and it has accepted nothing there", seat, Describe(m), i)
 		}
@@ -89,14 +89,14 @@ func (s *Steps) Says(seat core.Seat, m *core.HeartbeatReply, first core.Instance
 }
 
 // Serves judges that a node would serve consistent reads at an instant of its clock.
-func (s *Steps) Serves(seat core.Seat, now core.Time) *Violation {
-	if s.Lost {
+func (s *Steps) CheckServing(seat core.Seat, now core.Time) *Violation {
+	if s.Failed {
 		return nil
 	}
 	s.spec.Clock(int(seat), int64(now))
 	s.read.N = int(seat)
-	if no := s.spec.Enabled(spec.Read, &s.read); no != "" {
-		return Violated("spec-step", "n%d would serve consistent reads. Spec action Read is not enabled: %s", seat, s.spec.Against(spec.Read, no, &s.read))
+	if reason := s.spec.Enabled(spec.Read, &s.read); reason != "" {
+		return Violated("spec-step", "n%d would serve consistent reads. Spec action Read is not enabled: %s", seat, s.spec.Against(spec.Read, reason, &s.read))
 	}
 	return nil
 }

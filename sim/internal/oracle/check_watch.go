@@ -68,23 +68,23 @@ func (e *Effects) difference() difference {
 }
 
 // Told judges the batches of one watcher.
-type Told struct {
+type WatchChecker struct {
 	effects *Effects
 	prefix  string
 	at      core.Instance     // its place
-	truth   map[string]string // what the prefix holds there
-	held    map[string]string // what the batches make; nil before the first
+	want    map[string]string // what the prefix holds there
+	got     map[string]string // what the batches make; nil before the first
 	partial bool              // content has come only up to lastKey
 	lastKey string
 }
 
-// NewTold judges a watcher that begins without a place.
-func NewTold(e *Effects, prefix string) *Told {
-	return &Told{effects: e, prefix: prefix, truth: map[string]string{}}
+// NewWatchChecker judges a watcher that begins without a place.
+func NewWatchChecker(e *Effects, prefix string) *WatchChecker {
+	return &WatchChecker{effects: e, prefix: prefix, want: map[string]string{}}
 }
 
 // Batch judges the next batch. After a violation the Told is of no more use.
-func (t *Told) Batch(b watch.Batch) *Violation {
+func (t *WatchChecker) Batch(b watch.Batch) *Violation {
 	i := core.Instance(b.Place.Instance)
 	isInstance := !b.Content && len(b.Changes) > 0
 	switch {
@@ -92,16 +92,16 @@ func (t *Told) Batch(b watch.Batch) *Violation {
 		return Violated("told-once", "is told of instance %d, and only instances through %d are chosen", i, t.effects.ghost.Prefix)
 	case i < t.at || i == t.at && isInstance:
 		return Violated("told-once", "is told of instance %d, and has been told everything through %d", i, t.at)
-	case t.held == nil && !b.Reset:
+	case t.got == nil && !b.Reset:
 		return Violated("told-once", "gets a first batch that is not marked as the beginning of the content")
 	case isInstance:
-		return FirstOf(t.passes(i-1, false), t.instance(i, b.Changes))
+		return FirstOf(t.skipTo(i-1, false), t.instance(i, b.Changes))
 	}
-	return FirstOf(t.passes(i, b.Reset), t.piece(b))
+	return FirstOf(t.skipTo(i, b.Reset), t.applyContent(b))
 }
 
 // passes moves to instance i, past instances of which the watcher was not told.
-func (t *Told) passes(i core.Instance, reset bool) *Violation {
+func (t *WatchChecker) skipTo(i core.Instance, reset bool) *Violation {
 	for t.at < i {
 		t.at++
 		for _, d := range t.effects.of(t.at) {
@@ -114,24 +114,24 @@ func (t *Told) passes(i core.Instance, reset bool) *Violation {
 }
 
 // follow applies a difference to the truth, and reports whether it concerns keys that the watcher has.
-func (t *Told) follow(d difference) (concerns bool) {
+func (t *WatchChecker) follow(d difference) (concerns bool) {
 	for key, value := range d { // each key is there once: any order
 		if !strings.HasPrefix(key, t.prefix) {
 			continue
 		}
-		t.truth[key] = string(value.Bytes)
+		t.want[key] = string(value.Bytes)
 		if !value.Some {
-			delete(t.truth, key)
+			delete(t.want, key)
 		}
 		concerns = concerns || t.covers(key)
 	}
 	return concerns
 }
 
-func (t *Told) covers(key string) bool { return !t.partial || key <= t.lastKey }
+func (t *WatchChecker) covers(key string) bool { return !t.partial || key <= t.lastKey }
 
 // instance wants the changes to lead through the state after each update.
-func (t *Told) instance(i core.Instance, changes []watch.Change) *Violation {
+func (t *WatchChecker) instance(i core.Instance, changes []watch.Change) *Violation {
 	t.at = i
 	differences := t.effects.of(i)
 	if len(differences) == 0 {
@@ -139,51 +139,51 @@ func (t *Told) instance(i core.Instance, changes []watch.Change) *Violation {
 	}
 	for _, d := range differences {
 		for t.follow(d); len(changes) > 0 && t.wrongKey() != nil; changes = changes[1:] {
-			t.hold(changes[0])
+			t.applyChange(changes[0])
 		}
 		if v := t.wrongKey(); v != nil {
 			return v
 		}
 	}
 	for _, c := range changes {
-		t.hold(c)
+		t.applyChange(c)
 	}
 	return t.wrongKey()
 }
 
 // piece takes in content, or a bare place.
-func (t *Told) piece(b watch.Batch) *Violation {
+func (t *WatchChecker) applyContent(b watch.Batch) *Violation {
 	if b.Reset {
-		t.held = map[string]string{}
+		t.got = map[string]string{}
 	}
 	for _, c := range b.Changes {
-		if _, had := t.held[c.Key]; had {
+		if _, had := t.got[c.Key]; had {
 			return Violated("told-once", "gets the entry %q twice", c.Key)
 		}
-		t.hold(c)
+		t.applyChange(c)
 		t.lastKey = c.Key
 	}
 	t.partial = b.Place.Partial
 	return t.wrongKey()
 }
 
-func (t *Told) hold(c watch.Change) {
+func (t *WatchChecker) applyChange(c watch.Change) {
 	switch c.Kind {
 	case watch.Set:
-		t.held[c.Key] = string(c.Value)
+		t.got[c.Key] = string(c.Value)
 	case watch.Delete:
-		delete(t.held, c.Key)
+		delete(t.got, c.Key)
 	case watch.DeletePrefix:
-		maps.DeleteFunc(t.held, func(key, _ string) bool { return strings.HasPrefix(key, c.Key) })
+		maps.DeleteFunc(t.got, func(key, _ string) bool { return strings.HasPrefix(key, c.Key) })
 	}
 }
 
 // wrongKey reports the lowest key in which what the watcher holds differs from the truth.
-func (t *Told) wrongKey() *Violation {
+func (t *WatchChecker) wrongKey() *Violation {
 	var wrong *string
-	for _, side := range []map[string]string{t.truth, t.held} {
+	for _, side := range []map[string]string{t.want, t.got} {
 		for key := range side { // the lowest counts: any order
-			if valueIn(t.held, key, true) != valueIn(t.truth, key, t.covers(key)) && (wrong == nil || key < *wrong) {
+			if valueIn(t.got, key, true) != valueIn(t.want, key, t.covers(key)) && (wrong == nil || key < *wrong) {
 				wrong = new(key)
 			}
 		}
@@ -191,7 +191,7 @@ func (t *Told) wrongKey() *Violation {
 	if wrong == nil {
 		return nil
 	}
-	return Violated("told-once", "has %q as %.40v after instance %d, and the model as %.40v", *wrong, valueIn(t.held, *wrong, true), t.at, valueIn(t.truth, *wrong, t.covers(*wrong)))
+	return Violated("told-once", "has %q as %.40v after instance %d, and the model as %.40v", *wrong, valueIn(t.got, *wrong, true), t.at, valueIn(t.want, *wrong, t.covers(*wrong)))
 }
 
 // valueOf is a key's value, or that it has none.

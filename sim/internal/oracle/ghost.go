@@ -49,8 +49,8 @@ type Vote struct {
 }
 
 // NewGhost counts the votes of these seats until a disk holds a genesis.
-func NewGhost(founders core.SeatSet) *Ghost {
-	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: founders}},
+func NewGhost(voters core.SeatSet) *Ghost {
+	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: voters}},
 		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
 }
 
@@ -88,7 +88,7 @@ func (g *Ghost) Value(i core.Instance) core.Value {
 // Record counts that seat holds (b, digest) durably at instance i.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
-	found = Earlier(found, g.within(seat, b, i))
+	found = Earlier(found, g.checkBallotEpoch(seat, b, i))
 	if !g.Configuration(i).Majority(seats) {
 		return found
 	}
@@ -118,7 +118,7 @@ func (g *Ghost) Chosen(i core.Instance) (uint64, bool) {
 func DigestOf(v []byte) uint64 {
 	h := uint64(choice.FnvOffset)
 	for ; len(v) >= 8; v = v[8:] {
-		h = (h ^ Le.Uint64(v)) * choice.FnvPrime
+		h = (h ^ LittleEndian.Uint64(v)) * choice.FnvPrime
 		h ^= h >> 32
 	}
 	for _, b := range v {

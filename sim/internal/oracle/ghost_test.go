@@ -11,7 +11,7 @@ import (
 // What the ghost counts, beside what its checks fire on (cases_ghost_test.go).
 
 func TestGhostCountsVotesOfOneBallot(t *testing.T) {
-	g := Three()
+	g := ThreeVoters()
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
 	require.Nil(t, g.Record(1, 1, Ballot(2, 2), 11))
 	require.Nil(t, g.Record(2, 1, Ballot(3, 3), 12))
@@ -26,7 +26,7 @@ func TestGhostCountsVotesOfOneBallot(t *testing.T) {
 }
 
 func TestGhostCountsASeatOnce(t *testing.T) {
-	g := Three()
+	g := ThreeVoters()
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
 	_, ok := g.Chosen(1)
@@ -34,7 +34,7 @@ func TestGhostCountsASeatOnce(t *testing.T) {
 }
 
 func TestGhostPrefixStopsAtTheFirstGap(t *testing.T) {
-	g := Three()
+	g := ThreeVoters()
 	for _, i := range []core.Instance{1, 3} {
 		require.Nil(t, g.Record(0, i, Ballot(1, 1), 10))
 		require.Nil(t, g.Record(1, i, Ballot(1, 1), 10))
@@ -47,7 +47,7 @@ func TestGhostPrefixStopsAtTheFirstGap(t *testing.T) {
 
 // A directory that no genesis names can't vote, whatever its node says.
 func TestGhostCountsNoVotesOfAnotherIncarnation(t *testing.T) {
-	g := Three()
+	g := ThreeVoters()
 	ledgers := TestLedgers(g)
 	ledgers[1].Incarnation = core.Incarnation{77}
 	b := &Batch{Hard: Promise(Ballot(1, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a")}}
@@ -59,8 +59,8 @@ func TestGhostCountsNoVotesOfAnotherIncarnation(t *testing.T) {
 
 // An open writes first the promise that it found and then, anew, what was accepted
 // before it, which may never have been durable; what is accepted after it is judged.
-func TestK2SparesWhatAnOpenFound(t *testing.T) {
-	g := Three()
+func TestPromiseCheckExemptsCarriedBatches(t *testing.T) {
+	g := ThreeVoters()
 	l := TestLedgers(g)[0]
 	header := &Batch{Segment: 4, Header: true, Carried: 9, Hard: Promise(Ballot(2, 1)), Incarnation: l.Incarnation}
 	require.Nil(t, l.Add(header, g))
@@ -75,7 +75,7 @@ func TestK2SparesWhatAnOpenFound(t *testing.T) {
 // What was stored as chosen below the promise is no vote, and a vote of a node
 // outside some quorum of promises need not be known.
 func TestProposalsLookForOneQuorumThatAllowsThem(t *testing.T) {
-	g := Three()
+	g := ThreeVoters()
 	ledgers := TestLedgers(g)
 	p := NewProposals(ledgers, g)
 	require.Nil(t, ledgers[2].Add(&Batch{Hard: Promise(Ballot(1, 3)), Records: []core.Record{Entry(1, Ballot(1, 3), "c")}}, g))
@@ -86,8 +86,8 @@ func TestProposalsLookForOneQuorumThatAllowsThem(t *testing.T) {
 }
 
 // An open writes the header of its segment last, and the ledger hears of it first.
-func TestTapTellsTheHeaderFirst(t *testing.T) {
+func TestHeaderFirst(t *testing.T) {
 	written := []Batch{{Number: 7}, {Number: 8}, {Header: true, Carried: 8}}
-	require.Equal(t, []Batch{{Header: true, Carried: 8}, {Number: 7}, {Number: 8}}, AsItStands(written))
-	require.Equal(t, written[:2], AsItStands(written[:2]))
+	require.Equal(t, []Batch{{Header: true, Carried: 8}, {Number: 7}, {Number: 8}}, HeaderFirst(written))
+	require.Equal(t, written[:2], HeaderFirst(written[:2]))
 }

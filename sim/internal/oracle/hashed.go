@@ -11,15 +11,15 @@ import (
 // Hashed scans states as [kvstore.View.Scan] does. States of one run hold mostly the
 // same entries: a value that was seen under its key is compared, not hashed again.
 // Never ranged over.
-type Hashed map[string]hashedValue
+type DigestCache map[string]cachedDigest
 
-type hashedValue struct {
+type cachedDigest struct {
 	value  []byte
 	digest kvstore.Digest
 }
 
 // Scan reads all entries of a state, and their digest.
-func (h Hashed) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
+func (h DigestCache) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
 	err = v.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {
 		seen, known := h[key]
 		if !known || !bytes.Equal(seen.value, value) {

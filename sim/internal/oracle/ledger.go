@@ -10,28 +10,28 @@ import (
 // keeps nothing pending. It is read from the durable bytes, batch by batch, and
 // lives as long as the directory: restarts don't touch it.
 type Ledger struct {
-	seat        core.Seat
-	ghost       *Ghost // nil until it holds a genesis
-	Incarnation core.Incarnation
-	Hard        core.HardState
-	Genesis     *core.Genesis
-	Founded     bool // and what waited for that may still say "blank"
-	Whole       bool // since the node heard of a sync: an append may take several
-	adopted     core.SeatSet
+	seat             core.Seat
+	ghost            *Ghost // nil until it holds a genesis
+	Incarnation      core.Incarnation
+	Hard             core.HardState
+	Genesis          *core.Genesis
+	JustBootstrapped bool // and what waited for that may still say "blank"
+	SyncReported     bool // since the node heard of a sync: an append may take several
+	adopted          core.SeatSet
 	// accepted lists, per instance, the ballots in which the entry was ever
 	// durable here, and the digest of its value.
-	Accepted [][]Held
-	Last     core.Instance
-	Hurt     bool                      // durable bytes were damaged, or the disk is an older one
-	Older    bool                      // it is
-	forgot   bool                      // and with the damaged ones a promise, or the length of a grant
-	again    map[core.Instance]Held    // what it was told since is chosen; in any ballot, for a damaged node votes for nothing
-	Reminded *core.Acknowledged        // what the node held when it was told that this is less than it acknowledged; nil: it wasn't
-	void     core.MemberID             // under which it had acknowledged that
-	Places   map[uint64]*segmentPlaces // where it all stands, by segment
-	setting  core.Instance             // of the newest locality setting
-	Below    core.Instance             // no entry need be here through this one: the store has it
-	rested   core.Instance             // through this one exact-recovery has looked what the commit index rests on
+	Accepted       [][]Held
+	Last           core.Instance
+	Damaged        bool                       // durable bytes were damaged, or the disk is an older one
+	RolledBack     bool                       // it is
+	lostPromise    bool                       // and with the damaged ones a promise, or the length of a grant
+	relearned      map[core.Instance]Held     // what it was told since is chosen; in any ballot, for a damaged node votes for nothing
+	HeldAtRollback *core.Acknowledged         // what the node held when it was told that this is less than it acknowledged; nil: it wasn't
+	lostID         core.MemberID              // under which it had acknowledged that
+	Extents        map[uint64]*segmentExtents // where it all stands, by segment
+	setting        core.Instance              // of the newest locality setting
+	InStore        core.Instance              // no entry need be here through this one: the store has it
+	commitChecked  core.Instance              // through this one exact-recovery has looked what the commit index rests on
 }
 
 // firstNotice is the first kind of records by which a log notes damage, or its end
@@ -66,7 +66,7 @@ type Batch struct {
 
 // Add takes a batch in that has become durable, and lets promises-only-grow, commit-is-chosen and exact-recovery judge it.
 func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
-	l.place(b)
+	l.addExtent(b)
 	if b.Header {
 		if !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation {
 			found = Violated("exact-recovery", "n%d's log directory was %v and now says %v", l.seat, l.Incarnation, b.Incarnation)
@@ -74,12 +74,12 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 		l.Incarnation = b.Incarnation
 		l.adopted |= b.adopted
 	}
-	if l.Hurt {
-		b.Hard = l.remember(b.Hard)
+	if l.Damaged {
+		b.Hard = l.keepPromise(b.Hard)
 	}
-	found = Earlier(found, l.keeps(&b.Hard))
+	found = Earlier(found, l.checkMonotonic(&b.Hard))
 	promised := l.Hard.Promised
-	through := l.Places[b.Segment].Carried
+	through := l.Extents[b.Segment].Carried
 	carried := !b.Header && through > 0 && b.Number <= through
 	if carried {
 		promised = core.Ballot{} // accepted before the open, whose header has the promise that came after
@@ -87,8 +87,8 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	for i := range b.Records {
 		found = Earlier(found, l.addRecord(&b.Records[i], promised, b.Hard.Promised, g))
 	}
-	if l.Hurt && !carried {
-		l.learnAgain(b.Records, g)
+	if l.Damaged && !carried {
+		l.relearn(b.Records, g)
 	}
 	l.Hard = b.Hard
 	if b.Hard.Commit > g.Prefix {
@@ -97,25 +97,25 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	return found
 }
 
-// learnAgain notes the chosen entries that a hurt log was given.
-func (l *Ledger) learnAgain(records []core.Record, g *Ghost) {
-	if l.again == nil {
-		l.again = map[core.Instance]Held{}
+// relearn notes the chosen entries that a hurt log was given.
+func (l *Ledger) relearn(records []core.Record, g *Ghost) {
+	if l.relearned == nil {
+		l.relearned = map[core.Instance]Held{}
 	}
 	for i := range records {
 		r := &records[i]
 		digest := DigestOf(r.Bytes)
 		if chosen, ok := g.Chosen(r.Instance); r.Kind == core.RecordAccepted && ok && chosen == digest {
-			l.again[r.Instance] = Held{Ballot: r.Ballot, Digest: digest}
+			l.relearned[r.Instance] = Held{Ballot: r.Ballot, Digest: digest}
 		}
 	}
 }
 
 // remember keeps what was promised when a damaged log begins to say less: its node
 // must not vote from then on (durable-before-send).
-func (l *Ledger) remember(s core.HardState) core.HardState {
+func (l *Ledger) keepPromise(s core.HardState) core.HardState {
 	if s.Promised.Less(l.Hard.Promised) || s.LongestLease < l.Hard.LongestLease {
-		l.forgot = true
+		l.lostPromise = true
 	}
 	if s.Promised.Less(l.Hard.Promised) {
 		s.Promised = l.Hard.Promised
@@ -131,15 +131,15 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		if err != nil {
 			return Violated("exact-recovery", "n%d logged a genesis that does not decode: %v", l.seat, err)
 		}
-		l.Founded = l.Founded || l.Genesis == nil
+		l.JustBootstrapped = l.JustBootstrapped || l.Genesis == nil
 		l.Genesis = genesis
 		l.ghost = g
-		return g.found(l.seat, genesis)
+		return g.noteGenesis(l.seat, genesis)
 	case core.RecordAdopted:
 		if len(r.Bytes) != 8 {
 			return Violated("exact-recovery", "n%d logged an adoption of %d bytes", l.seat, len(r.Bytes))
 		}
-		l.adopted |= core.SeatSet(Le.Uint64(r.Bytes))
+		l.adopted |= core.SeatSet(LittleEndian.Uint64(r.Bytes))
 	case core.RecordAccepted:
 		digest := DigestOf(r.Bytes)
 		g.Note(r.Instance, digest, core.Value(r.Bytes))
@@ -154,7 +154,7 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		if r.Kind < firstNotice {
 			return Violated("exact-recovery", "n%d logged a record of kind %d", l.seat, r.Kind)
 		}
-		if !l.Hurt {
+		if !l.Damaged {
 			return Violated("exact-recovery", "n%d noted in its log that it is damaged, and it is not", l.seat)
 		}
 	}
@@ -176,7 +176,7 @@ func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before,
 	chosen, ok := g.Chosen(i)
 	known := ok && chosen == digest
 	if !known {
-		found = l.above(before, i, b)
+		found = l.checkAbovePromise(before, i, b)
 	}
 	l.Accepted[i] = append(l.Accepted[i], Held{b, digest, known && b.Less(after)})
 	if !l.VotesAt(i) {

@@ -22,24 +22,24 @@ func (l *Ledger) Clone() *Ledger {
 	for i, list := range l.Accepted {
 		c.Accepted[i] = slices.Clone(list)
 	}
-	c.Places = maps.Clone(l.Places)
-	for number, s := range c.Places { // copies: the order can't matter
+	c.Extents = maps.Clone(l.Extents)
+	for number, s := range c.Extents { // copies: the order can't matter
 		s := *s
 		s.List = slices.Clone(s.List)
-		c.Places[number] = &s
+		c.Extents[number] = &s
 	}
 	return &c
 }
 
 // HasAt reports whether a segment holds an entry at instance i.
 func (l *Ledger) HasAt(segment uint64, i core.Instance) bool {
-	s := l.Places[segment]
-	return s != nil && slices.ContainsFunc(s.List, func(p Place) bool { return slices.Contains(p.Entries, i) })
+	s := l.Extents[segment]
+	return s != nil && slices.ContainsFunc(s.List, func(p Extent) bool { return slices.Contains(p.Entries, i) })
 }
 
 // HasAbove reports whether a later segment does.
 func (l *Ledger) HasAbove(segment uint64, i core.Instance) bool {
-	for other := range l.Places { // any order: one is enough
+	for other := range l.Extents { // any order: one is enough
 		if other > segment && l.HasAt(other, i) {
 			return true
 		}
@@ -62,17 +62,17 @@ func (l *Ledger) HeldChosen(i core.Instance, g *Ghost) bool {
 }
 
 // Matches compares what a log gave back with what is durable.
-func (l *Ledger) Matches(r *core.Restored, g *Ghost) *Violation {
+func (l *Ledger) CheckRecovery(r *core.Restored, g *Ghost) *Violation {
 	switch {
 	case r.Promised != l.Hard.Promised:
 		return Violated("exact-recovery", "n%d recovered the promise of ballot %v; durable on its disk is that of ballot %v", l.seat, r.Promised, l.Hard.Promised)
 	case r.LongestLease != l.Hard.LongestLease:
 		return Violated("exact-recovery", "n%d recovered %v as its longest lease; durable on its disk is %v", l.seat, r.LongestLease, l.Hard.LongestLease)
-	case (r.Genesis == nil) != (l.Genesis == nil) || r.Adopted != l.adopted && !(l.Hurt && l.adopted.Covers(r.Adopted)): // nodes that adopted it are told again
+	case (r.Genesis == nil) != (l.Genesis == nil) || r.Adopted != l.adopted && !(l.Damaged && l.adopted.Covers(r.Adopted)): // nodes that adopted it are told again
 		return Violated("exact-recovery", "n%d recovered that it adopted the cluster's genesis: %v; durable on its disk is %v", l.seat, r.Adopted, l.adopted)
 	case r.Commit > g.Prefix:
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, and only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
-	case r.Commit < l.Hard.Commit && !l.Hurt: // damage under the checkpoint takes commit indexes with it
+	case r.Commit < l.Hard.Commit && !l.Damaged: // damage under the checkpoint takes commit indexes with it
 		return Violated("exact-recovery", "n%d recovered commit index %d; durable on its disk is %d", l.seat, r.Commit, l.Hard.Commit)
 	case len(r.Unknown) > 0:
 		return Violated("exact-recovery", "n%d recovered a log with damage, and its disk has none: %v", l.seat, r.Unknown)
@@ -96,7 +96,7 @@ func (l *Ledger) Matches(r *core.Restored, g *Ghost) *Violation {
 }
 
 // Within judges that a log gives back at least what is durable.
-func (l *Ledger) Within(r *core.Restored) *Violation {
+func (l *Ledger) CheckPowerLossRecovery(r *core.Restored) *Violation {
 	if r.Promised.Less(l.Hard.Promised) || r.LongestLease < l.Hard.LongestLease || r.Commit < l.Hard.Commit {
 		return Violated("exact-recovery", "after a power loss now n%d would recover the promise of ballot %v, longest lease %v and commit index %d; durable on its disk are ballot %v, %v and %d", l.seat,
 			r.Promised, r.LongestLease, r.Commit, l.Hard.Promised, l.Hard.LongestLease, l.Hard.Commit)
@@ -126,14 +126,14 @@ func (l *Ledger) highest(i core.Instance) (top Held, ok bool) {
 
 // Knows judges what a log gives back that says that something is gone: no more than is
 // durable, and nothing that was replaced, unless it was told since that this is chosen.
-func (l *Ledger) Knows(r *core.Restored, g *Ghost) *Violation {
+func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *Ghost) *Violation {
 	if r.Commit > g.Prefix {
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, and only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
 	}
 	for _, e := range r.Entries {
 		want, ok := l.highest(e.Instance)
 		got := Held{Ballot: e.Ballot, Digest: DigestOf(e.Value)}
-		if !ok || got != l.again[e.Instance] && (want.Ballot != got.Ballot || want.Digest != got.Digest) {
+		if !ok || got != l.relearned[e.Instance] && (want.Ballot != got.Ballot || want.Digest != got.Digest) {
 			return Violated("exact-recovery", "n%d recovered from a damaged log an entry of instance %d in ballot %v; durable there was one of ballot %v", l.seat,
 				e.Instance, e.Ballot, want.Ballot)
 		}

@@ -68,7 +68,7 @@ func (g *Ghost) Newest() *Configuration { return g.Configurations[len(g.Configur
 func (g *Ghost) Changing() bool { return g.Newest().From > g.Prefix }
 
 // found takes in a genesis that a disk holds. Until something is accepted a later one may take its place.
-func (g *Ghost) found(seat core.Seat, genesis *core.Genesis) *Violation {
+func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 	switch {
 	case g.Genesis != nil && g.Genesis.Cluster == genesis.Cluster:
 		return nil
@@ -86,7 +86,7 @@ func (g *Ghost) found(seat core.Seat, genesis *core.Genesis) *Violation {
 }
 
 // Open lists the memberships that are proposed, and may yet be chosen and count.
-func (g *Ghost) Open() (all []core.Membership) {
+func (g *Ghost) PendingMemberships() (all []core.Membership) {
 	for _, p := range g.open {
 		if p.instance > g.Prefix && p.base >= g.Members().Instance {
 			all = append(all, p.members)

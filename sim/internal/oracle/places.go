@@ -7,7 +7,7 @@ import (
 )
 
 // Place is where a segment of a log durably holds a batch, or its own header.
-type Place struct {
+type Extent struct {
 	Off, Size int64
 	Number    uint64 // of a batch; 0: the header, in two copies
 	Entries   []core.Instance
@@ -17,31 +17,31 @@ type Place struct {
 }
 
 // Top is the highest instance in the place.
-func (p *Place) Top() (top core.Instance) {
+func (p *Extent) MaxInstance() (top core.Instance) {
 	for _, i := range p.Entries {
 		top = max(top, i)
 	}
 	return top
 }
 
-// segmentPlaces is what a segment holds, in the order of offsets.
-type segmentPlaces struct {
-	List    []Place
+// segmentExtents is what a segment holds, in the order of offsets.
+type segmentExtents struct {
+	List    []Extent
 	Carried uint64 // batches through this one were written by the open
 	Began   int64  // when its first bytes were written
 }
 
 // place notes where a batch went that has become durable.
-func (l *Ledger) place(b *Batch) {
-	if l.Places == nil {
-		l.Places = map[uint64]*segmentPlaces{}
+func (l *Ledger) addExtent(b *Batch) {
+	if l.Extents == nil {
+		l.Extents = map[uint64]*segmentExtents{}
 	}
-	s := l.Places[b.Segment]
+	s := l.Extents[b.Segment]
 	if s == nil {
-		s = &segmentPlaces{Began: b.At}
-		l.Places[b.Segment] = s
+		s = &segmentExtents{Began: b.At}
+		l.Extents[b.Segment] = s
 	}
-	p := Place{Off: b.Off, Size: b.Size, Number: b.Number}
+	p := Extent{Off: b.Off, Size: b.Size, Number: b.Number}
 	if b.Header {
 		s.Carried = b.Carried
 	}
@@ -57,10 +57,10 @@ func (l *Ledger) place(b *Batch) {
 		s.List = append(s.List, p)
 		return
 	}
-	s.List = slices.DeleteFunc(s.List, func(q Place) bool { return q.Off < p.Off+p.Size && p.Off < q.Off+q.Size })
+	s.List = slices.DeleteFunc(s.List, func(q Extent) bool { return q.Off < p.Off+p.Size && p.Off < q.Off+q.Size })
 	s.List = append(s.List, p)
-	slices.SortFunc(s.List, func(a, b Place) int { return int(a.Off - b.Off) })
+	slices.SortFunc(s.List, func(a, b Extent) int { return int(a.Off - b.Off) })
 }
 
 // Unplace forgets a segment whose file is made anew.
-func (l *Ledger) Unplace(segment uint64) { delete(l.Places, segment) }
+func (l *Ledger) ForgetSegment(segment uint64) { delete(l.Extents, segment) }

@@ -9,16 +9,16 @@ import "github.com/openvstorage/arakoon-go/core"
 
 // Reminded takes in what a peer tells a node that it acknowledged under a member id, and what the node held
 // when it heard that.
-func (x *Externalize) Reminded(seat core.Seat, id core.MemberID, acked, held core.Acknowledged) *Violation {
+func (x *DurableBeforeSend) CheckAcknowledged(seat core.Seat, id core.MemberID, acked, held core.Acknowledged) *Violation {
 	l := x.ledgers[seat]
-	if l.Reminded != nil && id <= l.void || !held.B.Less(acked.B) && acked.Through <= held.Through {
+	if l.HeldAtRollback != nil && id <= l.lostID || !held.B.Less(acked.B) && acked.Through <= held.Through {
 		return nil
 	}
 	switch {
-	case l.Older:
-		l.Reminded = &held
-		l.void = id
-	case !l.Hurt:
+	case l.RolledBack:
+		l.HeldAtRollback = &held
+		l.lostID = id
+	case !l.Damaged:
 		return Violated("durable-before-send", "n%d's disk holds the promise of ballot %v and instances through %d, and it has acknowledged ballot %v and instance %d", seat, held.B, held.Through, acked.B, acked.Through)
 	}
 	return nil

@@ -19,12 +19,12 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	if w, err := v.Waiver(); err == nil {
 		waive(&s, w)
 	}
-	if v.Kind() == core.KindVersion && v.Needs() > s.Version {
-		s.Version = v.Needs()
+	if v.Kind() == core.KindVersion && v.MinVersion() > s.Version {
+		s.Version = v.MinVersion()
 		s.Since = i
 	}
 	if base, m, err := v.Members(); err == nil && base == s.Members.Instance { // else it was made from one that is gone
-		found = g.changes(i, &m)
+		found = g.applyMembership(i, &m)
 		s.Members = m
 	}
 	g.settings = append(g.settings, s)
@@ -35,12 +35,12 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 func waive(s *core.Setting, w core.Waiver) {
 	dc := w.Datacentre
 	if !w.Provisional || !s.Has(dc) || slices.Contains(s.Provisional, dc) {
-		s.Waived, s.Provisional = listed(s.Waived, dc, w.Waived), listed(s.Provisional, dc, w.Waived && w.Provisional)
+		s.Waived, s.Provisional = withName(s.Waived, dc, w.Waived), withName(s.Provisional, dc, w.Waived && w.Provisional)
 	}
 }
 
 // listed returns a sorted copy of some names, with one of them or without.
-func listed(names []string, name string, with bool) []string {
+func withName(names []string, name string, with bool) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
 	if with {
 		names = append(names, name)
@@ -60,12 +60,12 @@ func (g *Ghost) setting(i core.Instance) *core.Setting {
 
 // InForce returns the setting with the entries through instance i, and the voters of that instance.
 func (g *Ghost) InForce(i core.Instance) core.Setting {
-	return behind(*g.setting(i), g.Configuration(i))
+	return advancedTo(*g.setting(i), g.Configuration(i))
 }
 
 // behind returns what a setting is once configuration c is in force. A datacentre's waiver ends with its last
 // voter, a provisional one also with a new voter there.
-func behind(s core.Setting, c *Configuration) core.Setting {
+func advancedTo(s core.Setting, c *Configuration) core.Setting {
 	m := &s.Members
 	in := s.Members.Change.Added
 	if m.Epoch >= c.From {
@@ -87,7 +87,9 @@ func behind(s core.Setting, c *Configuration) core.Setting {
 }
 
 // Members returns the membership that all chosen entries lead to; the zero one if none is about members.
-func (g *Ghost) Members() core.Membership { return behind(*g.setting(g.Prefix), g.Newest()).Members }
+func (g *Ghost) Members() core.Membership {
+	return advancedTo(*g.setting(g.Prefix), g.Newest()).Members
+}
 
 // Address returns what the log has for a member; "" if nothing.
 func (g *Ghost) Address(name string) string {
@@ -122,18 +124,18 @@ func (g *Ghost) LastChange() core.Instance {
 // Knows judges that the setting on a disk is what all control entries come to that are chosen
 // through instance i, or some later one: else its node would count the votes of other nodes, or by a rule
 // that is over or never was.
-func (g *Ghost) Knows(who string, encoded []byte, i core.Instance) *Violation {
+func (g *Ghost) CheckStoredSetting(who string, encoded []byte, i core.Instance) *Violation {
 	s, err := core.DecodeSetting(encoded)
 	if err != nil {
 		return Violated("exact-recovery", "%s has a setting that does not decode: %v", who, err)
 	}
-	return g.GoesBy(who, behind(s, g.Configuration(max(i, s.Instance)+1)), i)
+	return g.CheckSetting(who, advancedTo(s, g.Configuration(max(i, s.Instance)+1)), i)
 }
 
-// GoesBy judges likewise the setting that a process with this commit index acts on.
-func (g *Ghost) GoesBy(who string, s core.Setting, commit core.Instance) *Violation {
+// CheckSetting judges likewise the setting that a process with this commit index acts on.
+func (g *Ghost) CheckSetting(who string, s core.Setting, commit core.Instance) *Violation {
 	i := max(commit, s.Instance)
-	want := behind(*g.setting(i), g.Configuration(i+1))
+	want := advancedTo(*g.setting(i), g.Configuration(i+1))
 	check := "locality"
 	if bytes.Equal(core.EncodeSetting(nil, s), core.EncodeSetting(nil, want)) {
 		return nil

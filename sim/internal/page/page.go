@@ -15,25 +15,25 @@ var assets embed.FS
 
 // Data is what the page shows, as its script reads it. Times are ns since the run began.
 type Data struct {
-	Title     string             `json:"title"`
-	Commit    string             `json:"commit"`
-	Replay    string             `json:"replay"` // the command that has the run again
-	Options   string             `json:"options"`
-	Lease     int64              `json:"lease"`
-	Failure   *Failure           `json:"failure"` // nil: none
-	Also      []Failure          `json:"also"`    // never nil
-	Decisions []Decision         `json:"decisions"`
-	Timeline  *timeline.Timeline `json:"timeline"`
-	Failed    []timeline.Call    `json:"failed"` // the calls that contradict each other
-	Disputed  []timeline.Held    `json:"disputed"`
+	Title     string               `json:"title"`
+	Commit    string               `json:"commit"`
+	Replay    string               `json:"replay"` // the command that has the run again
+	Options   string               `json:"options"`
+	Lease     int64                `json:"lease"`
+	Failure   *Failure             `json:"failure"` // nil: none
+	Also      []Failure            `json:"also"`    // never nil
+	Decisions []Decision           `json:"decisions"`
+	Timeline  *timeline.Timeline   `json:"timeline"`
+	Failed    []timeline.Call      `json:"failed"` // the calls that contradict each other
+	Disputed  []timeline.HeldValue `json:"disputed"`
 }
 
 // Failure is what a check has found, and what that means.
 type Failure struct {
-	Check string `json:"check"`
-	At    int64  `json:"at"`
-	Text  string `json:"text"`
-	Means string `json:"means"`
+	Check       string `json:"check"`
+	At          int64  `json:"at"`
+	Text        string `json:"text"`
+	Explanation string `json:"means"`
 }
 
 // Decision is an injected fault or delay, in words.

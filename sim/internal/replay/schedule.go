@@ -19,9 +19,9 @@ type Recording struct {
 	Options   config.Options
 	Decisions []choice.Decision
 	Check     string // that fired; "" for none
-	Said      string // what it said, one line
+	Message   string // what it said, one line
 	Commit    string // of the code that the run was of
-	Plant     string // planted bugs, comma separated
+	Inject    string // planted bugs, comma separated
 	Cause     string // what was wrong, once somebody knows
 }
 
@@ -30,7 +30,7 @@ func Recorded(r *cluster.Result) Recording {
 	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions)}
 	if r.Failure != nil {
 		rec.Check = r.Failure.Check
-		rec.Said, _, _ = strings.Cut(r.Failure.Text, "\n")
+		rec.Message, _, _ = strings.Cut(r.Failure.Text, "\n")
 	}
 	return rec
 }
@@ -71,20 +71,20 @@ const (
 // topicOf says where a kind of decision belongs; the rest counts as faults.
 var topicOf = map[choice.DecisionKind]int{ // looked up, never ranged over
 	choice.DecideLose: topicNetwork, choice.DecideDuplicate: topicNetwork, choice.DecideInject: topicNetwork, choice.DecideDelay: topicNetwork, choice.DecideCopyDelay: topicNetwork,
-	choice.DecideLoseKind: topicNetwork, choice.DecideBurst: topicNetwork, choice.DecideBurstLose: topicNetwork, choice.DecideDamage: topicNetwork, choice.DecideReset: topicNetwork,
-	choice.DecideSuffix: topicNetwork, choice.DecideRedial: topicNetwork, choice.DecideReplay: topicNetwork, choice.DecideEcho: topicNetwork, choice.DecideLeftLose: topicNetwork,
-	choice.DecideTurn: topicProcesses, choice.DecideTurnPause: topicProcesses, choice.DecideReadPause: topicProcesses, choice.DecideDown: topicProcesses,
-	choice.DecideCrashPower: topicProcesses, choice.DecideCrashOps: topicProcesses, choice.DecideJobCrash: topicProcesses, choice.DecideOpenCrash: topicProcesses, choice.DecideUnnamed: topicProcesses,
-	choice.DecideJobTime: topicDisks, choice.DecideResult: topicDisks, choice.DecideStall: topicDisks, choice.DecideImage: topicDisks, choice.DecideTorn: topicDisks, choice.DecideSyncFault: topicDisks,
-	choice.DecideSyncLost: topicDisks, choice.DecideEaten: topicDisks, choice.DecideEvict: topicDisks, choice.DecideFull: topicDisks,
-	choice.DecideRotIf: topicDisks, choice.DecideRotFile: topicDisks, choice.DecideRotAim: topicDisks, choice.DecideRotHead: topicDisks, choice.DecideRotAt: topicDisks, choice.DecideRotBit: topicDisks, choice.DecideRotThen: topicDisks, choice.DecideImages: topicDisks,
-	choice.DecideCutWrite: topicDisks, choice.DecideMisread: topicDisks, choice.DecideMisreadAt: topicDisks, choice.DecideMisreadAgain: topicDisks,
-	choice.DecideRate: topicClocks, choice.DecideRateFor: topicClocks,
+	choice.DecideLoseKind: topicNetwork, choice.DecideBurst: topicNetwork, choice.DecideBurstLose: topicNetwork, choice.DecideFrameDamage: topicNetwork, choice.DecideReset: topicNetwork,
+	choice.DecideResetLoss: topicNetwork, choice.DecideRedial: topicNetwork, choice.DecideReplay: topicNetwork, choice.DecideLeaseReplay: topicNetwork, choice.DecideLeftOutLoss: topicNetwork,
+	choice.DecideLoopDelay: topicProcesses, choice.DecideLoopPause: topicProcesses, choice.DecideReadPause: topicProcesses, choice.DecideDown: topicProcesses,
+	choice.DecideCrashPower: topicProcesses, choice.DecideCrashOps: topicProcesses, choice.DecideJobCrash: topicProcesses, choice.DecideOpenCrash: topicProcesses, choice.DecideRenameCrash: topicProcesses,
+	choice.DecideJobTime: topicDisks, choice.DecideResultDelay: topicDisks, choice.DecideStall: topicDisks, choice.DecideImage: topicDisks, choice.DecideTorn: topicDisks, choice.DecideSyncFault: topicDisks,
+	choice.DecideSyncLost: topicDisks, choice.DecideWritebackError: topicDisks, choice.DecideEvict: topicDisks, choice.DecideFull: topicDisks,
+	choice.DecideCorrupt: topicDisks, choice.DecideCorruptFile: topicDisks, choice.DecideCorruptBatchHeader: topicDisks, choice.DecideCorruptFileHeader: topicDisks, choice.DecideCorruptOffset: topicDisks, choice.DecideCorruptBit: topicDisks, choice.DecideAfterCorruption: topicDisks, choice.DecideImages: topicDisks,
+	choice.DecidePartialWrite: topicDisks, choice.DecideMisread: topicDisks, choice.DecideMisreadAt: topicDisks, choice.DecideMisreadAgain: topicDisks,
+	choice.DecideClockRate: topicClocks, choice.DecideClockRateDuration: topicClocks,
 	choice.DecideClientOp: topicClients, choice.DecideClientKey: topicClients, choice.DecideClientArg: topicClients, choice.DecideClientNode: topicClients,
 	choice.DecideReadHold:    topicClients,
-	choice.DecideWeak:        topicClients,
-	choice.DecideRepeat:      topicClients,
-	choice.DecideAlike:       topicClients,
+	choice.DecideWeakRead:    topicClients,
+	choice.DecideRetry:       topicClients,
+	choice.DecideLockOp:      topicClients,
 	choice.DecideUsers:       topicClients,
 	choice.DecideMixed:       topicClients,
 	choice.DecideTimersFirst: topicProcesses, choice.DecideReadAlone: topicProcesses,
@@ -105,7 +105,7 @@ func (r *Recording) Text() string {
 	g := newWording(r.Options)
 	lines := make([][]string, len(topics))
 	for _, d := range r.Decisions {
-		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-72s # %s", g.say(d), cluster.Stamp(d.Asked)))
+		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-72s # %s", g.format(d), cluster.FormatTime(d.Time)))
 	}
 	for t, list := range lines {
 		if list != nil {
@@ -136,20 +136,20 @@ var headers = []header{
 		_, err := fmt.Sscanf(s, "%d", &r.Seed)
 		return err
 	}},
-	{"options", func(r *Recording) string { return r.Options.Beside(config.Calm()) }, func(r *Recording, s string) (err error) {
-		r.Options, err = config.ParseOptions(config.Calm(), s)
+	{"options", func(r *Recording) string { return r.Options.Diff(config.FaultFree()) }, func(r *Recording, s string) (err error) {
+		r.Options, err = config.ParseOptions(config.FaultFree(), s)
 		return err
 	}},
 	textHeader("check", func(r *Recording) *string { return &r.Check }),
-	textHeader("said", func(r *Recording) *string { return &r.Said }),
+	textHeader("said", func(r *Recording) *string { return &r.Message }),
 	textHeader("cause", func(r *Recording) *string { return &r.Cause }),
-	textHeader("plant", func(r *Recording) *string { return &r.Plant }),
+	textHeader("plant", func(r *Recording) *string { return &r.Inject }),
 	textHeader("commit", func(r *Recording) *string { return &r.Commit }),
 }
 
 // ParseRecording reads what Text wrote, or a person. Errors name the file and the line.
 func ParseRecording(file, text string) (Recording, error) {
-	r := Recording{Options: config.Calm()}
+	r := Recording{Options: config.FaultFree()}
 	var g *wording // from the first decision on
 	seen := map[choice.Identity]int{}
 	for k, line := range strings.Split(text, "\n") {
@@ -168,7 +168,7 @@ func ParseRecording(file, text string) (Recording, error) {
 			g = newWording(r.Options)
 		}
 		line, _, _ = strings.Cut(line, "#")
-		d, err := g.read(strings.TrimSpace(line))
+		d, err := g.parse(strings.TrimSpace(line))
 		if err != nil {
 			return wrong(err)
 		}

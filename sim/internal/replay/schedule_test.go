@@ -34,12 +34,12 @@ func TestWordsAreABijection(t *testing.T) {
 			if dice.Below(2) == 0 {
 				d.B, d.Msg = uint8(dice.Below(8)), choice.Pick(dice, 0, core.KindAccept, core.KindAccepted, 40)
 			}
-			line := g.say(d)
+			line := g.format(d)
 			if before, ok := said[line]; ok {
 				require.Equal(t, before, d, line)
 			}
 			said[line] = d
-			got, err := g.read(line)
+			got, err := g.parse(line)
 			require.NoError(t, err, line)
 			require.Equal(t, d, got, line)
 			if line != d.String() {
@@ -62,30 +62,30 @@ func TestEveryKindHasWords(t *testing.T) {
 }
 
 func TestWordsReadWell(t *testing.T) {
-	o := config.Calm()
+	o := config.FaultFree()
 	o.Delay, o.Sync, o.Nodes = "lan", "slow", 3
 	g := newWording(o)
 	for line, d := range map[string]choice.Decision{ // each on its own: order can't matter
 		"lose the 3rd Accept from n2 to n1":                        {Identity: choice.Identity{Kind: choice.DecideLose, A: 2, B: 1, Msg: 9, N: 3}, Choice: 1},
 		"the 11th Accept from n2 to n1 takes 5ms":                  {Identity: choice.Identity{Kind: choice.DecideDelay, A: 2, B: 1, Msg: 9, N: 11}, Choice: 59},
 		"the 5th sync of n0 takes 125ms":                           {Identity: choice.Identity{Kind: choice.DecideJobTime, A: 0, N: 5}, Choice: 31},
-		"power of slot 7 strikes n2":                               {Identity: choice.Identity{Kind: choice.DecideFaultWho, A: 1, N: 7}, Choice: 2},
+		"power of slot 7 strikes n2":                               {Identity: choice.Identity{Kind: choice.DecideFaultTarget, A: 1, N: 7}, Choice: 2},
 		"power of slot 7 comes after 250.5ms":                      {Identity: choice.Identity{Kind: choice.DecideFaultAt, A: 1, N: 7}, Choice: 501},
 		"the 2nd power loss of n0 loses the 1st pending operation": {Identity: choice.Identity{Kind: choice.DecideImage, A: 0, N: 2, M: 1}, Choice: 1},
-		"crash of slot 1 lasts 1s:10":                              {Identity: choice.Identity{Kind: choice.DecideFaultFor, A: 0, N: 1}, Choice: 10},
+		"crash of slot 1 lasts 1s:10":                              {Identity: choice.Identity{Kind: choice.DecideFaultDuration, A: 0, N: 1}, Choice: 10},
 		"lose 0 0 9 1 0 = 2":                                       {Identity: choice.Identity{Kind: choice.DecideLose, Msg: 9, N: 1}, Choice: 2},
 	} {
-		require.Equal(t, line, g.say(d))
-		got, err := g.read(line)
+		require.Equal(t, line, g.format(d))
+		got, err := g.parse(line)
 		require.NoError(t, err)
 		require.Equal(t, d, got)
 	}
-	d, err := g.read("the 11th  Accept from n2 to n1 takes 0.005s")
+	d, err := g.parse("the 11th  Accept from n2 to n1 takes 0.005s")
 	require.NoError(t, err)
 	require.Equal(t, uint32(59), d.Choice, "times may be written as one likes")
 	for _, wrong := range []string{"lose the 3th Accept from n2 to n1", "lose the 3rd Akzept from n2 to n1", "the 5th sync of n0 takes 1s",
 		"lose the 3rd Accept from n2", "lose the 3rd Accept from n2 to n999", "the 5th sync of n0 takes 9ms:31"} {
-		_, err := g.read(wrong)
+		_, err := g.parse(wrong)
 		require.Error(t, err, wrong)
 	}
 }
@@ -93,7 +93,7 @@ func TestWordsReadWell(t *testing.T) {
 func TestRecordingReadsBackAndReplays(t *testing.T) {
 	r := sim.Run(9)
 	rec := Recorded(&r)
-	rec.Check, rec.Said, rec.Commit, rec.Plant, rec.Cause = "agreement", "n0: # is no comment here", "abc", "a,b", "nobody knows"
+	rec.Check, rec.Message, rec.Commit, rec.Inject, rec.Cause = "agreement", "n0: # is no comment here", "abc", "a,b", "nobody knows"
 	text := rec.Text()
 	got, err := ParseRecording("f", text)
 	require.NoError(t, err)
@@ -106,19 +106,19 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 
 // Whatever a run decides can be said in words.
 func TestRecordingsHaveWordsForAll(t *testing.T) {
-	for _, seed := range slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithBare(9), config.WithBare(10), config.WithBare(11)) {
+	for _, seed := range slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithFocused(9), config.WithFocused(10), config.WithFocused(11)) {
 		r := sim.Run(seed)
 		rec := Recorded(&r)
 		g := newWording(rec.Options)
 		for _, d := range rec.Decisions {
-			require.NotEqual(t, d.String(), g.say(d), "seed %d", seed)
+			require.NotEqual(t, d.String(), g.format(d), "seed %d", seed)
 		}
 	}
 }
 
 func undated(all []choice.Decision) (out []choice.Decision) {
 	for _, d := range all {
-		d.Asked = 0
+		d.Time = 0
 		out = append(out, d)
 	}
 	return out

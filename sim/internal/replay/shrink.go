@@ -38,22 +38,22 @@ type Shrunk struct {
 // fewer decisions, then with smaller ones. What decides is the number of decisions.
 // It is an error if the run that it begins with does not fail.
 func Shrink(rec Recording, b Budget) (Shrunk, error) {
-	return shrink(rec, b, playBounded)
+	return shrink(rec, b, runBounded)
 }
 
 // play runs a candidate by the decisions of d; limit bounds its events (0: no bound),
 // and judged says whether the history is to be judged.
-type play func(r *Recording, d choice.Decider, limit uint64, judged bool) cluster.Result
+type runFunc func(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result
 
-func playBounded(r *Recording, d choice.Decider, limit uint64, judged bool) cluster.Result {
+func runBounded(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result {
 	w := sim.New(r.Seed, r.Options, d)
 	w.Limit = limit
-	w.Unjudged = !judged
+	w.SkipHistoryCheck = !checkHistory
 	return w.Run()
 }
 
-func shrink(rec Recording, b Budget, run play) (Shrunk, error) {
-	s := &shrinker{budget: b, play: run}
+func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
+	s := &shrinker{budget: b, run: run}
 	first := run(&rec, choice.NewSchedule(rec.Decisions), 0, true)
 	switch {
 	case first.Failure == nil:
@@ -61,25 +61,25 @@ func shrink(rec Recording, b Budget, run play) (Shrunk, error) {
 	case rec.Check != "" && rec.Check != first.Failure.Check && !b.AnyCheck:
 		return Shrunk{}, fmt.Errorf("sim: seed %d: replayed, the run fails of %s instead of %s", rec.Seed, first.Failure.Check, rec.Check)
 	}
-	s.goal = *first.Failure
-	s.now = Shrunk{Recording: rec, Runs: 1}
+	s.target = *first.Failure
+	s.current = Shrunk{Recording: rec, Runs: 1}
 	s.adopt(&first)
-	s.now.Before = s.now.After
-	s.best = s.now
-	s.begin = s.now
+	s.current.Before = s.current.After
+	s.best = s.current
+	s.initial = s.current
 	s.drawShort()
 	for _, d := range descents {
-		if s.spent() || d.fresh && !s.freshen() {
+		if s.budgetSpent() || d.fresh && !s.drawFresh() {
 			continue
 		}
 		if !d.fresh {
 			s.restart()
 		}
 		s.forward = d.forward
-		s.since = s.now.Runs
+		s.since = s.current.Runs
 		s.descend(d.passes)
 	}
-	s.best.Runs = s.now.Runs
+	s.best.Runs = s.current.Runs
 	return s.best, nil
 }
 
@@ -87,10 +87,10 @@ func shrink(rec Recording, b Budget, run play) (Shrunk, error) {
 // takes away decides what later steps may take, and no order is the best for all.
 type shrinker struct {
 	budget  Budget
-	play    play
-	goal    cluster.Failure
-	begin   Shrunk
-	now     Shrunk // of the descent under way
+	run     runFunc
+	target  cluster.Failure
+	initial Shrunk
+	current Shrunk // of the descent under way
 	best    Shrunk // of all
 	forward bool   // lists are tried from their beginning
 	since   int    // runs when the descent began
@@ -107,9 +107,9 @@ var descents = []descent{{passes, false, false}, {passes, false, true}, {passesB
 
 // restart goes back to the run that the search began with.
 func (s *shrinker) restart() {
-	runs := s.now.Runs
-	s.now = s.begin
-	s.now.Runs = runs
+	runs := s.current.Runs
+	s.current = s.initial
+	s.current.Runs = runs
 }
 
 // descend goes down until no pass helps, or the budget is spent.
@@ -118,14 +118,14 @@ func (s *shrinker) descend(passes []func(*shrinker)) {
 		for _, pass := range passes {
 			pass(s)
 		}
-		if s.tired() {
+		if s.descentOver() {
 			return
 		}
 		if s.cost() == before {
 			break
 		}
 	}
-	if s.now.After == s.best.After { // else it isn't the one that is kept
+	if s.current.After == s.best.After { // else it isn't the one that is kept
 		s.best.Minimal = true
 	}
 }
@@ -134,49 +134,49 @@ func (s *shrinker) descend(passes []func(*shrinker)) {
 const longDescent = 600
 
 // tired says that the descent has come to its end.
-func (s *shrinker) tired() bool {
-	return s.spent() || s.now.Runs-s.since > longDescent && s.now.After.Decisions > longRun
+func (s *shrinker) descentOver() bool {
+	return s.budgetSpent() || s.current.Runs-s.since > longDescent && s.current.After.Decisions > longRun
 }
 
-func (s *shrinker) spent() bool {
-	return s.budget.Runs > 0 && s.now.Runs >= s.budget.Runs || s.budget.Events > 0 && s.events >= s.budget.Events ||
+func (s *shrinker) budgetSpent() bool {
+	return s.budget.Runs > 0 && s.current.Runs >= s.budget.Runs || s.budget.Events > 0 && s.events >= s.budget.Events ||
 		s.budget.Stop != nil && s.budget.Stop()
 }
 
 // cost is what only ever falls, as a text to compare.
 func (s *shrinker) cost() string {
 	sum := uint64(0)
-	for _, d := range s.now.Decisions {
+	for _, d := range s.current.Decisions {
 		sum += uint64(d.Choice)
 	}
-	return fmt.Sprint(len(s.now.Decisions), sum, s.now.Options)
+	return fmt.Sprint(len(s.current.Decisions), sum, s.current.Options)
 }
 
 // try runs a candidate and, if it still fails as it should, goes on from there: with
 // those of its decisions that were asked for at all.
 func (s *shrinker) try(o config.Options, decisions []choice.Decision) bool {
-	if s.tired() {
+	if s.descentOver() {
 		return false
 	}
 	return s.tryBy(choice.NewSchedule(decisions), o, decisions)
 }
 
 func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.Decision) bool {
-	if o.Fit() != nil { // it would fail by that
+	if o.Validate() != nil { // it would fail by that
 		return false
 	}
-	s.now.Runs++
-	limit := 2*s.now.After.Events + 2000 // what has not failed by then hardly will
-	r := s.play(&Recording{Seed: s.now.Seed, Options: o, Decisions: decisions}, d, limit, s.goal.Check == "linearizable" || s.budget.AnyCheck)
+	s.current.Runs++
+	limit := 2*s.current.After.Events + 2000 // what has not failed by then hardly will
+	r := s.run(&Recording{Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
 	s.events += r.Stats.Events
-	if r.Failure == nil || !s.budget.AnyCheck && !alike(r.Failure, &s.goal) {
+	if r.Failure == nil || !s.budget.AnyCheck && !sameFailure(r.Failure, &s.target) {
 		return false
 	}
 	s.adopt(&r)
-	if !smaller(s.now.After, s.best.After) {
+	if !smaller(s.current.After, s.best.After) {
 		return true
 	}
-	s.best = s.now
+	s.best = s.current
 	if s.budget.Progress != nil {
 		s.budget.Progress(&s.best)
 	}
@@ -184,11 +184,11 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 }
 
 func (s *shrinker) adopt(r *cluster.Result) {
-	b, found := &s.now, Recorded(r)
+	b, found := &s.current, Recorded(r)
 	b.Options = found.Options
 	b.Decisions = found.Decisions
 	b.Check = found.Check
-	b.Said = found.Said
+	b.Message = found.Message
 	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}
 }
 
@@ -200,11 +200,11 @@ func smaller(a, b Size) bool {
 
 // alike says that two failures are of the same check and sort. Panics are alike if
 // their first lines differ in numbers only.
-func alike(a, b *cluster.Failure) bool {
-	return a.Check == b.Check && (a.Check != "no-panic" || shape(a.Text) == shape(b.Text))
+func sameFailure(a, b *cluster.Failure) bool {
+	return a.Check == b.Check && (a.Check != "no-panic" || withoutDigits(a.Text) == withoutDigits(b.Text))
 }
 
-func shape(text string) string {
+func withoutDigits(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	return strings.Map(func(r rune) rune {
 		if r >= '0' && r <= '9' {

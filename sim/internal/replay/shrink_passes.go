@@ -11,35 +11,35 @@ import (
 // away comes first.
 var passes = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropClients, (*shrinker).dropNodes,
-	(*shrinker).dropByKind, (*shrinker).plainLoss, (*shrinker).coarsen, (*shrinker).dropByTime, (*shrinker).calm, (*shrinker).lower,
+	(*shrinker).dropByKind, (*shrinker).simplifyLosses, (*shrinker).coarsen, (*shrinker).dropByTime, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // passesByTime look at what happens together before they look at what is of a kind.
 var passesByTime = []func(*shrinker){
-	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).plainLoss, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
-	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind, (*shrinker).calm, (*shrinker).lower,
+	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).simplifyLosses, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
+	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // options tries other options with the same decisions.
 func (s *shrinker) options(change func(*config.Options)) bool {
-	o := s.now.Options
+	o := s.current.Options
 	change(&o)
-	return o != s.now.Options && s.try(o, s.now.Decisions)
+	return o != s.current.Options && s.try(o, s.current.Decisions)
 }
 
 // without tries to do without the decisions that drop picks.
 func (s *shrinker) without(drop func(*choice.Decision) bool) bool {
-	if s.tired() || !slices.ContainsFunc(s.now.Decisions, func(d choice.Decision) bool { return drop(&d) }) {
+	if s.descentOver() || !slices.ContainsFunc(s.current.Decisions, func(d choice.Decision) bool { return drop(&d) }) {
 		return false
 	}
-	left := slices.DeleteFunc(slices.Clone(s.now.Decisions), func(d choice.Decision) bool { return drop(&d) })
-	return s.try(s.now.Options, left)
+	left := slices.DeleteFunc(slices.Clone(s.current.Decisions), func(d choice.Decision) bool { return drop(&d) })
+	return s.try(s.current.Options, left)
 }
 
 // reduce lowers a number towards lo while the run still fails: by halves, then by one.
 func (s *shrinker) reduce(lo int, at func(*config.Options) *int) {
 	for {
-		now := *at(&s.now.Options)
+		now := *at(&s.current.Options)
 		half := func(o *config.Options) { *at(o) = max(lo, now/2) }
 		one := func(o *config.Options) { *at(o) = max(lo, now-1) }
 		if now <= lo || !s.options(half) && !s.options(one) {
@@ -84,26 +84,26 @@ func (s *shrinker) dropClasses() {
 // neighbours in one of the two orders.
 func (s *shrinker) dropByKind() {
 	s.drop(func() []choice.Decision {
-		list := slices.Clone(s.now.Decisions)
+		list := slices.Clone(s.current.Decisions)
 		slices.SortStableFunc(list, func(a, b choice.Decision) int { return int(a.Kind) - int(b.Kind) })
 		return list
 	})
 }
 
 func (s *shrinker) dropByTime() {
-	s.drop(func() []choice.Decision { return s.now.Decisions })
+	s.drop(func() []choice.Decision { return s.current.Decisions })
 }
 
 func (s *shrinker) drop(order func() []choice.Decision) {
 	list := order()
 	for size := max(1, len(list)/2); size > 0; size /= 2 {
-		for done := 0; done < len(list) && !s.tired(); {
+		for done := 0; done < len(list) && !s.descentOver(); {
 			start, end := max(0, len(list)-done-size), len(list)-done
 			if s.forward {
 				start = done
 				end = min(len(list), done+size)
 			}
-			if s.try(s.now.Options, slices.Concat(list[:start], list[end:])) {
+			if s.try(s.current.Options, slices.Concat(list[:start], list[end:])) {
 				list = order()
 			} else {
 				done += size
@@ -116,8 +116,8 @@ func (s *shrinker) drop(order func() []choice.Decision) {
 var sizes = []string{"nodes", "leases", "clients", "ops", "keys"}
 
 // calm turns options into those of a run without faults, one by one.
-func (s *shrinker) calm() {
-	quiet := config.Calm()
+func (s *shrinker) resetOptions() {
+	quiet := config.FaultFree()
 	for _, f := range config.Fields {
 		if slices.Contains(sizes, f.Name) {
 			continue
@@ -136,12 +136,12 @@ func (s *shrinker) lower() {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		s.rewrite(func(d *choice.Decision) bool { return d.Kind == k && d.Choice > 1 }, func(uint32) uint32 { return 1 })
 	}
-	for i := len(s.now.Decisions) - 1; i >= 0 && !s.tired(); i-- {
-		if i >= len(s.now.Decisions) {
+	for i := len(s.current.Decisions) - 1; i >= 0 && !s.descentOver(); i-- {
+		if i >= len(s.current.Decisions) {
 			continue
 		}
-		id := s.now.Decisions[i].Identity
-		high := s.now.Decisions[i].Choice
+		id := s.current.Decisions[i].Identity
+		high := s.current.Decisions[i].Choice
 		for low := uint32(1); low < high; {
 			mid := (low + high) / 2
 			if s.rewrite(func(d *choice.Decision) bool { return d.Identity == id }, func(uint32) uint32 { return mid }) {
@@ -155,7 +155,7 @@ func (s *shrinker) lower() {
 
 // rewrite tries other choices for some decisions.
 func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) uint32) bool {
-	list := slices.Clone(s.now.Decisions)
+	list := slices.Clone(s.current.Decisions)
 	changed := false
 	for i := range list {
 		if which(&list[i]) {
@@ -163,5 +163,5 @@ func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) ui
 			changed = true
 		}
 	}
-	return changed && s.try(s.now.Options, list)
+	return changed && s.try(s.current.Options, list)
 }

@@ -14,7 +14,7 @@ import (
 
 // failsIf is a play in which check agreement fires if cond holds, and promises-only-grow if it doesn't but
 // there are still many decisions.
-func failsIf(cond func(*Recording) bool) play {
+func failsIf(cond func(*Recording) bool) runFunc {
 	return func(r *Recording, _ choice.Decider, _ uint64, _ bool) cluster.Result {
 		res := cluster.Result{Seed: r.Seed, Options: r.Options, Decisions: r.Decisions, Stats: cluster.Stats{Events: uint64(10 + len(r.Decisions))}}
 		switch {
@@ -37,7 +37,7 @@ func noise() Recording {
 	dice := choice.NamedStream(1, "noise")
 	for n := range uint32(400) {
 		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: choice.DecisionKind(1 + dice.Below(int(choice.DecisionEnd)-1)), A: uint8(dice.Below(3)), N: n},
-			Choice: uint32(1 + dice.Below(60)), Asked: int64(n) * 10_000_000})
+			Choice: uint32(1 + dice.Below(60)), Time: int64(n) * 10_000_000})
 	}
 	return rec
 }
@@ -74,14 +74,14 @@ func TestShrinkFindsWhatMatters(t *testing.T) {
 
 // Losses one by one become a cut, where a cut does as well.
 func TestShrinkSaysLossesAsCuts(t *testing.T) {
-	rec := Recording{Options: config.Calm(), Check: "agreement"}
+	rec := Recording{Options: config.FaultFree(), Check: "agreement"}
 	for n := range uint32(20) {
 		kind := []choice.DecisionKind{choice.DecideLose, choice.DecideBurstLose, choice.DecideLoseKind}[n%3]
-		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: kind, A: 1, B: 2, Msg: core.KindAccept, N: n + 1}, Choice: 1, Asked: 1_200_000_000 + int64(n)*50_000_000})
+		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: kind, A: 1, B: 2, Msg: core.KindAccept, N: n + 1}, Choice: 1, Time: 1_200_000_000 + int64(n)*50_000_000})
 	}
 	losses := func(r *Recording) (n int) {
 		for i := range r.Decisions {
-			if lost(&r.Decisions[i]) {
+			if dropsMessage(&r.Decisions[i]) {
 				n++
 			}
 		}
@@ -89,7 +89,7 @@ func TestShrinkSaysLossesAsCuts(t *testing.T) {
 	}
 	cut := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultLink), N: 2} // from 1 s on
 	long := cut
-	long.Kind = choice.DecideFaultFor
+	long.Kind = choice.DecideFaultDuration
 	fails := func(r *Recording) bool {
 		return r.Options.Nodes == 3 && (losses(r) == 20 || has(r, cut, 1) && has(r, long, 9) && r.Options.Faults.Has(config.FaultLink))
 	}
@@ -115,7 +115,7 @@ func TestShrinkDrawsAFreshRun(t *testing.T) {
 	brittle := failsIf(func(r *Recording) bool {
 		return len(r.Decisions) == 400 || len(r.Decisions) < 20 && len(r.Decisions) > 2
 	})
-	s, err := shrink(rec, Budget{}, func(r *Recording, d choice.Decider, limit uint64, judged bool) cluster.Result {
+	s, err := shrink(rec, Budget{}, func(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result {
 		if _, drawn := d.(*choice.Random); drawn {
 			if draws++; draws < 7 {
 				return cluster.Result{}
@@ -125,7 +125,7 @@ func TestShrinkDrawsAFreshRun(t *testing.T) {
 			fresh.Decisions = rec.Decisions[:15]
 			r = &fresh
 		}
-		return brittle(r, d, limit, judged)
+		return brittle(r, d, limit, checkHistory)
 	})
 	require.NoError(t, err)
 	require.Equal(t, 7, draws)
@@ -143,6 +143,6 @@ func TestFailuresAreAlike(t *testing.T) {
 		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2\nstack"}, cluster.Failure{Check: "no-panic", Text: "index 7 out of 5\nother"}, true},
 		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2"}, cluster.Failure{Check: "no-panic", Text: "a nil pointer"}, false},
 	} {
-		require.Equal(t, c.want, alike(&c.a, &c.b), "%v %v", c.a, c.b)
+		require.Equal(t, c.want, sameFailure(&c.a, &c.b), "%v %v", c.a, c.b)
 	}
 }

@@ -39,7 +39,7 @@ var phraseWords = func() (all [][]string) {
 }()
 
 // say returns the words of a decision.
-func (g *wording) say(d choice.Decision) string {
+func (g *wording) format(d choice.Decision) string {
 	for k := range phrases {
 		if phrases[k].kind != d.Kind {
 			continue
@@ -68,7 +68,7 @@ func (g *wording) fill(k int, d choice.Decision) string {
 }
 
 // read reads a line of words.
-func (g *wording) read(line string) (choice.Decision, error) {
+func (g *wording) parse(line string) (choice.Decision, error) {
 	words := strings.Fields(line)
 	for k := range phrases {
 		if d, ok := g.match(k, words); ok {
@@ -261,7 +261,7 @@ func (r *Recording) Words() []string {
 	g := newWording(r.Options)
 	out := make([]string, len(r.Decisions))
 	for i, d := range r.Decisions {
-		out[i] = g.say(d)
+		out[i] = g.format(d)
 	}
 	return out
 }

@@ -42,12 +42,12 @@ var phrases = []phrase{
 	{kind: choice.DecideDuplicate, text: "deliver the {N} {msg} from {A} to {B} twice"},
 	{kind: choice.DecideDelay, text: "the {N} {msg} from {A} to {B} takes {C}", choice: delayTimes},
 	{kind: choice.DecideCopyDelay, text: "the copy of the {N} {msg} from {A} to {B} takes {C}", choice: delayTimes},
-	{kind: choice.DecideTurn, text: "{A} takes {C} before its {N} turn", choice: times(func(*config.Options) choice.Law { return choice.TurnLaw() })},
+	{kind: choice.DecideLoopDelay, text: "{A} takes {C} before its {N} turn", choice: times(func(*config.Options) choice.Distribution { return choice.LoopDelays() })},
 	{kind: choice.DecideJobTime, text: "the {N} {job} of {A} takes {C}", choice: jobTimes},
-	{kind: choice.DecideResult, text: "the result of the {N} {job} of {A} comes {C} late", choice: from1(times(func(o *config.Options) choice.Law { return choice.SyncLaw(o.Sync, o.Lease) }))},
-	{kind: choice.DecideStall, text: "the {N} {job} of {A} stalls for {C}", choice: times(func(o *config.Options) choice.Law { return choice.StallLaw(o.Lease) })},
+	{kind: choice.DecideResultDelay, text: "the result of the {N} {job} of {A} comes {C} late", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SyncTimes(o.Sync, o.Lease) }))},
+	{kind: choice.DecideStall, text: "the {N} {job} of {A} stalls for {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.StallTimes(o.Lease) })},
 	{kind: choice.DecideJobCrash, text: "{A} dies in its {N} {job} before operation {C}"},
-	{kind: choice.DecideUnnamed, text: "{A} dies right behind its {N} renaming of a file"},
+	{kind: choice.DecideRenameCrash, text: "{A} dies right behind its {N} renaming of a file"},
 	{kind: choice.DecideOpenCrash, text: "{A} dies in its {N} start before operation {C}"},
 	{kind: choice.DecideCrashPower, text: "the {N} death of {A} is a power loss"},
 	{kind: choice.DecideCrashOps, text: "before its {N} death the jobs of {A} do {C} more operations", choice: numbers(cluster.CrashOps[:])},
@@ -55,19 +55,19 @@ var phrases = []phrase{
 	{kind: choice.DecideImage, text: "a power loss behind the {N} death of {A} loses the {M} pending operation", fixed: choice.Identity{B: 1}},
 	{kind: choice.DecideTorn, text: "the {N} power loss of {A} tears the {M} pending operation at {C}"},
 	{kind: choice.DecideTorn, text: "a power loss behind the {N} death of {A} tears the {M} pending operation at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideDown, text: "{A} stays down for {C} after its {N} death", choice: times(func(o *config.Options) choice.Law { return choice.DownLaw(o.Lease) })},
+	{kind: choice.DecideDown, text: "{A} stays down for {C} after its {N} death", choice: times(func(o *config.Options) choice.Distribution { return choice.Downtimes(o.Lease) })},
 	{kind: choice.DecideFault, text: "slot {n} brings {fault}"},
 	{kind: choice.DecideFaultAt, text: "{fault} of slot {n} comes after {C}", choice: slotTimes},
-	{kind: choice.DecideFaultWho, text: "{fault} of slot {n} strikes {C}", choice: orderedNodes},
-	{kind: choice.DecideFaultFor, text: "{fault} of slot {n} lasts {C}", choice: faultTimes},
-	{kind: choice.DecideRate, text: "the {N} piece of the clock of {A} is {C}",
+	{kind: choice.DecideFaultTarget, text: "{fault} of slot {n} strikes {C}", choice: orderedNodes},
+	{kind: choice.DecideFaultDuration, text: "{fault} of slot {n} lasts {C}", choice: faultTimes},
+	{kind: choice.DecideClockRate, text: "the {N} piece of the clock of {A} is {C}",
 		choice: words("right", "slow", "fast", "half-slow", "half-fast", "third-fast")},
-	{kind: choice.DecideRateFor, text: "the {N} piece of the clock of {A} lasts {C}", choice: times(func(o *config.Options) choice.Law { return choice.RateLaw(o.Lease) })},
-	{kind: choice.DecideTurnPause, text: "{A} stops for {C} after its {N} turn", choice: faultTimes},
+	{kind: choice.DecideClockRateDuration, text: "the {N} piece of the clock of {A} lasts {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.ClockRateDurations(o.Lease) })},
+	{kind: choice.DecideLoopPause, text: "{A} stops for {C} after its {N} turn", choice: faultTimes},
 	{kind: choice.DecideReadPause, text: "{A} stops for {C} within its {N} read", choice: faultTimes},
 	{kind: choice.DecideReadAlone, text: "only the reader stops within the {N} read of {A}"},
 	{kind: choice.DecideLeaveOut, text: "the {N} node that is left out is {C}", choice: leftOut},
-	{kind: choice.DecideAstray, text: "in slot {n} the store of {C} goes astray", choice: from1(nodeNames)},
+	{kind: choice.DecideDiverge, text: "in slot {n} the store of {C} goes astray", choice: from1(nodeNames)},
 	{kind: choice.DecideLoseSite, text: "the {N} time that a datacentre might stay away {C} does", choice: siteNames},
 	{kind: choice.DecideClientOp, text: "the {N} operation of {client} is {C}", choice: operationNames},
 	{kind: choice.DecideClientKey, text: "the {N} operation of {client} draws {C} for its {M} key", choice: keyNames},
@@ -83,66 +83,66 @@ var phrases = []phrase{
 	{kind: choice.DecideSyncFault, text: "a sync of {A} that goes wrong {C}", choice: words(simdisk.SyncFails.String(), simdisk.SyncKeeps.String(),
 		simdisk.SyncReverts.String(), simdisk.SyncLate.String(), simdisk.SyncFalseAlarm.String())},
 	{kind: choice.DecideSyncLost, text: "the {N} sync of {A} that goes wrong loses the {M} write"},
-	{kind: choice.DecideEaten, text: "what the {N} crash of {A} leaves can't be written back"},
-	{kind: choice.DecideEaten, text: "what the {N} crash of {A} leaves lacks the {M} write"},
+	{kind: choice.DecideWritebackError, text: "what the {N} crash of {A} leaves can't be written back"},
+	{kind: choice.DecideWritebackError, text: "what the {N} crash of {A} leaves lacks the {M} write"},
 	{kind: choice.DecideEvict, text: "memory of {A} drops what failed the {N} time after {C}", choice: faultTimes},
 	{kind: choice.DecideEvict, text: "memory of {A} drops of what failed the {N} time the {M} write"},
-	{kind: choice.DecideCutWrite, text: "of the write in which {A} ends the {N} time {C} bytes are there", choice: numbers(cluster.CutWrites[:])},
+	{kind: choice.DecidePartialWrite, text: "of the write in which {A} ends the {N} time {C} bytes are there", choice: numbers(cluster.CutWrites[:])},
 	{kind: choice.DecideMisread, text: "a read of the {N} {job} of {A} gives {C}", choice: cluster.MisreadWords},
 	{kind: choice.DecideMisreadAt, text: "it is read {C} of the {N} {job} of {A}", choice: numbers(cluster.MisreadAt[:])},
 	{kind: choice.DecideMisreadAgain, text: "it is the first that looks again in the {N} {job} of {A}"},
 	{kind: choice.DecideBulk, text: "the {N} update of the load draws {C} for its {M} part"},
-	{kind: choice.DecideOrder, text: "slot {n} brings an order to {C}", choice: words("", "hand-over", "hand-over-to", "waive", "restore", "collapse", "checkpoint", "stop")},
-	{kind: choice.DecideOrderWho, text: "the order of slot {n} is for {C}", choice: orderedNodes},
-	{kind: choice.DecideFull, text: "the disk of {A} has {C} bytes left when it is full the {N} time", choice: numbers(cluster.Fullness[:])},
+	{kind: choice.DecideAdminRequest, text: "slot {n} brings an order to {C}", choice: words("", "hand-over", "hand-over-to", "waive", "restore", "collapse", "checkpoint", "stop")},
+	{kind: choice.DecideAdminTarget, text: "the order of slot {n} is for {C}", choice: orderedNodes},
+	{kind: choice.DecideFull, text: "the disk of {A} has {C} bytes left when it is full the {N} time", choice: numbers(cluster.FreeBytesWhenFull[:])},
 	{kind: choice.DecideLoseKind, text: "lose the {N} {msg} from {A} to {B} for its kind"},
 	{kind: choice.DecideBurst, text: "the {N} {msg} from {A} to {B} begins a bad patch of {C} messages", choice: from1(numbers(simnet.BurstLengths[:]))},
 	{kind: choice.DecideBurstLose, text: "the bad patch swallows the {N} {msg} from {A} to {B}"},
-	{kind: choice.DecideDamage, text: "the frame of the {N} {msg} from {A} to {B} is damaged in way {C}"},
+	{kind: choice.DecideFrameDamage, text: "the frame of the {N} {msg} from {A} to {B} is damaged in way {C}"},
 	{kind: choice.DecideReset, text: "the connection breaks behind the {N} {msg} from {A} to {B} seen by {C}",
 		choice: words("", "both", "sender", "receiver", "nobody")},
-	{kind: choice.DecideSuffix, text: "the {N} break from {A} to {B} takes {C} eighths of what is under way"},
-	{kind: choice.DecideRedial, text: "the {N} break from {A} to {B} lasts {C}", choice: times(func(o *config.Options) choice.Law { return choice.RedialLaw(o.Lease) })},
+	{kind: choice.DecideResetLoss, text: "the {N} break from {A} to {B} takes {C} eighths of what is under way"},
+	{kind: choice.DecideRedial, text: "the {N} break from {A} to {B} lasts {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.RedialDelays(o.Lease) })},
 	{kind: choice.DecideReplay, text: "the {N} {msg} from {A} to {B} comes again after {C}",
-		choice: from1(times(func(o *config.Options) choice.Law { return choice.ReplayLaw(o.Lease) }))},
-	{kind: choice.DecideEcho, text: "the {N} {msg} from {A} to {B} comes again for the {M} time after {C}",
-		choice: from1(times(func(o *config.Options) choice.Law { return choice.ReplayLaw(o.Lease) }))},
-	{kind: choice.DecideHaunt, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
-		choice: from1(times(func(o *config.Options) choice.Law { return choice.HauntLaw(o.Lease) }))},
+		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
+	{kind: choice.DecideLeaseReplay, text: "the {N} {msg} from {A} to {B} comes again for the {M} time after {C}",
+		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
+	{kind: choice.DecideStaleResponse, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
+		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.StaleResponseDelays(o.Lease) }))},
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
-	{kind: choice.DecideBuild, text: "the {N} process of {A} is of the build before"},
-	{kind: choice.DecideCrawl, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Law { return choice.CrawlLaw(o.Lease) }))},
-	{kind: choice.DecideSyncAim, text: "the {N} sync of {A} that goes wrong is of {C}", choice: words("", "the-store", "its-meta-page", "its-meta-page-again")},
-	{kind: choice.DecideLeftHow, text: "the {N} node that is left out stays {C}", choice: leftHow},
-	{kind: choice.DecideLeftHow, text: "the {N} node that is left out has a rhythm of {C}", fixed: choice.Identity{M: 1}, choice: numbers(cluster.LeftRhythms)},
-	{kind: choice.DecideLeftWho, text: "the {N} node that is left out meets member {C}"},
+	{kind: choice.DecideOldVersion, text: "the {N} process of {A} is of the build before"},
+	{kind: choice.DecideSlowJob, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SlowJobDelays(o.Lease) }))},
+	{kind: choice.DecideSyncTarget, text: "the {N} sync of {A} that goes wrong is of {C}", choice: words("", "the-store", "its-meta-page", "its-meta-page-again")},
+	{kind: choice.DecideLeftOutMode, text: "the {N} node that is left out stays {C}", choice: leftOutModes},
+	{kind: choice.DecideLeftOutMode, text: "the {N} node that is left out has a rhythm of {C}", fixed: choice.Identity{M: 1}, choice: numbers(cluster.FlapIntervals)},
+	{kind: choice.DecideLeftOutPeer, text: "the {N} node that is left out meets member {C}"},
 	{kind: choice.DecideReadHold, text: "{client} holds what answers its {N} request for {C}", choice: faultTimes},
-	{kind: choice.DecideWeak, text: "the {N} operation of {client} wants a state that is {C}", choice: words("", workload.Dirty.String(), workload.AtLeast.String())},
-	{kind: choice.DecideTogether, text: "from its {N} request on {client} sends {C} more together"},
-	{kind: choice.DecideCallLate, text: "the last {C} requests of connections reach {A} too late for its {N} turn"},
-	{kind: choice.DecideRepeat, text: "{client} repeats its {N} request, whose outcome it doesn't know"},
-	{kind: choice.DecideAlike, text: "{client} wants a lock in its {N} operation"},
+	{kind: choice.DecideWeakRead, text: "the {N} operation of {client} wants a state that is {C}", choice: words("", workload.Dirty.String(), workload.AtLeast.String())},
+	{kind: choice.DecideRequestBatch, text: "from its {N} request on {client} sends {C} more together"},
+	{kind: choice.DecideLateRequests, text: "the last {C} requests of connections reach {A} too late for its {N} turn"},
+	{kind: choice.DecideRetry, text: "{client} repeats its {N} request, whose outcome it doesn't know"},
+	{kind: choice.DecideLockOp, text: "{client} wants a lock in its {N} operation"},
 	{kind: choice.DecideUsers, text: "{client} changes or lists users in its {N} operation"},
 	{kind: choice.DecideMixed, text: "{client} does several things at once in its {N} operation"},
 	{kind: choice.DecideTimersFirst, text: "{A} looks at its clock first when it goes on the {N} time"},
-	{kind: choice.DecideLeftLose, text: "lose the {N} {msg} from {A} to {B} for good"},
-	{kind: choice.DecideRotIf, text: "make the {N} wound of the disk of {A}"},
-	{kind: choice.DecideRotIf, text: "make the {N} wound of the disk of {A} beyond the budget", fixed: choice.Identity{M: 1}},
-	{kind: choice.DecideRotFile, text: "the {N} wound of the disk of {A} is in file {C}"},
-	{kind: choice.DecideRotAt, text: "the {N} wound of the disk of {A} is {C} 65536ths into the file"},
-	{kind: choice.DecideRotAim, text: "the {N} wound of the disk of {A} is in the header of a batch at {C}"},
-	{kind: choice.DecideRotHead, text: "the {N} wound of the disk of {A} is in the file's beginning at {C}"},
-	{kind: choice.DecideRotBit, text: "the {N} wound of the disk of {A} flips bit {C}"},
-	{kind: choice.DecideRotIf, text: "ask the {N} time what damage would do to the disk of {A}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotIf, text: "the {N} damage that {A} is asked about is {C}", fixed: choice.Identity{B: 1, M: 1}, choice: whatIfNames},
-	{kind: choice.DecideRotFile, text: "the {N} damage that {A} is asked about is in file {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotAt, text: "the {N} damage that {A} is asked about is {C} 65536ths into the file", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotAim, text: "the {N} damage that {A} is asked about is in the header of a batch at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotHead, text: "the {N} damage that {A} is asked about is in the file's beginning at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotBit, text: "the {N} damage that {A} is asked about flips bit {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideRotIf, text: "the {N} damage that {A} is asked about meets a read that gives {C}", fixed: choice.Identity{B: 1, M: 2}, choice: cluster.MisreadWords},
-	{kind: choice.DecideRotAt, text: "the {N} damage that {A} is asked about meets the read {C} 65536ths into a start", fixed: choice.Identity{B: 1, M: 2}},
-	{kind: choice.DecideRotThen, text: "with the {N} wound of its disk {A} {C}", choice: words("", "restarts", "loses-power")},
+	{kind: choice.DecideLeftOutLoss, text: "lose the {N} {msg} from {A} to {B} for good"},
+	{kind: choice.DecideCorrupt, text: "make the {N} wound of the disk of {A}"},
+	{kind: choice.DecideCorrupt, text: "make the {N} wound of the disk of {A} beyond the budget", fixed: choice.Identity{M: 1}},
+	{kind: choice.DecideCorruptFile, text: "the {N} wound of the disk of {A} is in file {C}"},
+	{kind: choice.DecideCorruptOffset, text: "the {N} wound of the disk of {A} is {C} 65536ths into the file"},
+	{kind: choice.DecideCorruptBatchHeader, text: "the {N} wound of the disk of {A} is in the header of a batch at {C}"},
+	{kind: choice.DecideCorruptFileHeader, text: "the {N} wound of the disk of {A} is in the file's beginning at {C}"},
+	{kind: choice.DecideCorruptBit, text: "the {N} wound of the disk of {A} flips bit {C}"},
+	{kind: choice.DecideCorrupt, text: "ask the {N} time what damage would do to the disk of {A}", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorrupt, text: "the {N} damage that {A} is asked about is {C}", fixed: choice.Identity{B: 1, M: 1}, choice: whatIfNames},
+	{kind: choice.DecideCorruptFile, text: "the {N} damage that {A} is asked about is in file {C}", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorruptOffset, text: "the {N} damage that {A} is asked about is {C} 65536ths into the file", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorruptBatchHeader, text: "the {N} damage that {A} is asked about is in the header of a batch at {C}", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorruptFileHeader, text: "the {N} damage that {A} is asked about is in the file's beginning at {C}", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorruptBit, text: "the {N} damage that {A} is asked about flips bit {C}", fixed: choice.Identity{B: 1}},
+	{kind: choice.DecideCorrupt, text: "the {N} damage that {A} is asked about meets a read that gives {C}", fixed: choice.Identity{B: 1, M: 2}, choice: cluster.MisreadWords},
+	{kind: choice.DecideCorruptOffset, text: "the {N} damage that {A} is asked about meets the read {C} 65536ths into a start", fixed: choice.Identity{B: 1, M: 2}},
+	{kind: choice.DecideAfterCorruption, text: "with the {N} wound of its disk {A} {C}", choice: words("", "restarts", "loses-power")},
 	{kind: choice.DecideImages, text: "the {N} power loss of {A} leaves image {C}"},
 	{kind: choice.DecideImages, text: "the {N} power loss of {A} by its rule begins at {C}", fixed: choice.Identity{M: 1}},
 	{kind: choice.DecideImages, text: "a power loss behind the {N} death of {A} leaves image {C}", fixed: choice.Identity{B: 1}},
@@ -163,7 +163,7 @@ func numbers[T int | int64](all []T) table {
 }
 
 // times is a table of the times of a law.
-func times(of func(*config.Options) choice.Law) table {
+func times(of func(*config.Options) choice.Distribution) table {
 	return func(o *config.Options, _ choice.Identity) []string {
 		var list []string
 		for _, t := range of(o) {
@@ -189,7 +189,7 @@ func delayTimes(o *config.Options, id choice.Identity) []string {
 	if id.Kind == choice.DecideDelay || id.Kind == choice.DecideCopyDelay {
 		name = o.DelayBetween(core.Seat(id.A), core.Seat(id.B))
 	}
-	return times(func(o *config.Options) choice.Law { return choice.DelayLaw(name, o.Lease) })(o, id)
+	return times(func(o *config.Options) choice.Distribution { return choice.MessageDelays(name, o.Lease) })(o, id)
 }
 
 // from1 is a table whose first entry is choice 1.
@@ -198,26 +198,26 @@ func from1(of table) table {
 }
 
 func thinkTimes(o *config.Options, id choice.Identity) []string {
-	return times(func(o *config.Options) choice.Law { return choice.ThinkLaw(o.Think, o.Lease) })(o, id)
+	return times(func(o *config.Options) choice.Distribution { return choice.ThinkTimes(o.Think, o.Lease) })(o, id)
 }
 
 func whatIfNames(*config.Options, choice.Identity) []string {
 	var names []string
-	for _, f := range sim.WhatIfs {
+	for _, f := range sim.WhatIfFaults {
 		names = append(names, f.String())
 	}
 	return names
 }
 
 func faultTimes(o *config.Options, id choice.Identity) []string {
-	return times(func(o *config.Options) choice.Law { return choice.FaultLaw(o.Lease) })(o, id)
+	return times(func(o *config.Options) choice.Distribution { return choice.FaultDurations(o.Lease) })(o, id)
 }
 
 func jobTimes(o *config.Options, id choice.Identity) []string {
 	if int(id.B) >= replica.JobKinds || !cluster.Writes(replica.JobKind(id.B)) {
-		return times(func(*config.Options) choice.Law { return choice.QuickLaw() })(o, id)
+		return times(func(*config.Options) choice.Distribution { return choice.JobTimes() })(o, id)
 	}
-	return times(func(o *config.Options) choice.Law { return choice.SyncLaw(o.Sync, o.Lease) })(o, id)
+	return times(func(o *config.Options) choice.Distribution { return choice.SyncTimes(o.Sync, o.Lease) })(o, id)
 }
 
 // slotTimes are when a fault comes within its slot.
@@ -259,10 +259,10 @@ func siteNames(o *config.Options, _ choice.Identity) []string {
 	return list
 }
 
-// leftHow are the ways to stay broken.
-func leftHow(*config.Options, choice.Identity) []string {
+// leftOutModes are the ways to stay broken.
+func leftOutModes(*config.Options, choice.Identity) []string {
 	var list []string
-	for _, way := range cluster.LeftWays {
+	for _, way := range cluster.PermanentFaults {
 		list = append(list, strings.ReplaceAll(way.Name, " ", "-"))
 	}
 	return list

@@ -10,25 +10,25 @@ import (
 )
 
 // Endless judges a process that has no job out.
-func Endless(seat core.Seat, awaits bool) *oracle.Violation {
+func CheckNotAwaitingJob(seat core.Seat, awaits bool) *oracle.Violation {
 	if awaits {
 		return oracle.Violated("bounded-resources", "n%d waits for the end of a job, and none is under way", seat)
 	}
 	return nil
 }
 
-// InVain judges that a process with nothing under way waits for room in memory only while
+// CheckNotAwaitingMemory judges that a process with nothing under way waits for room in memory only while
 // its store has none: no event would tell it.
-func InVain(seat core.Seat, waits, full bool) *oracle.Violation {
+func CheckNotAwaitingMemory(seat core.Seat, waits, full bool) *oracle.Violation {
 	if waits && !full {
 		return oracle.Violated("bounded-resources", "n%d waits for room in memory, and there is some", seat)
 	}
 	return nil
 }
 
-// TooLong judges how much a message tells that repeats what is undecided: what is too
+// CheckMessageSize judges how much a message tells that repeats what is undecided: what is too
 // long for a frame never arrives, however often it is sent.
-func TooLong(env *core.Envelope, most int) *oracle.Violation {
+func CheckMessageSize(env *core.Envelope, limit int) *oracle.Violation {
 	var values []core.Value
 	if m, ok := env.Msg.(*core.Accept); ok {
 		values = m.Values
@@ -42,8 +42,8 @@ func TooLong(env *core.Envelope, most int) *oracle.Violation {
 	for _, v := range values[min(1, len(values)):] {
 		bytes += len(v)
 	}
-	if bytes > most {
-		return oracle.Violated("bounded-resources", "n%d sent %s, with %d bytes behind the first value, and should send %d at most", env.From, oracle.Describe(env.Msg), bytes, most)
+	if bytes > limit {
+		return oracle.Violated("bounded-resources", "n%d sent %s, with %d bytes behind the first value, and should send %d at most", env.From, oracle.Describe(env.Msg), bytes, limit)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func TooLong(env *core.Envelope, most int) *oracle.Violation {
 const MaxSpins = 100
 
 // Spinning judges how often in a row a process has asked for the next turn at once.
-func Spinning(seat core.Seat, spins int) *oracle.Violation {
+func CheckSpins(seat core.Seat, spins int) *oracle.Violation {
 	if spins > MaxSpins {
 		return oracle.Violated("bounded-resources", "n%d spins: it asks to be woken at an instant that has passed, %d times in a row", seat, spins)
 	}
@@ -61,7 +61,7 @@ func Spinning(seat core.Seat, spins int) *oracle.Violation {
 
 // Ending judges the jobs that a process gives out as it tells that it must end: what it
 // begins to write then goes to a log or a store that has just failed it.
-func Ending(seat core.Seat, jobs []*replica.Job) *oracle.Violation {
+func CheckNoWritesAfterFatal(seat core.Seat, jobs []*replica.Job) *oracle.Violation {
 	for _, j := range jobs {
 		if j.Kind == replica.JobSync || j.Kind == replica.JobCheckpoint {
 			return oracle.Violated("bounded-resources", "n%d's process is about to end, and began a job of the kind %s", seat, j.Kind)
@@ -71,7 +71,7 @@ func Ending(seat core.Seat, jobs []*replica.Job) *oracle.Violation {
 }
 
 // Undone judges what came of a second look.
-func Undone(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.Violation {
+func CheckNoWorkLeft(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.Violation {
 	switch {
 	case again.Fatal != nil:
 		return oracle.Violated("no-work-left", "n%d should have stopped in this turn, and would only when something else happens: %v", seat, again.Fatal)
@@ -88,49 +88,49 @@ func Undone(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.
 }
 
 // Restless judges the candidacies in a cluster at rest.
-func Restless(stood, may uint64) *oracle.Violation {
-	if stood > may {
-		return oracle.Violated("liveness", "in a cluster at rest nodes stood for election %d times in %d lease periods, and %d times are enough", stood, CalmFor, may)
+func CheckIdleElections(campaigns, limit uint64) *oracle.Violation {
+	if campaigns > limit {
+		return oracle.Violated("liveness", "in a cluster at rest nodes stood for election %d times in %d lease periods, and %d times are enough", campaigns, IdlePeriods, limit)
 	}
 	return nil
 }
 
 // Talkative judges the messages in a cluster at rest.
-func Talkative(messages, may uint64) *oracle.Violation {
-	if messages > may {
-		return oracle.Violated("liveness", "a cluster at rest sent %d messages in %d lease periods, and %d are enough", messages, CalmFor, may)
+func CheckIdleMessages(messages, limit uint64) *oracle.Violation {
+	if messages > limit {
+		return oracle.Violated("liveness", "a cluster at rest sent %d messages in %d lease periods, and %d are enough", messages, IdlePeriods, limit)
 	}
 	return nil
 }
 
 // Writing judges the syncs of logs in a cluster at rest.
-func Writing(syncs, may uint64) *oracle.Violation {
-	if syncs > may {
-		return oracle.Violated("liveness", "a cluster at rest wrote %d times to its logs in %d lease periods, and %d times are enough", syncs, CalmFor/2, may)
+func CheckIdleSyncs(syncs, limit uint64) *oracle.Violation {
+	if syncs > limit {
+		return oracle.Violated("liveness", "a cluster at rest wrote %d times to its logs in %d lease periods, and %d times are enough", syncs, IdlePeriods/2, limit)
 	}
 	return nil
 }
 
 // Upkeep is the part of check bounded-resources about the store's file: without new changes it is moved
 // together and made shorter for a while, and then left alone.
-type Upkeep struct {
-	Newest core.Instance // checkpoint
-	Slices int           // of work since it was made
-	Pages  int           // in the file, at most, since then
+type StoreMaintenance struct {
+	Checkpoint core.Instance // checkpoint
+	Slices     int           // of work since it was made
+	Pages      int           // in the file, at most, since then
 }
 
-// MayWork is how many slices may do nothing but look after so many pages: a slice writes
+// MaxSlices is how many slices may do nothing but look after so many pages: a slice writes
 // one at least, and some pages are moved more than once.
-func MayWork(pages int) int { return 100 + 10*pages }
+func MaxSlices(pages int) int { return 100 + 10*pages }
 
 // Sliced judges a slice of work on a store.
-func (u *Upkeep) Sliced(seat core.Seat, newest core.Instance, pages int) *oracle.Violation {
-	if newest != u.Newest {
-		*u = Upkeep{Newest: newest}
+func (u *StoreMaintenance) CheckSlice(seat core.Seat, newest core.Instance, pages int) *oracle.Violation {
+	if newest != u.Checkpoint {
+		*u = StoreMaintenance{Checkpoint: newest}
 	}
 	u.Slices++
 	u.Pages = max(u.Pages, pages)
-	if u.Slices > MayWork(u.Pages) {
+	if u.Slices > MaxSlices(u.Pages) {
 		return oracle.Violated("bounded-resources", "n%d has worked on a file of %d pages %d times since its checkpoint at %d, without changes", seat, u.Pages, u.Slices, newest)
 	}
 	return nil
@@ -139,12 +139,12 @@ func (u *Upkeep) Sliced(seat core.Seat, newest core.Instance, pages int) *oracle
 // Bloated judges so many pages, of which a part is used, where so many free ones are worth
 // a vacuum, and a quarter of the file. It leaves a few more: what it needs for its own lists,
 // and moved last.
-func Bloated(seat core.Seat, pages, used, vacuum int) *oracle.Violation {
-	if most := 24 + max(used+cmp.Or(vacuum, tree.DefaultVacuumPages), used*4/3); pages > most {
-		return oracle.Violated("bounded-resources", "the store's file of n%d stays at %d pages, of which %d are used: more than %d", seat, pages, used, most)
+func CheckFileSize(seat core.Seat, pages, used, vacuum int) *oracle.Violation {
+	if limit := 24 + max(used+cmp.Or(vacuum, tree.DefaultVacuumPages), used*4/3); pages > limit {
+		return oracle.Violated("bounded-resources", "the store's file of n%d stays at %d pages, of which %d are used: more than %d", seat, pages, used, limit)
 	}
 	return nil
 }
 
-// CalmFor is how many lease periods a cluster at rest is watched.
-const CalmFor = 4
+// IdlePeriods is how many lease periods a cluster at rest is watched.
+const IdlePeriods = 4

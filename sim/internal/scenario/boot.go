@@ -14,7 +14,7 @@ import (
 // missedUpdates is how many updates the absent node misses.
 const missedUpdates = 100_000
 
-func playLongAbsence(s *sim.Stage) string {
+func runLongAbsence(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -48,14 +48,14 @@ func playLongAbsence(s *sim.Stage) string {
 	during := len(wr.Acked) - before
 	s.Wait(2)
 	if after := len(wr.Acked) - before; after == 0 {
-		s.Wrong("nothing was committed meanwhile")
+		s.Failf("nothing was committed meanwhile")
 	}
 	wr.Stopped = true
 	s.Converge()
-	return fmt.Sprintf("updates=%d instances=%d caught_up_in=%s commits_meanwhile=%d", acked, missed, cluster.Stamp(took), during)
+	return fmt.Sprintf("updates=%d instances=%d caught_up_in=%s commits_meanwhile=%d", acked, missed, cluster.FormatTime(took), during)
 }
 
-func playWipedVoter(s *sim.Stage) string {
+func runWipedVoter(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -63,7 +63,7 @@ func playWipedVoter(s *sim.Stage) string {
 	wr := s.Writer(1, 0)
 	s.Wait(5)
 	n := s.Others(m)[0]
-	s.Lose(n)
+	s.WipeDisk(n)
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
 	s.Wait(8) // all of this is over before it is readmitted
 	if !s.OK() {
@@ -71,12 +71,12 @@ func playWipedVoter(s *sim.Stage) string {
 	}
 	st := s.Status(n)
 	if st.Voter || st.Role != core.RoleLearner || st.Waiting == "" {
-		s.Wrong("the wiped node says: voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
+		s.Failf("the wiped node says: voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
 	}
 	before := len(wr.Acked)
 	s.Wait(5)
 	if len(wr.Acked) == before {
-		s.Wrong("the other two commit nothing")
+		s.Failf("the other two commit nothing")
 	}
 	// With the other voter gone, the wiped one must not make up the majority.
 	wr.Stopped = true
@@ -86,14 +86,14 @@ func playWipedVoter(s *sim.Stage) string {
 	w := s.Write(m, nil)
 	s.Wait(40)
 	if w.Outcome == cluster.Success || s.Serving() != nil {
-		s.Wrong("a wiped node's vote counted")
+		s.Failf("a wiped node's vote counted")
 	}
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: other.Id()})
 	s.Converge()
 	return fmt.Sprintf("voter=%t commits=%d", st.Voter, len(wr.Acked))
 }
 
-func playFirstBoot(s *sim.Stage) string {
+func runFirstBoot(s *sim.Stage) string {
 	for _, n := range s.Nodes[:2] {
 		s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: n.Id()})
 	}
@@ -103,22 +103,22 @@ func playFirstBoot(s *sim.Stage) string {
 	}
 	said := s.Status(s.Nodes[0]).Waiting
 	if !strings.Contains(said, "n2") {
-		s.Wrong("n0 says %q, which does not name n2", said)
+		s.Failf("n0 says %q, which does not name n2", said)
 	}
 	if s.Stats.Elections > 0 || s.Nodes[0].Ledger.Genesis != nil {
-		s.Wrong("the cluster began without n2")
+		s.Failf("the cluster began without n2")
 	}
 	came := s.Now
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: 2})
 	s.Master(40)
 	took := s.Now - came
 	s.Converge()
-	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.Stamp(took))
+	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
 }
 
-// playLostAtBoot: n2 said that it is blank, and lost its disk before the genesis
+// runLostAtBoot: n2 said that it is blank, and lost its disk before the genesis
 // that names that disk reached it.
-func playLostAtBoot(s *sim.Stage) string {
+func runLostAtBoot(s *sim.Stage) string {
 	s.Net.Drop = func(_, to core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Identity)
 		return ok && to == 2 && m.Genesis != nil
@@ -127,7 +127,7 @@ func playLostAtBoot(s *sim.Stage) string {
 	if !s.Until("a genesis that n2 does not get", 20, func() bool { return s.Nodes[0].Ledger.Genesis != nil && s.Nodes[1].Ledger.Genesis != nil }) {
 		return ""
 	}
-	s.Lose(s.Nodes[2])
+	s.WipeDisk(s.Nodes[2])
 	s.Net.Drop = nil
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: 2})
 	s.Wait(60)
@@ -136,7 +136,7 @@ func playLostAtBoot(s *sim.Stage) string {
 	}
 	said := s.Status(s.Nodes[0]).Waiting
 	if s.Stats.Elections > 0 || !strings.Contains(said, "n2") {
-		s.Wrong("%d elections; n0 says %q", s.Stats.Elections, said)
+		s.Failf("%d elections; n0 says %q", s.Stats.Elections, said)
 	}
 	s.Script.Config = func(n *cluster.Node, c *replica.Config) {
 		if n.Seat == 0 {
@@ -148,12 +148,12 @@ func playLostAtBoot(s *sim.Stage) string {
 	s.Master(60)
 	took := s.Now - told
 	s.Converge()
-	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.Stamp(took))
+	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
 }
 
-// playUneven: the node with the longest period leads and is cut off; those with
+// runUneven: the node with the longest period leads and is cut off; those with
 // shorter ones must wait for as long as it believes in its lease.
-func playUneven(s *sim.Stage) string {
+func runUneven(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
@@ -165,10 +165,10 @@ func playUneven(s *sim.Stage) string {
 	}
 	for tries := 0; s.OK() && s.Serving() != long; tries++ {
 		if tries == 30 {
-			s.Wrong("n%d never leads", long.Seat)
+			s.Failf("n%d never leads", long.Seat)
 		}
 		if n := s.Serving(); n != nil {
-			s.Give(n, cluster.HandOver(config.NodeName(long.Seat)), nil)
+			s.SendAdmin(n, cluster.HandOver(config.NodeName(long.Seat)), nil)
 		}
 		s.Wait(10)
 		s.Until("a master", 80, func() bool { return s.Serving() != nil })
@@ -179,5 +179,5 @@ func playUneven(s *sim.Stage) string {
 	s.Until("another master", 120, func() bool { n := s.Serving(); return n != nil && n != long })
 	took := s.Now - cutAt
 	s.Converge()
-	return fmt.Sprintf("longest=%v new_master_after=%s", long.Period(), cluster.Stamp(took))
+	return fmt.Sprintf("longest=%v new_master_after=%s", long.Period(), cluster.FormatTime(took))
 }

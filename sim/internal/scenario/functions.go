@@ -14,11 +14,11 @@ import (
 func functionScenarios() []Scenario {
 	return []Scenario{
 		{Name: "function-rolled-in", About: "node after node gets a build with one function more: calls, in sequences too, are refused until the last has it",
-			Bug: "call-unchecked", play: playFunctionRolledIn},
+			Bug: "call-unchecked", script: runFunctionRolledIn},
 		{Name: "function-new-master", About: "a new master has yet to hear from a voter that lacks a function: it lets no call in meanwhile",
-			Bug: "unheard-is-absent", play: playFunctionNewMaster},
+			Bug: "unheard-is-absent", script: runFunctionNewMaster},
 		{Name: "function-missed", About: "a node that was away meets a call of a function that it lacks: it stops, and goes on with a build that has it",
-			Bug: "missing-function-skipped", play: playFunctionMissed},
+			Bug: "missing-function-skipped", script: runFunctionMissed},
 	}
 }
 
@@ -39,11 +39,11 @@ func call(s *sim.Stage) *cluster.Request {
 // wantCall makes a call, which must have this outcome.
 func wantCall(s *sim.Stage, executed bool, when string) {
 	if r := call(s); executed && r.Outcome != cluster.Success || !executed && r.Outcome != cluster.NothingHappened {
-		s.Wrong("%s a call has outcome %d %q; it should be executed: %t", when, r.Outcome, r.Refused, executed)
+		s.Failf("%s a call has outcome %d %q; it should be executed: %t", when, r.Outcome, r.Refused, executed)
 	}
 }
 
-func playFunctionRolledIn(s *sim.Stage) string {
+func runFunctionRolledIn(s *sim.Stage) string {
 	for _, n := range s.Nodes {
 		n.LacksFunction = newFunction
 	}
@@ -62,7 +62,7 @@ func playFunctionRolledIn(s *sim.Stage) string {
 	return "refused=3 executed=1"
 }
 
-func playFunctionNewMaster(s *sim.Stage) string {
+func runFunctionNewMaster(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -72,7 +72,7 @@ func playFunctionNewMaster(s *sim.Stage) string {
 	s.Restart(lacking)
 	s.Wait(30)
 	s.Net.Drop = func(from, to core.Seat, _ core.Message) bool { return from == lacking.Seat && to == next.Seat }
-	s.Give(m, cluster.HandOver(config.NodeName(next.Seat)), nil)
+	s.SendAdmin(m, cluster.HandOver(config.NodeName(next.Seat)), nil)
 	s.Until("the next master", 10, func() bool { return s.Serving() == next })
 	s.Wait(5)
 	wantCall(s, false, "before the voter is heard")
@@ -83,7 +83,7 @@ func playFunctionNewMaster(s *sim.Stage) string {
 	return "refused=2"
 }
 
-func playFunctionMissed(s *sim.Stage) string {
+func runFunctionMissed(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -96,10 +96,10 @@ func playFunctionMissed(s *sim.Stage) string {
 	wantCall(s, false, "just after the node went down")
 	s.Wait(25)
 	r := call(s)
-	s.ComeBack(away)
+	s.StartNode(away)
 	s.Until("the node stops", 40, func() bool { return away.Missed != nil })
 	if s.OK() && *away.Missed != (core.MissingFunctionError{Function: newFunction, Instance: r.Instance}) {
-		s.Wrong("the call is in instance %d, and the node says: %v", r.Instance, away.Missed)
+		s.Failf("the call is in instance %d, and the node says: %v", r.Instance, away.Missed)
 	}
 	s.Converge()
 	return fmt.Sprintf("stopped_at=%d", r.Instance)

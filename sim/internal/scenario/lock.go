@@ -9,11 +9,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// playSameLock: a master stops with two proposals that reached nobody; the second takes
+// runSameLock: a master stops with two proposals that reached nobody; the second takes
 // a lock. The next master puts its barrier into the first instance, and another client's
 // request for the same lock, in the same bytes, into the second. When the old one goes
 // on, it first hears from the third node that more is chosen, and fetches it.
-func playSameLock(s *sim.Stage) string {
+func runSameLock(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -33,14 +33,14 @@ func playSameLock(s *sim.Stage) string {
 	}
 	taken := s.Update(s.Serving(), lock, nil)
 	s.Until("the lock", 5, func() bool { return taken.Outcome == cluster.Success && s.Status(third).Commit >= at })
-	s.Tell(third, m, &core.Nack{B: b, Reason: core.RefusedGrant, Promised: b, Commit: taken.Instance})
+	s.Forge(third, m, &core.Nack{B: b, Reason: core.RefusedGrant, Promised: b, Commit: taken.Instance})
 	s.Net.Drop = func(from, to core.Seat, _ core.Message) bool { return from == next.Seat && to == m.Seat }
-	m.Paused = s.Now // while its own client still waits
+	m.PausedUntil = s.Now // while its own client still waits
 	m.Resume()
 	s.Until("an answer to the old master's client", 45, func() bool { return old.Outcome != cluster.Pending })
 	s.Net.Drop = nil
 	if old.Outcome != cluster.Unknown || taken.Instance != at {
-		s.Wrong("the old master's client hears %d; the lock was taken at %d, its own request was at %d", old.Outcome, taken.Instance, at)
+		s.Failf("the old master's client hears %d; the lock was taken at %d, its own request was at %d", old.Outcome, taken.Instance, at)
 	}
 	s.Converge()
 	return fmt.Sprintf("instance=%d outcome=%d", at, old.Outcome)

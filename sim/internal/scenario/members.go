@@ -13,11 +13,11 @@ import (
 func memberScenarios() []Scenario {
 	return []Scenario{
 		{Name: "replace", About: "the master is replaced while a third node is down, and switched off at the very \"done\": updates go on",
-			Bug: "done-too-early", play: playReplace, opts: spares(1)},
+			Bug: "done-too-early", script: runReplace, opts: spares(1)},
 		{Name: "sleeper", About: "a node is down while both others are replaced: it learns from strangers, and makes a majority with one",
-			Bug: "strangers-refused", play: playSleeper, opts: spares(2)},
+			Bug: "strangers-refused", script: runSleeper, opts: spares(2)},
 		{Name: "pending-change", About: "a change is chosen and not in force: one node gets it in a snapshot, then all lose power, and it counts at its boundary",
-			Bug: "roll-not-in-snapshot", play: playPendingChange, opts: func(o *config.Options) {
+			Bug: "roll-not-in-snapshot", script: runPendingChange, opts: func(o *config.Options) {
 				spares(1)(o)
 				o.MaxEntries = 4
 				o.FreezeEntries = 1
@@ -25,7 +25,7 @@ func memberScenarios() []Scenario {
 				o.Hold = 1
 			}},
 		{Name: "site-moved", About: "a lost datacentre is waived and replaced by another, later rebuilt under its name: each counts from its first voter on",
-			Bug: "waiver-outlives-site", play: playSiteMoved, opts: func(o *config.Options) {
+			Bug: "waiver-outlives-site", script: runSiteMoved, opts: func(o *config.Options) {
 				o.Nodes, o.Learners, o.Addresses = 4, core.SeatSet(0).With(2), true
 				o.Datacentres, o.Rule = 3, core.RuleLocality.String()
 			}},
@@ -41,20 +41,20 @@ func spares(machines int) func(*config.Options) {
 }
 
 // change gives an order and waits until it is done; a machine that leaves is off by then.
-func change(s *sim.Stage, o *cluster.MemberOrder) {
+func changeMembers(s *sim.Stage, o *cluster.MemberChange) {
 	s.ChangeMembers(o)
-	done(s, o)
+	awaitChange(s, o)
 }
 
-func done(s *sim.Stage, o *cluster.MemberOrder) {
-	if s.Until(o.String(), 100, func() bool { return s.Nemesis.Ordered == nil }) && !o.Done {
-		s.Wrong("%s is refused: %s", o, o.Said)
+func awaitChange(s *sim.Stage, o *cluster.MemberChange) {
+	if s.Until(o.String(), 100, func() bool { return s.Nemesis.PendingChange == nil }) && !o.Done {
+		s.Failf("%s is refused: %s", o, o.Reason)
 	}
 }
 
-// playReplace: the links are slow, so that the operator asks several times on the way to the boundary.
-func playReplace(s *sim.Stage) string {
-	wr := begin(s)
+// runReplace: the links are slow, so that the operator asks several times on the way to the boundary.
+func runReplace(s *sim.Stage) string {
+	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
 	}
@@ -63,36 +63,36 @@ func playReplace(s *sim.Stage) string {
 	for to := range s.Nodes {
 		s.Net.Extra[old.Seat][to] = s.Lease(1)
 	}
-	change(s, s.Nodes[3].Order(core.MemberOpReplace, old))
-	if goesOn(s, wr, "the old master is off") && (wr.Unknown > 0 || wr.Longest > s.Lease(10)) {
-		s.Wrong("%d outcomes are unknown, and updates paused for %s", wr.Unknown, cluster.Stamp(wr.Longest))
+	changeMembers(s, s.Nodes[3].NewMemberChange(core.MemberOpReplace, old))
+	if awaitProgress(s, wr, "the old master is off") && (wr.Unknown > 0 || wr.LongestGap > s.Lease(10)) {
+		s.Failf("%d outcomes are unknown, and updates paused for %s", wr.Unknown, cluster.FormatTime(wr.LongestGap))
 	}
-	return fmt.Sprintf("longest_gap=%s %s", cluster.Stamp(wr.Longest), end(s, wr))
+	return fmt.Sprintf("longest_gap=%s %s", cluster.FormatTime(wr.LongestGap), verifyConverged(s, wr))
 }
 
-// playSleeper: nobody leads when it is back, and the only other node that is up is a learner by its file.
-func playSleeper(s *sim.Stage) string {
-	wr := begin(s)
+// runSleeper: nobody leads when it is back, and the only other node that is up is a learner by its file.
+func runSleeper(s *sim.Stage) string {
+	wr := bootWithLoad(s)
 	sleeper := s.Nodes[0]
 	if wr == nil {
 		return ""
 	}
 	s.Crash(sleeper)
-	change(s, s.Nodes[3].Order(core.MemberOpReplace, s.Nodes[1]))
-	change(s, s.Nodes[4].Order(core.MemberOpReplace, s.Nodes[2]))
+	changeMembers(s, s.Nodes[3].NewMemberChange(core.MemberOpReplace, s.Nodes[1]))
+	changeMembers(s, s.Nodes[4].NewMemberChange(core.MemberOpReplace, s.Nodes[2]))
 	s.Crash(s.Nodes[3])
 	s.Wait(40)
 	back := s.Now
-	s.ComeBack(sleeper)
-	goesOn(s, wr, "the sleeper's return")
+	s.StartNode(sleeper)
+	awaitProgress(s, wr, "the sleeper's return")
 	took := s.Now - back
-	return fmt.Sprintf("updates_after=%s %s", cluster.Stamp(took), end(s, wr))
+	return fmt.Sprintf("updates_after=%s %s", cluster.FormatTime(took), verifyConverged(s, wr))
 }
 
-// playPendingChange: no no-op passes, so that the cluster stays before the boundary. Every update is a freeze
+// runPendingChange: no no-op passes, so that the cluster stays before the boundary. Every update is a freeze
 // point, and some are in flight behind the change.
-func playPendingChange(s *sim.Stage) string {
-	wr := begin(s)
+func runPendingChange(s *sim.Stage) string {
+	wr := bootWithLoad(s)
 	g := s.Truth.Ghost
 	if wr == nil {
 		return ""
@@ -101,22 +101,22 @@ func playPendingChange(s *sim.Stage) string {
 	old, blank := s.Others(m)[0], s.Others(m)[1]
 	s.Wait(30) // the logs no longer begin at the first instance
 	s.Net.Drop = holdBoundary(s, m)
-	o := s.Nodes[3].Order(core.MemberOpReplace, old)
+	o := s.Nodes[3].NewMemberChange(core.MemberOpReplace, old)
 	s.ChangeMembers(o)
 	s.Until("a change that is chosen", 50, g.Changing)
 	s.Wait(2)
-	s.Lose(blank)
-	s.ComeBack(blank)
-	s.Until("a snapshot", 30, func() bool { return blank.Ledger.Below > 0 })
-	snapshot, c := blank.Ledger.Below, g.Newest()
+	s.WipeDisk(blank)
+	s.StartNode(blank)
+	s.Until("a snapshot", 30, func() bool { return blank.Ledger.InStore > 0 })
+	snapshot, c := blank.Ledger.InStore, g.Newest()
 	if s.OK() && (snapshot < c.At || g.Prefix+1 >= c.From) {
-		s.Wrong("a snapshot of instance %d, %d chosen: the change is pending from %d to %d", snapshot, g.Prefix, c.At, c.From)
+		s.Failf("a snapshot of instance %d, %d chosen: the change is pending from %d to %d", snapshot, g.Prefix, c.At, c.From)
 	}
 	s.Kill(true, s.Nodes...)
 	s.Net.Drop = nil
-	done(s, o)
-	votes(s, blank)
-	return fmt.Sprintf("change=%d snapshot=%d boundary=%d %s", c.At, snapshot, c.From, end(s, wr))
+	awaitChange(s, o)
+	awaitVote(s, blank)
+	return fmt.Sprintf("change=%d snapshot=%d boundary=%d %s", c.At, snapshot, c.From, verifyConverged(s, wr))
 }
 
 // holdBoundary drops all no-ops, and has a master propose an update right behind each entry about members.
@@ -133,20 +133,20 @@ func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ cor
 	}
 }
 
-// playSiteMoved: n0 and n3 stand in dc0, n1 in dc1, and the spare n2 in dc2.
-func playSiteMoved(s *sim.Stage) string {
-	wr := begin(s)
+// runSiteMoved: n0 and n3 stand in dc0, n1 in dc1, and the spare n2 in dc2.
+func runSiteMoved(s *sim.Stage) string {
+	wr := bootWithLoad(s)
 	west := s.Nodes[1]
 	north := s.Nodes[2]
 	if wr == nil {
 		return ""
 	}
-	s.Lose(west)
-	s.Order("waive dc1", cluster.Waive("dc1", true), 80)
-	change(s, north.Order(core.MemberOpReplace, west))
-	waitsFor(s, wr, north)
-	change(s, west.Order(core.MemberOpReplace, north))
-	goesOn(s, wr, "dc2 is switched off")
-	waitsFor(s, wr, west)
-	return end(s, wr)
+	s.WipeDisk(west)
+	s.RetryAdmin("waive dc1", cluster.Waive("dc1", true), 80)
+	changeMembers(s, north.NewMemberChange(core.MemberOpReplace, west))
+	expectBlockedWithout(s, wr, north)
+	changeMembers(s, west.NewMemberChange(core.MemberOpReplace, north))
+	awaitProgress(s, wr, "dc2 is switched off")
+	expectBlockedWithout(s, wr, west)
+	return verifyConverged(s, wr)
 }

@@ -18,27 +18,27 @@ func stageWith(voters, machines int) *sim.Stage {
 // n0 still takes itself for a voter, beside two nodes that are gone.
 func TestMembers_ANodeThatMissedItsRemovalIsAddedAgain(t *testing.T) {
 	s := stageWith(3, 1)
-	begin(s)
+	bootWithLoad(s)
 	s.Crash(s.Nodes[0])
-	change(s, s.Nodes[3].Order(core.MemberOpReplace, s.Nodes[0]))
-	change(s, s.Nodes[1].Order(core.MemberOpRemove, nil))
-	change(s, s.Nodes[2].Order(core.MemberOpRemove, nil))
-	change(s, s.Nodes[0].Order(core.MemberOpAdd, nil))
-	require.True(t, s.OK(), s.Trouble)
+	changeMembers(s, s.Nodes[3].NewMemberChange(core.MemberOpReplace, s.Nodes[0]))
+	changeMembers(s, s.Nodes[1].NewMemberChange(core.MemberOpRemove, nil))
+	changeMembers(s, s.Nodes[2].NewMemberChange(core.MemberOpRemove, nil))
+	changeMembers(s, s.Nodes[0].NewMemberChange(core.MemberOpAdd, nil))
+	require.True(t, s.OK(), s.Problem)
 }
 
 // The master has a fresh report of that disk, with the right digest: as the only voter it would end the cluster.
-func TestMembers_ADiskThatWasLostBeforeTheOrderGetsNoVote(t *testing.T) {
+func TestMembers_ADiskThatWasLostBeforeTheRequestGetsNoVote(t *testing.T) {
 	s := stageWith(1, 1)
 	s.Opts.Period = 2
-	wr, spare := begin(s), s.Nodes[1]
+	wr, spare := bootWithLoad(s), s.Nodes[1]
 	wr.Stopped = true
 	s.Wait(20)
-	s.Lose(spare)
-	o := spare.Order(core.MemberOpReplace, s.Nodes[0])
+	s.WipeDisk(spare)
+	o := spare.NewMemberChange(core.MemberOpReplace, s.Nodes[0])
 	s.ChangeMembers(o)
 	s.Wait(20)
-	s.ComeBack(spare)
-	done(s, o)
-	require.True(t, s.OK(), s.Trouble)
+	s.StartNode(spare)
+	awaitChange(s, o)
+	require.True(t, s.OK(), s.Problem)
 }

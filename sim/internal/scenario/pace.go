@@ -7,10 +7,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// playOneTrip: one client writes, one update after the other, on a cluster at rest.
+// runOneTrip: one client writes, one update after the other, on a cluster at rest.
 // An update needs its proposal on the way to each peer and an answer back; with
 // heartbeats and the commit index that rides on them that makes few messages more.
-func playOneTrip(s *sim.Stage) string {
+func runOneTrip(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -29,8 +29,8 @@ func playOneTrip(s *sim.Stage) string {
 	}
 	messages = s.Stats.Messages - messages
 	if slowest > 1_000_000 || messages > 5*updates {
-		s.Wrong("%d updates took %d messages, the slowest %s: an undisturbed cluster needs four each and 0.1 ms", updates, messages, cluster.Stamp(slowest))
+		s.Failf("%d updates took %d messages, the slowest %s: an undisturbed cluster needs four each and 0.1 ms", updates, messages, cluster.FormatTime(slowest))
 	}
 	s.Converge()
-	return fmt.Sprintf("updates=%d slowest=%s messages=%d", updates, cluster.Stamp(slowest), messages)
+	return fmt.Sprintf("updates=%d slowest=%s messages=%d", updates, cluster.FormatTime(slowest), messages)
 }

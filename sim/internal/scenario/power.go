@@ -147,7 +147,7 @@ func (rep *PowerReport) try(b blackout, first, second *images) *blackoutRun {
 	}
 	rep.Images++
 	switch {
-	case c.Trouble == "":
+	case c.Problem == "":
 		return c
 	case c.Failure != nil && c.Failure.Check == "liveness":
 		rep.Stuck++
@@ -155,7 +155,7 @@ func (rep *PowerReport) try(b blackout, first, second *images) *blackoutRun {
 		rep.Lost++
 	}
 	if len(rep.Failures) < 20 {
-		rep.Failures = append(rep.Failures, fmt.Sprintf("%v: %s", b, c.Trouble))
+		rep.Failures = append(rep.Failures, fmt.Sprintf("%v: %s", b, c.Problem))
 	}
 	return c
 }
@@ -176,7 +176,7 @@ type unevenDisks struct{}
 // Choose implements Decider.
 func (unevenDisks) Choose(id choice.Identity, odds choice.Odds) int {
 	if id.Kind == choice.DecideJobTime && id.B == uint8(replica.JobSync) && id.A != 1 {
-		return odds.Ways
+		return odds.Outcomes
 	}
 	return 0
 }
@@ -197,7 +197,7 @@ func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
 	s.Push(cluster.Event{At: s.Lease(10), Kind: cluster.EvScript, Run: func() { wr.Limit = 12 }})
 	s.Push(cluster.Event{At: s.Lease(6), Kind: cluster.EvScript, Run: func() {
 		if n := s.Serving(); n != nil {
-			s.Give(n, cluster.DropMaster, nil)
+			s.SendAdmin(n, cluster.DropMaster, nil)
 		}
 	}})
 	return s, wr
@@ -228,14 +228,14 @@ func (b blackout) run(first, second *images, muted bool) *blackoutRun {
 		return c
 	}
 	if s.OK() && c.deaths == 0 {
-		s.Wrong("operation %d of n%d was never reached", b.op, b.seat)
+		s.Failf("operation %d of n%d was never reached", b.op, b.seat)
 	}
 	wr.Stopped = true
 	s.Converge()
 	for _, n := range s.Nodes {
 		if s.OK() {
 			if lost := wr.Lost(n); lost != nil {
-				s.Wrong("n%d lost %v", n.Seat, lost)
+				s.Failf("n%d lost %v", n.Seat, lost)
 			}
 		}
 	}
@@ -273,7 +273,7 @@ func (c *blackoutRun) died(n *cluster.Node) {
 		most = secondImages
 	}
 	if c.deaths > 2 || n.Seat != c.seat {
-		c.Wrong("n%d died for the %d-th time", n.Seat, c.deaths)
+		c.Failf("n%d died for the %d-th time", n.Seat, c.deaths)
 		return
 	}
 	serving := c.Serving()
@@ -294,7 +294,7 @@ func (c *blackoutRun) blackOut(v *cluster.Node, first, late bool, image int, fou
 	default:
 		v.Disk.PowerLoss(simdisk.LoseAll)
 	}
-	c.Ends(trace.PowerLoss, v.Id(), "loses power, image %d", image)
+	c.TraceExit(trace.PowerLoss, v.Id(), "loses power, image %d", image)
 	if !late { // else it starts when all faults end
 		c.Push(cluster.Event{At: c.Now + c.Lease(1)/10, Kind: cluster.EvStart, Node: v.Id()})
 	}

@@ -18,15 +18,15 @@ func roleScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "forced", About: "only the forced master leads: without it nobody does, and it leads again when it is back", Bug: "forced-ignored",
-			play: playForced, opts: func(o *config.Options) { only(&o.Masters, 1) }},
+			script: runForced, opts: func(o *config.Options) { only(&o.Masters, 1) }},
 		{Name: "preferred", About: "a preferred node takes over by hand-over once it is back and stable; two of them don't hand it to and fro",
-			Bug: "preferred-thrashes", play: playPreferred, opts: func(o *config.Options) { only(&o.Preferred, 1, 2) }},
+			Bug: "preferred-thrashes", script: runPreferred, opts: func(o *config.Options) { only(&o.Preferred, 1, 2) }},
 		{Name: "witness", About: "a witness's vote lets the other data node lead with everything acknowledged; it never leads itself",
-			Bug: "witness-stands", play: playWitness, opts: func(o *config.Options) { only(&o.Witnesses, 2) }},
+			Bug: "witness-stands", script: runWitness, opts: func(o *config.Options) { only(&o.Witnesses, 2) }},
 		{Name: "learner", About: "a learner has all that is chosen, also after an absence, and counts for nothing: beside one voter nothing is chosen",
-			Bug: "no-catch-up", play: playLearner, opts: func(o *config.Options) { o.Nodes = 4; only(&o.Learners, 3) }},
+			Bug: "no-catch-up", script: runLearner, opts: func(o *config.Options) { o.Nodes = 4; only(&o.Learners, 3) }},
 		{Name: "hand-over", About: "6 hand-overs and 6 clean stops of the master under load: no pause but a few syncs, no read from an old lease",
-			Bug: "handover-keeps-lease", play: playHandOver, opts: func(o *config.Options) {
+			Bug: "handover-keeps-lease", script: runHandOver, opts: func(o *config.Options) {
 				o.FreezeEntries = 100
 				o.Retain = 0
 				o.Hold = 1
@@ -34,7 +34,7 @@ func roleScenarios() []Scenario {
 	}
 }
 
-func playForced(s *sim.Stage) string {
+func runForced(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -42,7 +42,7 @@ func playForced(s *sim.Stage) string {
 	wr := s.Writer(1, 0)
 	s.Wait(5)
 	if m.Seat != 1 {
-		s.Wrong("n%d leads, only n1 may", m.Seat)
+		s.Failf("n%d leads, only n1 may", m.Seat)
 	}
 	s.Crash(m)
 	others := 0
@@ -53,19 +53,19 @@ func playForced(s *sim.Stage) string {
 		}
 	}
 	if others > 0 {
-		s.Wrong("somebody else led for %d tenths of a lease", others)
+		s.Failf("somebody else led for %d tenths of a lease", others)
 	}
 	back := s.Now
-	s.ComeBack(m)
+	s.StartNode(m)
 	s.Until("the forced master leads again", 40, func() bool { return s.Serving() == m })
 	took := s.Now - back
 	s.Wait(5)
 	wr.Stopped = true
 	s.Converge()
-	return fmt.Sprintf("led_without_it=%d leads_again_after=%s commits=%d", others, cluster.Stamp(took), len(wr.Acked))
+	return fmt.Sprintf("led_without_it=%d leads_again_after=%s commits=%d", others, cluster.FormatTime(took), len(wr.Acked))
 }
 
-func playLearner(s *sim.Stage) string {
+func runLearner(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -75,12 +75,12 @@ func playLearner(s *sim.Stage) string {
 	s.Crash(l)
 	s.Wait(10)
 	missed := s.Truth.Ghost.Prefix - s.Truth.Applies.Last[l.Seat]
-	s.ComeBack(l)
+	s.StartNode(l)
 	s.Until("the learner has caught up", 30, func() bool {
 		return l.Up && l.Replica != nil && s.Status(l).Commit+5 >= s.Truth.Ghost.Prefix
 	})
 	if s.Status(l).Voter {
-		s.Wrong("the learner says that it votes")
+		s.Failf("the learner says that it votes")
 	}
 	voters := s.Others(m, l)
 	for _, n := range voters {
@@ -91,10 +91,10 @@ func playLearner(s *sim.Stage) string {
 	s.Wait(20)
 	alone := s.Truth.Ghost.Prefix - before
 	if alone > 0 {
-		s.Wrong("%d instances are chosen with one voter and a learner", alone)
+		s.Failf("%d instances are chosen with one voter and a learner", alone)
 	}
 	for _, n := range voters {
-		s.ComeBack(n)
+		s.StartNode(n)
 	}
 	s.Until("there is a master again", 40, func() bool { return s.Serving() != nil })
 	s.Wait(5)
@@ -103,40 +103,40 @@ func playLearner(s *sim.Stage) string {
 	return fmt.Sprintf("missed=%d chosen_without_majority=%d commits=%d", missed, alone, len(wr.Acked))
 }
 
-// playPreferred lets n0 lead, which no file prefers, and then both preferred nodes
+// runPreferred lets n0 lead, which no file prefers, and then both preferred nodes
 // come back.
-func playPreferred(s *sim.Stage) string {
+func runPreferred(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
 	wr := s.Writer(1, 0)
-	wr.Looks = 20
+	wr.PollsPerLease = 20
 	s.Wait(60)
 	first := s.Serving()
 	if first == nil || !s.Opts.Preferred.Has(first.Seat) {
-		s.Wrong("six lease periods after the start no preferred node leads")
+		s.Failf("six lease periods after the start no preferred node leads")
 		return ""
 	}
 	s.Crash(s.Nodes[1])
 	s.Until("the other preferred node", 60, func() bool { n := s.Serving(); return n != nil && n.Seat == 2 })
 	s.Crash(s.Nodes[2])
-	s.ComeBack(s.Nodes[1])
+	s.StartNode(s.Nodes[1])
 	s.Until("n0, or n1 when it is ready", 80, func() bool { n := s.Serving(); return n != nil && n.Seat != 2 })
 	s.Until("n1", 80, func() bool { n := s.Serving(); return n != nil && n.Seat == 1 })
-	s.ComeBack(s.Nodes[2])
+	s.StartNode(s.Nodes[2])
 	changes := len(s.Leaders(150)) - 1
 	if changes > 0 {
-		s.Wrong("with both preferred nodes up the master changed %d times in 15 lease periods", changes)
+		s.Failf("with both preferred nodes up the master changed %d times in 15 lease periods", changes)
 	}
 	wr.Stopped = true
 	s.Converge()
 	return fmt.Sprintf("changes=%d commits=%d", changes, len(wr.Acked))
 }
 
-// playWitness: n2 is the witness. One data node misses what the other and the
+// runWitness: n2 is the witness. One data node misses what the other and the
 // witness acknowledge, and then has to lead.
-func playWitness(s *sim.Stage) string {
+func runWitness(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -162,12 +162,12 @@ func playWitness(s *sim.Stage) string {
 			return s.Serving() == other || led > 0
 		})
 		if led > 0 {
-			s.Wrong("the witness leads")
+			s.Failf("the witness leads")
 			return ""
 		}
 		changes++
 		s.Wait(3)
-		s.ComeBack(m)
+		s.StartNode(m)
 		s.Wait(10)
 	}
 	for _, n := range s.Others(witness) {
@@ -175,7 +175,7 @@ func playWitness(s *sim.Stage) string {
 			break
 		}
 		if lost := wr.Lost(n); len(lost) > 1 { // the last ones may be under way
-			s.Wrong("n%d lacks %v", n.Seat, lost)
+			s.Failf("n%d lacks %v", n.Seat, lost)
 		}
 	}
 	wr.Stopped = true
@@ -183,41 +183,41 @@ func playWitness(s *sim.Stage) string {
 	return fmt.Sprintf("changes=%d witness_led=%d commits=%d", changes, led, len(wr.Acked))
 }
 
-// playHandOver measures the longest time between two acknowledged updates around
+// runHandOver measures the longest time between two acknowledged updates around
 // each change of the master.
-func playHandOver(s *sim.Stage) string {
+func runHandOver(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
 	wr := s.Writer(1, 0)
-	wr.Looks = 200
+	wr.PollsPerLease = 200
 	s.Wait(10)
 	var gaps [2]int64
 	for round := range 12 {
 		m := s.Serving()
 		if m == nil {
-			s.Wrong("nobody leads before change %d", round)
+			s.Failf("nobody leads before change %d", round)
 			break
 		}
 		refused := ""
-		wr.Longest = 0
+		wr.LongestGap = 0
 		if round%2 == 0 {
-			s.Give(m, cluster.HandOver(""), func(r *cluster.Request) { refused = r.Refused })
+			s.SendAdmin(m, cluster.HandOver(""), func(r *cluster.Request) { refused = r.Refused })
 		} else {
 			m.StopCleanly()
 		}
 		s.Until("another master", 10, func() bool { n := s.Serving(); return n != nil && n != m || refused != "" })
 		if refused != "" {
-			s.Wrong("hand-over refused: %s", refused)
+			s.Failf("hand-over refused: %s", refused)
 		}
 		s.Wait(int64(5 + round%2*10)) // also for the one that stopped to be back
-		gaps[round%2] = max(gaps[round%2], wr.Longest)
+		gaps[round%2] = max(gaps[round%2], wr.LongestGap)
 	}
 	most := s.Lease(1)
 	if s.OK() && (gaps[0] > most || gaps[1] > most) {
-		s.Wrong("up to %s between two updates at a hand-over, %s at a stop", cluster.Stamp(gaps[0]), cluster.Stamp(gaps[1]))
+		s.Failf("up to %s between two updates at a hand-over, %s at a stop", cluster.FormatTime(gaps[0]), cluster.FormatTime(gaps[1]))
 	}
 	wr.Stopped = true
 	s.Converge()
-	return fmt.Sprintf("longest_gap=%s at_stops=%s commits=%d unknown=%d", cluster.Stamp(gaps[0]), cluster.Stamp(gaps[1]), len(wr.Acked), wr.Unknown)
+	return fmt.Sprintf("longest_gap=%s at_stops=%s commits=%d unknown=%d", cluster.FormatTime(gaps[0]), cluster.FormatTime(gaps[1]), len(wr.Acked), wr.Unknown)
 }

@@ -13,9 +13,9 @@ import (
 func TestScenarios(t *testing.T) {
 	for _, sc := range Scenarios() {
 		t.Run(sc.Name, func(t *testing.T) {
-			p := sc.Play(nil)
-			require.Empty(t, p.Trouble)
-			require.NotEmpty(t, p.Figures)
+			p := sc.Run(nil)
+			require.Empty(t, p.Problem)
+			require.NotEmpty(t, p.Metrics)
 		})
 	}
 }
@@ -28,7 +28,7 @@ func TestLeaseCheckFiresBeyondTheDeclaredDrift(t *testing.T) {
 		o, err := config.ParseOptions(config.Swarm(seed), "nodes=3,rate=150000,adverse=true,delay=local,faults=isolate-master,fault=600000,lose=0,uneven=false")
 		require.NoError(t, err)
 		w := sim.New(seed, o, choice.NewRandom(seed))
-		w.GoOn() // spec-step may be the first to see it
+		w.ContinueAfterFailure() // spec-step may be the first to see it
 		fired = w.Run().Fired("one-lease-holder")
 	}
 	require.True(t, fired)

@@ -25,15 +25,15 @@ func siteScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "locality", About: "an update waits for a voter of every datacentre, and none is acknowledged while one is cut off",
-			Bug: "locality-ignored", play: playLocality, opts: sites},
+			Bug: "locality-ignored", script: runLocality, opts: sites},
 		{Name: "prove", About: "a datacentre is lost with its disks: the other one's hold everything that was acknowledged",
-			Bug: "locality-ignored", play: playProve, opts: sites},
+			Bug: "locality-ignored", script: runProve, opts: sites},
 		{Name: "waive", About: "a lost datacentre is waived by an operator, which later masters know, and taken back in when it returns",
-			Bug: "setting-forgotten", play: playWaive, opts: func(o *config.Options) { o.Nodes, o.Datacentres, o.Rule = 5, 3, core.RuleLocality.String() }},
+			Bug: "setting-forgotten", script: runWaive, opts: func(o *config.Options) { o.Nodes, o.Datacentres, o.Rule = 5, 3, core.RuleLocality.String() }},
 	}
 }
 
-func playLocality(s *sim.Stage) string {
+func runLocality(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -48,7 +48,7 @@ func playLocality(s *sim.Stage) string {
 		s.Wait(2)
 	}
 	if quickest < 2*far {
-		s.Wrong("an update was acknowledged after %s, the other datacentre is %s away", cluster.Stamp(quickest), cluster.Stamp(2*far))
+		s.Failf("an update was acknowledged after %s, the other datacentre is %s away", cluster.FormatTime(quickest), cluster.FormatTime(2*far))
 	}
 	s.Net.Extra = [config.MaxNodes][config.MaxNodes]int64{}
 	c := s.CutOff(s.Nodes[1])
@@ -57,18 +57,18 @@ func playLocality(s *sim.Stage) string {
 	s.Wait(80)
 	acked = len(wr.Acked)
 	if acked > 0 {
-		s.Wrong("%d updates were acknowledged without the other datacentre", acked)
+		s.Failf("%d updates were acknowledged without the other datacentre", acked)
 	}
 	s.Net.End(c)
 	s.Until("updates again", 60, func() bool { return len(wr.Acked) > 10 })
 	wr.Stopped = true
 	s.Converge()
-	return fmt.Sprintf("quickest=%s acked_with_site_cut=%d commits=%d", cluster.Stamp(quickest), acked, len(wr.Acked))
+	return fmt.Sprintf("quickest=%s acked_with_site_cut=%d commits=%d", cluster.FormatTime(quickest), acked, len(wr.Acked))
 }
 
-// playProve: what n1's disk alone says after the rest is gone. Its links are slow
+// runProve: what n1's disk alone says after the rest is gone. Its links are slow
 // now and then, so that a majority without it could have gone on.
-func playProve(s *sim.Stage) string {
+func runProve(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
@@ -80,15 +80,15 @@ func playProve(s *sim.Stage) string {
 	for _, n := range []*cluster.Node{s.Nodes[0], s.Nodes[2]} {
 		s.Crash(n)
 		n.ReplaceDisk()
-		n.Gone = true
+		n.StaysDown = true
 	}
 	s.Crash(s.Nodes[1])
 	if !s.OK() {
 		return ""
 	}
-	view, err := proven(s.Nodes[1])
+	view, err := replayDisk(s.Nodes[1])
 	if err != nil {
-		s.Wrong("the disk that is left can't be read: %v", err)
+		s.Failf("the disk that is left can't be read: %v", err)
 		return ""
 	}
 	missing := 0
@@ -98,7 +98,7 @@ func playProve(s *sim.Stage) string {
 		}
 	}
 	if missing > 0 {
-		s.Wrong("%d of %d acknowledged updates are missing", missing, len(wr.Acked))
+		s.Failf("%d of %d acknowledged updates are missing", missing, len(wr.Acked))
 	}
 	return fmt.Sprintf("acked=%d proven=%d missing=%d", len(wr.Acked), len(wr.Acked)-missing, missing)
 }
@@ -106,11 +106,11 @@ func playProve(s *sim.Stage) string {
 // proven returns the state that a node's disk proves: everything chosen that it
 // knows of, and all that it accepted above. Nothing else can have been
 // acknowledged, if its vote was needed.
-func proven(n *cluster.Node) (*kvstore.View, error) {
+func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 	d := n.Disk.Clone()
 	d.PowerLoss(simdisk.LoseAll)
-	dice := choice.NamedStream(n.W.Seed, "prove")
-	log, opened, err := tlog.Open(d, tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: dice.Fill})
+	rng := choice.NamedStream(n.W.Seed, "prove")
+	log, opened, err := tlog.Open(d, tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: rng.Fill})
 	if err != nil {
 		return nil, err
 	}
@@ -132,21 +132,21 @@ func proven(n *cluster.Node) (*kvstore.View, error) {
 	return store.View().(*kvstore.View), nil
 }
 
-// playWaive loses n2, the only one in dc2, and then each master that knows of the
+// runWaive loses n2, the only one in dc2, and then each master that knows of the
 // waiver.
-func playWaive(s *sim.Stage) string {
+func runWaive(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
 	wr := s.Writer(1, 0)
 	lost := s.Nodes[2]
-	wr.Looks = 40
+	wr.PollsPerLease = 40
 	s.Wait(10)
 	s.Crash(lost)
 	s.Wait(40)
 	before := len(wr.Acked)
 	start := s.Now
-	if !s.Order("waive dc2", cluster.Waive("dc2", true), 80) {
+	if !s.RetryAdmin("waive dc2", cluster.Waive("dc2", true), 80) {
 		return ""
 	}
 	took := s.Now - start
@@ -159,12 +159,12 @@ func playWaive(s *sim.Stage) string {
 		before = len(wr.Acked)
 		s.Crash(m)
 		s.Until("updates by the next master", 80, func() bool { return len(wr.Acked) > before+20 })
-		s.ComeBack(m)
+		s.StartNode(m)
 		s.Wait(10)
 	}
-	s.ComeBack(lost)
+	s.StartNode(lost)
 	s.Wait(20)
-	if !s.Order("restore dc2", cluster.Waive("dc2", false), 80) {
+	if !s.RetryAdmin("restore dc2", cluster.Waive("dc2", false), 80) {
 		return ""
 	}
 	s.Wait(10)
@@ -176,11 +176,11 @@ func playWaive(s *sim.Stage) string {
 	})
 	s.Wait(60)
 	if len(wr.Acked) > before {
-		s.Wrong("%d updates were acknowledged without dc2, which counts again", len(wr.Acked)-before)
+		s.Failf("%d updates were acknowledged without dc2, which counts again", len(wr.Acked)-before)
 	}
-	s.ComeBack(lost)
+	s.StartNode(lost)
 	s.Until("updates with dc2", 80, func() bool { return len(wr.Acked) > before+20 })
 	wr.Stopped = true
 	s.Converge()
-	return fmt.Sprintf("waived_after=%s commits=%d", cluster.Stamp(took), len(wr.Acked))
+	return fmt.Sprintf("waived_after=%s commits=%d", cluster.FormatTime(took), len(wr.Acked))
 }

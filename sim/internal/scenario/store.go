@@ -25,20 +25,20 @@ func storeScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only what no checkpoint has",
-			Bug: "collapse-too-far", play: playCollapse, opts: short},
+			Bug: "collapse-too-far", script: runCollapse, opts: short},
 		{Name: "snapshot", About: "a node away past the collapse point comes back by snapshot, though it dies at every operation on the way",
-			Bug: "snapshot-mislabelled", play: playSnapshot, opts: short},
+			Bug: "snapshot-mislabelled", script: runSnapshot, opts: short},
 		{Name: "short-frames", About: "a master's short messages pass, its snapshot never comes: the others don't wait for it, and one of them leads",
-			Bug: "all-await-snapshots", play: playShortFrames, opts: func(o *config.Options) {
+			Bug: "all-await-snapshots", script: runShortFrames, opts: func(o *config.Options) {
 				o.MaxEntries = 2
 				o.FreezeEntries = 2
 				o.Retain = 0
 				o.Hold = 1
 			}},
 		{Name: "disk-full", About: "a cluster whose disks are full takes deletes only, and goes on by itself when there is room",
-			Bug: "full-disk-stops", play: playDiskFull, opts: short},
+			Bug: "full-disk-stops", script: runDiskFull, opts: short},
 		{Name: "small-disk", About: "on small disks the log that nobody needs goes, whatever its retention, before an update is refused; a node that was away comes back by snapshot",
-			Bug: "retention-before-room", play: playSmallDisk, opts: func(o *config.Options) {
+			Bug: "retention-before-room", script: runSmallDisk, opts: func(o *config.Options) {
 				o.Segment = 64 << 10
 				o.MaxEntries = 0
 				o.FreezeEntries = 0
@@ -47,13 +47,13 @@ func storeScenarios() []Scenario {
 				o.Period = 1000
 			}},
 		{Name: "divergence", About: "a node whose store has diverged is found by its digest, serves nothing, keeps the evidence and gets a snapshot",
-			Bug: "marks-not-compared", play: playDivergence, opts: short},
+			Bug: "marks-not-compared", script: runDivergence, opts: short},
 		{Name: "read-only", About: "a read-only node refuses every update and answers reads",
-			Bug: "read-only-ignored", play: playReadOnly, opts: func(o *config.Options) { o.Nodes = 1 }},
+			Bug: "read-only-ignored", script: runReadOnly, opts: func(o *config.Options) { o.Nodes = 1 }},
 	}
 }
 
-func playCollapse(s *sim.Stage) string {
+func runCollapse(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -66,18 +66,18 @@ func playCollapse(s *sim.Stage) string {
 			return ""
 		}
 		for _, n := range s.Nodes {
-			s.Report(sim.Recovers(n))
+			s.Report(sim.CheckRecovery(n))
 			most = max(most, s.Status(n).Log.Segments)
 		}
 	}
 	wr.Stopped = true
 	s.Wait(5)
 	if most > 20 {
-		s.Wrong("a node keeps %d segments", most)
+		s.Failf("a node keeps %d segments", most)
 	}
 	collapsed := 0
 	for _, n := range s.Nodes {
-		s.Give(n, cluster.Collapse(1), func(r *cluster.Request) {
+		s.SendAdmin(n, cluster.Collapse(1), func(r *cluster.Request) {
 			if r.Outcome == cluster.Success {
 				collapsed++
 			}
@@ -91,9 +91,9 @@ func playCollapse(s *sim.Stage) string {
 		}
 	}
 	if left > 2 {
-		s.Wrong("a node keeps %d segments after a collapse to one", left)
+		s.Failf("a node keeps %d segments after a collapse to one", left)
 	}
-	s.Busy(50)
+	s.WriteMany(50)
 	replayed := core.Instance(0)
 	for _, n := range s.Nodes {
 		s.Restart(n)
@@ -104,22 +104,22 @@ func playCollapse(s *sim.Stage) string {
 		st := s.Status(n)
 		replayed = max(replayed, st.ReplayThrough-min(st.ReplayFrom, st.ReplayThrough))
 		if st.Rebuilding {
-			s.Wrong("n%d lacks log behind its checkpoint", n.Seat)
+			s.Failf("n%d lacks log behind its checkpoint", n.Seat)
 		}
 	}
 	s.Converge()
 	return fmt.Sprintf("segments=%d after_collapse=%d instances=%d replayed=%d", most, left, s.Truth.Ghost.Prefix, replayed)
 }
 
-// playSnapshot: the node misses more than the others keep, and when it is back it
+// runSnapshot: the node misses more than the others keep, and when it is back it
 // dies at every operation of its start and of installing, each time one later.
-func playSnapshot(s *sim.Stage) string {
+func runSnapshot(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
 	away := s.Others(m)[0]
-	s.Busy(60)
+	s.WriteMany(60)
 	s.LeaveBehind(away)
 	last := s.Truth.Applies.Last[away.Seat]
 	missed := s.Truth.Ghost.Prefix - last
@@ -134,9 +134,9 @@ func playSnapshot(s *sim.Stage) string {
 		interrupted++
 		n.Deaths++
 		n.DieAs("at an operation", interrupted%2 == 0)
-		s.ComeBack(n)
+		s.StartNode(n)
 	}
-	s.ComeBack(away)
+	s.StartNode(away)
 	// A process may put the snapshot in place and die before it hears of that: the next process finds it.
 	s.Until("a snapshot is installed", 1000, func() bool { return away.Up && away.Replica != nil && s.Status(away).Log.Base > last+1 })
 	s.Script.Starts = nil
@@ -150,21 +150,21 @@ func playSnapshot(s *sim.Stage) string {
 	wr.Stopped = true
 	s.LeaveBehind(away)
 	before := s.Stats.Snapshots
-	s.ComeBack(away)
+	s.StartNode(away)
 	s.Until("a snapshot is installed without interruption", 100, func() bool { return s.Stats.Snapshots > before })
 	s.Converge()
 	return fmt.Sprintf("missed=%d interrupted=%d commits_meanwhile=%d", missed, interrupted, len(wr.Acked))
 }
 
-// playDiskFull: first all disks are nearly full, then full, while updates come; then
+// runDiskFull: first all disks are nearly full, then full, while updates come; then
 // there is room again.
-func playDiskFull(s *sim.Stage) string {
+func runDiskFull(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
-	s.Busy(50)
-	room := func(left int64) (lives uint32) {
+	s.WriteMany(50)
+	setFreeSpace := func(left int64) (lives uint32) {
 		for _, n := range s.Nodes {
 			n.Disk.SetCapacity(0)
 			if left > 0 {
@@ -174,7 +174,7 @@ func playDiskFull(s *sim.Stage) string {
 		}
 		return lives
 	}
-	lives := room(32 << 20) // less than a segment
+	lives := setFreeSpace(32 << 20) // less than a segment
 	wr := s.Writer(2, 0)
 	s.Until("updates are refused", 100, func() bool { return wr.Full > 10 })
 	acked, deleted := len(wr.Acked), 0
@@ -191,64 +191,64 @@ func playDiskFull(s *sim.Stage) string {
 	remove()
 	s.Until("a delete passes", 20, func() bool { return deleted == 1 })
 	s.Wait(10) // for the files of the log that are on their way out: each would make room
-	room(1)
+	setFreeSpace(1)
 	for range 10 {
 		remove()
 		s.Wait(5)
 	}
 	if s.OK() && deleted > 3 {
-		s.Wrong("%d deletes went to disks that have no room at all", deleted)
+		s.Failf("%d deletes went to disks that have no room at all", deleted)
 	}
-	room(0)
+	setFreeSpace(0)
 	s.Until("updates again", 150, func() bool { return len(wr.Acked) > acked+50 })
-	if room(0) != lives {
-		s.Wrong("a process had to be started again")
+	if setFreeSpace(0) != lives {
+		s.Failf("a process had to be started again")
 	}
 	wr.Stopped = true
 	s.Converge()
 	return fmt.Sprintf("refused=%d deleted=%d acked_before=%d after=%d", wr.Full, deleted, acked, len(wr.Acked)-acked)
 }
 
-// playSmallDisk: each disk has room for some hundred updates' worth of log, and the
+// runSmallDisk: each disk has room for some hundred updates' worth of log, and the
 // configuration wants all of that to stay.
-func playSmallDisk(s *sim.Stage) string {
-	const room = 4 << 20
+func runSmallDisk(s *sim.Stage) string {
+	const freeBytes = 4 << 20
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
 	for _, n := range s.Nodes {
-		n.Disk.SetCapacity(n.Disk.Used() + room)
+		n.Disk.SetCapacity(n.Disk.Used() + freeBytes)
 	}
 	away := s.Others(m)[0]
 	s.Crash(away)
 	wr := s.Writer(1, 0)
-	s.Until("three times as many updates as there is room for", 2000, func() bool { return len(wr.Acked) > 3*room/cluster.PageSize })
+	s.Until("three times as many updates as there is room for", 2000, func() bool { return len(wr.Acked) > 3*freeBytes/cluster.PageSize })
 	if wr.Full > 0 {
-		s.Wrong("%d updates were refused for want of room", wr.Full)
+		s.Failf("%d updates were refused for want of room", wr.Full)
 	}
 	before := s.Stats.Snapshots
-	s.ComeBack(away)
+	s.StartNode(away)
 	s.Until("the node that was away gets a snapshot", 100, func() bool { return s.Stats.Snapshots > before })
 	wr.Stopped = true
 	s.Converge()
 	return fmt.Sprintf("acked=%d refused=%d log_segments=%d", len(wr.Acked), wr.Full, s.Status(m).Log.Segments)
 }
 
-// playDivergence makes one follower's store diverge by one update.
-func playDivergence(s *sim.Stage) string {
+// runDivergence makes one follower's store diverge by one update.
+func runDivergence(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
-	s.Busy(30)
+	s.WriteMany(30)
 	odd := s.Others(m)[0]
-	odd.Strays = true
+	odd.WillDiverge = true
 	wr := s.Writer(1, 0)
-	s.Until("the store diverges", 10, func() bool { return odd.Astray })
+	s.Until("the store diverges", 10, func() bool { return odd.Diverged })
 	before := s.Stats.Snapshots
 	since := s.Now
-	s.Until("it is found and rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Astray })
+	s.Until("it is found and rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Diverged })
 	took := s.Now - since
 	wr.Stopped = true
 	if !s.OK() {
@@ -266,20 +266,20 @@ func playDivergence(s *sim.Stage) string {
 		}
 	}
 	if err != nil || evidence == "" || compared == 0 {
-		s.Wrong("digests compared %d, evidence %q in %v: %v", compared, evidence, names, err)
+		s.Failf("digests compared %d, evidence %q in %v: %v", compared, evidence, names, err)
 	}
 	s.Converge()
-	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.Stamp(took))
+	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.FormatTime(took))
 }
 
-// playReadOnly: the one node of a cluster gets its data, and is then started
+// runReadOnly: the one node of a cluster gets its data, and is then started
 // read-only.
-func playReadOnly(s *sim.Stage) string {
+func runReadOnly(s *sim.Stage) string {
 	n := s.Boot()
 	if n == nil {
 		return ""
 	}
-	s.Busy(20)
+	s.WriteMany(20)
 	s.Script.Config = func(_ *cluster.Node, c *replica.Config) { c.ReadOnly = true }
 	s.Restart(n)
 	s.Until("it is back", 10, func() bool { return n.Up })
@@ -295,12 +295,12 @@ func playReadOnly(s *sim.Stage) string {
 	applied := s.Status(n).Applied
 	s.Wait(10)
 	if s.OK() && (refused != 5 || s.Status(n).Applied != applied) {
-		s.Wrong("%d of 5 updates were refused, %d instances applied since", refused, s.Status(n).Applied-applied)
+		s.Failf("%d of 5 updates were refused, %d instances applied since", refused, s.Status(n).Applied-applied)
 	}
 	r := s.Read(n, "w000001", nil)
 	s.Wait(5)
 	if s.OK() && (r.Outcome != cluster.Success || string(r.Reply.Value) != "w000001") {
-		s.Wrong("a read has outcome %d and gives %q", r.Outcome, r.Reply.Value)
+		s.Failf("a read has outcome %d and gives %q", r.Outcome, r.Reply.Value)
 	}
 	return fmt.Sprintf("refused=%d of=5 read=%q", refused, r.Reply.Value)
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// strangerScenarios are about messages of somebody who is no node of the cluster.
-func strangerScenarios() []Scenario {
+// forgeryScenarios are about messages of somebody who is no node of the cluster.
+func forgeryScenarios() []Scenario {
 	return []Scenario{
 		{Name: "last-ballot", About: "a dead voter's name speaks in the last ballot there is, to both others: they go on, and so does the voter when it is back",
-			Bug: "ballots-unbounded", play: playLastBallot},
+			Bug: "ballots-unbounded", script: runLastBallot},
 		{Name: "forged-genesis", About: "a stranger tells a blank node that its cluster began without it: the cluster begins with it all the same",
-			Bug: "genesis-of-anybody", play: playForgedGenesis},
+			Bug: "genesis-of-anybody", script: runForgedGenesis},
 	}
 }
 
-func playLastBallot(s *sim.Stage) string {
+func runLastBallot(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -31,15 +31,15 @@ func playLastBallot(s *sim.Stage) string {
 	dead.DieAs("", false)
 	last := core.Ballot{Round: math.MaxUint64, Member: core.MemberID(dead.Seat) + 1}
 	for _, n := range s.Others(dead) {
-		s.Tell(dead, n, &core.Accept{B: last, First: 1, From: 1})
-		s.Tell(dead, n, &core.Release{B: last})
-		s.Tell(dead, n, &core.Nack{Reason: core.RefusedPromised, Promised: last})
+		s.Forge(dead, n, &core.Accept{B: last, First: 1, From: 1})
+		s.Forge(dead, n, &core.Release{B: last})
+		s.Forge(dead, n, &core.Nack{Reason: core.RefusedPromised, Promised: last})
 	}
 	s.Wait(10)
 	before := len(wr.Acked)
 	s.Wait(10)
 	if s.OK() && len(wr.Acked) == before {
-		s.Wrong("nothing is chosen any more; n%d promised %v", m.Seat, s.Status(m).Promised)
+		s.Failf("nothing is chosen any more; n%d promised %v", m.Seat, s.Status(m).Promised)
 	}
 	wr.Stopped = true
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: dead.Id()})
@@ -47,7 +47,7 @@ func playLastBallot(s *sim.Stage) string {
 	return fmt.Sprintf("commits=%d promised=%v", len(wr.Acked), s.Status(m).Promised)
 }
 
-func playForgedGenesis(s *sim.Stage) string {
+func runForgedGenesis(s *sim.Stage) string {
 	first := s.Nodes[0]
 	s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: first.Id()})
 	s.Wait(1)
@@ -55,7 +55,7 @@ func playForgedGenesis(s *sim.Stage) string {
 		return ""
 	}
 	var cfg core.Config
-	s.Opts.Roles(&cfg)
+	s.Opts.ApplyRoles(&cfg)
 	forged := &core.Genesis{ClusterID: oracle.ClusterID, Cluster: core.Incarnation{66}, Alpha: core.DefaultAlpha}
 	for seat, c := range cfg.Seats {
 		forged.Voters = append(forged.Voters, core.Voter{Name: c.Name, Seat: core.Seat(seat), Member: core.MemberID(seat) + 1, Incarnation: core.Incarnation{66, byte(seat)}})

@@ -9,18 +9,18 @@ import (
 // watchScenarios are about clients that follow a prefix.
 func watchScenarios() []Scenario {
 	return []Scenario{
-		{Name: "watcher-moves", About: "a watcher leaves a node that is cut off, and then one that dies, and misses nothing", Bug: "watch-without-master", play: playWatcherMoves},
+		{Name: "watcher-moves", About: "a watcher leaves a node that is cut off, and then one that dies, and misses nothing", Bug: "watch-without-master", script: runWatcherMoves},
 	}
 }
 
-func playWatcherMoves(s *sim.Stage) string {
+func runWatcherMoves(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
 	s.Wait(5)
-	follower, crowd := s.Others(m)[0], s.Watchers()
-	watcher := crowd.Add("w")
+	follower, group := s.Others(m)[0], s.Watchers()
+	watcher := group.Add("w")
 	watcher.Prefer = follower
 	s.Until("the watcher has the content", 10, func() bool { return watcher.Resets > 0 && watcher.Node() == follower })
 	wr := s.Writer(1, 0)
@@ -36,11 +36,11 @@ func playWatcherMoves(s *sim.Stage) string {
 	wr.Stopped = true
 	s.Until("the watcher has all updates", 30, func() bool {
 		n := s.Serving()
-		return n != nil && watcher.Place.Instance == uint64(s.Status(n).Last)
+		return n != nil && watcher.Token.Instance == uint64(s.Status(n).Last)
 	})
-	s.Report(crowd.Found)
+	s.Report(group.Violation)
 	if watcher.Resets != 1 || watcher.Changes < len(wr.Acked) {
-		s.Wrong("the watcher got the content %d times, and %d changes for %d updates", watcher.Resets, watcher.Changes, len(wr.Acked))
+		s.Failf("the watcher got the content %d times, and %d changes for %d updates", watcher.Resets, watcher.Changes, len(wr.Acked))
 	}
-	return fmt.Sprintf("changes=%d nodes=%d", watcher.Changes, watcher.Moves)
+	return fmt.Sprintf("changes=%d nodes=%d", watcher.Changes, watcher.Connections)
 }

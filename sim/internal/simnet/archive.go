@@ -13,46 +13,46 @@ import (
 // maxReplays bounds the messages that are kept to come again.
 const maxReplays = 256
 
-// maxEchoes is how often one message may come again by the option echo.
-const maxEchoes = 8
+// maxLeaseReplays is how often one message may come again by the option echo.
+const maxLeaseReplays = 8
 
-// heartbeatEchoes is how many times rarer heartbeats come again than what ends a lease.
-const heartbeatEchoes = 16
+// heartbeatReplayDivisor is how many times rarer heartbeats come again than what ends a lease.
+const heartbeatReplayDivisor = 16
 
 // archive decides whether a message that is being sent will come again.
-func (l *Link) archive(id choice.Identity, env *core.Envelope) {
+func (l *Link) maybeReplay(id choice.Identity, env *core.Envelope) {
 	net := l.net
-	if net.replays == maxReplays || !l.troubled() {
+	if net.replays == maxReplays || !l.faultsEnabled() {
 		return
 	}
-	c := net.run.Choose(id, choice.DecideReplay, choice.Odds{PPM: net.opts.Replay, Ways: len(net.laws.Replay)})
+	c := net.run.Choose(id, choice.DecideReplay, choice.Odds{PPM: net.opts.Replay, Outcomes: len(net.times.Replay)})
 	if c == 0 {
 		return
 	}
-	l.keep(env, net.laws.Replay[c-1])
+	l.scheduleReplay(env, net.times.Replay[c-1])
 }
 
 // echo lets a message about who leads, and for how long, come again several times: each
 // is of use for the blink of an eye only, and what a late one could do depends on
 // meeting the other moment that matters.
-func (l *Link) echo(id choice.Identity, env *core.Envelope) {
+func (l *Link) replayLeaseMessage(id choice.Identity, env *core.Envelope) {
 	net := l.net
-	if net.opts.Echo == 0 || !l.troubled() || !config.GroupLeases.Has(env.Msg) {
+	if net.opts.LeaseReplay == 0 || !l.faultsEnabled() || !config.GroupLeases.Has(env.Msg) {
 		return
 	}
-	odds := choice.Odds{PPM: net.opts.Echo, Ways: len(net.laws.Replay)}
+	odds := choice.Odds{PPM: net.opts.LeaseReplay, Outcomes: len(net.times.Replay)}
 	if config.GroupHeartbeats.Has(env.Msg) {
-		odds.PPM /= heartbeatEchoes // or they fill the archive
+		odds.PPM /= heartbeatReplayDivisor // or they fill the archive
 	}
-	for id.M = 1; id.M <= maxEchoes && net.replays < maxReplays; id.M++ {
-		if c := net.run.Choose(id, choice.DecideEcho, odds); c != 0 {
-			l.keep(env, net.laws.Replay[c-1])
+	for id.M = 1; id.M <= maxLeaseReplays && net.replays < maxReplays; id.M++ {
+		if c := net.run.Choose(id, choice.DecideLeaseReplay, odds); c != 0 {
+			l.scheduleReplay(env, net.times.Replay[c-1])
 		}
 	}
 }
 
 // keep lets a message come again after a time.
-func (l *Link) keep(env *core.Envelope, after int64) {
+func (l *Link) scheduleReplay(env *core.Envelope, after int64) {
 	net := l.net
 	l.net.replays++
 	f := frame.AppendEnvelope(frame.Begin(nil, env.Version), env)

@@ -14,12 +14,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// TestABreakLosesASuffix sends four messages, breaks the connection behind the
+// TestResetLosesASuffix sends four messages, breaks the connection behind the
 // fourth, and sends more: who sees it decides what still arrives.
-func TestABreakLosesASuffix(t *testing.T) {
+func TestResetLosesASuffix(t *testing.T) {
 	const everything = 8
 	for _, c := range []struct {
-		seen   sight
+		seen   detection
 		suffix int
 		heard  []int // of the four under way
 	}{
@@ -29,34 +29,34 @@ func TestABreakLosesASuffix(t *testing.T) {
 		{seenByBoth, everything, nil},
 		{seenBySender, everything, []int{1, 2, 3, 4}}, // until the next connection takes over
 		{seenByReceiver, 0, nil},
-		{seenByNobody, 0, []int{1, 2, 3, 4}},
-		{seenByNobody, everything, nil},
+		{seenByNeither, 0, []int{1, 2, 3, 4}},
+		{seenByNeither, everything, nil},
 	} {
 		t.Run(fmt.Sprintf("%v %d", c.seen, c.suffix), func(t *testing.T) {
 			w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 				switch {
 				case id.Kind == choice.DecideReset && id.N == 4:
 					return int(c.seen)
-				case id.Kind == choice.DecideSuffix:
+				case id.Kind == choice.DecideResetLoss:
 					return c.suffix
 				}
 				return 0
 			}), func(o *config.Options) { o.Reset, o.FIFO = 1, true })
 			for k := 1; k <= 4; k++ {
 				w.net.Extra[0][1] = int64(k) * hop / 2
-				w.say(k)
+				w.send(k)
 			}
 			w.net.Extra[0][1] = 0
 			l := &w.net.Links[0][1]
 			require.Greater(t, l.deadUntil, w.now)
-			require.Equal(t, c.seen == seenByNobody, l.deadUntil > w.net.laws.Redial[0]+2*hop)
-			w.say(5)
+			require.Equal(t, c.seen == seenByNeither, l.deadUntil > w.net.times.Redial[0]+2*hop)
+			w.send(5)
 			w.until(l.deadUntil - 1)
-			require.Equal(t, c.heard, w.heard())
+			require.Equal(t, c.heard, w.received())
 			w.until(l.deadUntil)
-			w.say(6)
+			w.send(6)
 			w.until(l.deadUntil + hop)
-			require.Equal(t, []int{6}, w.heard(), "the next connection is whole")
+			require.Equal(t, []int{6}, w.received(), "the next connection is whole")
 			require.EqualValues(t, 1, w.counts[config.FaultReset])
 			require.EqualValues(t, 1, w.counts[config.FaultUnconnected])
 		})
@@ -67,17 +67,17 @@ func TestABreakLosesASuffix(t *testing.T) {
 func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{}), func(o *config.Options) { o.FIFO = true })
 	l := &w.net.Links[0][1]
-	w.net.Extra[0][1] = 100 * w.net.laws.Redial[0]
-	w.say(1)
+	w.net.Extra[0][1] = 100 * w.net.times.Redial[0]
+	w.send(1)
 	l.reset(seenBySender)
 	w.until(int64(w.opts.Lease))
-	require.Empty(t, w.heard())
+	require.Empty(t, w.received())
 	w.net.Extra[0][1] = 0
-	w.say(2)
+	w.send(2)
 	l.reset(seenByBoth)
 	l.reset(seenByBoth)
 	w.until(2 * int64(w.opts.Lease))
-	require.Empty(t, w.heard(), "of the connection before the last nothing arrives")
+	require.Empty(t, w.received(), "of the connection before the last nothing arrives")
 }
 
 // Whatever happens to a frame's bytes, none of it comes through as a message; the
@@ -85,21 +85,21 @@ func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
 // that was cut short is taken from the next.
 func TestNoDamageComesThrough(t *testing.T) {
 	for _, fifo := range []bool{true, false} {
-		for c := 1; c <= len(damages)*damagePlaces; c += 7 {
+		for c := 1; c <= len(damages)*damagePositions; c += 7 {
 			w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
-				if id.Kind == choice.DecideDamage && id.N == 2 {
+				if id.Kind == choice.DecideFrameDamage && id.N == 2 {
 					return c
 				}
 				return 0
 			}), func(o *config.Options) { o.Corrupt, o.FIFO = 1, fifo })
-			w.say(1)
-			w.say(2)
+			w.send(1)
+			w.send(2)
 			w.until(hop)
-			w.say(3) // may be taken for the rest of the second
+			w.send(3) // may be taken for the rest of the second
 			w.until(int64(w.opts.Lease))
-			w.say(4)
+			w.send(4)
 			w.until(int64(w.opts.Lease) + hop)
-			heard := w.heard()
+			heard := w.received()
 			require.NotContains(t, heard, 2, "damage %d", c)
 			require.Subset(t, []int{1, 3, 4}, heard, "damage %d", c)
 			require.Subset(t, heard, []int{1, 4}, "damage %d", c)
@@ -111,7 +111,7 @@ func TestNoDamageComesThrough(t *testing.T) {
 }
 
 // exact-recovery fires when the codec lets a damaged frame pass, and when it rejects a good one.
-func TestK10JudgesTheCodec(t *testing.T) {
+func TestExactRecoveryChecksTheCodec(t *testing.T) {
 	f := frame.AppendEnvelope(frame.Begin(nil, core.Version), &core.Envelope{From: 0, To: 1, Version: core.Version, Msg: &core.Probe{}})
 	frame.End(f, 0)
 	for name, change := range map[string]func(*Packet){
@@ -131,7 +131,7 @@ func TestK10JudgesTheCodec(t *testing.T) {
 
 // exact-recovery fires too when a message comes out of a good frame as another one: here the
 // decoder takes any byte but 0 for "granted", and what it makes of it is said otherwise.
-func TestK10ComparesWhatIsDelivered(t *testing.T) {
+func TestExactRecoveryComparesDeliveredMessages(t *testing.T) {
 	body := core.AppendEnvelope(nil, &core.Envelope{From: 0, To: 1, Version: core.Version, Msg: &core.HeartbeatReply{Granted: true}})
 	at := bytes.LastIndexByte(body, 1)
 	for _, granted := range []byte{1, 7} {
@@ -147,19 +147,19 @@ func TestK10ComparesWhatIsDelivered(t *testing.T) {
 // Half a frame is gone with the process that was reading it.
 func TestHalfAFrameDiesWithItsReader(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
-		if id.Kind == choice.DecideDamage && id.N == 1 {
-			return 2 + len(damages)*damagePlaces/2 // truncated in its middle
+		if id.Kind == choice.DecideFrameDamage && id.N == 1 {
+			return 2 + len(damages)*damagePositions/2 // truncated in its middle
 		}
 		return 0
 	}), func(o *config.Options) { o.Corrupt, o.FIFO = 1, true })
-	w.say(1)
+	w.send(1)
 	w.until(hop)
 	require.EqualValues(t, 1, w.counts[config.FaultTruncate])
-	require.NotEmpty(t, w.net.Links[0][1].rest)
+	require.NotEmpty(t, w.net.Links[0][1].partial)
 	w.ends[1].Life++
-	w.say(2)
+	w.send(2)
 	w.until(2 * hop)
-	require.Equal(t, []int{2}, w.heard())
+	require.Equal(t, []int{2}, w.received())
 	require.Zero(t, w.counts[config.FaultReject])
 }
 
@@ -167,27 +167,27 @@ func TestHalfAFrameDiesWithItsReader(t *testing.T) {
 // the connection up; in the liveness phase that is soon.
 func TestHalfAFrameDoesNotHoldUpTheRestForGood(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
-		if id.Kind == choice.DecideDamage && id.N == 1 && id.Msg == core.KindSnapshotChunk {
-			return 2 + len(damages)*damagePlaces/2
+		if id.Kind == choice.DecideFrameDamage && id.N == 1 && id.Msg == core.KindSnapshotChunk {
+			return 2 + len(damages)*damagePositions/2
 		}
 		return 0
 	}), func(o *config.Options) { o.Corrupt, o.FIFO = 1, true })
 	lease := int64(w.opts.Lease)
 	for _, healed := range []bool{false, true} {
 		w.net.Links[0][1].counts = [maxKinds]uint32{}
-		w.sayMessage(&core.SnapshotChunk{Bytes: make([]byte, 1<<20)})
+		w.sendMessage(&core.SnapshotChunk{Bytes: make([]byte, 1<<20)})
 		w.until(w.now + hop)
 		began, held := w.now, lease*5/4
 		if healed {
 			w.healed, held = true, lease/HealedDelay
 			w.net.Heal()
 		}
-		w.say(1)
+		w.send(1)
 		w.until(began + held - 1)
-		require.Empty(t, w.heard())
-		w.say(2)
+		require.Empty(t, w.received())
+		w.send(2)
 		w.until(began + held + hop)
-		require.Equal(t, []int{2}, w.heard())
+		require.Equal(t, []int{2}, w.received())
 	}
 	require.EqualValues(t, 2, w.counts[config.FaultTruncate])
 }
@@ -199,7 +199,7 @@ func TestDamages_LeaveOutMoreThanTheNextFrameCouldMakeGood(t *testing.T) {
 	for _, d := range damages {
 		for at := range len(f) {
 			if d.fault == config.FaultTruncate {
-				require.LessOrEqual(t, len(d.to(bytes.Clone(f), at)), len(f)-leastMissing)
+				require.LessOrEqual(t, len(d.to(bytes.Clone(f), at)), len(f)-minMissing)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 type Link struct {
 	net      *Network
 	from, to uint8
-	delay    choice.Law
+	delay    choice.Distribution
 	connection
 	// counts numbers its messages of each kind, for their identities.
 	counts [maxKinds]uint32
@@ -23,11 +23,11 @@ type Link struct {
 	// freeAt is when the last byte that waits will have left.
 	freeAt int64
 	// Clogged is until when nothing arrives, and then everything at once.
-	Clogged int64
+	CloggedUntil int64
 	// Without is until when no message of a group passes.
-	Without [config.KindGroupEnd]int64
+	BlockedUntil [config.KindGroupEnd]int64
 	// Short is until when only short frames pass.
-	Short int64
+	SmallMTUUntil int64
 	// Broken: it stays faulty for good, in the liveness phase too.
 	Broken bool
 	// building is the frame that messages are being added to, first the identity of
@@ -35,11 +35,11 @@ type Link struct {
 	building []byte
 	first    choice.Identity
 	// partner is a frame that waits for the next one; nil: none.
-	partner *Packet
+	held *Packet
 }
 
 // troubled reports whether the decider may still harm what is on the link.
-func (l *Link) troubled() bool { return !l.net.run.Healed() || l.Broken }
+func (l *Link) faultsEnabled() bool { return !l.net.run.Healed() || l.Broken }
 
 // identify names the next message of a kind.
 func (l *Link) identify(kind core.MessageKind) choice.Identity {
@@ -48,20 +48,20 @@ func (l *Link) identify(kind core.MessageKind) choice.Identity {
 }
 
 // loses says why a message never leaves, in the word of the trace; "" if it does.
-func (l *Link) loses(id choice.Identity, env *core.Envelope) string {
+func (l *Link) lossReason(id choice.Identity, env *core.Envelope) string {
 	net := l.net
-	if net.Cuts[l.from][l.to] > 0 || net.stops(env.Msg) || l.stops(env.Msg) || net.Drop != nil && net.Drop(env.From, env.To, env.Msg) {
+	if net.Cuts[l.from][l.to] > 0 || net.blocks(env.Msg) || l.blocks(env.Msg) || net.Drop != nil && net.Drop(env.From, env.To, env.Msg) {
 		return "cut"
 	}
 	if net.run.Now() < l.deadUntil {
 		net.run.Count(config.FaultUnconnected)
 		return "drop"
 	}
-	if !l.troubled() {
+	if !l.faultsEnabled() {
 		return ""
 	}
 	for _, loss := range losses {
-		if loss.strikes(l, id, env) {
+		if loss.applies(l, id, env) {
 			net.run.Count(loss.fault)
 			return loss.word
 		}
@@ -70,9 +70,9 @@ func (l *Link) loses(id choice.Identity, env *core.Envelope) string {
 }
 
 // stops reports whether a message is of a kind that doesn't pass here now.
-func (l *Link) stops(msg core.Message) bool {
+func (l *Link) blocks(msg core.Message) bool {
 	for g := range config.KindGroupEnd {
-		if l.net.run.Now() < l.Without[g] && g.Has(msg) {
+		if l.net.run.Now() < l.BlockedUntil[g] && g.Has(msg) {
 			return true
 		}
 	}
@@ -83,27 +83,27 @@ func (l *Link) stops(msg core.Message) bool {
 var losses = []struct {
 	fault   config.Fault
 	word    string
-	strikes func(l *Link, id choice.Identity, env *core.Envelope) bool
+	applies func(l *Link, id choice.Identity, env *core.Envelope) bool
 }{
 	{config.FaultQueue, "drop", func(l *Link, _ choice.Identity, _ *core.Envelope) bool { return l.queueFull() }},
 	{config.FaultLose, "lose", func(l *Link, id choice.Identity, _ *core.Envelope) bool {
-		return l.net.run.Choose(id, choice.DecideLose, choice.Odds{PPM: l.net.opts.Lose, Ways: 1}) != 0
+		return l.net.run.Choose(id, choice.DecideLose, choice.Odds{PPM: l.net.opts.Lose, Outcomes: 1}) != 0
 	}},
-	{config.FaultLeftLose, "lose", func(l *Link, id choice.Identity, _ *core.Envelope) bool {
-		return l.Broken && l.net.run.Choose(id, choice.DecideLeftLose, choice.Odds{PPM: BrokenLoss, Ways: 1}) != 0
+	{config.FaultLeftOutLoss, "lose", func(l *Link, id choice.Identity, _ *core.Envelope) bool {
+		return l.Broken && l.net.run.Choose(id, choice.DecideLeftOutLoss, choice.Odds{PPM: BrokenLoss, Outcomes: 1}) != 0
 	}},
 	{config.FaultBurst, "lose", func(l *Link, id choice.Identity, _ *core.Envelope) bool { return l.inBurst(id) }},
 	{config.FaultLoseKind, "lose", func(l *Link, id choice.Identity, env *core.Envelope) bool {
 		net := l.net
 		return net.loseGroup != config.KindGroupEnd && net.loseGroup.Has(env.Msg) &&
-			net.run.Choose(id, choice.DecideLoseKind, choice.Odds{PPM: net.opts.LoseThose, Ways: 1}) != 0
+			net.run.Choose(id, choice.DecideLoseKind, choice.Odds{PPM: net.opts.LoseKindRate, Outcomes: 1}) != 0
 	}},
 }
 
 // injects decides whether a fault that has no option but its rate strikes a message.
 func (l *Link) injects(f config.Fault, id choice.Identity) bool {
 	id.M = uint32(f)
-	if l.net.run.Choose(id, choice.DecideInject, choice.Odds{PPM: l.net.opts.Rates[f], Ways: 1}) == 0 {
+	if l.net.run.Choose(id, choice.DecideInject, choice.Odds{PPM: l.net.opts.Rates[f], Outcomes: 1}) == 0 {
 		return false
 	}
 	l.net.run.Count(f)
@@ -124,14 +124,14 @@ const burstLoss = 800_000
 func (l *Link) inBurst(id choice.Identity) bool {
 	net := l.net
 	if l.burst == 0 {
-		c := net.run.Choose(id, choice.DecideBurst, choice.Odds{PPM: net.opts.Burst, Ways: len(BurstLengths)})
+		c := net.run.Choose(id, choice.DecideBurst, choice.Odds{PPM: net.opts.Burst, Outcomes: len(BurstLengths)})
 		if c == 0 {
 			return false
 		}
 		l.burst = BurstLengths[c-1]
 	}
 	l.burst--
-	return net.run.Choose(id, choice.DecideBurstLose, choice.Odds{PPM: burstLoss, Ways: 1}) != 0
+	return net.run.Choose(id, choice.DecideBurstLose, choice.Odds{PPM: burstLoss, Outcomes: 1}) != 0
 }
 
 // queueFull is production's rule for the queue of a peer: with too much waiting, a
@@ -151,7 +151,7 @@ const nanos = 1_000_000_000
 // departs returns when a frame of so many bytes has left.
 func (l *Link) departs(size int) int64 {
 	net := l.net
-	if net.opts.Bandwidth == 0 || !l.troubled() {
+	if net.opts.Bandwidth == 0 || !l.faultsEnabled() {
 		return net.run.Now()
 	}
 	l.freeAt = max(l.freeAt, net.run.Now()) + int64(size)*nanos/int64(net.opts.Bandwidth)
@@ -167,9 +167,9 @@ func (l *Link) add(id choice.Identity, env *core.Envelope) {
 	l.building = frame.AppendEnvelope(l.building, env)
 }
 
-// ShortFrame is how many bytes a frame may have where only short ones pass: enough
+// SmallMTU is how many bytes a frame may have where only short ones pass: enough
 // for everything but values, entries and snapshots.
-const ShortFrame = 300
+const SmallMTU = 300
 
 // flush sends the frame that was built: it may be damaged, come twice, and be the
 // last one of its connection.
@@ -182,29 +182,29 @@ func (l *Link) flush() {
 	f := l.building
 	frame.End(f, 0)
 	l.building = nil
-	if len(f) > ShortFrame && net.run.Now() < l.Short {
+	if len(f) > SmallMTU && net.run.Now() < l.SmallMTUUntil {
 		net.run.Count(config.FaultTooLong)
 		net.run.Line(trace.Network, l.from, "its frame for n%d is too long: %d bytes", l.to, len(f))
 		return
 	}
 	sent := f
 	mark := intact
-	if l.troubled() {
+	if l.faultsEnabled() {
 		sent, mark = l.damage(id, f)
 	}
-	if l.waits(id, mark, sent) {
+	if l.holdBack(id, mark, sent) {
 		return
 	}
 	l.put(sent, mark, net.run.Choose(id, choice.DecideDelay, l.delay.Odds()))
-	if !l.troubled() {
+	if !l.faultsEnabled() {
 		return
 	}
-	if net.run.Choose(id, choice.DecideDuplicate, choice.Odds{PPM: net.opts.Duplicate, Ways: 1}) != 0 {
+	if net.run.Choose(id, choice.DecideDuplicate, choice.Odds{PPM: net.opts.Duplicate, Outcomes: 1}) != 0 {
 		net.run.Count(config.FaultDuplicate)
 		l.put(f, intact, net.run.Choose(id, choice.DecideCopyDelay, l.delay.Odds()))
 	}
-	if c := net.run.Choose(id, choice.DecideReset, choice.Odds{PPM: net.opts.Reset, Ways: int(sightEnd) - 1}); c != 0 {
-		l.reset(sight(c))
+	if c := net.run.Choose(id, choice.DecideReset, choice.Odds{PPM: net.opts.Reset, Outcomes: int(detectionEnd) - 1}); c != 0 {
+		l.reset(detection(c))
 	}
 }
 
@@ -216,7 +216,7 @@ const HealedDelay = 50
 func (l *Link) put(f []byte, mark Mark, choice int) {
 	net := l.net
 	at := l.departs(len(f)) + l.delay[choice] + l.net.Extra[l.from][l.to]
-	if !l.troubled() {
+	if !l.faultsEnabled() {
 		at = min(at, net.run.Now()+int64(net.opts.Lease)/HealedDelay)
 	}
 	switch {
@@ -227,10 +227,10 @@ func (l *Link) put(f []byte, mark Mark, choice int) {
 	default:
 		net.run.Count(config.FaultReorder)
 	}
-	l.join(at)
+	l.releaseHeld(at)
 	net.run.Schedule(at, l.packet(mark, l.epoch, f))
 }
 
 func (l *Link) packet(mark Mark, epoch uint32, f []byte) *Packet {
-	return &Packet{From: l.from, To: l.to, FromLife: l.net.ends[l.from].Life, ToLife: l.net.ends[l.to].Life, Epoch: epoch, Mark: mark, Frame: f}
+	return &Packet{From: l.from, To: l.to, FromLife: l.net.processes[l.from].Life, ToLife: l.net.processes[l.to].Life, Epoch: epoch, Mark: mark, Frame: f}
 }

@@ -23,11 +23,11 @@ func TestABurstSwallowsMessagesInARow(t *testing.T) {
 		return 0
 	}), func(o *config.Options) { o.Burst = 1 })
 	for k := 1; k <= 10; k++ {
-		w.say(k)
+		w.send(k)
 	}
 	w.until(hop)
 	require.Equal(t, 4, BurstLengths[2])
-	require.Equal(t, []int{1, 2, 7, 8, 9, 10}, w.heard())
+	require.Equal(t, []int{1, 2, 7, 8, 9, 10}, w.received())
 	require.EqualValues(t, 4, w.counts[config.FaultBurst])
 }
 
@@ -39,7 +39,7 @@ func TestBurstsAreTwoStates(t *testing.T) {
 	for k := range sent {
 		before := w.counts[config.FaultBurst]
 		burst := w.net.Links[0][1].burst
-		w.say(k)
+		w.send(k)
 		if w.counts[config.FaultBurst] > before {
 			lost++
 			if burst == 0 && w.net.Links[0][1].burst == 0 {
@@ -53,59 +53,59 @@ func TestBurstsAreTwoStates(t *testing.T) {
 }
 
 func TestLossByKindSparesTheOthers(t *testing.T) {
-	w := newWires(always(map[choice.DecisionKind]int{choice.DecideLoseKind: 1}), func(o *config.Options) { o.LoseKind, o.LoseThose = "heartbeats", 500_000 })
-	w.sayMessage(&core.Heartbeat{})
-	w.sayMessage(&core.HeartbeatReply{})
-	w.say(1)
+	w := newWires(always(map[choice.DecisionKind]int{choice.DecideLoseKind: 1}), func(o *config.Options) { o.LoseKind, o.LoseKindRate = "heartbeats", 500_000 })
+	w.sendMessage(&core.Heartbeat{})
+	w.sendMessage(&core.HeartbeatReply{})
+	w.send(1)
 	w.until(hop)
-	require.Equal(t, []int{1}, w.heard())
+	require.Equal(t, []int{1}, w.received())
 	require.EqualValues(t, 2, w.counts[config.FaultLoseKind])
 }
 
 func TestAFullQueueDropsWhatIsNew(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Bandwidth, o.Queue = 1_000, 250 })
 	for k := 1; k <= 10; k++ {
-		w.say(k) // 93 bytes each: 93 ms
+		w.send(k) // 93 bytes each: 93 ms
 	}
 	w.until(200 * 1_000_000)
-	require.Equal(t, []int{1, 2}, w.heard(), "two have left")
-	w.say(11)
+	require.Equal(t, []int{1, 2}, w.received(), "two have left")
+	w.send(11)
 	w.until(900 * 1_000_000)
-	require.Equal(t, []int{3, 11}, w.heard(), "with more than 250 bytes waiting, nothing was taken in")
+	require.Equal(t, []int{3, 11}, w.received(), "with more than 250 bytes waiting, nothing was taken in")
 	require.EqualValues(t, 7, w.counts[config.FaultQueue])
 }
 
 func TestAClogLosesNothing(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
-	w.say(1)
-	w.net.Links[0][1].Clogged = 10 * hop
+	w.send(1)
+	w.net.Links[0][1].CloggedUntil = 10 * hop
 	w.until(5 * hop)
-	w.say(2)
+	w.send(2)
 	w.until(10*hop - 1)
-	require.Empty(t, w.heard())
-	w.say(3)
+	require.Empty(t, w.received())
+	w.send(3)
 	w.until(10 * hop)
-	require.Equal(t, []int{1, 2}, w.heard())
+	require.Equal(t, []int{1, 2}, w.received())
 	w.until(12 * hop)
-	require.Equal(t, []int{3}, w.heard())
+	require.Equal(t, []int{3}, w.received())
 }
 
-func TestMessagesOfATurnShareAFrame(t *testing.T) {
+func TestMessagesOfAnIterationShareAFrame(t *testing.T) {
 	for _, share := range []bool{false, true} {
-		w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Share = share })
+		w := newWires(choice.Schedule(nil), func(o *config.Options) { o.ShareFrames = share })
 		for k := 1; k <= 3; k++ {
 			w.net.Send(&core.Envelope{From: 0, To: 1, Msg: &core.Chosen{Commit: core.Instance(k)}})
 		}
 		w.net.Flush(0)
 		require.Len(t, w.coming, map[bool]int{false: 3, true: 1}[share])
 		w.until(hop)
-		require.Equal(t, []int{1, 2, 3}, w.heard())
+		require.Equal(t, []int{1, 2, 3}, w.received())
 	}
 }
 
-func TestSitesHaveLawsOfTheirOwnByDirection(t *testing.T) {
+func TestSitesHaveTheirOwnDelaysByDirection(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Delay, o.Sites, o.Far, o.FarBack = "local", 2, "late", "wan" })
-	law := func(name string) choice.Law { return choice.DelayLaw(name, w.opts.Lease) }
+	law := func(name string) choice.Distribution { return choice.MessageDelays(name, w.opts.Lease) }
 	require.Equal(t, law("late"), w.net.Links[0][1].delay)
 	require.Equal(t, law("wan"), w.net.Links[1][0].delay)
 	require.Equal(t, law("local"), w.net.Links[0][2].delay, "n0 and n2 are at one site")
@@ -118,28 +118,28 @@ func TestTheArchiveGivesBackAnyMessage(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideReplay: 20}), func(o *config.Options) { o.Replay = 1 })
 	c := Around("cut", 0b001, 0b111)
 	w.net.Begin(c)
-	w.say(1)
+	w.send(1)
 	w.net.End(c)
-	w.say(2)
+	w.send(2)
 	w.ends[0].Life, w.ends[1].Life = 7, 8
 	w.until(hop)
-	require.Equal(t, []int{2}, w.heard())
+	require.Equal(t, []int{2}, w.received())
 	w.until(int64(w.opts.Lease) * 20)
-	require.Equal(t, []int{1, 2}, w.heard())
+	require.Equal(t, []int{1, 2}, w.received())
 	require.EqualValues(t, 2, w.counts[config.FaultReplay])
 	require.EqualValues(t, 3, w.counts[config.FaultLate])
 	require.Zero(t, w.net.replays)
 
-	w.say(3)
+	w.send(3)
 	w.healed = true
 	w.until(int64(w.opts.Lease) * 60)
-	require.Equal(t, []int{3}, w.heard(), "all faults have ended")
+	require.Equal(t, []int{3}, w.received(), "all faults have ended")
 }
 
 func TestTheArchiveIsBounded(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideReplay: 1}), func(o *config.Options) { o.Replay = 1 })
 	for k := range 3 * maxReplays {
-		w.say(k)
+		w.send(k)
 	}
 	require.Equal(t, maxReplays, w.net.replays)
 }

@@ -17,31 +17,31 @@ import (
 // the peer codec judges them. Each directed link (link.go) loses, copies, delays
 // and damages by the decider's word; cuts stop it.
 type Network struct {
-	run   Run
-	opts  *config.Options
-	laws  laws
-	ends  []*Process // by seat
-	Delay choice.Law // within a site, and of clients
-	Links [config.MaxNodes][config.MaxNodes]Link
+	run       Run
+	opts      *config.Options
+	times     distributions
+	processes []*Process          // by seat
+	Delay     choice.Distribution // within a site, and of clients
+	Links     [config.MaxNodes][config.MaxNodes]Link
 	// Cuts counts the partitions that stop a link.
 	Cuts [config.MaxNodes][config.MaxNodes]int
 	// Stopped is until when no message of a group passes.
-	Stopped [config.KindGroupEnd]int64
+	BlockedUntil [config.KindGroupEnd]int64
 	// LateUntil is until when messages may arrive that were held up before all faults ended.
 	LateUntil int64
 	// Extra delay of a link, set by scenarios.
 	Extra [config.MaxNodes][config.MaxNodes]int64
 	// Unseen is until when clients don't reach a node.
-	Unseen [config.MaxNodes]int64
+	UnreachableUntil [config.MaxNodes]int64
 	// Drop lets a scenario take single messages out.
 	Drop func(from, to core.Seat, msg core.Message) bool
 
 	loseGroup config.KindGroup // whose messages get lost; kindGroupEnd: none's
 	replays   int              // messages of the archive that are yet to come again
-	answers   [config.MaxNodes]answers
+	responses [config.MaxNodes]responseHistory
 	reader    *frame.Reader
 	arrived   stream
-	again     []byte          // what was taken out of a frame, encoded anew
+	reencoded []byte          // what was taken out of a frame, encoded anew
 	envs      []core.Envelope // of one frame, for reuse
 }
 
@@ -49,94 +49,94 @@ type Network struct {
 const maxKinds = 32
 
 // laws are the tables that a network draws times from.
-type laws struct{ Redial, Silence, Replay, Haunt choice.Law }
+type distributions struct{ Redial, HalfOpen, Replay, StaleResponse choice.Distribution }
 
 // New makes the network of a run, to which processes have yet to be joined.
 func New(run Run, opts *config.Options) *Network {
-	net := &Network{run: run, opts: opts, laws: laws{choice.RedialLaw(opts.Lease), choice.SilenceLaw(opts.Lease), choice.ReplayLaw(opts.Lease), choice.HauntLaw(opts.Lease)},
-		Delay: choice.DelayLaw(opts.Delay, opts.Lease), loseGroup: config.GroupNamed(opts.LoseKind),
+	net := &Network{run: run, opts: opts, times: distributions{choice.RedialDelays(opts.Lease), choice.HalfOpenDurations(opts.Lease), choice.ReplayDelays(opts.Lease), choice.StaleResponseDelays(opts.Lease)},
+		Delay: choice.MessageDelays(opts.Delay, opts.Lease), loseGroup: config.GroupNamed(opts.LoseKind),
 		reader: frame.NewReader(nil, frame.MaxBody)}
-	laws := map[string]choice.Law{} // looked up only
+	delays := map[string]choice.Distribution{} // looked up only
 	for from := range net.Links {
 		for to := range net.Links[from] {
 			name := net.opts.DelayBetween(core.Seat(from), core.Seat(to))
-			if laws[name] == nil {
-				laws[name] = choice.DelayLaw(name, net.opts.Lease)
+			if delays[name] == nil {
+				delays[name] = choice.MessageDelays(name, net.opts.Lease)
 			}
 			l := &net.Links[from][to]
 			l.net = net
 			l.from = uint8(from)
 			l.to = uint8(to)
-			l.delay = laws[name]
+			l.delay = delays[name]
 		}
 	}
 	return net
 }
 
 // Join gives the process of the next seat its place.
-func (net *Network) Join(p *Process) { net.ends = append(net.ends, p) }
+func (net *Network) Join(p *Process) { net.processes = append(net.processes, p) }
 
 // Send puts one envelope on its link. It leaves at once, or shares a frame with
 // what else goes there in the same turn, and leaves with the flush.
 func (net *Network) Send(env *core.Envelope) {
-	if int(env.To) >= len(net.ends) {
+	if int(env.To) >= len(net.processes) {
 		net.run.Fail("bounded-resources", "n%d sends %s to seat %d, which does not exist", env.From, oracle.Describe(env.Msg), env.To)
 		return
 	}
 	l := &net.Links[env.From][env.To]
 	id := l.identify(env.Msg.Kind())
-	if !l.says(env) {
+	if !l.setVersion(env) {
 		net.run.Count(config.FaultUnconnected)
 		net.run.Trace(l.from, "drop", env)
 		return
 	}
-	if net.run.Lies(env) {
+	if net.run.HasDivergedData(env) {
 		net.run.Trace(l.from, "lose", env)
 		return
 	}
-	net.remember(env)
-	l.archive(id, env)
-	l.echo(id, env)
-	if lost := l.loses(id, env); lost != "" {
+	net.recordResponse(env)
+	l.maybeReplay(id, env)
+	l.replayLeaseMessage(id, env)
+	if lost := l.lossReason(id, env); lost != "" {
 		net.run.Trace(l.from, lost, env)
 		return
 	}
 	net.run.Trace(l.from, "send", env)
 	l.add(id, env)
-	if !net.opts.Share || len(l.building) > frame.SoftLimit {
+	if !net.opts.ShareFrames || len(l.building) > frame.SoftLimit {
 		l.flush()
 	}
 }
 
 // Flush ends a turn: what it sent leaves.
 func (net *Network) Flush(from uint8) {
-	for to := range net.ends {
+	for to := range net.processes {
 		net.Links[from][to].flush()
 	}
 }
 
 // Heal ends what holds messages up; cuts end by themselves.
 func (net *Network) Heal() {
-	net.Stopped = [config.KindGroupEnd]int64{}
-	net.Unseen = [config.MaxNodes]int64{}
+	net.BlockedUntil = [config.KindGroupEnd]int64{}
+	net.UnreachableUntil = [config.MaxNodes]int64{}
 	soon := net.run.Now() + int64(net.opts.Lease)/HealedDelay
 	for from := range net.Links {
 		for to := range net.Links[from] {
 			l := &net.Links[from][to]
-			net.LateUntil = max(net.LateUntil, l.Clogged)
-			l.burst, l.freeAt, l.Clogged, l.deadUntil = 0, 0, min(l.Clogged, net.run.Now()), min(l.deadUntil, soon)
-			l.Without = [config.KindGroupEnd]int64{}
-			l.Short = 0
-			l.catchUp(soon)
-			l.hurry(soon)
+			net.LateUntil = max(net.LateUntil, l.CloggedUntil)
+			l.burst, l.freeAt, l.CloggedUntil, l.deadUntil = 0, 0, min(l.CloggedUntil, net.run.Now()), min(l.deadUntil, soon)
+			l.BlockedUntil = [config.KindGroupEnd]int64{}
+			l.SmallMTUUntil = 0
+			l.dropBacklog(soon)
+			l.timeOutBy(soon)
 		}
 	}
 }
 
 // stops reports whether a message is of a kind that doesn't pass now.
-func (net *Network) stops(msg core.Message) bool {
+func (net *Network) blocks(msg core.Message) bool {
 	for g := range config.KindGroupEnd {
-		if net.run.Now() < net.Stopped[g] && g.Has(msg) {
+		if net.run.Now() < net.BlockedUntil[g] && g.Has(msg) {
 			return true
 		}
 	}
@@ -148,25 +148,25 @@ func (net *Network) stops(msg core.Message) bool {
 func (net *Network) Arrive(p *Packet) {
 	run := net.run
 	l := &net.Links[p.From][p.To]
-	if net.run.Now() < l.Clogged {
-		run.Schedule(l.Clogged, p)
+	if net.run.Now() < l.CloggedUntil {
+		run.Schedule(l.CloggedUntil, p)
 		return
 	}
 	if p.Mark == Replayed {
 		net.replays--
-		if !l.troubled() {
+		if !l.faultsEnabled() {
 			return
 		}
-	} else if l.void(p.Epoch) {
+	} else if l.stale(p.Epoch) {
 		return
 	}
-	if !net.ends[p.To].Up || net.Cuts[p.From][p.To] > 0 || l.version() == 0 {
+	if !net.processes[p.To].Up || net.Cuts[p.From][p.To] > 0 || l.version() == 0 {
 		return
 	}
-	if (p.Mark == intact || p.Mark == Replayed) && !l.understands(p.Frame) {
+	if (p.Mark == intact || p.Mark == Replayed) && !l.versionMatches(p.Frame) {
 		return
 	}
-	if net.ends[p.To].Life != p.ToLife || net.ends[p.From].Life != p.FromLife {
+	if net.processes[p.To].Life != p.ToLife || net.processes[p.From].Life != p.FromLife {
 		net.run.Count(config.FaultLate)
 	}
 	if p.Mark == Replayed {
@@ -182,13 +182,13 @@ func (net *Network) read(l *Link, p *Packet) {
 	b := p.Frame
 	wrong := p.Mark == damaged || p.Mark == shortened
 	if p.Mark != Replayed {
-		if half := l.half(net.ends[l.to].Life, net.run.Now()); len(half) > 0 {
-			b = append(half, b...)
+		if partial := l.takePartial(net.processes[l.to].Life, net.run.Now()); len(partial) > 0 {
+			b = append(partial, b...)
 			wrong = true
 		}
 	}
 	if p.Mark == shortened {
-		l.miss()
+		l.noteMissingBytes()
 	}
 	net.arrived.b = b
 	net.reader.Reset(&net.arrived)
@@ -198,15 +198,15 @@ func (net *Network) read(l *Link, p *Packet) {
 			return
 		}
 		if wrong && net.opts.FIFO && errors.Is(err, io.ErrUnexpectedEOF) {
-			l.rest = b[taken:]
-			l.restLife = net.ends[l.to].Life
+			l.partial = b[taken:]
+			l.partialLife = net.processes[l.to].Life
 			return
 		}
 		if err == nil {
 			taken += frame.HeaderSize + 1 + len(msgs)
 			net.envs, err = frame.Envelopes(net.envs[:0], msgs, core.Seat(l.from), core.Seat(l.to))
 		}
-		if !net.judge(l, err, wrong) || !net.same(l, msgs) {
+		if !net.checkDecode(l, err, wrong) || !net.checkRoundTrip(l, msgs) {
 			return
 		}
 		net.deliver()
@@ -215,7 +215,7 @@ func (net *Network) read(l *Link, p *Packet) {
 
 // judge looks at what the codec made of a frame. A frame that it rejects ends the
 // connection.
-func (net *Network) judge(l *Link, err error, wrong bool) bool {
+func (net *Network) checkDecode(l *Link, err error, wrong bool) bool {
 	switch {
 	case err == nil && wrong:
 		net.run.Fail("exact-recovery", "n%d took a frame of n%d for a good one that was damaged on its way", l.to, l.from)
@@ -233,12 +233,12 @@ func (net *Network) judge(l *Link, err error, wrong bool) bool {
 
 // same reports whether the envelopes taken out of a frame are the ones that were
 // sent: encoded anew, they are the same bytes.
-func (net *Network) same(l *Link, msgs []byte) bool {
-	net.again = net.again[:0]
+func (net *Network) checkRoundTrip(l *Link, msgs []byte) bool {
+	net.reencoded = net.reencoded[:0]
 	for i := range net.envs {
-		net.again = frame.AppendEnvelope(net.again, &net.envs[i])
+		net.reencoded = frame.AppendEnvelope(net.reencoded, &net.envs[i])
 	}
-	if !bytes.Equal(net.again, msgs) {
+	if !bytes.Equal(net.reencoded, msgs) {
 		net.run.Fail("exact-recovery", "n%d decoded a message of n%d, and it is not the one that was sent", l.to, l.from)
 		return false
 	}
@@ -255,7 +255,7 @@ func (net *Network) deliver() {
 
 // Break lets the links of a node stay as faulty as they are, and more, or ends that.
 func (net *Network) Break(seat core.Seat, broken bool) {
-	for o := range net.ends {
+	for o := range net.processes {
 		net.Links[o][seat].Broken = broken
 		net.Links[seat][o].Broken = broken
 	}
@@ -263,7 +263,7 @@ func (net *Network) Break(seat core.Seat, broken bool) {
 
 // Broken reports whether all links of a node to others are broken.
 func (net *Network) Broken(seat core.Seat) bool {
-	for o := range net.ends {
+	for o := range net.processes {
 		if !net.Links[seat][o].Broken {
 			return false
 		}

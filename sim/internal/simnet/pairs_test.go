@@ -10,20 +10,20 @@ import (
 )
 
 // A frame waits for the next one, arrives with it and before it, and none is lost.
-func TestPairs(t *testing.T) {
-	w := newWires(always(map[choice.DecisionKind]int{choice.DecideInject: 1}), func(o *config.Options) { o.Rates[config.FaultPairs] = 1 })
-	w.say(1)
+func TestCoalescedFrames(t *testing.T) {
+	w := newWires(always(map[choice.DecisionKind]int{choice.DecideInject: 1}), func(o *config.Options) { o.Rates[config.FaultCoalesce] = 1 })
+	w.send(1)
 	w.until(10 * hop)
-	require.Empty(t, w.heard(), "it waits")
-	w.say(2)
+	require.Empty(t, w.received(), "it waits")
+	w.send(2)
 	w.until(11*hop - 1)
-	require.Empty(t, w.heard(), "both are on their way")
+	require.Empty(t, w.received(), "both are on their way")
 	w.until(11 * hop)
-	require.Equal(t, []int{1, 2}, w.heard())
-	w.say(3)
+	require.Equal(t, []int{1, 2}, w.received())
+	w.send(3)
 	w.healed = true
-	w.say(4)
+	w.send(4)
 	w.until(20 * hop)
-	require.Equal(t, []int{3, 4}, w.heard(), "none waits when all faults have ended")
-	require.EqualValues(t, 2, w.counts[config.FaultPairs])
+	require.Equal(t, []int{3, 4}, w.received(), "none waits when all faults have ended")
+	require.EqualValues(t, 2, w.counts[config.FaultCoalesce])
 }

@@ -18,10 +18,10 @@ type Run interface {
 	// Receive hands a message over to the process at its addressee's seat.
 	Receive(env *core.Envelope)
 	// Lies reports whether a message must not leave, since its sender's state is wrong.
-	Lies(env *core.Envelope) bool
+	HasDivergedData(env *core.Envelope) bool
 	// Meet tells of a message between processes of different builds, or of one that can't be
 	// sent between them.
-	Meet(from, to uint8, understood bool)
+	NoteVersionMismatch(from, to uint8, understood bool)
 
 	Count(f config.Fault)
 	Line(kind trace.Kind, node uint8, format string, args ...any)
@@ -31,10 +31,10 @@ type Run interface {
 
 // Process is what others see of the process at a seat.
 type Process struct {
-	Up     bool
-	Life   uint32 // processes started so far
-	Speaks byte   // the newest version of the process, or of the last one
-	Needs  byte   // what the cluster speaks, as the process knows; 0: it hasn't said
+	Up             bool
+	Life           uint32 // processes started so far
+	MaxVersion     byte   // the newest version of the process, or of the last one
+	ClusterVersion byte   // what the cluster speaks, as the process knows; 0: it hasn't said
 }
 
 // Packet is a frame on its way.

@@ -16,7 +16,7 @@ import (
 type ruled func(id choice.Identity, odds choice.Odds) int
 
 func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
-	return min(f(id, odds), max(odds.Ways, 0))
+	return min(f(id, odds), max(odds.Outcomes, 0))
 }
 
 // always makes some decisions in one way for ever, and all others mildly.
@@ -49,14 +49,14 @@ type arrival struct {
 }
 
 func newWires(d choice.Decider, change func(*config.Options)) *wires {
-	w := &wires{opts: config.Calm(), decider: d}
+	w := &wires{opts: config.FaultFree(), decider: d}
 	w.opts.Nodes, w.opts.Delay = 3, "constant"
 	if change != nil {
 		change(&w.opts)
 	}
 	w.net = New(w, &w.opts)
 	for i := range w.ends {
-		w.ends[i] = Process{Up: true, Life: 1, Speaks: core.Version}
+		w.ends[i] = Process{Up: true, Life: 1, MaxVersion: core.Version}
 		w.net.Join(&w.ends[i])
 	}
 	return w
@@ -65,9 +65,9 @@ func newWires(d choice.Decider, change func(*config.Options)) *wires {
 const hop = int64(300 * time.Microsecond) // the constant law
 
 // say sends a message from n0 to n1 that carries a number.
-func (w *wires) say(number int) { w.sayMessage(&core.Chosen{Commit: core.Instance(number)}) }
+func (w *wires) send(number int) { w.sendMessage(&core.Chosen{Commit: core.Instance(number)}) }
 
-func (w *wires) sayMessage(msg core.Message) {
+func (w *wires) sendMessage(msg core.Message) {
 	w.net.Send(&core.Envelope{From: 0, To: 1, Msg: msg})
 	w.net.Flush(0)
 }
@@ -84,7 +84,7 @@ func (w *wires) until(t int64) {
 }
 
 // heard returns the numbers that n1 has received since the last time.
-func (w *wires) heard() []int {
+func (w *wires) received() []int {
 	numbers := w.inbox
 	w.inbox = nil
 	return numbers
@@ -110,8 +110,8 @@ func (w *wires) Receive(env *core.Envelope) {
 	}
 }
 
-func (w *wires) Lies(*core.Envelope) bool               { return false }
-func (w *wires) Meet(uint8, uint8, bool)                {}
+func (w *wires) HasDivergedData(*core.Envelope) bool    { return false }
+func (w *wires) NoteVersionMismatch(uint8, uint8, bool) {}
 func (w *wires) Count(f config.Fault)                   { w.counts[f]++ }
 func (w *wires) Line(trace.Kind, uint8, string, ...any) {}
 func (w *wires) Trace(uint8, string, *core.Envelope)    {}

@@ -14,7 +14,7 @@ import (
 )
 
 // Held is a value that disks held at an instance in one ballot, at any time.
-type Held struct {
+type HeldValue struct {
 	Instance uint64 `json:"instance"`
 	Ballot   string `json:"ballot"`
 	Value    string `json:"value"`
@@ -23,8 +23,8 @@ type Held struct {
 }
 
 // Disputed lists what disks held at some instances, such as those that a failure speaks of.
-func (t *Timeline) Disputed(instances []core.Instance) []Held {
-	all := []Held{}
+func (t *Timeline) Disputed(instances []core.Instance) []HeldValue {
+	all := []HeldValue{}
 	g := t.w.Truth.Ghost
 	for k, i := range instances {
 		if slices.Contains(instances[:k], i) || i == 0 || int(i) >= len(g.Slots) {
@@ -32,7 +32,7 @@ func (t *Timeline) Disputed(instances []core.Instance) []Held {
 		}
 		s := &g.Slots[i]
 		for _, v := range s.Votes {
-			h := Held{Instance: uint64(i), Ballot: v.Ballot.String(), Value: slotWords(s, v.Digest), Nodes: []int{}, Chosen: s.Chosen && s.Digest == v.Digest}
+			h := HeldValue{Instance: uint64(i), Ballot: v.Ballot.String(), Value: describeSlot(s, v.Digest), Nodes: []int{}, Chosen: s.Chosen && s.Digest == v.Digest}
 			for seat := range core.Seat(config.MaxNodes) {
 				if v.Seats.Has(seat) {
 					h.Nodes = append(h.Nodes, int(seat))
@@ -53,16 +53,16 @@ func clip(text string, n int) string {
 }
 
 // words says what a value is.
-func slotWords(s *oracle.Slot, digest uint64) string {
+func describeSlot(s *oracle.Slot, digest uint64) string {
 	for k := range s.Values {
 		if s.Values[k].Digest == digest {
-			return valueWords(s.Values[k].Value)
+			return describeValue(s.Values[k].Value)
 		}
 	}
 	return fmt.Sprintf("%x", digest)
 }
 
-func valueWords(v core.Value) string {
+func describeValue(v core.Value) string {
 	switch v.Kind() {
 	case core.KindBarrier:
 		b := oracle.ReadBallot(v[1:])
@@ -86,7 +86,7 @@ func valueWords(v core.Value) string {
 			parts = append(parts, err.Error())
 			continue
 		}
-		parts = append(parts, clip((&cluster.Request{Op: workload.Operation{Update: u}}).Words(), 120))
+		parts = append(parts, clip((&cluster.Request{Op: workload.Operation{Update: u}}).Describe(), 120))
 	}
 	return clip(strings.Join(parts, "; "), 300)
 }

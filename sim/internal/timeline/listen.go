@@ -14,17 +14,17 @@ import (
 // What a timeline hears: lines of the trace, messages, frames that arrive.
 
 // Tell takes in an event of the trace.
-func (t *Timeline) Tell(e trace.Event) {
+func (t *Timeline) Record(e trace.Event) {
 	t.Entries = append(t.Entries, e)
 	if e.Kind == trace.Failure {
-		t.Look()
-		t.frozen = !t.w.GoesOn
+		t.AfterEvent()
+		t.frozen = !t.w.ContinueOnFailure
 	}
-	if e.Ending == "" {
+	if e.Exit == "" {
 		return
 	}
 	if lives := t.Lanes[e.Node].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
-		lives[len(lives)-1].Text = string(e.Ending)
+		lives[len(lives)-1].Text = string(e.Exit)
 	}
 }
 
@@ -52,7 +52,7 @@ func (t *Timeline) Message(what string, env *core.Envelope) {
 
 // Begins takes in an event that is about to happen. Of a frame that arrives, nobody
 // has heard yet.
-func (t *Timeline) Begins(e *cluster.Event) {
+func (t *Timeline) BeforeEvent(e *cluster.Event) {
 	if e.Kind != cluster.EvDeliver || len(e.Packet.Frame) <= frame.HeaderSize {
 		return
 	}
@@ -66,12 +66,12 @@ func (t *Timeline) Begins(e *cluster.Event) {
 		return
 	}
 	for i := range envs {
-		t.lands(string(core.AppendEnvelope(nil, &envs[i])), e.Packet.Mark == simnet.Replayed)
+		t.arrive(string(core.AppendEnvelope(nil, &envs[i])), e.Packet.Mark == simnet.Replayed)
 	}
 }
 
 // lands ends the way of a message: of the one sent first, or of another copy.
-func (t *Timeline) lands(key string, copied bool) {
+func (t *Timeline) arrive(key string, copied bool) {
 	k, known := t.last[key]
 	switch flying := t.sent[key]; {
 	case !known:

@@ -12,7 +12,7 @@ import (
 // What a timeline sees when it looks at nodes, links and clients after an event.
 
 // Look takes in what has changed by an event.
-func (t *Timeline) Look() {
+func (t *Timeline) AfterEvent() {
 	w := t.w
 	t.End = w.Now
 	if t.frozen {
@@ -24,44 +24,44 @@ func (t *Timeline) Look() {
 		t.Healed = w.Now
 	}
 	for i, n := range w.Nodes {
-		t.lookAt(&t.Lanes[i], n)
+		t.sampleNode(&t.Lanes[i], n)
 	}
-	t.lookAtLinks()
-	t.lookAtBudget()
+	t.sampleLinks()
+	t.sampleBudget()
 	for i, c := range w.Clients {
-		t.lookAtClient(i, c)
+		t.sampleClient(i, c)
 	}
 	if p := uint64(w.Truth.Ghost.Prefix); len(t.Chosen) == 0 && p > 0 || len(t.Chosen) > 0 && p != t.Chosen[len(t.Chosen)-1].Instance {
 		t.Chosen = append(t.Chosen, Choice{w.Now, p})
 	}
 }
 
-func (t *Timeline) lookAt(l *Lane, n *cluster.Node) {
+func (t *Timeline) sampleNode(l *Lane, n *cluster.Node) {
 	now := t.w.Now
-	l.Lives = during(l.Lives, n.Up && n.Replica != nil, now, 0, "")
-	l.Stops = during(l.Stops, n.Up && n.Paused > now, now, n.Paused, "")
+	l.Lives = updateSpans(l.Lives, n.Up && n.Replica != nil, now, 0, "")
+	l.Stops = updateSpans(l.Stops, n.Up && n.PausedUntil > now, now, n.PausedUntil, "")
 	trouble := ""
 	switch {
-	case n.NoRoom > now:
+	case n.FullUntil > now:
 		trouble = "full"
-	case n.Slow > now:
+	case n.SlowDiskUntil > now:
 		trouble = "slow"
 	}
-	l.Disk = during(l.Disk, trouble != "", now, max(n.NoRoom, n.Slow), trouble)
+	l.Disk = updateSpans(l.Disk, trouble != "", now, max(n.FullUntil, n.SlowDiskUntil), trouble)
 	owed := ""
 	if len(n.Waiting) > 0 {
 		owed = n.Waiting[0].String()
 	}
-	l.Owes = during(l.Owes, owed != "", now, 0, owed)
+	l.Pending = updateSpans(l.Pending, owed != "", now, 0, owed)
 	until := leasedUntil(n)
-	l.Leases = during(l.Leases, until > now, now, until, "")
-	if s := tick(n, now); len(l.States) == 0 || l.States[len(l.States)-1].differs(s) {
+	l.Leases = updateSpans(l.Leases, until > now, now, until, "")
+	if s := nodeState(n, now); len(l.States) == 0 || l.States[len(l.States)-1].differs(s) {
 		l.States = append(l.States, s)
 	}
 }
 
 // during begins, carries on or ends a span, which would end by itself at until.
-func during(spans []Span, on bool, now, until int64, text string) []Span {
+func updateSpans(spans []Span, on bool, now, until int64, text string) []Span {
 	last := len(spans) - 1
 	open := last >= 0 && spans[last].End < 0
 	switch {
@@ -97,8 +97,8 @@ func leasedUntil(n *cluster.Node) int64 {
 }
 
 // tick describes the node now.
-func tick(n *cluster.Node, now int64) LaneTick {
-	t := LaneTick{At: now, PPM: n.Clk.Ppm, Excused: excuseWords(n)}
+func nodeState(n *cluster.Node, now int64) LaneState {
+	t := LaneState{At: now, PPM: n.Clk.Ppm, Excused: exemptionReason(n)}
 	if n.Up && n.Replica != nil {
 		s := n.Replica.Status(n.Clk.At(now))
 		t.Up, t.Role, t.Ballot, t.Promised = true, s.Role.String(), s.Ballot.String(), s.Promised.String()
@@ -114,48 +114,48 @@ func tick(n *cluster.Node, now int64) LaneTick {
 	return t
 }
 
-func (t LaneTick) differs(o LaneTick) bool {
+func (t LaneState) differs(o LaneState) bool {
 	o.At = t.At
 	return t != o
 }
 
-// excuseWords says why the node need not recover.
-func excuseWords(n *cluster.Node) string {
+// exemptionReason says why the node need not recover.
+func exemptionReason(n *cluster.Node) string {
 	switch {
-	case n.Gap != cluster.NoGap:
-		return n.Gap.String()
+	case n.Exemption != cluster.NotExempt:
+		return n.Exemption.String()
 	case n.Off:
 		return "removed, and switched off"
-	case n.LeftOut:
+	case n.Excluded:
 		return "left out for good"
 	default:
 		return ""
 	}
 }
 
-// lookAtBudget says what of the fault budget is used.
-func (t *Timeline) lookAtBudget() {
+// sampleBudget says what of the fault budget is used.
+func (t *Timeline) sampleBudget() {
 	w := t.w
 	voters := w.Voters()
-	out, spare := w.Budget.Out(), core.SeatSet(0)
+	out, spare := w.Budget.Unavailable(), core.SeatSet(0)
 	for _, n := range w.Nodes {
-		if n.LeftOut {
+		if n.Excluded {
 			out = out.With(n.Seat)
 		}
 	}
-	if out == t.out && voters == t.voters && w.Budget.Overdrawn == t.overdrawn && len(t.Budget) > 0 {
+	if out == t.unavailable && voters == t.voters && w.Budget.Exceeded == t.exceeded && len(t.Budget) > 0 {
 		return
 	}
-	t.out = out
+	t.unavailable = out
 	t.voters = voters
-	t.overdrawn = w.Budget.Overdrawn
+	t.exceeded = w.Budget.Exceeded
 	for _, n := range w.Nodes {
 		if !out.Has(n.Seat) && voters.Has(n.Seat) && w.Budget.Viable(out.With(n.Seat)) {
 			spare = spare.With(n.Seat)
 		}
 	}
 	text := fmt.Sprintf("fault budget: lost %s; any one of these may still fail: %s", config.SeatNames(out), config.SeatNames(spare))
-	if t.overdrawn {
+	if t.exceeded {
 		text = fmt.Sprintf("fault budget exceeded: the cluster can't recover, and must refuse to serve; lost %s", config.SeatNames(out))
 	}
 	if k := len(t.Budget); k > 0 {
@@ -164,7 +164,7 @@ func (t *Timeline) lookAtBudget() {
 	t.Budget = append(t.Budget, Span{Begin: w.Now, End: -1, Text: text})
 }
 
-func (t *Timeline) lookAtLinks() {
+func (t *Timeline) sampleLinks() {
 	var now [config.MaxNodes][config.MaxNodes]bool
 	for from := range t.w.Nodes {
 		for to := range t.w.Nodes {
@@ -212,7 +212,7 @@ func cutText(cut *[config.MaxNodes][config.MaxNodes]bool, nodes int) string {
 	return strings.Join(parts, ", ")
 }
 
-func (t *Timeline) lookAtClient(i int, c *cluster.Client) {
+func (t *Timeline) sampleClient(i int, c *cluster.Client) {
 	for len(t.current) <= i {
 		t.current = append(t.current, nil)
 		t.calls = append(t.calls, -1)
@@ -226,15 +226,15 @@ func (t *Timeline) lookAtClient(i int, c *cluster.Client) {
 			return
 		}
 		call.End = t.w.Now
-		call.Outcome = outcomeWords[old.Outcome]
-		call.Text = old.Words()
+		call.Outcome = outcomeNames[old.Outcome]
+		call.Text = old.Describe()
 	}
 	t.current[i] = c.Current
 	if c.Current != nil {
 		t.calls[i] = len(t.Calls)
 		t.Calls = append(t.Calls, Call{Client: i, Begin: c.Current.Sent, End: -1, Nodes: []int{int(c.Current.Node)},
-			Text: c.Current.Words(), Outcome: outcomeWords[cluster.Pending]})
+			Text: c.Current.Describe(), Outcome: outcomeNames[cluster.Pending]})
 	}
 }
 
-var outcomeWords = [...]string{cluster.Pending: "open", cluster.Success: "ok", cluster.NothingHappened: "refused", cluster.Unknown: "unknown"}
+var outcomeNames = [...]string{cluster.Pending: "open", cluster.Success: "ok", cluster.NothingHappened: "refused", cluster.Unknown: "unknown"}

@@ -24,16 +24,16 @@ type Timeline struct {
 	Healed  int64         `json:"healed"` // when the liveness phase began; -1: it did not
 	End     int64         `json:"end"`
 
-	w         *cluster.World
-	sent      map[string][]int   // by message: arrows under way; looked up, never ranged over
-	last      map[string]int     // by message: its last arrow, whatever became of it
-	calls     []int              // by client: index of its open call; -1: none
-	current   []*cluster.Request // by client
-	links     [config.MaxNodes][config.MaxNodes]bool
-	voters    core.SeatSet
-	out       core.SeatSet
-	overdrawn bool
-	frozen    bool // the run has failed: what the rest of the event does to the nodes hides why
+	w           *cluster.World
+	sent        map[string][]int   // by message: arrows under way; looked up, never ranged over
+	last        map[string]int     // by message: its last arrow, whatever became of it
+	calls       []int              // by client: index of its open call; -1: none
+	current     []*cluster.Request // by client
+	links       [config.MaxNodes][config.MaxNodes]bool
+	voters      core.SeatSet
+	unavailable core.SeatSet
+	exceeded    bool
+	frozen      bool // the run has failed: what the rest of the event does to the nodes hides why
 }
 
 // Arrow is one message on its way.
@@ -59,19 +59,19 @@ type Span struct {
 
 // Lane is one node.
 type Lane struct {
-	Name   string     `json:"name"`
-	Role   string     `json:"role"`  // voter, learner or witness, with its datacentre
-	Lives  []Span     `json:"lives"` // text: how it ended
-	Stops  []Span     `json:"stops"`
-	Leases []Span     `json:"leases"` // while it would serve reads
-	Disk   []Span     `json:"disk"`   // while the disk was slow or full
-	Owes   []Span     `json:"owes"`   // while a request waits for its answer
-	States []LaneTick `json:"states"`
+	Name    string      `json:"name"`
+	Role    string      `json:"role"`  // voter, learner or witness, with its datacentre
+	Lives   []Span      `json:"lives"` // text: how it ended
+	Stops   []Span      `json:"stops"`
+	Leases  []Span      `json:"leases"` // while it would serve reads
+	Disk    []Span      `json:"disk"`   // while the disk was slow or full
+	Pending []Span      `json:"owes"`   // while a request waits for its answer
+	States  []LaneState `json:"states"`
 }
 
-// LaneTick is a node's state from an event on. Everything before Durable is gone with
+// LaneState is a node's state from an event on. Everything before Durable is gone with
 // the process.
-type LaneTick struct {
+type LaneState struct {
 	At       int64  `json:"at"`
 	Up       bool   `json:"up"`
 	Role     string `json:"role"`
@@ -114,7 +114,7 @@ func Watch(w *cluster.World) *Timeline {
 		Entries: []trace.Event{}, Arrows: []Arrow{}, Cuts: []Span{}, Calls: []Call{}, Chosen: []Choice{}, Budget: []Span{}}
 	for _, n := range w.Nodes {
 		t.Lanes = append(t.Lanes, Lane{Name: config.NodeName(n.Seat), Role: w.Opts.RoleOf(n.Seat),
-			Lives: []Span{}, Stops: []Span{}, Leases: []Span{}, Disk: []Span{}, Owes: []Span{}})
+			Lives: []Span{}, Stops: []Span{}, Leases: []Span{}, Disk: []Span{}, Pending: []Span{}})
 	}
 	w.Listener = t
 	return t
@@ -135,11 +135,11 @@ func (t *Timeline) Between(from, to int64) *Timeline {
 	p.Cuts, p.Budget = within(t.Cuts, overlaps), within(t.Budget, overlaps)
 	p.Lanes = nil
 	for _, l := range t.Lanes {
-		for _, spans := range []*[]Span{&l.Lives, &l.Stops, &l.Leases, &l.Disk, &l.Owes} {
+		for _, spans := range []*[]Span{&l.Lives, &l.Stops, &l.Leases, &l.Disk, &l.Pending} {
 			*spans = within(*spans, overlaps)
 		}
 		k := 0
-		l.States = within(l.States, func(s *LaneTick) bool { // and the one that holds at from
+		l.States = within(l.States, func(s *LaneState) bool { // and the one that holds at from
 			k++
 			return s.At <= to && (k == len(l.States) || l.States[k].At > from)
 		})
@@ -160,8 +160,8 @@ func within[T any](all []T, in func(*T) bool) []T {
 
 // Picture writes porcupine's page of the part of the history that has no order, and
 // returns the calls of that part; nothing if the whole has one.
-func (t *Timeline) Picture(to io.Writer) ([]Call, error) {
-	report := model.Check(t.w.History.Ops, cluster.JudgeSteps)
+func (t *Timeline) VisualizeHistory(to io.Writer) ([]Call, error) {
+	report := model.Check(t.w.History.Ops, cluster.MaxSearchSteps)
 	var calls []Call
 	for _, op := range report.Failed {
 		calls = append(calls, Call{Client: op.Client, Begin: op.Call, End: op.Return, Text: op.String()})

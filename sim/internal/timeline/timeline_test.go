@@ -93,7 +93,7 @@ func TestTimelineBetweenKeepsWhatHolds(t *testing.T) {
 // Every check is explained in plain words.
 func TestEveryCheckIsExplained(t *testing.T) {
 	for _, c := range sim.Checks() {
-		require.NotEmpty(t, sim.Means(c.ID), c.ID)
+		require.NotEmpty(t, sim.Explain(c.ID), c.ID)
 	}
 }
 

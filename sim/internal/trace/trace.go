@@ -4,11 +4,11 @@ package trace
 
 // Event is one thing that happened.
 type Event struct {
-	At     int64  `json:"at"`   // true time, ns since the run began
-	Node   int    `json:"node"` // a seat; -1: about no single node
-	Kind   Kind   `json:"kind"`
-	Text   string `json:"text"`
-	Ending Ending `json:"ending,omitempty"`
+	At   int64    `json:"at"`   // true time, ns since the run began
+	Node int      `json:"node"` // a seat; -1: about no single node
+	Kind Kind     `json:"kind"`
+	Text string   `json:"text"`
+	Exit ExitKind `json:"ending,omitempty"`
 }
 
 // Kind says what an event is about.
@@ -35,12 +35,12 @@ func Kinds() []Kind {
 }
 
 // Ending says how a process ended; "" for an event that ends none.
-type Ending string
+type ExitKind string
 
 // The ways in which a process ends.
 const (
-	PowerLoss Ending = "power"
-	Crash     Ending = "crash"
-	GaveUp    Ending = "gave up"
-	Stopped   Ending = "stop"
+	PowerLoss  ExitKind = "power"
+	Crash      ExitKind = "crash"
+	FatalError ExitKind = "gave up"
+	Stopped    ExitKind = "stop"
 )

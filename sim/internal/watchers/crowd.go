@@ -15,10 +15,10 @@ import (
 const maxKeys = 64
 
 // Crowd is the watchers of a run.
-type Crowd struct {
+type Group struct {
 	// Found is the first violation. It is reported at the end of the run, since a fault of the store
 	// shows here too, and other checks say more about that.
-	Found *oracle.Violation
+	Violation *oracle.Violation
 
 	w        *cluster.World
 	effects  *oracle.Effects
@@ -33,37 +33,37 @@ type process struct {
 }
 
 // New returns a crowd without watchers.
-func New(w *cluster.World) *Crowd {
-	return &Crowd{w: w, effects: oracle.NewEffects(w.Truth.Ghost), indexes: map[process]*changefeed.Index{}}
+func New(w *cluster.World) *Group {
+	return &Group{w: w, effects: oracle.NewEffects(w.Truth.Ghost), indexes: map[process]*changefeed.Index{}}
 }
 
 // Draw adds the watchers that the seed has, and lets some processes keep few changes. The prefixes are
 // those of package workload's keys.
-func (c *Crowd) Draw() {
-	dice := choice.NamedStream(c.w.Seed, "watchers")
-	for range dice.Below(4) {
-		c.Add(choice.Pick(dice, "", "k", "k", "k0", "k1", "kk", "k\xff")).Fickle = true
+func (c *Group) Draw() {
+	rng := choice.NamedStream(c.w.Seed, "watchers")
+	for range rng.Below(4) {
+		c.Add(choice.Pick(rng, "", "k", "k", "k0", "k1", "kk", "k\xff")).Flaky = true
 	}
-	c.w.Script.Store = func(o *kvstore.Options) { o.HistoryBytes = choice.Pick(dice, 0, 0, 8<<10, 1<<10) }
+	c.w.Script.Store = func(o *kvstore.Options) { o.HistoryBytes = choice.Pick(rng, 0, 0, 8<<10, 1<<10) }
 }
 
 // Add adds a watcher that stays with a node for as long as that serves it.
-func (c *Crowd) Add(prefix string) *Watcher {
+func (c *Group) Add(prefix string) *Watcher {
 	w := newWatcher(c, fmt.Sprint("watcher ", len(c.watchers)), prefix)
 	c.watchers = append(c.watchers, w)
 	return w
 }
 
 // Act lets those watchers act whose time has come.
-func (c *Crowd) Act() {
+func (c *Group) Act() {
 	for _, w := range c.watchers {
-		if c.w.Now >= w.due && c.Found == nil && (!w.Fickle || c.effects.Keys() <= maxKeys) {
+		if c.w.Now >= w.due && c.Violation == nil && (!w.Flaky || c.effects.Keys() <= maxKeys) {
 			w.act()
 		}
 	}
 }
 
-func (c *Crowd) indexOf(p process) *changefeed.Index {
+func (c *Group) indexOf(p process) *changefeed.Index {
 	if c.indexes[p] == nil {
 		c.indexes[p] = &changefeed.Index{}
 	}

@@ -14,17 +14,17 @@ import (
 
 // Watcher is a client that follows a prefix.
 type Watcher struct {
-	Fickle bool          // it pauses, loses messages and leaves nodes by chance
+	Flaky  bool          // it pauses, loses messages and leaves nodes by chance
 	Prefer *cluster.Node // the node that it asks next; nil: any
 
-	Place                  watch.ResumeToken // of its last batch
-	Changes, Resets, Moves int               // so far
+	Token                        watch.ResumeToken // of its last batch
+	Changes, Resets, Connections int               // so far
 
-	crowd        *Crowd
+	group        *Group
 	name, prefix string
-	dice         *choice.Stream
+	rng          *choice.Stream
 	receiver     *watch.Receiver
-	told         *oracle.Told
+	checker      *oracle.WatchChecker
 	due          int64       // true time at which it acts next
 	conn         *connection // nil: it has none
 }
@@ -32,17 +32,17 @@ type Watcher struct {
 // connection is a watch as its node has it. It is the changefeed.Store of its cursor.
 type connection struct {
 	process
-	cursor       *changefeed.Watcher
-	subscription *changefeed.Subscription
-	doubts       uint64
-	maxBytes     int
-	awake        bool  // the index has woken it, or it has more to send
-	heard        int64 // true time of its last message
+	cursor        *changefeed.Watcher
+	subscription  *changefeed.Subscription
+	doubts        uint64
+	maxBytes      int
+	ready         bool  // the index has woken it, or it has more to send
+	lastMessageAt int64 // true time of its last message
 }
 
-func newWatcher(c *Crowd, name, prefix string) *Watcher {
-	return &Watcher{crowd: c, name: name, prefix: prefix, dice: choice.NamedStream(c.w.Seed, name),
-		receiver: watch.NewReceiver(watch.ResumeToken{}), told: oracle.NewTold(c.effects, prefix)}
+func newWatcher(c *Group, name, prefix string) *Watcher {
+	return &Watcher{group: c, name: name, prefix: prefix, rng: choice.NamedStream(c.w.Seed, name),
+		receiver: watch.NewReceiver(watch.ResumeToken{}), checker: oracle.NewWatchChecker(c.effects, prefix)}
 }
 
 // Node returns the node that serves the watcher, or nil.
@@ -53,28 +53,28 @@ func (w *Watcher) Node() *cluster.Node {
 	return w.conn.node
 }
 
-// byChance is true one time in n, for a fickle watcher.
-func (w *Watcher) byChance(n int) bool { return w.Fickle && w.dice.Below(n) == 0 }
+// oneIn is true one time in n, for a fickle watcher.
+func (w *Watcher) oneIn(n int) bool { return w.Flaky && w.rng.Below(n) == 0 }
 
 // act takes some messages, or looks for a node.
 func (w *Watcher) act() {
-	world := w.crowd.w
+	world := w.group.w
 	lease := int64(world.Opts.Lease)
-	w.due = world.Now + lease*int64(1+w.dice.Below(8))/64
+	w.due = world.Now + lease*int64(1+w.rng.Below(8))/64
 	switch c := w.conn; {
 	case c == nil:
 		w.connect()
-	case !serves(c.process) || c.node.Replica.Reads().Freshness().Doubts != c.doubts || w.byChance(40):
-		w.leave()
-	case c.node.Paused > world.Now:
-		if world.Now > c.heard+lease {
-			w.leave()
+	case !serves(c.process) || c.node.Replica.Reads().Freshness().Doubts != c.doubts || w.oneIn(40):
+		w.disconnect()
+	case c.node.PausedUntil > world.Now:
+		if world.Now > c.lastMessageAt+lease {
+			w.disconnect()
 		}
-	case w.byChance(60):
+	case w.oneIn(60):
 		w.due += 3 * lease
 	default:
-		for k := 0; k < 8 && w.conn != nil && (c.advance(w.crowd) || world.Now > c.heard+lease/2); k++ {
-			w.take()
+		for k := 0; k < 8 && w.conn != nil && (c.advance(w.group) || world.Now > c.lastMessageAt+lease/2); k++ {
+			w.receive()
 		}
 	}
 }
@@ -83,12 +83,12 @@ func (w *Watcher) act() {
 // the simulator has made diverge.
 func serves(p process) bool {
 	n := p.node
-	return n.Up && n.Life == p.life && n.Replica != nil && !n.Astray && n.ClockFn() < n.Replica.Reads().Freshness().Until
+	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
 }
 
 func (w *Watcher) connect() {
-	world := w.crowd.w
-	n := choice.Pick(w.dice, world.Nodes...)
+	world := w.group.w
+	n := choice.Pick(w.rng, world.Nodes...)
 	if w.Prefer != nil {
 		n = w.Prefer
 		w.Prefer = nil
@@ -100,46 +100,46 @@ func (w *Watcher) connect() {
 	f := n.Replica.Reads().Freshness()
 	from := w.receiver.Resume()
 	c := &connection{process: p, cursor: changefeed.NewWatcher(w.prefix, from, f.Cluster), doubts: f.Doubts,
-		maxBytes: choice.Pick(w.dice, 9, 100, 2<<10, 32<<10), awake: true, heard: world.Now}
-	c.advance(w.crowd)
-	c.subscription = w.crowd.indexOf(p).Subscribe(w.prefix, func() { c.awake = true })
+		maxBytes: choice.Pick(w.rng, 9, 100, 2<<10, 32<<10), ready: true, lastMessageAt: world.Now}
+	c.advance(w.group)
+	c.subscription = w.group.indexOf(p).Subscribe(w.prefix, func() { c.ready = true })
 	w.conn = c
-	w.Moves++
+	w.Connections++
 	world.Line(trace.Client, n.Id(), "%s follows %q from instance %d", w.name, w.prefix, from.Instance)
 }
 
-func (w *Watcher) leave() {
-	w.crowd.indexOf(w.conn.process).Unsubscribe(w.conn.subscription)
+func (w *Watcher) disconnect() {
+	w.group.indexOf(w.conn.process).Unsubscribe(w.conn.subscription)
 	w.conn = nil
 }
 
 // take has the node make a message, and receives it unless the connection breaks.
-func (w *Watcher) take() {
+func (w *Watcher) receive() {
 	c := w.conn
-	message, more, err := c.cursor.Next(c, w.crowd.indexOf(c.process).Poll(c.subscription), c.maxBytes)
-	c.awake = more || err == errApplying
-	c.heard = w.crowd.w.Now
-	if err != nil && err != errApplying || w.byChance(100) {
-		w.leave()
+	message, more, err := c.cursor.Next(c, w.group.indexOf(c.process).Poll(c.subscription), c.maxBytes)
+	c.ready = more || err == errApplying
+	c.lastMessageAt = w.group.w.Now
+	if err != nil && err != errApplying || w.oneIn(100) {
+		w.disconnect()
 		return
 	}
 	if len(message) == 0 {
-		message = c.cursor.AppendPlace(nil)
+		message = c.cursor.AppendResumeToken(nil)
 	}
 	batches, err := w.receiver.Receive(message)
 	if err != nil {
 		w.report(oracle.Violated("told-once", "can't read a message: %v", err))
 	}
 	for _, b := range batches {
-		w.hear(b)
+		w.handleBatch(b)
 	}
 }
 
-func (w *Watcher) hear(b watch.Batch) {
-	if w.crowd.Found == nil {
-		w.report(w.told.Batch(b))
+func (w *Watcher) handleBatch(b watch.Batch) {
+	if w.group.Violation == nil {
+		w.report(w.checker.Batch(b))
 	}
-	w.Place = b.Place
+	w.Token = b.Place
 	w.Changes += len(b.Changes)
 	if b.Reset {
 		w.Resets++
@@ -147,17 +147,17 @@ func (w *Watcher) hear(b watch.Batch) {
 }
 
 func (w *Watcher) report(v *oracle.Violation) {
-	if world := w.crowd.w; v != nil {
-		v.Text = fmt.Sprintf("at %s, on n%d, %s of %q %s", cluster.Stamp(world.Now), w.conn.node.Seat, w.name, w.prefix, v.Text)
+	if world := w.group.w; v != nil {
+		v.Text = fmt.Sprintf("at %s, on n%d, %s of %q %s", cluster.FormatTime(world.Now), w.conn.node.Seat, w.name, w.prefix, v.Text)
 		world.Line(trace.Client, w.conn.node.Id(), "%s", v.Text)
-		w.crowd.Found = v
+		w.group.Violation = v
 	}
 }
 
 // advance does what a host does after a Flush, and reports whether the connection has something to send.
-func (c *connection) advance(crowd *Crowd) bool {
-	crowd.indexOf(c.process).Advance(c.History(), c.node.Replica.Reads().Freshness().Applied)
-	return c.awake
+func (c *connection) advance(group *Group) bool {
+	group.indexOf(c.process).Advance(c.History(), c.node.Replica.Reads().Freshness().Applied)
+	return c.ready
 }
 
 // History implements changefeed.Store.

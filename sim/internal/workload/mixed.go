@@ -27,9 +27,9 @@ var anyStep = [...]func(d *draw, key string) command.Update{
 	func(d *draw, key string) command.Update { return command.Replace{Key: key} },
 	func(d *draw, key string) command.Update { return command.Confirm{Key: key, Value: d.value()} },
 	func(d *draw, key string) command.Update { return command.Set{Key: key, Value: []byte{}} },
-	func(d *draw, key string) command.Update { return command.Assert{Key: key, Value: d.guess(key)} },
+	func(d *draw, key string) command.Update { return command.Assert{Key: key, Value: d.expectedValue(key)} },
 	func(d *draw, key string) command.Update {
-		return command.TestAndSet{Key: key, Expected: d.guess(key), Wanted: command.Some(d.value())}
+		return command.TestAndSet{Key: key, Expected: d.expectedValue(key), Wanted: command.Some(d.value())}
 	},
 	func(_ *draw, key string) command.Update { return command.DeletePrefix{Prefix: key} },
 	func(_ *draw, key string) command.Update { return command.DeletePrefix{Prefix: key[:1]} },

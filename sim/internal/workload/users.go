@@ -25,9 +25,9 @@ func (d *draw) withUsers() Operation {
 	if k := int(d.n-1) % startEvery; k < len(start) {
 		return Operation{Update: start[k]}.As(Admin)
 	}
-	if d.choose(choice.Identity{A: d.client, N: d.n}, choice.DecideUsers, choice.Odds{PPM: d.opts.Users, Ways: 1}) != 0 {
+	if d.choose(choice.Identity{A: d.client, N: d.n}, choice.DecideUsers, choice.Odds{PPM: d.opts.Users, Outcomes: 1}) != 0 {
 		caller := d.mostly(Admin)
-		return d.aboutUsers(caller).As(caller)
+		return d.userOperation(caller).As(caller)
 	}
 	return d.operation().As(d.mostly([...]string{own, Admin}[d.below(2)]))
 }
@@ -54,8 +54,8 @@ func (d *draw) mostly(name string) string {
 
 func (d *draw) user() string { return userNames[d.below(len(userNames))] }
 
-// aboutUsers changes users, roles or tokens, or lists them.
-func (d *draw) aboutUsers(caller string) Operation {
+// userOperation changes users, roles or tokens, or lists them.
+func (d *draw) userOperation(caller string) Operation {
 	switch d.below(12) {
 	case 0:
 		return d.weaken(Operation{Query: command.ListUsers{}})

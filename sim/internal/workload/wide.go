@@ -11,7 +11,7 @@ import (
 // wideRangeKinds are what ties all keys together, likewise.
 var wideKinds = []func(*draw) Operation{
 	(*draw).large, (*draw).empty, (*draw).multiGetAll, (*draw).assertExists, (*draw).assertAlone, (*draw).failLate, (*draw).undo,
-	(*draw).deeper, (*draw).setIfAbsent, (*draw).confirmAgain, (*draw).large, (*draw).set, (*draw).get, (*draw).get,
+	(*draw).nested, (*draw).setIfAbsent, (*draw).confirmAgain, (*draw).large, (*draw).set, (*draw).get, (*draw).get,
 }
 
 var wideRangeKinds = []func(*draw) Operation{
@@ -59,7 +59,7 @@ func (d *draw) assertExists() Operation { return Operation{Query: command.Assert
 // assertAlone is an assertion as an update.
 func (d *draw) assertAlone() Operation {
 	key := d.key()
-	return Operation{Update: command.Assert{Key: key, Value: d.guess(key)}}
+	return Operation{Update: command.Assert{Key: key, Value: d.expectedValue(key)}}
 }
 
 // failLate writes, deletes, and then deletes what is gone: nothing of it may be seen.
@@ -75,9 +75,9 @@ func (d *draw) undo() Operation {
 }
 
 // deeper is a sequence in a sequence in a sequence, of which the inmost may fail.
-func (d *draw) deeper() Operation {
+func (d *draw) nested() Operation {
 	key := d.key()
-	inner := command.Sequence{Updates: []command.Update{command.Nop{}, command.Assert{Key: key, Value: d.guess(key)}}}
+	inner := command.Sequence{Updates: []command.Update{command.Nop{}, command.Assert{Key: key, Value: d.expectedValue(key)}}}
 	middle := command.Sequence{Updates: []command.Update{command.Confirm{Key: d.key(), Value: d.value()}, inner}}
 	return sequenceOf(middle, command.Set{Key: key, Value: d.value()}, command.Sequence{})
 }
@@ -89,7 +89,7 @@ func (d *draw) setIfAbsent() Operation {
 // confirmAgain confirms what may be there already.
 func (d *draw) confirmAgain() Operation {
 	key := d.key()
-	if known := d.guess(key); known.Some {
+	if known := d.expectedValue(key); known.Some {
 		return Operation{Update: command.Confirm{Key: key, Value: known.Bytes}}
 	}
 	return Operation{Update: command.Confirm{Key: key, Value: d.value()}}

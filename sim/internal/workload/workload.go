@@ -27,10 +27,10 @@ func New(opts *config.Options, choose Choose) Workload { return Workload{opts, c
 
 // Operation is one thing that a client wants: an update or a query.
 type Operation struct {
-	Update   command.Update
-	Query    command.Query
-	Strength Strength      // of a query
-	Stamp    core.Instance // of one that is AtLeast
+	Update      command.Update
+	Query       command.Query
+	Consistency Consistency   // of a query
+	Stamp       core.Instance // of one that is AtLeast
 }
 
 // draw is one client operation being drawn: it numbers its decisions.
@@ -56,10 +56,10 @@ func (wl Workload) Draw(client uint8, n uint32, seen map[string]command.Option) 
 func (d *draw) operation() Operation {
 	kinds := operationKinds(d.opts)
 	id := choice.Identity{A: d.client, N: d.n}
-	if d.choose(id, choice.DecideAlike, choice.Odds{PPM: d.opts.Alike, Ways: 1}) != 0 {
+	if d.choose(id, choice.DecideLockOp, choice.Odds{PPM: d.opts.LockOps, Outcomes: 1}) != 0 {
 		return d.lock()
 	}
-	if d.choose(id, choice.DecideMixed, choice.Odds{PPM: d.opts.Mixed, Ways: 1}) != 0 {
+	if d.choose(id, choice.DecideMixed, choice.Odds{PPM: d.opts.Mixed, Outcomes: 1}) != 0 {
 		return d.mixed()
 	}
 	return d.weaken(kinds[d.choose(id, choice.DecideClientOp, choice.Always(len(kinds)-1))](d))
@@ -67,9 +67,9 @@ func (d *draw) operation() Operation {
 
 // KindNames are what the kinds of operations come to, each drawn once as mild as it can be.
 func KindNames(o *config.Options) (list []string) {
-	mild := Workload{o, func(choice.Identity, choice.DecisionKind, choice.Odds) int { return 0 }}
+	defaults := Workload{o, func(choice.Identity, choice.DecisionKind, choice.Odds) int { return 0 }}
 	for _, draws := range operationKinds(o) {
-		op := draws(&draw{Workload: mild})
+		op := draws(&draw{Workload: defaults})
 		var asked any = op.Update
 		if op.Query != nil {
 			asked = op.Query
@@ -105,11 +105,11 @@ func (d *draw) key() string {
 // and what follows may be any byte.
 func keyName(o *config.Options, k int) string {
 	switch {
-	case o.Odd && o.Long:
-		return strings.Repeat("k", 510) + oddEnd(k)
-	case o.Odd:
-		return "k" + oddEnd(k)
-	case !o.Long:
+	case o.BinaryKeys && o.LongKeys:
+		return strings.Repeat("k", 510) + binarySuffix(k)
+	case o.BinaryKeys:
+		return "k" + binarySuffix(k)
+	case !o.LongKeys:
 		return fmt.Sprintf("k%d", k)
 	case k < 3:
 		return strings.Repeat("k", 511+k)
@@ -118,9 +118,9 @@ func keyName(o *config.Options, k int) string {
 	}
 }
 
-// oddEnd writes k + 1 in as many digits as it takes, of three that are the lowest byte,
+// binarySuffix writes k + 1 in as many digits as it takes, of three that are the lowest byte,
 // a common one and the highest.
-func oddEnd(k int) (end string) {
+func binarySuffix(k int) (end string) {
 	for ; k > 0; k = (k - 1) / 3 {
 		end += string([]byte{"\xff\x00k"[(k-1)%3]})
 	}
@@ -130,14 +130,14 @@ func oddEnd(k int) (end string) {
 // below draws a number in [0, n).
 func (d *draw) below(n int) int {
 	d.args++
-	return d.choose(choice.Identity{A: d.client, N: d.n, M: d.args}, choice.DecideClientArg, choice.Odds{PPM: choice.Million - choice.Million/n, Ways: n - 1})
+	return d.choose(choice.Identity{A: d.client, N: d.n, M: d.args}, choice.DecideClientArg, choice.Odds{PPM: choice.Million - choice.Million/n, Outcomes: n - 1})
 }
 
 // value makes a value that no other operation writes.
 func (d *draw) value() []byte {
 	d.args++
 	v := fmt.Appendf(nil, "c%d.%d.%d", d.client, d.n, d.args)
-	if k := (int(d.client)*5 + int(d.n)*7 + int(d.args)) % (2 * len(valueSizes)); d.opts.Sized && k < len(valueSizes) {
+	if k := (int(d.client)*5 + int(d.n)*7 + int(d.args)) % (2 * len(valueSizes)); d.opts.EdgeSizes && k < len(valueSizes) {
 		v = append(v, bytes.Repeat([]byte("v"), valueSizes[k]-len(v))...)
 	}
 	return v
@@ -147,7 +147,7 @@ func (d *draw) value() []byte {
 var valueSizes = [...]int{511, 512, 513, 700, 1024, 1270, 2048, 4095, 4096, 4097, 8191, 8192, 8193}
 
 // guess draws what a key might hold: a value that this client wrote before, or none.
-func (d *draw) guess(key string) command.Option {
+func (d *draw) expectedValue(key string) command.Option {
 	if known := d.seen[key]; known.Some && d.below(4) != 0 {
 		return known
 	}
@@ -178,7 +178,7 @@ func (d *draw) testAndSet() Operation {
 	if d.below(5) == 1 {
 		wanted = command.None
 	}
-	return Operation{Update: command.TestAndSet{Key: key, Expected: d.guess(key), Wanted: wanted}}
+	return Operation{Update: command.TestAndSet{Key: key, Expected: d.expectedValue(key), Wanted: wanted}}
 }
 
 func (d *draw) replace() Operation {
@@ -195,14 +195,14 @@ func (d *draw) confirm() Operation {
 
 func (d *draw) assert() Operation {
 	key := d.key()
-	return Operation{Query: command.Assert{Key: key, Value: d.guess(key)}}
+	return Operation{Query: command.Assert{Key: key, Value: d.expectedValue(key)}}
 }
 
 // swap is a sequence on one key, with a test that may fail.
 func (d *draw) swap() Operation {
 	key := d.key()
 	return Operation{Update: command.Sequence{Updates: []command.Update{
-		command.Assert{Key: key, Value: d.guess(key)},
+		command.Assert{Key: key, Value: d.expectedValue(key)},
 		command.Set{Key: key, Value: d.value()},
 	}}}
 }

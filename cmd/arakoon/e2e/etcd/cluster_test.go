@@ -122,7 +122,7 @@ func (c arakoonCluster) startAll(ctx context.Context) error {
 	if _, err := harness.Up(ctx, c.nodes); err != nil {
 		return err
 	}
-	if _, err := c.nodes.OpenToEtcd(ctx); err != nil {
+	if _, err := c.nodes.EnableEtcd(ctx); err != nil {
 		return fmt.Errorf("enabling the etcd key space: %w", err)
 	}
 	for i := range c.nodes.Names() {

@@ -94,7 +94,7 @@ func (p *payer) payOnce(c *client.Client) error {
 // checkRefusalNames returns an error unless the latest refusal names the node as its reason.
 func (p *payer) checkRefusalNames(node string) error {
 	last := p.lastRefusal.Load()
-	if last == nil || !strings.Contains(last.Message, "node "+node+" lacks it") {
+	if last == nil || !strings.Contains(last.Message, "node "+node+" does not have this function") {
 		return fmt.Errorf("the latest refusal of payer %q does not name %s: %v", p.account, node, last)
 	}
 	return nil

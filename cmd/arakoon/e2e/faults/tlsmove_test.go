@@ -22,9 +22,11 @@ import (
 
 const (
 	// plaintextWarning is part of the output of "arakoon status" while a port is used without TLS.
-	plaintextWarning = "connections in clear text"
+	plaintextWarning = "receiving plaintext connections"
 	// tlsRequired is part of the error for a plaintext connection to a port that requires TLS.
-	tlsRequired = "speaks TLS"
+	tlsRequired = "the remote side uses TLS"
+	// peerTLSRequired is the reason that the messaging port sends when it rejects a plaintext peer.
+	peerTLSRequired = "speaks TLS"
 )
 
 // TestClusterMigratesToTLSWithoutDowntime enables TLS with two rolling restarts. No operation may be
@@ -50,7 +52,7 @@ func TestClusterMigratesToTLSWithoutDowntime(t *testing.T) {
 		require.ErrorContains(t, s.probe(t, certs.Dialer{}, name), tlsRequired, "client port of %s", name)
 		_, err := adminclient.Status(waitContext(t), plaintextConfig, node, true)
 		require.ErrorContains(t, err, tlsRequired, "admin port of %s", name)
-		require.Contains(t, s.plaintextPeerRejection(t, node), tlsRequired, "messaging port of %s", name)
+		require.Contains(t, s.plaintextPeerRejection(t, node), peerTLSRequired, "messaging port of %s", name)
 	}
 }
 

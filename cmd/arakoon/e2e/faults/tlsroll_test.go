@@ -26,7 +26,7 @@ const (
 	// clientMachine is the name of the workload's certificate, and of the machine that holds it.
 	clientMachine = tlssetup.FirstUser
 	// untrustedCA is part of the error for a client certificate that a node does not trust.
-	untrustedCA = "doesn't trust the CA"
+	untrustedCA = "does not trust the CA"
 )
 
 // TestCertificatesRotateWithoutDowntime renews all certificates and then replaces the CA, without

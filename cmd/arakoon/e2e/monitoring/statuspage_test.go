@@ -57,7 +57,7 @@ var scenes = []scene{
 	{
 		name:     "healthy",
 		path:     "/",
-		headline: `^All is well: arakoon_\d is master, and 3 of 3 voters vote\.$`,
+		headline: `^The cluster is healthy: arakoon_\d is master, and 3 of 3 voters can vote\.$`,
 		images:   map[window]string{wideLight: "status-well.png"},
 	},
 	{
@@ -76,7 +76,7 @@ var scenes = []scene{
 		name:     "node-down",
 		enter:    func(t *testing.T, c *pageCluster) { require.NoError(t, c.Kill(c.victim)) },
 		path:     "/",
-		headline: `^arakoon_\d has been down or out of reach for ([5-9]|\d\d) s\. Next: start it`,
+		headline: `^arakoon_\d has been down or unreachable for ([5-9]|\d\d) s\. Next: start it`,
 		images:   map[window]string{wideLight: "status-down.png", narrowDark: "status-phone.png"},
 	},
 	{

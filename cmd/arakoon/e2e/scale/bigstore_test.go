@@ -207,7 +207,7 @@ func (s *bigStore) waitIdle(t *testing.T, cl *client.Client) admin.StorePage {
 		before := store.PagesWritten
 		sleep(t, time.Second)
 		store = s.checkpoint(t, cl, 0)
-		if store.Upkeep || store.PagesWritten != before {
+		if store.Maintenance || store.PagesWritten != before {
 			return errors.New("the store is still writing pages")
 		}
 		return nil

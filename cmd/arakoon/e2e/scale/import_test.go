@@ -121,7 +121,7 @@ func runMeasured(t *testing.T, args ...string) {
 func contentDigest(t *testing.T, c *localcluster.Cluster) string {
 	t.Helper()
 	master := c.Config().Node(startNodes(t, c))
-	body, err := adminclient.Ask(t.Context(), c.Config(), http.MethodGet, master, "/statusz?content")
+	body, err := adminclient.Request(t.Context(), c.Config(), http.MethodGet, master, "/statusz?content")
 	require.NoError(t, err)
 	var page admin.StatusPage
 	require.NoError(t, json.Unmarshal(body, &page))

@@ -85,7 +85,7 @@ func TestUpdatesContinueDuringMaintenance(t *testing.T) {
 	for _, m := range nodes {
 		page := status(t, c, m.node)
 		t.Logf("%v; %d pages written, store of %d MiB, log of %d MiB in %d files, longest fsync %.3fs",
-			m, page.Store.PagesWritten, page.Store.FileBytes>>20, page.Log.SizeBytes>>20, page.Log.Files, page.Longest)
+			m, page.Store.PagesWritten, page.Store.FileBytes>>20, page.Log.SizeBytes>>20, page.Log.Files, page.LongestSync)
 	}
 }
 

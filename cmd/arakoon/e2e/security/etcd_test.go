@@ -16,7 +16,7 @@ var allKeys = slices.Concat(field(1, []byte{0}), field(2, []byte{0}))
 // withEtcdKeys starts the nodes, and stores 4 MiB in the etcd key space.
 func withEtcdKeys(ctx context.Context, a *attacker) {
 	startNodes(ctx, a)
-	_, err := a.cluster.OpenToEtcd(ctx)
+	_, err := a.cluster.EnableEtcd(ctx)
 	require.NoError(a.t, err)
 	cl := a.newEtcdClient(ctx, a.cluster.Names()[0])
 	for _, key := range []string{"0", "1", "2", "3"} {

@@ -57,11 +57,11 @@ func (c tlsCase) name() string {
 // message in that package fails the test.
 const (
 	msgExpired       = "the certificate has expired"
-	msgWrongCA       = "the certificate is signed by a CA that isn't trusted"
+	msgWrongCA       = "the certificate is signed by an untrusted CA"
 	msgWrongName     = "the certificate has the wrong name"
-	msgOwnRefused    = "the other side refuses this side's certificate"
-	msgPeerTLS       = "the other side speaks TLS, and this one clear text"
-	msgPeerPlaintext = "the other side speaks clear text, and this one TLS"
+	msgOwnRefused    = "the remote side rejected the local certificate"
+	msgPeerTLS       = "the remote side uses TLS, but the local side uses plaintext"
+	msgPeerPlaintext = "the remote side uses plaintext, but the local side uses TLS"
 )
 
 func tlsCases() []tlsCase {
@@ -73,32 +73,32 @@ func tlsCases() []tlsCase {
 		{served: true},
 		{caller: usesPlaintext, callerOutput: msgPeerTLS, nodeLog: "refused*" + msgPeerPlaintext},
 		{node: expired, callerOutput: msgExpired + "*arakoon_0*tls renew", nodeLog: msgOwnRefused + "*expired"},
-		{node: wrongCA, callerOutput: msgWrongCA + "*arakoon_0*tls_ca_cert", nodeLog: msgOwnRefused + "*CA that isn't trusted"},
-		{node: wrongName, callerOutput: msgWrongName + `*"other", not of "arakoon_0"`, nodeLog: msgOwnRefused + "*wrong name"},
+		{node: wrongCA, callerOutput: msgWrongCA + "*arakoon_0*tls_ca_cert", nodeLog: msgOwnRefused + "*untrusted CA"},
+		{node: wrongName, callerOutput: msgWrongName + `*"other", expected "arakoon_0"`, nodeLog: msgOwnRefused + "*wrong name"},
 	}
 	unverifiedCaller := []tlsCase{
 		{caller: missingCertificate, served: true},
-		{caller: expired, served: true, nodeLog: "a certificate is ignored*" + msgExpired},
-		{caller: wrongCA, served: true, nodeLog: "a certificate is ignored*" + msgWrongCA},
+		{caller: expired, served: true, nodeLog: "ignored a client certificate*" + msgExpired},
+		{caller: wrongCA, served: true, nodeLog: "ignored a client certificate*" + msgWrongCA},
 	}
 	verifiedCaller := []tlsCase{
-		{caller: expired, callerOutput: "this side's certificate has expired*tls renew", nodeLog: "refused*" + msgExpired},
-		{caller: wrongCA, callerOutput: "doesn't trust the CA of this side's certificate", nodeLog: "refused*" + msgWrongCA},
+		{caller: expired, callerOutput: "the local certificate has expired*tls renew", nodeLog: "refused*" + msgExpired},
+		{caller: wrongCA, callerOutput: "does not trust the CA of the local certificate", nodeLog: "refused*" + msgWrongCA},
 	}
 	userCaller := []tlsCase{
-		{caller: missingCertificate, callerOutput: "the other side wants a certificate*tls issue", nodeLog: "refused*the other side shows no certificate"},
+		{caller: missingCertificate, callerOutput: "the remote side requires a certificate*tls issue", nodeLog: "refused*the remote side presented no certificate"},
 	}
 	// A name is wrong if the cluster has users and none of them has that name. The health check on
 	// the admin port requires no role.
 	unknownUser := map[string][]tlsCase{
-		clientPort: {{caller: wrongName, callerOutput: "other*is no user", nodeLog: "denied a request*other"}},
+		clientPort: {{caller: wrongName, callerOutput: "other*is not a known user", nodeLog: "denied a request*other"}},
 		adminPort:  {{caller: wrongName, served: true}},
 	}
 	nodeCaller := []tlsCase{
 		// A node without a certificate refuses to start.
 		{caller: missingCertificate, callerOutput: "[arakoon_1] has no tls_cert*tls issue arakoon_1"},
-		{caller: wrongName, callerOutput: msgOwnRefused + "*not that of node arakoon_1", nodeLog: "refused a peer*" + msgWrongName + `*"other", not of "arakoon_1"`},
-		{caller: userCertificate, callerOutput: msgOwnRefused + "*not that of node arakoon_1", nodeLog: "refused a peer*the certificate is not for this use"},
+		{caller: wrongName, callerOutput: msgOwnRefused + "*does not belong to node arakoon_1", nodeLog: "refused a peer*" + msgWrongName + `*"other", expected "arakoon_1"`},
+		{caller: userCertificate, callerOutput: msgOwnRefused + "*does not belong to node arakoon_1", nodeLog: "refused a peer*the certificate has the wrong key usage"},
 	}
 
 	var all []tlsCase

@@ -188,7 +188,7 @@ func (f *tlsFixture) checkCallingNode() {
 		f.t.Logf("caller: %s", f.waitForLog(callingNode, f.callerOutput))
 	default:
 		// The called node dials too. The first pattern excludes the lines about that direction.
-		f.t.Logf("caller: %s", f.waitForLog(callingNode, "can't connect to a peer", f.callerOutput))
+		f.t.Logf("caller: %s", f.waitForLog(callingNode, "cannot connect to a peer", f.callerOutput))
 		assert.Empty(f.t, f.findInLog(calledNode, connected))
 		assert.Empty(f.t, f.findInLog(callingNode, connected))
 	}

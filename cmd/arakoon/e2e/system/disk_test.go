@@ -123,7 +123,7 @@ func TestNodeStartsWithFullLogDisk(t *testing.T) {
 	waitFor(t, 10*time.Second, func() error {
 		require.NoError(t, c.Signal(node, syscall.SIGHUP))
 		log, err := os.ReadFile(filepath.Join(logDir, node+".log"))
-		if err == nil && !strings.Contains(string(log), "opened anew") {
+		if err == nil && !strings.Contains(string(log), "reopened the log files") {
 			return errors.New("the node has not logged that it reopened its log file")
 		}
 		return err

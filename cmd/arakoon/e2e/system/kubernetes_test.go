@@ -72,9 +72,9 @@ const fakeKubectl = `kubectl() { [ "$3" != create ] || { name=$6; shift 6; insta
 
 // runInstallGuide runs the commands of the section "Kubernetes" in docs/getting-started/install.md.
 func (k *kubernetes) runInstallGuide() {
-	_, section, _ := strings.Cut(readDoc(k.t, "install.md"), "\n## Kubernetes\n")
+	_, section, _ := strings.Cut(readDoc(k.t, "getting-started/install.md"), "\n## Kubernetes\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	commands := submatches(`(?m)^    \$ (.*)$`, section)
+	commands := submatches(`(?m)^\$ (.*)$`, section)
 	require.NotEmpty(k.t, commands, "docs/getting-started/install.md has no commands for Kubernetes")
 	writeFile(k.t, filepath.Join(k.dir, filepath.Base(manifestsFile)), readDoc(k.t, manifestsFile))
 	k.mustRun("%s\n%s", fakeKubectl, strings.Join(commands, "\n"))

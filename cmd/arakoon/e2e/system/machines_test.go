@@ -20,9 +20,9 @@ import (
 
 // The first example in docs/reference/configuration.md works unchanged on three machines.
 func TestDocumentedConfigurationRunsOnThreeMachines(t *testing.T) {
-	block := regexp.MustCompile(`(?m)^    \[global\]\n(    .*\n|\n)+`).FindString(readDoc(t, "configuration.md"))
-	require.NotEmpty(t, block, "docs/reference/configuration.md has no example")
-	text := regexp.MustCompile(`(?m)^    `).ReplaceAllString(block, "")
+	blocks := submatches("(?s)```ini\n(.*?)```", readDoc(t, "reference/configuration.md"))
+	require.NotEmpty(t, blocks, "docs/reference/configuration.md has no example")
+	text := blocks[0]
 	addresses := submatches(`(?m)^ip = (\S+)$`, text)
 	names := submatches(`(?m)^\[(arakoon_\d)\]$`, text)
 	homes := submatches(`(?m)^home = (\S+)$`, text)

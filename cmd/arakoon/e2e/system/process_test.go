@@ -37,7 +37,7 @@ func TestNodeRefusesLowResourceLimits(t *testing.T) {
 			shell := []string{"sh", "-c", "ulimit " + tc.ulimit + `; exec "$@"`, "sh"}
 			out, status := c.runProgram(nil, slices.Concat(shell, c.serverArgs(c.Names()[0]))...)
 			require.NotZero(t, status)
-			require.Contains(t, out, "the limits of this process are too low: allow it "+tc.need)
+			require.Contains(t, out, "the resource limits of this process are too low: allow "+tc.need)
 		})
 	}
 }

@@ -92,7 +92,7 @@ func (c *costCluster) startIdleWatchers(t *testing.T) (stop func()) {
 	var served atomic.Int64
 	for i := range c.idleCount {
 		wg.Go(func() {
-			for batch := range cl.Watch(t.Context(), fmt.Sprintf("idle/%d/", i), client.Place{}) {
+			for batch := range cl.Watch(t.Context(), fmt.Sprintf("idle/%d/", i), client.ResumeToken{}) {
 				if batch.Reset {
 					served.Add(1)
 				}

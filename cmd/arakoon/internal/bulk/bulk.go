@@ -1,4 +1,4 @@
-// Package bulk stores many entries in a cluster, about a megabyte at a time.
+// Package bulk writes many entries to a cluster, in batches of up to about one megabyte.
 package bulk
 
 import (
@@ -9,27 +9,28 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// What is sent at once, at most. A larger entry is sent alone.
+// These constants limit the size of a batch. An entry that exceeds maxBytes is sent on its own.
 const (
 	maxEntries = 1000
 	maxBytes   = 1 << 20
 )
 
-// Writer gathers entries and sends them together. Client and Timeout are required.
+// Writer buffers entries and writes them in batches. Client and Timeout must be set. A Writer is
+// not safe for concurrent use.
 type Writer struct {
 	Client  *client.Client
-	Timeout time.Duration // for each update
-	Stored  int           // entries that the cluster has acknowledged
+	Timeout time.Duration // timeout for each update, including retries
+	Stored  int           // number of entries that the cluster has acknowledged
 
 	steps client.Sequence
-	bytes int // of the keys and values in steps
+	bytes int // total size of the buffered keys and values
 }
 
-// Added is the number of entries so far, stored or not.
+// Added returns the number of entries added so far, including entries that are still buffered.
 func (w *Writer) Added() int { return w.Stored + w.steps.Len() }
 
-// Set gathers an entry, after sending the earlier ones if they are enough. The value must not change
-// until it is stored.
+// Set adds an entry to the current batch. If the batch is full, Set flushes it first. The caller
+// must not modify value until the entry has been flushed.
 func (w *Writer) Set(ctx context.Context, key string, value []byte) error {
 	if w.steps.Len() == maxEntries || w.bytes+len(key)+len(value) > maxBytes {
 		if err := w.Flush(ctx); err != nil {
@@ -41,7 +42,7 @@ func (w *Writer) Set(ctx context.Context, key string, value []byte) error {
 	return nil
 }
 
-// Flush stores what was gathered.
+// Flush writes the buffered entries to the cluster.
 func (w *Writer) Flush(ctx context.Context) error {
 	if w.steps.Len() == 0 {
 		return nil
@@ -55,20 +56,22 @@ func (w *Writer) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Apply executes steps that may be executed twice: it repeats them as long as their outcome is unknown.
+// Apply executes a sequence, and retries until the timeout while the outcome is unknown. The
+// sequence must be idempotent, because it may be executed more than once.
 func (w *Writer) Apply(ctx context.Context, steps *client.Sequence) error {
-	return w.repeat(ctx, func(ctx context.Context) error { return w.Client.Apply(ctx, steps) })
+	return w.retry(ctx, func(ctx context.Context) error { return w.Client.Apply(ctx, steps) })
 }
 
-// UserFunction is Apply for one call of a function.
+// UserFunction calls a user function, and retries until the timeout while the outcome is unknown.
+// The call must be idempotent.
 func (w *Writer) UserFunction(ctx context.Context, function string, argument []byte) error {
-	return w.repeat(ctx, func(ctx context.Context) error {
+	return w.retry(ctx, func(ctx context.Context) error {
 		_, err := w.Client.UserFunction(ctx, function, client.Some(argument))
 		return err
 	})
 }
 
-func (w *Writer) repeat(ctx context.Context, update func(context.Context) error) error {
+func (w *Writer) retry(ctx context.Context, update func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
 	err := update(ctx)

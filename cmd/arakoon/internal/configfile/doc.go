@@ -1,10 +1,10 @@
-// Package configfile finds, writes and changes a cluster's configuration file, so that nobody has to
-// begin with an editor.
+// Package configfile locates, generates and edits a cluster's configuration file, so that users do
+// not have to write one by hand.
 //
 // The files, in reading order:
 //
-//	locate.go  which file is meant, and which of its nodes, if nobody says
-//	single.go  the file of a node that is started without any
-//	write.go   a new file
-//	nodes.go   more nodes in an existing one
+//	locate.go  the default configuration file and the default node
+//	single.go  the file generated for a node that is started without one
+//	write.go   generating a new file
+//	nodes.go   adding and moving nodes in an existing file
 package configfile

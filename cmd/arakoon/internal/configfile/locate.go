@@ -12,16 +12,17 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Where files are looked for.
+// Default locations of configuration files and data.
 const (
-	System      = "/etc/arakoon.ini"
-	Arakoons    = "cfg/arakoon.ini"  // where the OCaml Arakoon looks
-	UsualHome   = "/var/lib/arakoon" // of a node; the package's unit makes it the state directory
-	inDirectory = "arakoon.ini"      // in a state directory
+	SystemPath    = "/etc/arakoon.ini"
+	LegacyPath    = "cfg/arakoon.ini"  // default path of the OCaml Arakoon
+	DefaultHome   = "/var/lib/arakoon" // default node directory, and the state directory of the systemd unit
+	stateFileName = "arakoon.ini"      // name of the configuration file in a state directory
 )
 
-// StateDir is the directory of a node that is started without a file: the one that systemd names, or one
-// of the user's own. It is "" if there is neither.
+// StateDir returns the directory for a node that is started without a configuration file. It
+// prefers the state directory provided by systemd and falls back to a per-user directory. It
+// returns "" if neither is available.
 func StateDir() string {
 	if dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":"); dir != "" {
 		return dir
@@ -35,35 +36,37 @@ func StateDir() string {
 	return ""
 }
 
-// ForClient returns the first file that a client finds; "" if there is none. A file that may be there, and
-// can't be looked at, counts: the error of reading it says more than "none".
+// ForClient returns the first configuration file that exists in one of the default locations, or ""
+// if there is none. If DefaultHome is not accessible, the path in that directory is returned
+// anyway, because a permission error is more helpful to the user than "not found".
 func ForClient() string {
-	candidates := []string{Arakoons, System}
+	candidates := []string{LegacyPath, SystemPath}
 	if dir := StateDir(); dir != "" {
-		candidates = append(candidates, filepath.Join(dir, inDirectory))
+		candidates = append(candidates, filepath.Join(dir, stateFileName))
 	}
-	for _, path := range append(candidates, filepath.Join(UsualHome, inDirectory)) {
-		if _, err := os.Lstat(path); err == nil || errors.Is(err, fs.ErrPermission) && filepath.Dir(path) == UsualHome {
+	for _, path := range append(candidates, filepath.Join(DefaultHome, stateFileName)) {
+		if _, err := os.Lstat(path); err == nil || errors.Is(err, fs.ErrPermission) && filepath.Dir(path) == DefaultHome {
 			return path
 		}
 	}
 	return ""
 }
 
-// OwnNode returns the node of a file that belongs to this machine: the only one, the one that has the
-// machine's name, or the only one with an address of the machine.
-func OwnNode(cfg *config.Config) (*config.Node, error) {
+// LocalNode returns the configured node that runs on this machine. It selects, in order of
+// preference, the only node in the configuration, the node whose name equals the host name, or the
+// only node with a local address. It returns an error if no rule identifies a single node.
+func LocalNode(cfg *config.Config) (*config.Node, error) {
 	if len(cfg.Nodes) == 1 {
 		return &cfg.Nodes[0], nil
 	}
-	host, _ := os.Hostname() // without one no node has it
+	host, _ := os.Hostname() // on error, the empty name matches no node
 	host, _, _ = strings.Cut(host, ".")
 	if n := cfg.Node(host); n != nil {
 		return n, nil
 	}
 	var here []*config.Node
 	for i := range cfg.Nodes {
-		if adminclient.IsHere(&cfg.Nodes[i]) {
+		if adminclient.IsLocal(&cfg.Nodes[i]) {
 			here = append(here, &cfg.Nodes[i])
 		}
 	}
@@ -71,7 +74,7 @@ func OwnNode(cfg *config.Config) (*config.Node, error) {
 	case 1:
 		return here[0], nil
 	case 0:
-		return nil, fmt.Errorf("no node of %s has an address of this machine: say which one this is with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
+		return nil, fmt.Errorf("no node of %s has an address of this machine: select the node with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
 	}
-	return nil, fmt.Errorf("several nodes of %s have an address of this machine: say which one this is with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
+	return nil, fmt.Errorf("several nodes of %s have an address of this machine: select the node with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
 }

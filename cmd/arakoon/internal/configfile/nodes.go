@@ -11,12 +11,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Change is what SetNodes has done.
+// Change lists the names of the nodes that SetNodes added or moved to a new address.
 type Change struct{ Added, Moved []string }
 
-// SetNodes gives the nodes that a file has their new addresses, and adds the others as voters, with the
-// directories of the file's first node and, under TLS, a certificate. incarnation, unless it is "", goes into
-// a file that has none. After an error the file is as it was.
+// SetNodes updates the configuration file at path. Nodes that are already in the file get their new
+// addresses. Other nodes are added as voters, inherit the directories of the first node, and get a
+// certificate if TLS is enabled. A non-empty incarnation is written as cluster_incarnation unless
+// the file already has one. On error the file is left unchanged.
 func SetNodes(path string, nodes []Node, incarnation string) (Change, error) {
 	text, err := config.OpenText(path)
 	if err != nil {
@@ -45,25 +46,27 @@ func SetNodes(path string, nodes []Node, incarnation string) (Change, error) {
 
 type editor struct {
 	Change
-	cfg   *config.Config // as it was
+	cfg   *config.Config // the configuration before editing
 	text  *config.Text
-	nodes []config.Node // as they are now
+	nodes []config.Node // the nodes after the edits so far
 }
 
 func (e *editor) set(n Node) error {
 	if n.Name != "" && slices.Contains(slices.Concat(e.Added, e.Moved), n.Name) {
-		return fmt.Errorf("%s is named twice", n.Name)
+		return fmt.Errorf("%s is specified more than once", n.Name)
 	}
-	was, like := e.cfg.Node(n.Name), &e.cfg.Nodes[0]
+	was := e.cfg.Node(n.Name)
+	like := &e.cfg.Nodes[0]
 	if was != nil {
 		like = was
 	}
-	placed := n.place(e.nodes, like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
+	placed := n.assign(e.nodes, like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
 	if n.Port == 0 && placed.ClientPort == like.ClientPort && like.AdminPort != 0 {
 		placed.MessagingPort = like.MessagingPort
 		placed.AdminPort = like.AdminPort
 	}
-	if like.EtcdPort != 0 { // as far from the client port as there
+	// Keep the offset between the etcd port and the client port.
+	if like.EtcdPort != 0 {
 		placed.EtcdPort = like.EtcdPort + placed.ClientPort - like.ClientPort
 	}
 	if was == nil {
@@ -85,7 +88,7 @@ func (e *editor) move(was, now *config.Node) {
 	e.Moved = append(e.Moved, now.Name)
 }
 
-// inherited are the options that a new node takes from the file's first.
+// inherited lists the options that a new node copies from the first node in the file.
 var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level", "datacentre"}
 
 func (e *editor) addNode(n *config.Node) {
@@ -109,7 +112,9 @@ func (e *editor) addNode(n *config.Node) {
 	e.Added = append(e.Added, n.Name)
 }
 
-// setGlobal lists the voters. An admin port that others can reach now must not speak plain HTTP any more.
+// setGlobal updates the voter list and the cluster incarnation in [global]. If TLS is mandatory, it
+// also enables tls_admin, because an admin port that is now reachable from other machines must not
+// accept plain HTTP.
 func (e *editor) setGlobal(incarnation string) {
 	if len(e.Added) > 0 {
 		voters := slices.DeleteFunc(slices.Clone(e.nodes), func(n config.Node) bool { return n.Learner })
@@ -123,18 +128,18 @@ func (e *editor) setGlobal(incarnation string) {
 	}
 }
 
-// issue makes the certificates of new nodes.
+// issue creates certificates for the added nodes if the cluster uses TLS.
 func issue(cfg *config.Config, added []string) error {
 	if len(added) == 0 || cfg.Node(added[0]).TLSCert == "" {
 		return nil
 	}
 	ca, err := authority.Open(filepath.Dir(cfg.TLS.CA))
 	if err != nil {
-		return fmt.Errorf("new nodes need certificates: %v. Next: run this where the CA's key is", err)
+		return fmt.Errorf("new nodes need certificates: %v. Next: run this command on the machine that has the CA key", err)
 	}
 	for _, name := range added {
 		if _, err := os.Lstat(ca.KeyPath(name)); err == nil {
-			return fmt.Errorf("%s exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
+			return fmt.Errorf("%s already exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
 		}
 	}
 	for _, name := range added {

@@ -14,19 +14,20 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 )
 
-// Single returns the file in a state directory. If there is none it first writes that of one node, which
-// speaks TLS and keeps everything in that directory. Without a port the node gets a free one. If it has a
-// name the caller means an existing cluster, so nothing is written.
+// Single returns the path of the configuration file in the state directory dir. If the file does
+// not exist, Single creates one for a single node that uses TLS and keeps all its data in dir. A
+// free port is chosen if node.Port is 0. If node.Name is set, the caller is referring to an
+// existing cluster, so Single returns an error instead of creating a file.
 func Single(dir string, node Node) (path string, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return "", err
 	}
-	path = filepath.Join(dir, inDirectory)
+	path = filepath.Join(dir, stateFileName)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return path, nil // reading it tells what is wrong
+		return path, nil // other errors are reported when the file is read
 	}
 	if node.Name != "" {
-		return "", fmt.Errorf("there is no %s and no %s, so there is no node %s. Next: give --config FILE, or leave --node out for a new single node", System, path, node.Name)
+		return "", fmt.Errorf("neither %s nor %s exists, so node %s is not configured. Next: pass --config FILE, or omit --node to create a new single node", SystemPath, path, node.Name)
 	}
 	if err := checkUnused(dir); err != nil {
 		return "", err
@@ -41,27 +42,28 @@ func Single(dir string, node Node) (path string, err error) {
 	return path, Write(path, Cluster{ID: "arakoon", Home: home, Nodes: []Node{node}, PlainAdmin: net.ParseIP(node.Host).IsLoopback()})
 }
 
-// checkUnused refuses a directory that holds anything but hidden files and lost+found, and an empty data
-// directory. It may be the home of a cluster's node whose file is missing, and that node's clients must not
-// find an empty cluster in its place.
+// checkUnused returns an error if dir contains anything other than hidden files, lost+found and an
+// empty data directory. Such a directory may belong to a cluster node whose configuration file is
+// missing. Starting a new node there would present an empty cluster to that node's clients.
 func checkUnused(dir string) error {
-	entries, _ := os.ReadDir(dir) // if it can't be read, writing tells why
+	entries, _ := os.ReadDir(dir) // errors are reported when the directory is written to
 	for _, e := range entries {
 		if inside, err := os.ReadDir(filepath.Join(dir, e.Name())); e.Name() == "data" && err == nil && len(inside) == 0 {
 			continue
 		}
 		if !strings.HasPrefix(e.Name(), ".") && e.Name() != "lost+found" {
-			next := fmt.Sprintf("bring back the file of its node (%s, or --config FILE), or choose an empty --dir", System)
-			if e.Name() == filepath.Base(tlssetup.DefaultDir(inDirectory)) && len(entries) <= 2 {
-				next = "if a first start was interrupted, remove that; else " + next
+			next := fmt.Sprintf("restore the node's configuration file (%s, or --config FILE), or choose an empty --dir", SystemPath)
+			if e.Name() == filepath.Base(tlssetup.DefaultDir(stateFileName)) && len(entries) <= 2 {
+				next = "if the first start was interrupted, remove that directory. Otherwise " + next
 			}
-			return fmt.Errorf("%s holds %s, and no %s. Next: %s", dir, e.Name(), inDirectory, next)
+			return fmt.Errorf("%s contains %s, but no %s. Next: %s", dir, e.Name(), stateFileName, next)
 		}
 	}
 	return nil
 }
 
-// freePort returns the first client port from DefaultPort on that is free, with the two that go with it.
+// freePort returns the lowest client port, starting at DefaultPort, that is free together with its
+// messaging port and admin port.
 func freePort(host string) int {
 	taken := func(port int) bool {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
@@ -72,5 +74,5 @@ func freePort(host string) int {
 			return port
 		}
 	}
-	return DefaultPort // the start says which process has it
+	return DefaultPort // startup will fail and report which process uses the port
 }

@@ -16,67 +16,72 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// A node's client port unless somebody names one; the messaging port and the admin port follow in steps.
+// DefaultPort is the default client port of a node. The messaging port and the admin port follow
+// the client port at intervals of portStep.
 const (
 	DefaultPort = 4000
 	portStep    = 10
 )
 
-// Node is where a node shall run.
+// Node specifies the name and address of a node to be written to a configuration file.
 type Node struct {
-	Name string // "": the next free one of arakoon_0, arakoon_1, …
-	Host string // an address or a host name
-	Port int    // for clients; 0: the usual one, or the next if another node of that host has it
+	Name string // if empty, the first unused name of arakoon_0, arakoon_1, ...
+	Host string // IP address or host name
+	// Port is the client port. If it is 0, the default port is used, or the next port that no other
+	// node on the same host uses.
+	Port int
 }
 
-// What a file can say: a name, and a value without a blank.
+// These patterns match valid node names and option values. A value consists of printable ASCII
+// characters other than space, and must not end with a backslash.
 var (
-	nodeName = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,128}$`)
-	word     = regexp.MustCompile(`^[!-~]*[!-\[\]-~]$`)
+	nodeNamePattern = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,128}$`)
+	valuePattern    = regexp.MustCompile(`^[!-~]*[!-\[\]-~]$`)
 )
 
-// ParseNode reads [NAME=]HOST[:PORT].
+// ParseNode parses a node specification of the form [NAME=]HOST[:PORT].
 func ParseNode(text string) (n Node, err error) {
 	n.Host = text
 	if name, rest, named := strings.Cut(text, "="); named {
 		n.Name, n.Host = name, rest
-		if !nodeName.MatchString(name) || name == "global" {
-			return n, fmt.Errorf("%q can't be a node's name: use letters, digits, _ and -", name)
+		if !nodeNamePattern.MatchString(name) || name == "global" {
+			return n, fmt.Errorf("invalid node name %q: use letters, digits, _ and -", name)
 		}
 	}
 	if host, port, err := net.SplitHostPort(n.Host); err == nil {
 		if n.Port, err = strconv.Atoi(port); err != nil || n.Port < 1 || n.Port > 65535-2*portStep {
-			return n, fmt.Errorf("%q: the port must be 1 to %d", text, 65535-2*portStep)
+			return n, fmt.Errorf("%q: the port must be between 1 and %d", text, 65535-2*portStep)
 		}
 		n.Host = host
 	}
-	if !word.MatchString(n.Host) || strings.Contains(n.Host, ",") {
-		return n, fmt.Errorf("%q is no node: write HOST, NAME=HOST or NAME=HOST:PORT", text)
+	if !valuePattern.MatchString(n.Host) || strings.Contains(n.Host, ",") {
+		return n, fmt.Errorf("invalid node %q: use HOST, NAME=HOST or NAME=HOST:PORT", text)
 	}
 	return n, nil
 }
 
-// Cluster is what a new file says.
+// Cluster describes the cluster for which Write generates a configuration file.
 type Cluster struct {
 	ID, Home   string
 	Nodes      []Node
-	ClearText  bool // no TLS
-	PlainAdmin bool // under TLS the admin ports speak plain HTTP too, and stay on loopback
+	Plaintext  bool // disables TLS
+	PlainAdmin bool // with TLS, admin ports also accept plain HTTP and listen only on loopback
 }
 
-// Write writes a new file, and under TLS its certificates. It leaves no file after an error, and never one
-// that lacks the TLS that was asked for.
+// Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
+// fails if the file exists. The file only appears once it is complete, so an error never leaves a
+// file that lacks the requested TLS options.
 func Write(path string, c Cluster) error {
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s: %w", path, fs.ErrExist)
 	}
-	if !word.MatchString(c.ID) || !word.MatchString(c.Home) {
-		return fmt.Errorf("%q, %q: the cluster's id and the nodes' directory must be printable ASCII without a blank", c.ID, c.Home)
+	if !valuePattern.MatchString(c.ID) || !valuePattern.MatchString(c.Home) {
+		return fmt.Errorf("cluster ID %q and node directory %q must be printable ASCII without spaces", c.ID, c.Home)
 	}
 	var placed []config.Node
 	text := &config.Text{}
 	for _, n := range c.Nodes {
-		placed = append(placed, n.place(placed, DefaultPort, !c.ClearText && !c.PlainAdmin))
+		placed = append(placed, n.assign(placed, DefaultPort, !c.Plaintext && !c.PlainAdmin))
 		added := &placed[len(placed)-1]
 		text.AddSection(added.Name, append(addressEntries(added), config.Entry{Key: "home", Value: c.homeOn(n.Host, added.Name)}, config.Entry{Key: "log_level", Value: "info"}))
 	}
@@ -84,7 +89,8 @@ func Write(path string, c Cluster) error {
 	return install(path, whole, c)
 }
 
-// homeOn gives each of the nodes that share a host a directory of its own.
+// homeOn returns the home directory of the named node. Nodes that share a host get separate
+// subdirectories of c.Home.
 func (c *Cluster) homeOn(host, name string) string {
 	if len(slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Host != host })) > 1 {
 		return c.Home + "/" + name
@@ -92,13 +98,14 @@ func (c *Cluster) homeOn(host, name string) string {
 	return c.Home
 }
 
-// install checks a text, locks it under another name, and then gives it its own.
+// install validates the configuration text and writes it to path. With TLS, it adds the TLS options
+// in a temporary file and then renames that file.
 func install(path, text string, c Cluster) error {
 	cfg, _, err := config.Check(text, path)
 	if err != nil {
 		return err
 	}
-	if c.ClearText {
+	if c.Plaintext {
 		return authority.ReplaceFile(path, []byte(text), 0o644)
 	}
 	cfg.File = path + ".new"
@@ -111,15 +118,15 @@ func install(path, text string, c Cluster) error {
 	return os.Rename(cfg.File, path)
 }
 
-// place gives a node a name and ports that none of others has. With openAdmin its admin port can be reached
-// from other machines.
-func (n Node) place(others []config.Node, usualPort int, openAdmin bool) config.Node {
+// assign returns the configuration of n, filling in a missing name or port with a value that does
+// not conflict with others. If openAdmin is true, the admin port is reachable from other machines.
+func (n Node) assign(others []config.Node, basePort int, openAdmin bool) config.Node {
 	for i := 0; n.Name == ""; i++ {
 		if name := fmt.Sprint("arakoon_", i); !slices.ContainsFunc(others, func(o config.Node) bool { return o.Name == name }) {
 			n.Name = name
 		}
 	}
-	for port := usualPort; n.Port == 0; port++ {
+	for port := basePort; n.Port == 0; port++ {
 		if !slices.ContainsFunc(others, func(o config.Node) bool {
 			return o.Name != n.Name && o.ClientPort == port && slices.Contains(o.IPs, n.Host)
 		}) {
@@ -130,7 +137,9 @@ func (n Node) place(others []config.Node, usualPort int, openAdmin bool) config.
 	if openAdmin || net.ParseIP(n.Host).IsLoopback() {
 		placed.AdminIP = n.Host
 	}
-	if openAdmin && net.ParseIP(n.Host) == nil && n.Host != "localhost" { // the machine may resolve its own name to loopback
+	// Listen on all interfaces, because a machine may resolve its own host name to a loopback
+	// address.
+	if openAdmin && net.ParseIP(n.Host) == nil && n.Host != "localhost" {
 		placed.AdminIP = "0.0.0.0"
 	}
 	return placed

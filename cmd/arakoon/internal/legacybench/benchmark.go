@@ -1,5 +1,6 @@
-// Package legacybench is Arakoon's --benchmark: clients that write and read keys, one request after the
-// other, in the phases that scripts name. Scripts use it as a load; package load measures.
+// Package legacybench implements the --benchmark option of the OCaml Arakoon. Each client runs a
+// list of named phases, and writes or reads keys one request at a time. Existing scripts use it to
+// generate load. For measurements, use package load.
 package legacybench
 
 import (
@@ -19,23 +20,25 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Options are those of the command line; a zero field means Arakoon's default.
+// Options holds the command-line options of the benchmark. A zero field selects the default of the
+// OCaml Arakoon.
 type Options struct {
-	Keys       int    // per client
-	KeyBytes   int    // raised to 12
-	ValueBytes int    // raised to 10
-	Batch      int    // keys per sequence, multi-get and range
-	Clients    int    // at the same time
-	Scenario   string // names of phases, between commas or blanks
+	Keys       int    // number of keys per client
+	KeyBytes   int    // key size, raised to at least 12
+	ValueBytes int    // value size, raised to at least 10
+	Batch      int    // keys per sequence, multi-get or range request
+	Clients    int    // number of concurrent clients
+	Scenario   string // phase names, separated by commas or spaces
 }
 
 const (
 	maxClients = 1000
-	// requestTimeout is how long Arakoon's clients retry.
+	// requestTimeout matches the time for which clients of the OCaml Arakoon retry a request.
 	requestTimeout = time.Minute
 )
 
-// phase is one kind of request. send is about the keys from first up to, not including, end.
+// phase is a benchmark stage that sends one kind of request. Its send function sends a single
+// request for the keys in the range [first, end).
 type phase struct {
 	name    string
 	batched bool
@@ -48,10 +51,10 @@ var phases = []phase{
 	{"range", true, (*worker).listKeys}, {"range_entries", true, (*worker).listEntries},
 }
 
-// Run lists the phases on out and runs them. Client number n appends its times to the file cn in the
-// working directory.
+// Run prints the names of the selected phases to out and then runs the phases. Each client appends
+// its timings to a file in the working directory, named c1, c2 and so on.
 func Run(ctx context.Context, c *client.Client, o Options, out io.Writer) error {
-	scenario, err := o.complete()
+	scenario, err := o.applyDefaults()
 	if err != nil {
 		return err
 	}
@@ -66,13 +69,15 @@ func Run(ctx context.Context, c *client.Client, o Options, out io.Writer) error 
 	return all.Wait()
 }
 
-// complete fills in the defaults, and returns the phases to run.
-func (o *Options) complete() (scenario []phase, err error) {
-	o.Keys, o.Batch, o.Clients = cmp.Or(o.Keys, 1_000_000), cmp.Or(o.Batch, 100), cmp.Or(o.Clients, 1)
+// applyDefaults fills in the defaults, validates the options, and returns the phases to run.
+func (o *Options) applyDefaults() (scenario []phase, err error) {
+	o.Keys = cmp.Or(o.Keys, 1_000_000)
+	o.Batch = cmp.Or(o.Batch, 100)
+	o.Clients = cmp.Or(o.Clients, 1)
 	o.KeyBytes = max(o.KeyBytes, 12)
 	o.ValueBytes = max(o.ValueBytes, 10)
 	if min(o.Keys, o.Batch, o.Clients) < 0 || o.Clients > maxClients || o.Batch > command.MaxSteps || max(o.KeyBytes, o.ValueBytes) >= command.MaxValueBytes {
-		return nil, fmt.Errorf("no number may be negative; there are at most %d clients and %d keys in a sequence, and sizes are below %d",
+		return nil, fmt.Errorf("invalid options: numbers must not be negative, the limits are %d clients and %d keys in a sequence, and sizes must be below %d",
 			maxClients, command.MaxSteps, command.MaxValueBytes)
 	}
 	if o.Scenario == "" {
@@ -81,21 +86,21 @@ func (o *Options) complete() (scenario []phase, err error) {
 	for name := range strings.FieldsSeq(strings.ReplaceAll(o.Scenario, ",", " ")) {
 		k := slices.IndexFunc(phases, func(p phase) bool { return p.name == name })
 		if k < 0 {
-			return nil, fmt.Errorf("no phase is called %q: arakoon -help lists them", name)
+			return nil, fmt.Errorf("unknown phase %q: arakoon -help lists the phases", name)
 		}
 		scenario = append(scenario, phases[k])
 	}
 	if slices.ContainsFunc(scenario, func(p phase) bool { return p.batched }) && o.Batch*(o.KeyBytes+o.ValueBytes) > command.MaxUpdateBytes {
-		return nil, fmt.Errorf("a request has at most %d bytes: lower -tx_size", command.MaxUpdateBytes)
+		return nil, fmt.Errorf("a request would exceed the limit of %d bytes: lower -tx_size", command.MaxUpdateBytes)
 	}
 	return scenario, nil
 }
 
-// worker is one client.
+// worker is one benchmark client.
 type worker struct {
 	Options
 	c      *client.Client
-	number int // from 0
+	number int // zero-based client index
 	value  []byte
 }
 
@@ -127,8 +132,11 @@ func (w *worker) runPhase(ctx context.Context, p phase) (err error) {
 		limited, cancel := context.WithTimeout(ctx, requestTimeout)
 		err = p.send(w, limited, first, min(first+step, w.Keys))
 		cancel()
-		if errors.Is(err, client.ErrOutcomeUnknown) { // the master has changed; the same value may be set twice
-			first, err = first-step, ctx.Err()
+		// The master has changed. Retry the request, which is safe because it writes the same
+		// values.
+		if errors.Is(err, client.ErrOutcomeUnknown) {
+			first -= step
+			err = ctx.Err()
 		}
 	}
 	return err

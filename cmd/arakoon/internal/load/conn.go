@@ -30,7 +30,7 @@ const (
 	// responseTimeout limits the wait for one response, because the connections of a suspended
 	// node stay open.
 	responseTimeout = 30 * time.Second
-	maxString       = 32 << 20 // bytes; a longer string indicates a corrupt response
+	maxString       = 32 << 20 // in bytes, and a longer string indicates a corrupt response
 )
 
 // Conn is a connection to one node that uses the native protocol directly. It has none of the
@@ -98,7 +98,7 @@ func (c *Conn) Receive(shape Shape) error {
 	case Entries:
 		return c.skipEntries()
 	default:
-		panic(fmt.Sprintf("load: shape %d", shape))
+		panic(fmt.Sprintf("load: unknown response shape %d", shape))
 	}
 }
 

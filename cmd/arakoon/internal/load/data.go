@@ -15,7 +15,7 @@ import (
 )
 
 // ErrWrong is wrapped by the error of a read whose result a correct store cannot have returned.
-var ErrWrong = errors.New("a wrong answer")
+var ErrWrong = errors.New("incorrect response")
 
 const (
 	// KeyBytes is the length of a key without its prefix.
@@ -69,14 +69,14 @@ func (d *Data) appendValue(b []byte, i int, version uint64) []byte {
 func (d *Data) verify(i int, oldest uint64, value, scratch []byte) error {
 	k := &d.keys[i]
 	if len(value) != d.valueBytes {
-		return fmt.Errorf("%w: key %q has a value of %d bytes, and %d were written", ErrWrong, k.name, len(value), d.valueBytes)
+		return fmt.Errorf("%w: key %q has a value of %d bytes, but %d were written", ErrWrong, k.name, len(value), d.valueBytes)
 	}
 	version := binary.LittleEndian.Uint64(value)
 	if version > k.sent.Load() || !bytes.Equal(value, d.appendValue(scratch[:0], i, version)) {
 		return fmt.Errorf("%w: key %q has a value that was never written to it", ErrWrong, k.name)
 	}
 	if version < oldest && !k.doubtful.Load() {
-		return fmt.Errorf("%w: key %q has version %d, though %d was acknowledged before", ErrWrong, k.name, version, oldest)
+		return fmt.Errorf("%w: key %q has version %d, but version %d was acknowledged before the read", ErrWrong, k.name, version, oldest)
 	}
 	return nil
 }

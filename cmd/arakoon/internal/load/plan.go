@@ -47,7 +47,7 @@ const (
 func (p *Plan) Check() error {
 	for _, k := range p.Kinds {
 		if !slices.Contains([]Kind{Updates, Reads, Mixed, Sequences, Ranges}, k) {
-			return fmt.Errorf("no load is called %q: there are updates, reads, mixed, sequences and ranges", k)
+			return fmt.Errorf("unknown load %q: use updates, reads, mixed, sequences or ranges", k)
 		}
 	}
 	for _, f := range []struct {
@@ -58,14 +58,14 @@ func (p *Plan) Check() error {
 		{"value-bytes", p.ValueBytes, MinValueBytes, command.MaxValueBytes - 1},
 	} {
 		if f.value < f.min || f.value > f.max {
-			return fmt.Errorf("--%s %d: choose from %d to %d", f.name, f.value, f.min, f.max)
+			return fmt.Errorf("--%s %d: must be between %d and %d", f.name, f.value, f.min, f.max)
 		}
 	}
 	switch {
 	case p.Duration <= 0:
-		return fmt.Errorf("--duration %v: it must be positive", p.Duration)
+		return fmt.Errorf("--duration %v: must be positive", p.Duration)
 	case p.Separate && p.Clients > maxSeparate:
-		return fmt.Errorf("--separate takes %d clients at most, or they would push other connections out", maxSeparate)
+		return fmt.Errorf("--separate allows at most %d clients, because more would evict other connections", maxSeparate)
 	case len(p.Prefix) > maxPrefixBytes:
 		return fmt.Errorf("--prefix has more than %d bytes", maxPrefixBytes)
 	}
@@ -94,7 +94,7 @@ func (p *Plan) checkSizes() error {
 	case batch*entry > command.MaxUpdateBytes:
 		return fmt.Errorf("a batch would have more than %d MiB: lower --batch or --value-bytes", command.MaxUpdateBytes>>20)
 	case clients*batch*entry > maxFlightBytes:
-		return fmt.Errorf("more than %d MiB would be under way: lower --clients, --batch or --value-bytes", maxFlightBytes>>20)
+		return fmt.Errorf("more than %d MiB would be in flight: lower --clients, --batch or --value-bytes", maxFlightBytes>>20)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (p *Plan) Execute(ctx context.Context, connect func() (*client.Client, erro
 	prefix := fmt.Sprintf("%s%016x/", p.Prefix, rand.Uint64())
 	// There are no keys yet. This checks that the user may remove keys before any are written.
 	if err := p.remove(ctx, c, prefix); err != nil {
-		return nil, "", fmt.Errorf("nothing was written: trying the right to remove its own keys: %w", err)
+		return nil, "", fmt.Errorf("nothing was written: checking the permission to delete the benchmark keys: %w", err)
 	}
 	results, err = p.measureAll(ctx, NewData(prefix, p.Keys, p.ValueBytes), Arakoon{c}, connect)
 	p.Progress("removing the keys")

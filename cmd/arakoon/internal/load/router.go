@@ -14,7 +14,7 @@ import (
 // Router caches the address of the master for many connections. When the master is lost, one caller
 // searches for the next one while the others wait. It is safe for concurrent use.
 type Router struct {
-	Dialer certs.Dialer // used for all connections; the zero value means plaintext
+	Dialer certs.Dialer // used for all connections (the zero value means plaintext)
 
 	find func(ctx context.Context) (string, error)
 

@@ -112,7 +112,7 @@ func (r *Run) abortOnStall(timeout time.Duration) {
 			unchanged = 0
 		}
 	}
-	r.abort(fmt.Errorf("no request was answered for %v: %w", timeout, client.ErrUnavailable))
+	r.abort(fmt.Errorf("no request succeeded for %v: %w", timeout, client.ErrUnavailable))
 }
 
 // Wait waits for the duration d and returns true. It returns false as soon as the Run or ctx ends.

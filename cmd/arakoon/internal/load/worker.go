@@ -130,11 +130,11 @@ func (w *worker) between(ctx context.Context, first, n int) error {
 	}
 	entries, err := w.store.Between(ctx, keys[0].name, keys[n-1].name)
 	if err == nil && len(entries) != n {
-		return fmt.Errorf("%w: the range from %q has %d keys, and %d were written", ErrWrong, keys[0].name, len(entries), n)
+		return fmt.Errorf("%w: the range from %q has %d keys, but %d were written", ErrWrong, keys[0].name, len(entries), n)
 	}
 	for i := 0; i < n && err == nil; i++ {
 		if entries[i].Key != keys[i].name {
-			return fmt.Errorf("%w: a range has key %q in place of %q", ErrWrong, entries[i].Key, keys[i].name)
+			return fmt.Errorf("%w: a range returned key %q instead of %q", ErrWrong, entries[i].Key, keys[i].name)
 		}
 		err = w.data.verify(first+i, w.oldest[i], entries[i].Value, w.values)
 	}

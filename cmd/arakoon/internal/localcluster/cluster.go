@@ -17,37 +17,38 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// ConfigName is the cluster's configuration file in Options.Dir.
+// ConfigName is the name of the cluster's configuration file in Options.Dir.
 const ConfigName = "cluster.ini"
 
-// Options say what to run. Dir and Binary are required.
+// Options configures a local cluster. Dir and Binary are required. Options that affect the
+// configuration file are only used when a new cluster is created.
 type Options struct {
-	Dir    string        // holds everything; made if absent
-	Nodes  int           // of a new cluster; 0: 3
-	Lease  time.Duration // of a new cluster; 0: 2 s
-	Binary string        // the arakoon binary
-	// Datacentres of a new cluster's nodes, in their order; empty: none.
+	Dir    string        // directory for all files, created if necessary
+	Nodes  int           // number of nodes (default 3)
+	Lease  time.Duration // lease period (default 2s)
+	Binary string        // path of the arakoon binary
+	// Datacentres optionally assigns a datacentre to each node of a new cluster, in node order.
 	Datacentres []string
-	// Settings are further options of a new cluster's file. Each stands where the
-	// table of options wants it: in [global], or in every node's section.
+	// Settings holds additional options for the configuration file of a new cluster. Each is
+	// written to [global] or to every node section, as specified by config.Options.
 	Settings []Setting
-	// TLS secures a new cluster as "arakoon tls init" does. PlainAdmin lets its admin ports accept
-	// plain HTTP too.
+	// TLS enables TLS for a new cluster, as "arakoon tls init" does. PlainAdmin additionally allows
+	// plain HTTP on the admin ports.
 	TLS, PlainAdmin bool
-	// Etcd gives each node of a new cluster a port for etcd's clients.
+	// Etcd configures an etcd port on each node of a new cluster.
 	Etcd bool
-	// Tiny adds TinySettings to a new cluster.
+	// Tiny adds TinySettings to the configuration of a new cluster.
 	Tiny bool
-	// StopGrace is how long a process may take to end after SIGTERM; 0: 10 s.
+	// StopGrace is how long Stop waits after SIGTERM before it kills a process. The default is 10s.
 	StopGrace time.Duration
-	// Memory is how many bytes of addresses a process may take: one that wants more
-	// ends with "out of memory". 0: no limit. Only Linux heeds it.
+	// Memory limits the address space of each process in bytes, or is 0 for no limit. A process
+	// that exceeds the limit exits with "out of memory". The limit is only enforced on Linux.
 	Memory uint64
-	// Env is added to the processes' environment, as "NAME=value".
+	// Env holds additional environment variables for the processes, in the form "NAME=value".
 	Env []string
 }
 
-// Cluster is a set of nodes, each a process or stopped.
+// Cluster manages the nodes of a local cluster, each of which runs as a child process.
 type Cluster struct {
 	opts   Options
 	cfg    atomic.Pointer[config.Config]
@@ -55,19 +56,19 @@ type Cluster struct {
 	spawn  *spawner
 
 	mu       sync.Mutex
-	binaries map[string]string   // of nodes that run another one than the rest
-	configs  map[string]string   // of nodes that read another file than the cluster's
-	procs    map[string]*process // the running ones, and those that ended and weren't asked to
+	binaries map[string]string   // per-node overrides of Options.Binary
+	configs  map[string]string   // per-node overrides of the configuration file path
+	procs    map[string]*process // processes that are running or have exited unexpectedly
 }
 
-// Open reads the cluster in opts.Dir, or makes a new one there. It starts no
-// process.
+// Open loads the cluster in opts.Dir, or creates one if the directory has no configuration file. It
+// does not start any process.
 func Open(opts Options) (*Cluster, error) {
 	opts.Nodes = cmp.Or(opts.Nodes, 3)
 	opts.Lease = cmp.Or(opts.Lease, 2*time.Second)
 	opts.StopGrace = cmp.Or(opts.StopGrace, defaultGrace)
 	if opts.Tiny {
-		opts.Settings = append(TinySettings(), opts.Settings...) // the last one counts
+		opts.Settings = append(TinySettings(), opts.Settings...) // later settings override earlier ones
 	}
 	dir, err := filepath.Abs(opts.Dir)
 	if err != nil {
@@ -88,7 +89,7 @@ func Open(opts Options) (*Cluster, error) {
 	return c, nil
 }
 
-// load reads the cluster's file, and makes the nodes' folders.
+// load reads the configuration file and creates the home directories of the nodes.
 func (c *Cluster) load(path string) error {
 	cfg, _, err := config.Load(path)
 	if err != nil {
@@ -96,7 +97,7 @@ func (c *Cluster) load(path string) error {
 	}
 	for _, n := range cfg.Nodes {
 		if n.AdminPort == 0 {
-			return fmt.Errorf("%s: node %s has no admin_port; this folder was not made by arakoon dev", path, n.Name)
+			return fmt.Errorf("%s: node %s has no admin_port, so this directory was not created by arakoon dev", path, n.Name)
 		}
 		if err := os.MkdirAll(n.Home, 0o755); err != nil {
 			return err
@@ -111,28 +112,28 @@ func (c *Cluster) load(path string) error {
 	return nil
 }
 
-// Config is what the cluster's file says.
+// Config returns the parsed configuration file.
 func (c *Cluster) Config() *config.Config { return c.cfg.Load() }
 
-// ConfigPath is the absolute path of the cluster's file.
+// ConfigPath returns the absolute path of the configuration file.
 func (c *Cluster) ConfigPath() string { return c.Config().File }
 
-// Dir is the absolute path of the cluster's folder.
+// Dir returns the absolute path of the cluster directory.
 func (c *Cluster) Dir() string { return c.opts.Dir }
 
-// Names lists the nodes.
+// Names returns the names of all configured nodes.
 func (c *Cluster) Names() []string { return c.Config().Names() }
 
-// Address is where a node takes clients.
+// Address returns the client address of a node as host:port.
 func (c *Cluster) Address(name string) string {
 	n := c.Config().Node(name)
 	return net.JoinHostPort(n.IPs[0], strconv.Itoa(n.ClientPort))
 }
 
-// Dialer connects to client ports as the cluster's file says.
+// Dialer returns a dialer for the client ports that uses the cluster's TLS settings.
 func (c *Cluster) Dialer() certs.Dialer { return *c.dialer.Load() }
 
-// ClientConfig is what a client needs to know.
+// ClientConfig returns a client configuration for the cluster.
 func (c *Cluster) ClientConfig() client.Config {
 	d := c.Dialer()
 	cfg := client.Config{Cluster: c.Config().ClusterID, TLS: d.TLS, TLSOptional: d.Optional}
@@ -142,7 +143,7 @@ func (c *Cluster) ClientConfig() client.Config {
 	return cfg
 }
 
-// Close stops every process and waits for its end.
+// Close stops all processes and waits for them to exit.
 func (c *Cluster) Close() error {
 	var wg sync.WaitGroup
 	names := c.Names()

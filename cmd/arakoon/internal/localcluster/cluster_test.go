@@ -141,9 +141,9 @@ func TestKillAndStop(t *testing.T) {
 	require.True(t, gone(pid))
 }
 
-func TestDifferent(t *testing.T) {
+func TestCompareStates(t *testing.T) {
 	same := admin.StatusPage{Name: "a", Instance: 3, KeyCount: 1, ContentDigest: "x", Chain: "y"}
-	require.NoError(t, different([]admin.StatusPage{same, same, same}))
+	require.NoError(t, compareStates([]admin.StatusPage{same, same, same}))
 	for _, change := range []func(*admin.StatusPage){
 		func(p *admin.StatusPage) { p.Instance++ },
 		func(p *admin.StatusPage) { p.KeyCount++ },
@@ -152,11 +152,11 @@ func TestDifferent(t *testing.T) {
 	} {
 		other := same
 		change(&other)
-		require.Error(t, different([]admin.StatusPage{same, same, other}))
+		require.Error(t, compareStates([]admin.StatusPage{same, same, other}))
 	}
 }
 
-func TestSettingsStandWhereTheTableWantsThem(t *testing.T) {
+func TestSettingsAreWrittenToTheirSections(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "c")
 	c, err := Open(Options{Dir: dir, Binary: "/bin/false", Tiny: true, Datacentres: []string{"here", "there"},
 		Settings: []Setting{{"tlog_max_entries", "7"}, {"log_dir", dir}}})

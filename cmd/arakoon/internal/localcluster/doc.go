@@ -1,24 +1,25 @@
-// Package localcluster runs an Arakoon cluster as real processes of the arakoon binary
-// on loopback ports that it picks: for "arakoon dev", and for tests that kill.
+// Package localcluster runs an Arakoon cluster as child processes of the arakoon binary, on
+// automatically chosen loopback ports. It is used by "arakoon dev" and by tests that kill nodes.
 //
-//	c, err := cluster.Open(cluster.Options{Dir: dir, Nodes: 3, Lease: 2 * time.Second, Binary: exe})
-//	defer c.Close()              // stops every process that still runs
+//	c, err := localcluster.Open(localcluster.Options{Dir: dir, Nodes: 3, Binary: exe})
+//	defer c.Close()              // stops all running processes
 //	err = c.Start("arakoon_0")
 //	err = c.Kill("arakoon_0")    // SIGKILL
 //	page, err := c.Status(ctx, "arakoon_0")
 //
-// Everything lies below Dir: cluster.ini, and per node a folder with its log.
-// Opening a folder again continues with its data and its ports.
+// All files are stored under Options.Dir, which contains cluster.ini and one directory per node.
+// Opening an existing directory reuses its data and its ports.
 //
-// No process outlives its parent: the kernel kills the children when the parent
-// dies, however it dies (proc_linux.go). Nothing is restarted by itself.
+// On Linux, the kernel kills the child processes when the parent exits for any reason
+// (proc_linux.go). Nodes are never restarted automatically.
 //
 // The files, in reading order:
 //
-//	cluster.go              Options, Open, Close
-//	layout.go, machines.go  writing cluster.ini; adding and dropping nodes in it
-//	process.go              starting, signalling and stopping a node
-//	spawner.go, proc_*.go   tying the children's lives to the parent's
-//	status.go               asking the nodes, and waiting for a state
-//	usage.go                memory and disk use
+//	cluster.go             Options, Open, Close
+//	layout.go, edit.go     generating cluster.ini, and adding and removing nodes
+//	process.go             starting, signalling and stopping a node
+//	spawner.go, proc_*.go  killing the children when the parent exits
+//	status.go              querying the nodes, and waiting for a state
+//	etcd.go                enabling the etcd API
+//	usage.go               memory and disk usage
 package localcluster

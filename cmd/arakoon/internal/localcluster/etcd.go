@@ -11,9 +11,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// OpenToEtcd enables revisions if the nodes have ports for etcd's clients, and returns the lines that point
-// etcdctl at them; "" without such ports. It tries until ctx ends, since the nodes first agree on a version.
-func (c *Cluster) OpenToEtcd(ctx context.Context) (usage string, err error) {
+// EnableEtcd enables the revisions feature and returns instructions for connecting with etcdctl. If
+// no node has an etcd port, it does nothing and returns "". It retries until ctx is done, because
+// the nodes must first agree on a protocol version.
+func (c *Cluster) EnableEtcd(ctx context.Context) (usage string, err error) {
 	var endpoints []string
 	for _, n := range c.Config().Nodes {
 		if n.EtcdPort != 0 {
@@ -31,7 +32,7 @@ func (c *Cluster) OpenToEtcd(ctx context.Context) (usage string, err error) {
 	for err = own.EnableFeature(ctx, command.FeatureRevisions); err != nil && ctx.Err() == nil; err = own.EnableFeature(ctx, command.FeatureRevisions) {
 		time.Sleep(50 * time.Millisecond)
 	}
-	usage = "etcd's clients have keys of their own:\n\n  export ETCDCTL_ENDPOINTS=" + strings.Join(endpoints, ",") + "\n"
+	usage = "etcd clients use a separate key space:\n\n  export ETCDCTL_ENDPOINTS=" + strings.Join(endpoints, ",") + "\n"
 	if t := &c.Config().TLS; t.CA != "" {
 		usage += fmt.Sprintf("  export ETCDCTL_CACERT=%s ETCDCTL_CERT=%s ETCDCTL_KEY=%s\n", t.CA, t.Cert, t.Key)
 	}

@@ -15,19 +15,18 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Ports are taken from this range, below the one from which the kernel takes the
-// local ports of outgoing connections: a node that is down must not find its
-// port taken when it comes back.
+// Ports are chosen from this range, which lies below the kernel's ephemeral port range. Otherwise
+// an outgoing connection could take the port of a stopped node and prevent it from restarting.
 const (
 	lowPort  = 12_000
 	highPort = 30_000
 )
 
-// Setting is one option of a cluster's file.
+// Setting is an option in the configuration file.
 type Setting struct{ Key, Value string }
 
-// TinySettings make everything happen all the time that otherwise takes hours:
-// small segments, a checkpoint every second, and hardly any log behind it.
+// TinySettings returns settings that make normally rare maintenance events frequent: small log
+// segments, a checkpoint every second, and minimal log retention.
 func TinySettings() []Setting {
 	return []Setting{
 		{"tlog_max_entries", "200"},
@@ -38,29 +37,30 @@ func TinySettings() []Setting {
 	}
 }
 
-// section is the text of the settings that belong to a kind of section. A key
-// that the table of options doesn't know goes to [global]: the server warns.
-func section(settings []Setting, place config.Place) string {
+// section formats the settings that belong in the given kind of section. Unknown keys are placed in
+// [global], where the server warns about them.
+func section(settings []Setting, place config.SectionKind) string {
 	var b strings.Builder
 	for _, s := range settings {
-		if placeOf(s.Key) == place {
+		if sectionKindOf(s.Key) == place {
 			fmt.Fprintf(&b, "%s = %s\n", s.Key, s.Value)
 		}
 	}
 	return b.String()
 }
 
-func placeOf(key string) config.Place {
-	for _, place := range []config.Place{config.PlaceGlobal, config.PlaceNode} {
-		if slices.ContainsFunc(config.Options, func(o config.Option) bool { return o.Place == place && o.Key == key }) {
+func sectionKindOf(key string) config.SectionKind {
+	for _, place := range []config.SectionKind{config.SectionGlobal, config.SectionNode} {
+		if slices.ContainsFunc(config.Options, func(o config.Option) bool { return o.Section == place && o.Key == key }) {
 			return place
 		}
 	}
-	return config.PlaceGlobal
+	return config.SectionGlobal
 }
 
-// create writes a new cluster's file, and its certificates. It leaves no file after an error, or the next
-// Open would go on with it in clear text.
+// create writes the configuration file of a new cluster and, with TLS, its certificates. If the TLS
+// setup fails, it removes the file, because the next Open would otherwise run the cluster in
+// plaintext.
 func create(opts Options, path string) error {
 	if err := writeConfig(opts, path); err != nil || !opts.TLS {
 		return err
@@ -75,10 +75,10 @@ func create(opts Options, path string) error {
 	return nil
 }
 
-// writeConfig lays out a new cluster.
+// writeConfig chooses ports and writes the configuration file of a new cluster.
 func writeConfig(opts Options, path string) error {
 	if strings.ContainsAny(opts.Dir, " \t") {
-		return fmt.Errorf("%q: a path in an INI file can't contain a blank; choose another folder", opts.Dir)
+		return fmt.Errorf("%q: a path in an INI file cannot contain spaces: choose another directory", opts.Dir)
 	}
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
 		return err
@@ -102,21 +102,21 @@ func writeConfig(opts Options, path string) error {
 		}
 	}
 	text := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n%s%s",
-		strings.Join(names, ", "), clusterID(opts.Dir), opts.Lease.Milliseconds(), section(opts.Settings, config.PlaceGlobal), sections.String())
+		strings.Join(names, ", "), clusterID(opts.Dir), opts.Lease.Milliseconds(), section(opts.Settings, config.SectionGlobal), sections.String())
 	return os.WriteFile(path, []byte(text), 0o644)
 }
 
-// nodeSection is the text for one node, which takes the first three ports.
+// nodeSection returns the configuration section of a node, using the first three elements of ports.
 func nodeSection(opts Options, name, datacentre string, ports []int) string {
 	text := fmt.Sprintf("\n[%s]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\nhome = %s\nlog_level = info\n",
 		name, ports[0], ports[1], ports[2], filepath.Join(opts.Dir, name))
 	if datacentre != "" {
 		text += fmt.Sprintf("datacentre = %s\n", datacentre)
 	}
-	return text + section(opts.Settings, config.PlaceNode)
+	return text + section(opts.Settings, config.SectionNode)
 }
 
-// clusterID names the cluster after its folder.
+// clusterID derives a cluster ID from the name of the cluster directory.
 func clusterID(dir string) string {
 	var b strings.Builder
 	for _, r := range filepath.Base(dir) {
@@ -130,7 +130,7 @@ func clusterID(dir string) string {
 	return b.String()
 }
 
-// FreePorts finds n ports on which nobody listens.
+// FreePorts returns n loopback TCP ports that are currently unused. The ports are not reserved.
 func FreePorts(n int) ([]int, error) {
 	var ports []int
 	port := lowPort + rand.IntN(highPort-lowPort)
@@ -144,7 +144,7 @@ func FreePorts(n int) ([]int, error) {
 		}
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
-			continue // taken
+			continue // port is in use
 		}
 		if err := l.Close(); err != nil {
 			return nil, err

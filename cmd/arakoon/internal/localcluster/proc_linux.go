@@ -6,13 +6,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// childAttributes: the kernel kills the child when we die, and ctrl-C on the
-// terminal reaches only us, so that the children are stopped in order.
+// childAttributes makes the kernel kill the child when the parent exits. It also puts the child in
+// its own process group, so that Ctrl-C reaches only the parent, which can then stop the children
+// cleanly.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 }
 
-// limitMemory bounds the addresses that a process may take.
+// limitMemory limits the address space of a process.
 func limitMemory(pid int, bytes uint64) error {
 	return unix.Prlimit(pid, unix.RLIMIT_AS, &unix.Rlimit{Cur: bytes, Max: bytes}, nil)
 }

@@ -4,11 +4,11 @@ package localcluster
 
 import "syscall"
 
-// childAttributes: only Linux can kill the children of a parent that was killed;
-// elsewhere they are stopped by Close alone.
+// childAttributes puts the child in its own process group. Only Linux can kill a child when its
+// parent dies, so on other systems the children are only stopped by Close.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }
 
-// limitMemory: there is no such limit for another process.
+// limitMemory does nothing, because only Linux can set a memory limit on another process.
 func limitMemory(int, uint64) error { return nil }

@@ -11,15 +11,14 @@ import (
 	"time"
 )
 
-// defaultGrace is how long a process may take to end after SIGTERM, unless the
-// options say otherwise.
+// defaultGrace is the default value of Options.StopGrace.
 const defaultGrace = 10 * time.Second
 
-// process is one node that runs, or has ended.
+// process is the child process of a node. It may have exited.
 type process struct {
 	cmd  *exec.Cmd
-	done chan struct{} // closed when it has ended and was waited for
-	err  error         // of Wait; valid after done
+	done chan struct{} // closed when cmd.Wait has returned
+	err  error         // result of cmd.Wait, valid once done is closed
 }
 
 func (p *process) running() bool {
@@ -31,37 +30,38 @@ func (p *process) running() bool {
 	}
 }
 
-// OutputPath is the file with what a node wrote to its standard output and
-// error: nothing, unless it was refused or crashed.
+// OutputPath returns the path of the file that captures a node's standard output and standard
+// error. The file is empty unless the node failed to start or crashed.
 func (c *Cluster) OutputPath(name string) string {
 	return filepath.Join(c.opts.Dir, name, name+".out")
 }
 
-// LogPath is the file with a node's log lines.
+// LogPath returns the path of a node's log file.
 func (c *Cluster) LogPath(name string) string {
 	return filepath.Join(c.opts.Dir, name, name+".log")
 }
 
-// Use lets a node run another binary from its next start on.
+// Use sets the binary that the named node runs from its next start.
 func (c *Cluster) Use(name, binary string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.binaries[name] = binary
 }
 
-// UseConfig lets a node read a file of its own from its next start on, as on a machine of its own.
+// UseConfig sets a separate configuration file for the named node, as if the node ran on its own
+// machine. It takes effect at the next start.
 func (c *Cluster) UseConfig(name, path string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.configs[name] = path
 }
 
-// Start starts a node's process. It does not wait until it serves.
+// Start starts the process of a node. It does not wait for the node to become ready.
 func (c *Cluster) Start(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p := c.procs[name]; p != nil && p.running() {
-		return fmt.Errorf("node %s runs already", name)
+		return fmt.Errorf("node %s is already running", name)
 	}
 	if c.Config().Node(name) == nil {
 		return fmt.Errorf("no node %s in %s", name, c.Config().File)
@@ -79,9 +79,11 @@ func (c *Cluster) Start(name string) error {
 	if err := c.spawn.start(cmd); err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
 	}
-	if c.opts.Memory > 0 { // before anybody waits for it, so that it is there even if it has ended
+	// Set the limit before calling Wait, so that the process ID is still valid even if the process
+	// has already exited.
+	if c.opts.Memory > 0 {
 		if err := limitMemory(cmd.Process.Pid, c.opts.Memory); err != nil {
-			return errors.Join(fmt.Errorf("node %s: its memory can't be limited: %w", name, err), cmd.Process.Kill(), cmd.Wait())
+			return errors.Join(fmt.Errorf("node %s: cannot set the memory limit: %w", name, err), cmd.Process.Kill(), cmd.Wait())
 		}
 	}
 	p := &process{cmd: cmd, done: make(chan struct{})}
@@ -93,7 +95,7 @@ func (c *Cluster) Start(name string) error {
 	return nil
 }
 
-// get returns a node's process; nil if it was never started or was stopped.
+// get returns the process of a node, or nil if the node was never started or has been stopped.
 func (c *Cluster) get(name string) *process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +108,7 @@ func (c *Cluster) forget(name string) {
 	delete(c.procs, name)
 }
 
-// PID is the process of a node; 0 if none runs.
+// PID returns the process ID of a node, or 0 if the node is not running.
 func (c *Cluster) PID(name string) int {
 	if p := c.get(name); p != nil && p.running() {
 		return p.cmd.Process.Pid
@@ -118,12 +120,12 @@ func (c *Cluster) PID(name string) int {
 func (c *Cluster) Signal(name string, s syscall.Signal) error {
 	p := c.get(name)
 	if p == nil || !p.running() {
-		return fmt.Errorf("node %s doesn't run", name)
+		return fmt.Errorf("node %s is not running", name)
 	}
 	return p.cmd.Process.Signal(s)
 }
 
-// Kill ends a node's process with SIGKILL and waits for its end.
+// Kill sends SIGKILL to a node's process and waits for it to exit.
 func (c *Cluster) Kill(name string) error {
 	if err := c.Signal(name, syscall.SIGKILL); err != nil {
 		return err
@@ -131,19 +133,20 @@ func (c *Cluster) Kill(name string) error {
 	return c.WaitExit(name)
 }
 
-// WaitExit waits for the end of a process that was sent a signal which ends it.
+// WaitExit waits for a node's process to exit after the caller has sent it a terminating signal.
 func (c *Cluster) WaitExit(name string) error {
 	p := c.get(name)
 	if p == nil {
-		return fmt.Errorf("node %s doesn't run", name)
+		return fmt.Errorf("node %s is not running", name)
 	}
 	<-p.done
 	c.forget(name)
 	return nil
 }
 
-// Stop ends a node's process cleanly, or with SIGKILL if it takes too long. A
-// node that doesn't run is fine.
+// Stop sends SIGTERM to a node's process and waits for it to exit. If the process does not exit
+// within Options.StopGrace, Stop kills it and returns an error. Stopping a node that is not running
+// has no effect.
 func (c *Cluster) Stop(name string) error {
 	p := c.get(name)
 	if p == nil {
@@ -153,7 +156,7 @@ func (c *Cluster) Stop(name string) error {
 	if !p.running() {
 		return nil
 	}
-	// A stopped process could not act on SIGTERM.
+	// Resume the process first, because a suspended process cannot handle SIGTERM.
 	_ = p.cmd.Process.Signal(syscall.SIGCONT)
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
@@ -165,24 +168,25 @@ func (c *Cluster) Stop(name string) error {
 	}
 	_ = p.cmd.Process.Kill()
 	<-p.done
-	return fmt.Errorf("node %s did not end within %v after SIGTERM", name, c.opts.StopGrace)
+	return fmt.Errorf("node %s did not exit within %v after SIGTERM", name, c.opts.StopGrace)
 }
 
-// Ended returns the nodes whose process ended without being asked to, with the
-// reason.
+// Ended returns the nodes whose processes have exited unexpectedly, each with an error that
+// describes the exit status.
 func (c *Cluster) Ended() map[string]error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ended := map[string]error{}
 	for name, p := range c.procs {
 		if !p.running() {
-			ended[name] = fmt.Errorf("node %s ended by itself: %s", name, p.cmd.ProcessState)
+			ended[name] = fmt.Errorf("node %s exited unexpectedly: %s", name, p.cmd.ProcessState)
 		}
 	}
 	return ended
 }
 
-// Failed returns why the first node ended that did so without being asked to; nil if none did.
+// Failed returns the exit error of the first node, in configuration order, that has exited
+// unexpectedly. It returns nil if there is no such node.
 func (c *Cluster) Failed() error {
 	ended := c.Ended()
 	for _, name := range c.Names() {

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// spawner starts processes from one operating system thread that lives as long
-// as the spawner. The kernel sends a child its death signal when the *thread*
-// that started it ends, and Go ends threads as it likes.
+// spawner starts all child processes from a dedicated OS thread that runs until the spawner is
+// closed. Linux sends the parent-death signal when the thread that started the child exits, and the
+// Go runtime may terminate other threads at any time.
 type spawner struct {
 	requests chan spawnRequest
 	once     sync.Once
@@ -28,8 +28,9 @@ func newSpawner() *spawner {
 }
 
 func (s *spawner) run() {
-	// Not unlocked: a thread that returned to the pool could end with another
-	// goroutine. So the thread ends here, when no child is left.
+	// The thread is deliberately never unlocked. If it returned to the runtime's pool, another
+	// goroutine could lock it and terminate it. Instead it exits with this goroutine, after all
+	// children have stopped.
 	runtime.LockOSThread()
 	for {
 		select {

@@ -10,31 +10,31 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// askWait is how long a node may take to answer.
-const askWait = 2 * time.Second
+// statusTimeout is the timeout for a request to a node's admin port.
+const statusTimeout = 2 * time.Second
 
-// Status asks one node for its status page.
+// Status fetches the status page of a node.
 func (c *Cluster) Status(ctx context.Context, name string) (admin.StatusPage, error) {
-	return c.ask(ctx, name, false)
+	return c.fetchStatus(ctx, name, false)
 }
 
-// Brief asks one node for its status page without the state of its store, which
-// costs the node nothing.
+// Brief fetches the status page of a node without the state of its store, which is cheaper for the
+// node.
 func (c *Cluster) Brief(ctx context.Context, name string) (admin.StatusPage, error) {
-	return c.ask(ctx, name, true)
+	return c.fetchStatus(ctx, name, true)
 }
 
-func (c *Cluster) ask(ctx context.Context, name string, brief bool) (admin.StatusPage, error) {
+func (c *Cluster) fetchStatus(ctx context.Context, name string, brief bool) (admin.StatusPage, error) {
 	n := c.Config().Node(name)
 	if n == nil {
 		return admin.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.Config().File)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askWait)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return adminclient.Status(ctx, c.Config(), n, brief)
 }
 
-// WaitMaster waits until a node serves as master, and returns its name.
+// WaitMaster waits until a node is serving as master, and returns its name.
 func (c *Cluster) WaitMaster(ctx context.Context) (string, error) {
 	var why error
 	for {
@@ -53,8 +53,8 @@ func (c *Cluster) WaitMaster(ctx context.Context) (string, error) {
 	}
 }
 
-// WaitEqual waits until all nodes show the same content digest and apply chain
-// at the same instance, and returns one of the pages.
+// WaitEqual waits until all nodes report the same content digest and apply chain at the same
+// instance, and returns one of their status pages.
 func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 	var why error
 	for {
@@ -68,7 +68,7 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 			pages = append(pages, page)
 		}
 		if len(pages) == len(c.Names()) {
-			why = different(pages)
+			why = compareStates(pages)
 			if why == nil {
 				return pages[0], nil
 			}
@@ -79,11 +79,13 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 	}
 }
 
-// different says how the pages of nodes differ; nil if they don't.
-func different(pages []admin.StatusPage) error {
+// compareStates returns an error that describes the first difference between the states in the
+// status pages, or nil if they all match.
+func compareStates(pages []admin.StatusPage) error {
 	first := pages[0]
 	for _, p := range pages[1:] {
-		// A node with much in memory tells no digest of the content: then the chain of its updates has to do.
+		// A node omits the content digest while it holds many changes in memory. In that case the
+		// comparison relies on the apply chain.
 		content := p.ContentDigest != first.ContentDigest && p.ContentDigest != "" && first.ContentDigest != ""
 		if p.Instance != first.Instance || content || p.KeyCount != first.KeyCount || p.Chain != first.Chain {
 			return fmt.Errorf("%s at instance %d: %s, %d keys; %s at instance %d: %s, %d keys",
@@ -93,8 +95,8 @@ func different(pages []admin.StatusPage) error {
 	return nil
 }
 
-// pause waits a moment between two looks. It fails when the context ends or a
-// process has ended by itself.
+// pause sleeps between two polls. It returns an error if ctx is done or a process has exited
+// unexpectedly.
 func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 	if err := c.Failed(); err != nil {
 		return err
@@ -110,10 +112,10 @@ func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 	}
 }
 
-// Ready asks a node whether it is ready to serve; nil if it is.
+// Ready queries the /readyz endpoint of a node, and returns nil if the node is ready to serve.
 func (c *Cluster) Ready(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, askWait)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	_, err := adminclient.Ask(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
+	_, err := adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
 	return err
 }

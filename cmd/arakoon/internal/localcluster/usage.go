@@ -10,7 +10,8 @@ import (
 	"strconv"
 )
 
-// Memory is what a process has in memory now, and the most it ever had, in bytes.
+// Memory returns the current and the peak resident set size of a process, in bytes. It requires the
+// Linux /proc file system.
 func Memory(pid int) (now, most int64, err error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -34,18 +35,18 @@ func Memory(pid int) (now, most int64, err error) {
 		}
 	}
 	if now == 0 || most == 0 {
-		return 0, 0, fmt.Errorf("process %d: the system tells nothing about its memory", pid)
+		return 0, 0, fmt.Errorf("process %d: /proc reports no memory usage", pid)
 	}
 	return now, most, nil
 }
 
-// DiskUse is the size of all files below a folder whose name matches, in bytes.
-// Files that go away meanwhile don't count.
+// DiskUse returns the total size in bytes of all files under dir whose names match pattern. Files
+// that are deleted during the scan are ignored.
 func DiskUse(dir, pattern string) (int64, error) {
 	var sum int64
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
-			return ignoreGone(err)
+			return ignoreNotExist(err)
 		}
 		if ok, err := filepath.Match(pattern, d.Name()); !ok {
 			return err
@@ -54,12 +55,12 @@ func DiskUse(dir, pattern string) (int64, error) {
 		if err == nil {
 			sum += info.Size()
 		}
-		return ignoreGone(err)
+		return ignoreNotExist(err)
 	})
 	return sum, err
 }
 
-func ignoreGone(err error) error {
+func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

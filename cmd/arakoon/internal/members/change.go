@@ -18,21 +18,25 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// repeatEvery is how often an order is given again until it is done.
-const repeatEvery = 50 * time.Millisecond
+// retryInterval is the interval at which a membership request is sent again until it completes.
+const retryInterval = 50 * time.Millisecond
 
-// Changer changes the members of the cluster of a file.
+// Changer performs membership changes on the cluster that the configuration File describes. Call
+// Prepare before Do. A Changer is not safe for concurrent use.
 type Changer struct {
 	File          *config.Config
-	MasterTimeout time.Duration     // how long the cluster may be without a master
-	Progress      func(line string) // is called with what an order waits for
+	MasterTimeout time.Duration     // how long to wait for a master
+	Progress      func(line string) // receives a description of each wait
 
-	known  *config.Config     // the nodes as last surveyed: those of File may all leave
-	master *config.Node       // nil: to be found
-	last   *client.Membership // the newest that was heard
+	// known lists the nodes found by the latest survey. It is used instead of File because all
+	// nodes in File may be removed from the cluster.
+	known  *config.Config
+	master *config.Node       // nil if the master is unknown
+	last   *client.Membership // most recently received membership
 }
 
-// Prepare finds the master and checks the nodes that are to join. It changes nothing.
+// Prepare finds the master and verifies that the newcomers can join the cluster. It does not change
+// the membership.
 func (c *Changer) Prepare(ctx context.Context, newcomers []*config.Node) error {
 	c.known = c.withoutNewcomers(ctx, newcomers)
 	if err := c.findMaster(ctx); err != nil {
@@ -40,7 +44,7 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*config.Node) error {
 	}
 	for _, n := range newcomers {
 		if m := c.last.Find(n.Name); m != nil && m.Voter {
-			continue // the master will say so
+			continue // the master reports that the node is already a voter
 		}
 		if err := c.checkNewcomer(ctx, n); err != nil {
 			return err
@@ -49,8 +53,9 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*config.Node) error {
 	return nil
 }
 
-// withoutNewcomers returns the file without the newcomers, which may have founded a cluster of
-// their own. If no other node answers it returns the whole file.
+// withoutNewcomers returns the configuration without the joining nodes, because they may have
+// bootstrapped a separate cluster. If none of the remaining nodes reports a membership, it returns
+// the full configuration.
 func (c *Changer) withoutNewcomers(ctx context.Context, newcomers []*config.Node) *config.Config {
 	if len(newcomers) == 0 {
 		return c.File
@@ -63,16 +68,18 @@ func (c *Changer) withoutNewcomers(ctx context.Context, newcomers []*config.Node
 	return &rest
 }
 
-// Members returns the membership as the master last told it.
+// Members returns the membership that the master most recently reported.
 func (c *Changer) Members() *client.Membership { return c.last }
 
-// Warnings returns what is left to do about files.
+// Warnings surveys the cluster and returns a warning for each configuration file that needs
+// updating.
 func (c *Changer) Warnings(ctx context.Context) []string { return RunSurvey(ctx, c.File).Warnings() }
 
-// findMaster returns when a master has told of the members.
+// findMaster locates the master and fetches the membership from it. It retries for at most
+// MasterTimeout.
 func (c *Changer) findMaster(ctx context.Context) error {
 	if c.master != nil {
-		if m := ask(ctx, c.File, c.master).membership; m != nil && leads(m) && m.Cluster == c.last.Cluster {
+		if m := queryNode(ctx, c.File, c.master).membership; m != nil && isMaster(m) && m.Cluster == c.last.Cluster {
 			c.last = m
 			return nil
 		}
@@ -81,17 +88,18 @@ func (c *Changer) findMaster(ctx context.Context) error {
 	defer cancel()
 	err := c.survey(ctx)
 	for (errors.Is(err, client.ErrNoMaster) || errors.Is(err, client.ErrUnavailable)) && pause(ctx) == nil {
-		if next := c.survey(ctx); next == nil || !expired(ctx) { // one that was cut short tells less
+		// If the deadline interrupts a survey, keep the previous error, which is more informative.
+		if next := c.survey(ctx); next == nil || !expired(ctx) {
 			err = next
 		}
 	}
 	return err
 }
 
-// leads reports whether a node is master, though it may not serve yet.
-func leads(m *client.Membership) bool { return m.Serving || m.Master == m.Source }
+// isMaster reports whether the node that reported m is the master. It may not be serving yet.
+func isMaster(m *client.Membership) bool { return m.Serving || m.Master == m.Source }
 
-// survey looks for the master once.
+// survey makes one attempt to find the master.
 func (c *Changer) survey(ctx context.Context) error {
 	c.master = nil
 	s := RunSurvey(ctx, c.known)
@@ -99,18 +107,20 @@ func (c *Changer) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.last, c.known = best, s.Config()
+	c.last = best
+	c.known = s.Config()
 	c.known.ClusterIncarnation = best.Cluster
 	for i := range best.Members {
-		if m := &best.Members[i]; m.Voter && errors.Is(s.answers[m.Name].err, ErrOldBuild) {
-			return fmt.Errorf("%s: %w", m.Name, ErrOldBuild)
+		if m := &best.Members[i]; m.Voter && errors.Is(s.responses[m.Name].err, ErrOldVersion) {
+			return fmt.Errorf("%s: %w", m.Name, ErrOldVersion)
 		}
 	}
-	if !leads(best) {
+	if !isMaster(best) {
 		return noMaster(best)
 	}
-	c.master = s.answers[best.Source].node
-	if m := best.Find(best.Source); m != nil && c.master.AdminPort == 0 { // a client's file has none
+	c.master = s.responses[best.Source].node
+	// A client's configuration file has no admin ports, so take the port from the membership.
+	if m := best.Find(best.Source); m != nil && c.master.AdminPort == 0 {
 		c.master = new(*c.master)
 		c.master.AdminPort = m.AdminPort
 		c.master.AdminIP = m.AdminIP
@@ -118,7 +128,8 @@ func (c *Changer) survey(ctx context.Context) error {
 	return nil
 }
 
-// noMaster says why there is none.
+// noMaster returns an error that wraps client.ErrNoMaster. If there is no quorum, the error lists
+// the missing voters.
 func noMaster(m *client.Membership) error {
 	var without []string
 	for i := range m.Members {
@@ -127,20 +138,21 @@ func noMaster(m *client.Membership) error {
 		}
 	}
 	if left := m.Voters - len(without); left < m.Needed {
-		return fmt.Errorf("%w: %d of %d vote (%s), and a change of members needs %d: bring back those that are missing",
+		return fmt.Errorf("%w: %d of %d vote (%s), but a membership change requires %d: restore the missing voters",
 			client.ErrNoMaster, left, m.Voters, strings.Join(without, ", "), m.Needed)
 	}
-	return fmt.Errorf("%w, and only a master changes the members", client.ErrNoMaster)
+	return fmt.Errorf("%w, and a membership change requires one", client.ErrNoMaster)
 }
 
-// Do gives an order to whichever node is master, until it is done or refused. If it gives up on
-// an order that may have been taken, the error is an *Unfinished.
+// Do sends a membership request to the current master, and repeats it until it completes or is
+// rejected. If Do gives up on a request that the master may have accepted, the error is an
+// *Unfinished.
 func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 	if err := checkIsMember(&o, c.last); err != nil {
 		return err
 	}
-	o.Repeated = underWay(&o, c.last)
-	run := &attempt{order: o, lastAnswerAt: time.Now()}
+	o.Repeated = inProgress(&o, c.last)
+	run := &attempt{request: o, lastResponseAt: time.Now()}
 	for {
 		done, err := c.try(ctx, run)
 		if err == nil && !done {
@@ -150,129 +162,137 @@ func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 		case done:
 			return nil
 		case err == nil:
-		case run.order.Repeated && !errors.As(err, new(refusal)):
-			return &Unfinished{run.order, run.waitingFor, err}
+		case run.request.Repeated && !errors.As(err, new(rejection)):
+			return &Unfinished{run.request, run.waitingFor, err}
 		default:
 			return err
 		}
 	}
 }
 
-// checkIsMember refuses an order about a node that is no member. The master reports a repeated
-// removal of an unknown name as done, so after a typo the operator would switch off a voter.
+// checkIsMember rejects a request that refers to a node that is not a member. The master reports a
+// repeated removal of an unknown node as successful. Without this check, a mistyped name could lead
+// the operator to shut down a node that is still a voter.
 func checkIsMember(o *core.MemberRequest, ms *client.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Op == core.MemberOpReplace && ms.Find(o.Old) == nil:
-		return refusal(o.Old + " is no member. Next: arakoon member ls")
+		return rejection(o.Old + " is not a member. Next: arakoon member ls")
 	case o.Op == core.MemberOpRemove && ms.Find(name) == nil:
-		return refusal(name + " is no member. Next: arakoon member ls")
+		return rejection(name + " is not a member. Next: arakoon member ls")
 	case o.Op == core.MemberOpPromote && ms.Find(name) == nil:
-		return refusal(name + " is no member. Next: arakoon member add " + name)
+		return rejection(name + " is not a member. Next: arakoon member add " + name)
 	}
 	return nil
 }
 
-// attempt is an order on its way.
+// attempt tracks the progress of a membership request.
 type attempt struct {
-	order        core.MemberRequest
-	waitingFor   string    // for what, as last heard
-	lastAnswerAt time.Time // when a master last answered it
-	seenInLog    bool      // the log was seen to have it
-	done         bool      // a master has said so
+	request        core.MemberRequest
+	waitingFor     string    // most recently reported reason for waiting
+	lastResponseAt time.Time // time of the last response from a master
+	seenInLog      bool      // the change has been observed in the log
+	done           bool      // a master has reported the change as complete
 }
 
-// refusal ends an order for good. It names cause and next command.
-type refusal string
+// rejection is a permanent failure of a membership request. Its text includes the cause and the
+// next step.
+type rejection string
 
-func (r refusal) Error() string { return string(r) }
+func (r rejection) Error() string { return string(r) }
 
-// try posts the order once. The order is done when the master has said so and its membership, which
-// lags a little, shows it too.
+// try sends the request once. The request is complete when the master has reported success and the
+// change is also visible in its membership, which lags slightly.
 func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if err := c.findMaster(ctx); err != nil {
 		return false, err
 	}
-	if a.done && inForce(&a.order, c.last) {
+	if a.done && inEffect(&a.request, c.last) {
 		return true, nil
 	}
-	if a.seenInLog && c.last.Serving && !underWay(&a.order, c.last) && !inForce(&a.order, c.last) { // repeating it would undo the other command
-		return false, refusal("another command has taken the change back. Next: arakoon member ls")
+	// If the change has disappeared from the log, another command has cancelled it. Sending the
+	// request again would undo that command.
+	if a.seenInLog && c.last.Serving && !inProgress(&a.request, c.last) && !inEffect(&a.request, c.last) {
+		return false, rejection("another command has cancelled the change. Next: arakoon member ls")
 	}
-	a.seenInLog = a.seenInLog || underWay(&a.order, c.last)
-	state, err := c.post(ctx, &a.order)
+	a.seenInLog = a.seenInLog || inProgress(&a.request, c.last)
+	state, err := c.post(ctx, &a.request)
 	if err == nil {
 		a.done = state.Done
-		a.order.Repeated = true
+		a.request.Repeated = true
 		c.reportWaiting(a, state.Waiting)
 		return false, nil
 	}
 	return c.onPostError(a, err)
 }
 
-// onPostError decides what becomes of an order that the master's admin port didn't take.
+// onPostError handles a failed request to the master's admin port. It returns a nil error if the
+// request is complete or should be retried.
 func (c *Changer) onPostError(a *attempt, err error) (done bool, _ error) {
-	var said *adminclient.Refusal
+	var rejected *adminclient.StatusError
 	switch {
-	case errors.Is(err, adminclient.ErrOwnMachine), errors.Is(err, adminclient.ErrNone):
+	case errors.Is(err, adminclient.ErrLoopbackOnly), errors.Is(err, adminclient.ErrNoAdminPort):
 		return c.watch(a, err)
 	case errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrTLS):
 		return false, err
-	case !errors.As(err, &said):
-		a.order.Repeated = a.order.Repeated || !unsent(err)
-	case said.Status == http.StatusServiceUnavailable: // it stops, and may have taken it
-		a.order.Repeated = true
-	case said.Reason != core.ReasonNotMaster.String():
-		return false, refusal(said.Text)
+	case !errors.As(err, &rejected):
+		a.request.Repeated = a.request.Repeated || !unsent(err)
+	case rejected.Status == http.StatusServiceUnavailable:
+		// The master is shutting down and may have accepted the request.
+		a.request.Repeated = true
+	case rejected.Reason != core.ReasonNotMaster.String():
+		return false, rejection(rejected.Text)
 	}
-	if time.Since(a.lastAnswerAt) > c.MasterTimeout {
+	if time.Since(a.lastResponseAt) > c.MasterTimeout {
 		return false, err
 	}
 	return false, nil
 }
 
-// watch follows an order through the client port when the master's admin port is out of reach. That
-// is usual after a master has replaced itself: by default the new master's admin port is open to
-// its own machine only.
+// watch tracks an accepted request through the client port when the master's admin port is
+// unreachable. This is common after a master has replaced itself, because by default the new
+// master's admin port only accepts local connections.
 func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
-	o, m := &a.order, c.last.Find(a.order.Node.Name)
+	o := &a.request
+	m := c.last.Find(a.request.Node.Name)
 	switch {
-	case o.Repeated && inForce(o, c.last) && c.last.Serving && (m == nil || m.Voter == m.Votes):
+	case o.Repeated && inEffect(o, c.last) && c.last.Serving && (m == nil || m.Voter == m.Votes):
 		return true, nil
-	case o.Repeated && (!c.last.Serving || underWay(o, c.last) || inForce(o, c.last)):
+	case o.Repeated && (!c.last.Serving || inProgress(o, c.last) || inEffect(o, c.last)):
 		if m != nil {
 			c.reportWaiting(a, m.Note)
 		}
 		return false, nil
 	}
-	return false, fmt.Errorf("the order is for the master: %w", closed)
+	return false, fmt.Errorf("the request must be sent to the master: %w", closed)
 }
 
 func (c *Changer) reportWaiting(a *attempt, what string) {
-	a.lastAnswerAt = time.Now()
+	a.lastResponseAt = time.Now()
 	if what != "" {
-		name := a.order.Node.Name + ": "
+		name := a.request.Node.Name + ": "
 		a.waitingFor = strings.TrimPrefix(what, name)
 		c.Progress(name + a.waitingFor)
 	}
 }
 
-func (c *Changer) post(ctx context.Context, o *core.MemberRequest) (state admin.OrderState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a master that hangs will be replaced
+func (c *Changer) post(ctx context.Context, o *core.MemberRequest) (state admin.RequestState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a hung master will be replaced, so retry soon
 	defer cancel()
-	body, err := adminclient.Ask(ctx, c.File, http.MethodPost, c.master, admin.OrderPath(o))
+	body, err := adminclient.Request(ctx, c.File, http.MethodPost, c.master, admin.MemberRequestPath(o))
 	if err == nil {
 		err = json.Unmarshal(body, &state)
 	}
 	return state, err
 }
 
-// unsent reports whether a request failed before it had a connection.
+// unsent reports whether a request failed while connecting, and so cannot have reached the node.
 func unsent(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// expired reports whether the context has ended, or is about to: a socket's deadline may come first.
+// expired reports whether ctx is done or its deadline has passed. A socket deadline may fire
+// slightly before ctx.Err becomes non-nil.
 func expired(ctx context.Context) bool {
 	end, limited := ctx.Deadline()
 	return ctx.Err() != nil || limited && !time.Now().Before(end)
@@ -280,7 +300,7 @@ func expired(ctx context.Context) bool {
 
 func pause(ctx context.Context) error {
 	select {
-	case <-time.After(repeatEvery):
+	case <-time.After(retryInterval):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

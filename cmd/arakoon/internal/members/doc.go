@@ -1,11 +1,17 @@
-// Package members is the command line's side of the membership.
+// Package members implements the client side of cluster membership for the command line.
 //
-// A configuration file only says where to begin to ask: survey.go finds the members as the
-// cluster knows them, and tells where the file differs. file.go writes a file that matches.
-// change.go gives the master an order and follows it to its end, after the checks of
-// newcomer.go. outcome.go tells from a membership whether the order is done.
-// spare.go tells whether the cluster can do without a node.
+// The configuration file is only a list of nodes to contact first. The cluster itself is the
+// authority on its members.
 //
-//	file ─► RunSurvey ─► Best ─► Changer.Do ─► the master's admin port
-//	                      └────► File, Warnings
+//	configuration ─► RunSurvey ─► Best ─► Changer.Do ─► the master's admin port
+//	                               └────► File, Warnings
+//
+// The files, in reading order:
+//
+//	survey.go    discovers the members and compares them with the configuration file
+//	file.go      generates a configuration file that matches the membership
+//	newcomer.go  checks that a node can join
+//	change.go    sends a membership request to the master and waits for its completion
+//	outcome.go   determines from a membership whether a request has completed
+//	stop.go      checks whether a node can be stopped without losing availability
 package members

@@ -21,15 +21,15 @@ import (
 // any it is of the old build.
 type fake struct {
 	config.Node
-	mu    sync.Mutex
-	story []client.Membership
+	mu          sync.Mutex
+	memberships []client.Membership
 }
 
-func newFake(t *testing.T, name string, story ...client.Membership) *fake {
+func newFake(t *testing.T, name string, memberships ...client.Membership) *fake {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
-	f := &fake{Node: config.Node{Name: name, IPs: []string{"127.0.0.1"}, ClientPort: l.Addr().(*net.TCPAddr).Port}, story: story}
+	f := &fake{Node: config.Node{Name: name, IPs: []string{"127.0.0.1"}, ClientPort: l.Addr().(*net.TCPAddr).Port}, memberships: memberships}
 	request := wire.AppendUserHook(wire.AppendPrologue(nil, "ricky"), wire.Consistency{}, wire.HookMembers)
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -45,17 +45,17 @@ func newFake(t *testing.T, name string, story ...client.Membership) *fake {
 func (f *fake) answer() []byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.story) == 0 {
+	if len(f.memberships) == 0 {
 		return wire.AppendError(nil, command.CodeUserHookNotFound, wire.HookMembers)
 	}
-	m := f.story[0]
-	f.story, m.Source = f.story[min(1, len(f.story)-1):], f.Name
+	m := f.memberships[0]
+	f.memberships, m.Source = f.memberships[min(1, len(f.memberships)-1):], f.Name
 	text, _ := json.Marshal(m)
 	return wire.AppendString(wire.AppendOK(nil), text)
 }
 
 // obeys gives it an admin port.
-func (f *fake) obeys(t *testing.T, h http.HandlerFunc) *fake {
+func (f *fake) withAdminPort(t *testing.T, h http.HandlerFunc) *fake {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
 	f.AdminPort = s.Listener.Addr().(*net.TCPAddr).Port

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// File writes a configuration file for servers and clients: the members as the cluster knows
-// them, and all else as in the file of cfg, if it has one.
+// File returns the text of a configuration file for servers and clients. The members are taken from
+// ms. All other options are copied from the file that cfg was loaded from, if there is one.
 func File(cfg *config.Config, ms *client.Membership) (string, error) {
 	old := &config.File{}
 	if cfg.File != "" {
@@ -26,13 +26,16 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 	sections := []string{global(copyOf(old, "global"), cfg.ClusterID, ms).String()}
 	for i := range ms.Members {
 		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
-		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil { // where arakoon tls puts them
+		// Use the paths at which "arakoon tls" stores node certificates.
+		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil {
 			s.set("tls_cert", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".crt"))
 			s.set("tls_key", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".key"))
 		}
 		sections = append(sections, s.String())
 	}
-	for _, s := range old.Sections { // a learner needn't be a member, and other sections aren't nodes
+	// Keep the sections that do not describe nodes, and those of learners, which do not have to be
+	// members.
+	for _, s := range old.Sections {
 		if n := cfg.Node(s.Name); s.Name != "global" && old.Section(s.Name) == s && ms.Find(s.Name) == nil && (n == nil || n.Learner) {
 			sections = append(sections, copyOf(old, s.Name).String())
 		}
@@ -40,8 +43,9 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 	return strings.Join(sections, "\n"), nil
 }
 
-// listed reports whether a member belongs into cluster: clients must know one that is about to
-// vote, and a file has no witnesses among its learners.
+// listed reports whether a member belongs in the "cluster" option. Joining nodes are included
+// because clients must know about future voters. Witnesses are included because a configuration
+// file cannot declare a witness as a learner.
 func listed(m *client.Member) bool { return m.Voter || m.Joining || m.Witness }
 
 func global(s *section, id string, ms *client.Membership) *section {
@@ -55,7 +59,9 @@ func global(s *section, id string, ms *client.Membership) *section {
 	s.set("cluster_id", id)
 	s.set("cluster_incarnation", ms.Cluster)
 	s.set("quorum_rule", when(ms.Rule != core.RuleMajority.String(), ms.Rule))
-	s.set("quorum", "") // without effect, and refused if it exceeds the voters
+	// Remove the quorum option. It has no effect, and it is rejected if it exceeds the number of
+	// voters.
+	s.set("quorum", "")
 	for _, key := range []string{"master", "preferred_masters"} {
 		e, _ := s.Lookup(key)
 		names := strings.Fields(strings.ReplaceAll(e.Value, ",", " "))
@@ -76,8 +82,8 @@ func member(s *section, m *client.Member) *section {
 	s.set("witness", when(m.Witness, "true"))
 	s.set("learner", when(!listed(m), "true"))
 	if _, ok := s.Lookup("home"); !ok {
-		s.comment = "# The cluster doesn't know the directories of " + m.Name + ": check home before that node gets this file.\n"
-		s.set("home", configfile.UsualHome)
+		s.comment = "# The cluster does not store the directories of " + m.Name + ": check home before using this file on that node.\n"
+		s.set("home", configfile.DefaultHome)
 	}
 	if _, ok := s.Lookup("log_level"); !ok {
 		s.set("log_level", "info")
@@ -92,7 +98,7 @@ func when(on bool, value string) string {
 	return ""
 }
 
-// section is one that is being written.
+// section is a section of the generated configuration file.
 type section struct {
 	config.Section
 	comment string
@@ -108,7 +114,8 @@ func copyOf(f *config.File, name string) *section {
 	return s
 }
 
-// set gives a key a value, where it stands; "" removes it.
+// set updates the value of key in place, or appends the key if it is missing. An empty value
+// removes the key.
 func (s *section) set(key, value string) {
 	switch i := slices.IndexFunc(s.Entries, func(e config.Entry) bool { return e.Key == key }); {
 	case i >= 0 && value == "":

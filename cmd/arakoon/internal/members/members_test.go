@@ -40,12 +40,12 @@ func copying(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"waiting":"b: it copies"}`)
 }
 
-func TestPrepare_RefusesOldBuilds(t *testing.T) {
+func TestPrepare_RefusesOldVersions(t *testing.T) {
 	old := newFake(t, "b")
-	require.ErrorIs(t, changer(old).Prepare(t.Context(), nil), ErrOldBuild, "all")
-	require.ErrorIs(t, changer(newFake(t, "a", known(voter("a"), voter("b"))), old).Prepare(t.Context(), nil), ErrOldBuild, "a voter")
+	require.ErrorIs(t, changer(old).Prepare(t.Context(), nil), ErrOldVersion, "all")
+	require.ErrorIs(t, changer(newFake(t, "a", known(voter("a"), voter("b"))), old).Prepare(t.Context(), nil), ErrOldVersion, "a voter")
 	c := changer(newFake(t, "a", alone), old)
-	require.ErrorIs(t, c.Prepare(t.Context(), []*config.Node{c.File.Node("b")}), ErrOldBuild, "the new one")
+	require.ErrorIs(t, c.Prepare(t.Context(), []*config.Node{c.File.Node("b")}), ErrOldVersion, "the new one")
 }
 
 func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
@@ -55,7 +55,7 @@ func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 		"runs with messaging_port = 7":                         {Cluster: "5a0c91e7", MessagingPort: 7},
 		"is of another cluster, 00000001":                      {Cluster: "00000001"},
 	} {
-		require.ErrorContains(t, checkJoinable(answer{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, "5a0c91e7"), want)
+		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, "5a0c91e7"), want)
 	}
 }
 
@@ -81,9 +81,9 @@ func TestSurvey_KeepsAnAddressThatWorks(t *testing.T) {
 	require.Empty(t, s.Warnings())
 }
 
-func TestDo_AnOrderThatMayHaveBeenTakenIsRepeatedAsSuch(t *testing.T) {
+func TestDo_MarksRetryOfPossiblyAcceptedRequest(t *testing.T) {
 	var tries atomic.Int32
-	f := newFake(t, "a", alone, alone, alone, joined).obeys(t, func(w http.ResponseWriter, r *http.Request) {
+	f := newFake(t, "a", alone, alone, alone, joined).withAdminPort(t, func(w http.ResponseWriter, r *http.Request) {
 		switch n := tries.Add(1); {
 		case (r.FormValue("repeated") == "true") != (n > 2):
 			http.Error(w, "repeated is wrong", http.StatusConflict)
@@ -102,22 +102,22 @@ func TestDo_AnOrderThatMayHaveBeenTakenIsRepeatedAsSuch(t *testing.T) {
 	require.EqualValues(t, 5, tries.Load(), "done is what the master says")
 }
 
-func TestDo_SaysWhatAnInterruptionLeaves(t *testing.T) {
-	c := prepared(t, newFake(t, "a", alone, joining).obeys(t, copying))
+func TestDo_ReportsStateAfterInterruption(t *testing.T) {
+	c := prepared(t, newFake(t, "a", alone, joining).withAdminPort(t, copying))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.Progress = func(string) { cancel() }
 	require.Regexp(t, `not done \(b: it copies\).*arakoon member remove b takes it back`, c.Do(ctx, addB))
 }
 
-func TestDo_DoesNotAddAgainWhatWasTakenBack(t *testing.T) {
+func TestDo_DoesNotRepeatCancelledChange(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	require.ErrorContains(t, prepared(t, newFake(t, "a", alone, joining, alone).obeys(t, copying)).Do(ctx, addB), "has taken the change back")
+	require.ErrorContains(t, prepared(t, newFake(t, "a", alone, joining, alone).withAdminPort(t, copying)).Do(ctx, addB), "has taken the change back")
 }
 
-func TestDo_AMasterThatTakesNoOrderFromHere(t *testing.T) {
-	require.ErrorIs(t, prepared(t, newFake(t, "a", alone)).Do(t.Context(), addB), adminclient.ErrNone)
+func TestDo_UnreachableAdminPort(t *testing.T) {
+	require.ErrorIs(t, prepared(t, newFake(t, "a", alone)).Do(t.Context(), addB), adminclient.ErrNoAdminPort)
 	elected := joined
 	elected.Serving = false
 	c := prepared(t, newFake(t, "a", joining, joining, elected, joined))

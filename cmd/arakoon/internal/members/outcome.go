@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// inForce reports whether the members are what an order asks for.
-func inForce(o *core.MemberRequest, ms *client.Membership) bool {
+// inEffect reports whether the membership ms already reflects the request o.
+func inEffect(o *core.MemberRequest, ms *client.Membership) bool {
 	switch m := ms.Find(o.Node.Name); o.Op {
 	case core.MemberOpRemove:
 		return m == nil
@@ -20,9 +20,11 @@ func inForce(o *core.MemberRequest, ms *client.Membership) bool {
 	}
 }
 
-// underWay reports whether the log has an order, and the cluster will finish it by itself.
-func underWay(o *core.MemberRequest, ms *client.Membership) bool {
-	m, old := ms.Find(o.Node.Name), ms.Find(o.Old)
+// inProgress reports whether the request o is in the log but not yet complete. The cluster finishes
+// such a request without further action by the client.
+func inProgress(o *core.MemberRequest, ms *client.Membership) bool {
+	m := ms.Find(o.Node.Name)
+	old := ms.Find(o.Old)
 	switch {
 	case m == nil || o.Op == core.MemberOpAddLearner:
 		return false
@@ -33,28 +35,29 @@ func underWay(o *core.MemberRequest, ms *client.Membership) bool {
 	}
 }
 
-// Unfinished is an order that the command no longer waits for, and that may still be carried out.
+// Unfinished is the error returned when the command stops waiting for a membership request that the
+// cluster may still complete.
 type Unfinished struct {
-	Order      core.MemberRequest
-	WaitingFor string // for what, as last heard
+	Request    core.MemberRequest
+	WaitingFor string // most recently reported reason for waiting
 	Cause      error
 }
 
-// Error says what is left, and how to go on or back.
+// Error describes the state of the request and how to resume or cancel it.
 func (u *Unfinished) Error() string {
-	name := u.Order.Node.Name
-	text := fmt.Sprintf("%v: the change is not done", u.Cause)
+	name := u.Request.Node.Name
+	text := fmt.Sprintf("%v: the change is not complete", u.Cause)
 	if u.WaitingFor != "" {
 		text += fmt.Sprintf(" (%s: %s)", name, u.WaitingFor)
 	}
-	text += ". If the log has it, the cluster finishes it by itself: switch no machine off. Next: arakoon member ls; the same command waits again"
-	if u.Order.Op == core.MemberOpAdd || u.Order.Op == core.MemberOpReplace {
-		text += "; while " + name + " is a learner, arakoon member remove " + name + " takes it back"
+	text += ". If the change is in the log, the cluster will complete it automatically, so do not shut down any machine. Next: arakoon member ls, or repeat this command to keep waiting"
+	if u.Request.Op == core.MemberOpAdd || u.Request.Op == core.MemberOpReplace {
+		text += ". While " + name + " is a learner, arakoon member remove " + name + " cancels the change"
 	}
 	return text
 }
 
-// Count says how many vote.
+// Count returns a one-line summary of the number of active voters and the quorum size.
 func Count(ms *client.Membership) string {
 	votes := 0
 	for i := range ms.Members {
@@ -65,7 +68,8 @@ func Count(ms *client.Membership) string {
 	return fmt.Sprintf("%d of %d vote, a majority is %d", votes, ms.Voters, ms.Needed)
 }
 
-// Outcome says what an order that is done has changed, a sentence per line.
+// Outcome describes the effect of a completed request, one sentence per element. The arguments was
+// and is are the memberships before and after the change.
 func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 	name := o.Node.Name
 	since := fmt.Sprintf("since instance %d: a majority is %d of %d", is.Epoch, is.Needed, is.Voters)
@@ -73,20 +77,20 @@ func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 	off := o.Old
 	switch m := was.Find(name); {
 	case o.Op == core.MemberOpAddLearner:
-		return []string{name + " is a learner: it follows the log, and votes after arakoon member promote " + name}
+		return []string{name + " is a learner: it replicates the log, and becomes a voter after arakoon member promote " + name}
 	case o.Op == core.MemberOpRemove && m != nil && m.Voter:
-		lines = []string{name + " votes no more " + since}
+		lines = []string{name + " no longer votes " + since}
 		off = name
 	case o.Op == core.MemberOpRemove:
-		lines = []string{name + " is no learner any more"}
+		lines = []string{name + " is no longer a learner"}
 		off = name
 	}
 	if is.Rule == core.RuleLocality.String() {
-		lines = slices.Concat(lines, onlyIn(was, is, "no voter is in %s any more: updates don't wait for it"),
-			onlyIn(is, was, "%s counts from now on: updates wait for it"))
+		lines = slices.Concat(lines, onlyIn(was, is, "%s no longer has a voter: updates do not wait for this datacentre"),
+			onlyIn(is, was, "%s now has a voter: updates wait for this datacentre"))
 	}
 	if o.Op == core.MemberOpRemove && is.Voters < min(was.Voters, 3) {
-		lines = append(lines, "with fewer than three voters any failure stops the cluster, and a lost disk ends it: arakoon member add")
+		lines = append(lines, "with fewer than three voters, any failure stops the cluster, and a lost disk stops it permanently. Next: arakoon member add")
 	}
 	if off != "" && is.Find(off) == nil {
 		lines = append(lines, off+" may be switched off")
@@ -94,7 +98,7 @@ func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 	return lines
 }
 
-// onlyIn has a sentence for each datacentre that has a voter in a, and none in b.
+// onlyIn formats one line for each voter in a whose datacentre has no voter in b.
 func onlyIn(a, b *client.Membership, format string) (lines []string) {
 	for _, m := range a.Members {
 		if m.Voter && !slices.ContainsFunc(b.Members, func(o client.Member) bool { return o.Voter && o.Datacentre == m.Datacentre }) {

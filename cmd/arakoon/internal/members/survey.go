@@ -18,57 +18,64 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// How long a survey waits for nodes that are silent: in all, and once a master has answered.
+// A survey waits at most surveyTimeout for unresponsive nodes, and at most graceAfterMaster once
+// the master has responded.
 const (
 	surveyTimeout    = 2 * time.Second
 	graceAfterMaster = 200 * time.Millisecond
 )
 
-// ErrOldBuild says that a node doesn't know the question for the members.
-var ErrOldBuild = errors.New(`it runs an older build, which knows no changes of members. Next: replace its binary, see "Rolling upgrades" in docs/operations/maintenance.md`)
+// ErrOldVersion is returned for a node whose version does not support membership queries.
+var ErrOldVersion = errors.New(`it runs an older version that does not support membership changes. Next: replace its binary, see "Rolling upgrades" in docs/operations/maintenance.md`)
 
-// Survey is what the nodes of a file, and the members that they named, say of the members.
+// Survey holds the memberships reported by the configured nodes and by any further members
+// discovered through them.
 type Survey struct {
-	file    *config.Config
-	answers map[string]answer // by node name; of two addresses, the one that answered
+	file *config.Config
+	// responses is keyed by node name. If a node was queried at two addresses, a successful
+	// response takes precedence.
+	responses map[string]response
 }
 
-// answer is what came back from a node at one address.
-type answer struct {
+// response is the result of querying one node at one address.
+type response struct {
 	node       *config.Node
 	membership *client.Membership
 	err        error
 }
 
-// ask asks one node, at its client port: that is open to other machines.
-func ask(ctx context.Context, file *config.Config, n *config.Node) answer {
+// queryNode fetches the membership from one node. It uses the client port, which unlike the admin
+// port is always reachable from other machines.
+func queryNode(ctx context.Context, file *config.Config, n *config.Node) response {
 	d, err := file.ClientDialer()
 	if err != nil {
-		return answer{node: n, err: err}
+		return response{node: n, err: err}
 	}
 	c, err := client.New(client.Config{Cluster: file.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, FixedNodes: true,
 		Nodes: []client.Node{{Name: n.Name, Addresses: clientAddresses(n)}}})
 	if err != nil {
-		return answer{node: n, err: err}
+		return response{node: n, err: err}
 	}
-	defer func() { _ = c.Close() }() // the answer is there already
+	defer func() { _ = c.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	m, err := c.Members(ctx, n.Name)
 	if err == nil && m.Source != n.Name {
-		m, err = nil, fmt.Errorf("node %s answers at its address", m.Source)
+		err = fmt.Errorf("node %s responded at its address", m.Source)
+		m = nil
 	}
-	return answer{n, m, cause(err)}
+	return response{n, m, cause(err)}
 }
 
-// cause is what matters of the error of a question for the members.
+// cause extracts the underlying cause from the error of a membership query. A missing membership
+// hook is reported as ErrOldVersion.
 func cause(err error) error {
 	var call *client.Error
 	switch {
 	case !errors.As(err, &call):
 		return err
 	case call.Code == command.CodeUserHookNotFound:
-		return ErrOldBuild
+		return ErrOldVersion
 	case len(call.Failures) > 0:
 		return call.Failures[0].Err
 	}
@@ -82,36 +89,38 @@ func clientAddresses(n *config.Node) (all []string) {
 	return all
 }
 
-// addressText is a node's client port, for people.
+// addressText formats the client addresses of a node for display.
 func addressText(n *config.Node) string { return strings.Join(clientAddresses(n), ", ") }
 
-// nodeOf is the section that a member would have.
+// nodeOf converts a member to a node configuration.
 func nodeOf(m *client.Member) *config.Node {
 	return &config.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort, AdminPort: m.AdminPort,
 		AdminIP: m.AdminIP, Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
 }
 
-// maxQuestions bounds a survey: each answer may name further nodes.
-const maxQuestions = 256
+// maxQueries limits the number of queries in a survey, because each response may list further
+// nodes.
+const maxQueries = 256
 
-// RunSurvey asks the nodes of a file, and all members that they name, at once.
+// RunSurvey concurrently queries the membership from all configured nodes, and from every
+// additional member that their responses list.
 func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	s := &Survey{file: file, answers: map[string]answer{}}
+	s := &Survey{file: file, responses: map[string]response{}}
 	asked := map[string]bool{}
-	answers := make(chan answer)
+	responses := make(chan response)
 	start := func(n *config.Node) {
-		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQuestions {
+		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQueries {
 			asked[key] = true
-			go func() { answers <- ask(ctx, file, n) }()
+			go func() { responses <- queryNode(ctx, file, n) }()
 		}
 	}
 	for i := range file.Nodes {
 		start(&file.Nodes[i])
 	}
 	for got := 0; got < len(asked); got++ {
-		a := <-answers
+		a := <-responses
 		s.record(a)
 		if !s.isOurCluster(a.membership) {
 			continue
@@ -126,44 +135,49 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	return s
 }
 
-// record keeps an answer. The file's address goes first if it works: it may be that of a tunnel.
-func (s *Survey) record(a answer) {
-	was, known := s.answers[a.node.Name]
+// record stores a response. A successful response from the configured address takes precedence over
+// one from the member's advertised address, because the configured address may be a tunnel.
+func (s *Survey) record(a response) {
+	was, known := s.responses[a.node.Name]
 	if !known || a.err == nil && (was.err != nil || a.node == s.file.Node(a.node.Name)) {
-		s.answers[a.node.Name] = a
+		s.responses[a.node.Name] = a
 	}
 }
 
-// isOurCluster reports whether m has members and matches the file's cluster_incarnation, if any.
+// isOurCluster reports whether m has members and matches the configured cluster_incarnation, if one
+// is set.
 func (s *Survey) isOurCluster(m *client.Membership) bool {
 	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.ClusterIncarnation, m.Cluster) == m.Cluster
 }
 
-func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.answers)) }
+func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.responses)) }
 
-// Best returns the newest membership, the master's among equals.
+// Best returns the newest membership that any node reported, preferring the master's if several are
+// equally new. It returns an error if no node reported one, or if the nodes belong to different
+// clusters.
 func (s *Survey) Best() (*client.Membership, error) {
 	var best *client.Membership
 	for _, name := range s.names() {
-		switch m := s.answers[name].membership; {
+		switch m := s.responses[name].membership; {
 		case !s.isOurCluster(m):
 		case best != nil && best.Cluster != m.Cluster:
-			return nil, fmt.Errorf("these are two clusters: %s is of cluster_incarnation %s, %s of %s. Next: arakoon status; "+
-				"put the cluster_incarnation of the one that has your data into the file", best.Source, best.Cluster, m.Source, m.Cluster)
-		case best == nil || best.Before(m) || !m.Before(best) && authority(m) > authority(best):
+			return nil, fmt.Errorf("the nodes belong to two clusters: %s has cluster_incarnation %s, and %s has %s. Next: arakoon status, then "+
+				"set cluster_incarnation in the configuration file to the cluster that holds your data", best.Source, best.Cluster, m.Source, m.Cluster)
+		case best == nil || best.Before(m) || !m.Before(best) && sourceRank(m) > sourceRank(best):
 			best = m
 		}
 	}
 	if best == nil {
-		return nil, s.noAnswerError()
+		return nil, s.noMembershipError()
 	}
 	return best, nil
 }
 
-// authority ranks nodes by how well they know which voters vote.
-func authority(m *client.Membership) int {
+// sourceRank ranks the node that reported m by how reliably it can observe which voters are active.
+// The master ranks highest, followed by active voters.
+func sourceRank(m *client.Membership) int {
 	switch self := m.Find(m.Source); {
-	case leads(m):
+	case isMaster(m):
 		return 2
 	case self != nil && self.Votes:
 		return 1
@@ -171,28 +185,29 @@ func authority(m *client.Membership) int {
 	return 0
 }
 
-// noAnswerError says why no node told of the members.
-func (s *Survey) noAnswerError() error {
+// noMembershipError returns an error that explains why no node reported a usable membership.
+func (s *Survey) noMembershipError() error {
 	var why []string
 	for _, name := range s.names() {
-		switch a := s.answers[name]; {
-		case errors.Is(a.err, ErrOldBuild):
+		switch a := s.responses[name]; {
+		case errors.Is(a.err, ErrOldVersion):
 			return fmt.Errorf("%s: %w", name, a.err)
 		case errors.As(a.err, new(*certs.Error)):
 			return fmt.Errorf("%w to %s: %w", client.ErrTLS, name, a.err)
 		case a.err != nil:
 			why = append(why, name+": "+a.err.Error())
 		case a.membership.Cluster == "":
-			why = append(why, name+": it belongs to no cluster yet")
+			why = append(why, name+": it has not joined a cluster yet")
 		default:
-			why = append(why, name+": it is of cluster_incarnation "+a.membership.Cluster)
+			why = append(why, name+": it has cluster_incarnation "+a.membership.Cluster)
 		}
 	}
 	return fmt.Errorf("%w with the members (%s)", client.ErrUnavailable, strings.Join(why, "; "))
 }
 
-// Config returns the file's configuration with the members that it lacks, each where it is now.
-// Voters of the file that are neither members nor running are left out, unless they are named.
+// Config returns the configuration updated with the current members and their addresses. A
+// configured voter that is not a member and did not respond is omitted, unless it is listed in
+// named.
 func (s *Survey) Config(named ...string) *config.Config {
 	best, err := s.Best()
 	if err != nil {
@@ -203,7 +218,7 @@ func (s *Survey) Config(named ...string) *config.Config {
 	for _, n := range s.file.Nodes {
 		if m := best.Find(n.Name); m != nil {
 			cfg.Nodes = append(cfg.Nodes, s.locate(m))
-		} else if n.Learner || s.answers[n.Name].membership != nil || slices.Contains(named, n.Name) {
+		} else if n.Learner || s.responses[n.Name].membership != nil || slices.Contains(named, n.Name) {
 			cfg.Nodes = append(cfg.Nodes, n)
 		}
 	}
@@ -215,13 +230,17 @@ func (s *Survey) Config(named ...string) *config.Config {
 	return &cfg
 }
 
-// locate returns a member's section: the file's unless it has moved.
+// locate returns the node configuration of a member. It uses the section in the configuration file
+// unless that is missing or the member has moved.
 func (s *Survey) locate(m *client.Member) config.Node {
-	n, own := *nodeOf(m), s.file.Node(m.Name)
+	n := *nodeOf(m)
+	own := s.file.Node(m.Name)
 	if own != nil && !s.moved(own, m) {
 		n = *own
 		n.Learner = !m.Voter
-		if s.file.File == "" { // --endpoints names client ports only
+		// Without a configuration file, --endpoints only provides client ports, so take the admin
+		// address from the membership.
+		if s.file.File == "" {
 			n.AdminPort = m.AdminPort
 			n.AdminIP = m.AdminIP
 		}
@@ -229,14 +248,15 @@ func (s *Survey) locate(m *client.Member) config.Node {
 	return n
 }
 
-// moved reports whether the cluster knows another address than the file's, which doesn't work.
+// moved reports whether the node's configured address did not work and the membership lists a
+// different one.
 func (s *Survey) moved(n *config.Node, m *client.Member) bool {
-	a := s.answers[n.Name]
-	works := a.node == n && (a.err == nil || errors.Is(a.err, ErrOldBuild))
+	a := s.responses[n.Name]
+	works := a.node == n && (a.err == nil || errors.Is(a.err, ErrOldVersion))
 	return !works && len(m.Addresses()) > 0 && addressText(n) != addressText(nodeOf(m))
 }
 
-// Differences says where the file isn't what the cluster goes by.
+// Differences describes each mismatch between the configuration file and the cluster's membership.
 func (s *Survey) Differences() (all []string) {
 	best, err := s.Best()
 	if err != nil || s.file.File == "" {
@@ -246,7 +266,7 @@ func (s *Survey) Differences() (all []string) {
 		n := &s.file.Nodes[i]
 		switch m := best.Find(n.Name); {
 		case m == nil && !n.Learner:
-			all = append(all, n.Name+" is no member")
+			all = append(all, n.Name+" is not a member")
 		case m != nil && s.moved(n, m):
 			all = append(all, n.Name+" is at "+addressText(nodeOf(m)))
 		case m != nil && m.Voter && n.Learner:
@@ -261,40 +281,42 @@ func (s *Survey) Differences() (all []string) {
 	return all
 }
 
-// Warnings says what is left to do about files: this one, and those with which nodes run.
+// Warnings returns a warning if the local configuration file is out of date, and one for each node
+// whose own file would allow it to bootstrap a second cluster.
 func (s *Survey) Warnings() (all []string) {
 	if d := s.Differences(); len(d) > 0 {
 		all = append(all, fmt.Sprintf("%s differs from the cluster: %s. Next: arakoon member ls -o ini", s.file.File, strings.Join(d, "; ")))
 	}
 	for _, name := range s.names() {
-		if m := s.answers[name].membership; s.isOurCluster(m) && m.File.MayFound {
-			all = append(all, fmt.Sprintf("%s was started with a file by which, on empty directories, it could found a second cluster. "+
-				"Next: put cluster_incarnation = %s into [global] there", name, m.Cluster))
+		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayFound {
+			all = append(all, fmt.Sprintf("%s was started with a configuration that would let it bootstrap a second cluster if its directories were empty. "+
+				"Next: set cluster_incarnation = %s in its [global] section", name, m.Cluster))
 		}
 	}
 	return all
 }
 
-// Protection is what a node says of its TLS and users.
+// Protection holds the TLS and authentication settings that a node reported.
 type Protection struct {
 	Node string
 	client.Protection
 }
 
-// Protections lists that for the nodes that have answered, by name.
+// Protections returns the security settings of all nodes that responded, sorted by node name.
 func (s *Survey) Protections() (all []Protection) {
 	for _, name := range s.names() {
-		if m := s.answers[name].membership; m != nil {
+		if m := s.responses[name].membership; m != nil {
 			all = append(all, Protection{name, m.Protection})
 		}
 	}
 	return all
 }
 
-// Failures yields the nodes that have not answered, by name, each with the reason.
+// Failures is an iterator over the nodes that did not respond and their errors, sorted by node
+// name.
 func (s *Survey) Failures(yield func(node string, why error) bool) {
 	for _, name := range s.names() {
-		if err := s.answers[name].err; err != nil && !yield(name, err) {
+		if err := s.responses[name].err; err != nil && !yield(name, err) {
 			return
 		}
 	}

@@ -12,44 +12,50 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// A part is sent when it has so many leases and keys, or their lines so many bytes.
+// A part is sent as soon as it holds partItems leases and keys, or their dump lines total partBytes
+// bytes.
 const (
 	partItems = 1000
 	partBytes = 1 << 20
 )
 
-// revisionGap is the least by which a restored key space is ahead of the saved one.
+// revisionGap is the minimum amount by which the revision of a restored MVCC store exceeds the
+// revision in the dump.
 const revisionGap = 1_000_000_000
 
-// Loader restores what the lines of a dump hold. Send and Now are required.
+// Loader restores the MVCC store of a cluster from the lines of a dump. Send and Now must be set.
 type Loader struct {
-	// Send has the cluster execute an encoded mvcc.Part. It may do so more than once.
+	// Send submits an encoded mvcc.Part to the cluster. It may submit the same part more than once.
 	Send func(ctx context.Context, part []byte) error
-	// Now is the least first revision, as microseconds since 1970. No cluster makes a revision each microsecond,
-	// so that is above all of the lost one, however old the dump is and however often it has been restored.
+	// Now is the current time. The restored store starts at a revision of at least Now in
+	// microseconds since the Unix epoch. No cluster creates a revision every microsecond, so this
+	// exceeds every revision of the lost cluster, regardless of the age of the dump and of how
+	// often it has been restored.
 	Now time.Time
 
-	Keys, Leases int // that the lines had
+	Keys, Leases int // number of keys and leases read so far
 
 	part  mvcc.Part
 	bytes int
 }
 
-// IsLine reports whether a line of a dump is one for ReadLine.
+// IsLine reports whether a dump line belongs to the MVCC store and should be passed to ReadLine.
 func IsLine(line string) bool {
 	return strings.HasPrefix(line, linePrefix) && !strings.Contains(line, "\t")
 }
 
-// Revision is the least at which the restored key space goes on; 0 before the first line.
+// Revision returns the minimum revision at which the restored store continues, or 0 before the
+// first line has been read.
 func (l *Loader) Revision() int64 { return l.part.Revision }
 
-// Unfinished reports whether the cluster may be refusing etcd's clients because of this Loader.
+// Unfinished reports whether a restore has started but not finished. In that state the cluster may
+// reject requests from etcd clients.
 func (l *Loader) Unfinished() bool { return l.part.Number > 0 && !l.part.Last }
 
-// Finished reports whether there were lines, and all of them are restored.
+// Finished reports whether at least one line was read and the restore has completed.
 func (l *Loader) Finished() bool { return l.part.Last }
 
-// ReadLine takes in a line. The first one begins the restore.
+// ReadLine processes one line of the dump. The first call starts the restore.
 func (l *Loader) ReadLine(ctx context.Context, line string) error {
 	if l.part.Number == 0 {
 		if err := l.begin(ctx, line); err != nil || strings.HasPrefix(line, revisionPrefix) {
@@ -66,7 +72,8 @@ func (l *Loader) ReadLine(ctx context.Context, line string) error {
 	return l.send(ctx)
 }
 
-// begin does without the line of the revision, which a damaged store may have lost.
+// begin starts the restore by sending an empty first part. It tolerates a missing revision line,
+// because a dump of a corrupt store may not have one.
 func (l *Loader) begin(ctx context.Context, line string) error {
 	var saved int64
 	if rest, found := strings.CutPrefix(line, revisionPrefix); found && !parseNumbers(rest, &saved) {
@@ -76,7 +83,8 @@ func (l *Loader) begin(ctx context.Context, line string) error {
 	return l.send(ctx)
 }
 
-// Finish opens the key space to etcd's clients. Without lines it does nothing.
+// Finish sends the last part, which makes the MVCC store available to etcd clients again. It does
+// nothing if no line was read.
 func (l *Loader) Finish(ctx context.Context) error {
 	if l.part.Number == 0 {
 		return nil
@@ -89,7 +97,7 @@ func (l *Loader) Finish(ctx context.Context) error {
 
 func (l *Loader) send(ctx context.Context) error {
 	if err := l.Send(ctx, mvcc.EncodePart(l.part)); err != nil {
-		return fmt.Errorf("the keys of etcd's clients are not restored: %w", err)
+		return fmt.Errorf("restoring the etcd key space failed: %w", err)
 	}
 	l.part.Number++
 	l.part.Leases = nil
@@ -98,7 +106,7 @@ func (l *Loader) send(ctx context.Context) error {
 	return nil
 }
 
-var errMalformed = errors.New("the line is no lease or key of etcd's clients as a dump has them, nor their first line")
+var errMalformed = errors.New("malformed etcd line: expected a lease, a key, or the revision as the first line")
 
 func (l *Loader) parse(line string) error {
 	var lease mvcc.Lease
@@ -119,13 +127,15 @@ func (l *Loader) parse(line string) error {
 	return nil
 }
 
-// cutQuoted splits a quoted word and the blank behind it off a text. Without one both results are empty.
+// cutQuoted removes a leading quoted string and the following space from text. It returns the
+// unquoted string and the remainder, or two empty strings if text does not start with a quoted
+// string.
 func cutQuoted(text string) (word, rest string) {
 	quoted, err := strconv.QuotedPrefix(text)
 	if err != nil {
 		return "", ""
 	}
-	word, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
+	word, _ = strconv.Unquote(quoted) // already validated by QuotedPrefix
 	return word, strings.TrimPrefix(text[len(quoted):], " ")
 }
 

@@ -1,5 +1,6 @@
-// Package mvccdump has the lines of a dump that hold the keys of etcd's clients (write.go), and restores
-// them into a cluster (load.go). They have no tab, so nothing takes them for plain entries:
+// Package mvccdump writes the MVCC store (the etcd key space) as lines of a dump (write.go), and
+// restores those lines into a cluster (load.go). The lines contain no tab, so they cannot be
+// confused with entries of the native key space:
 //
 //	etcd revision REVISION
 //	etcd lease ID SECONDS
@@ -19,18 +20,19 @@ const (
 	keyPrefix      = linePrefix + "key "
 )
 
-// Write calls line with each line for a revised key space, without its end. One that was never used has none.
+// Write calls line for each dump line of an MVCC store. The lines have no trailing newline. A store
+// that was never used produces no lines.
 func Write(walk mvcc.Walk, line func(string) error) error { return mvcc.Save(walk, writer(line)) }
 
 type writer func(string) error
 
-// Revision implements mvcc.Saved.
+// Revision implements mvcc.Saver.
 func (w writer) Revision(revision int64) error { return w(fmt.Sprint(revisionPrefix, revision)) }
 
-// Lease implements mvcc.Saved.
+// Lease implements mvcc.Saver.
 func (w writer) Lease(l mvcc.Lease) error { return w(fmt.Sprint(leasePrefix, l.ID, l.TTL)) }
 
-// Entry implements mvcc.Saved.
+// Entry implements mvcc.Saver.
 func (w writer) Entry(e mvcc.Entry) error {
 	return w(fmt.Sprintf("%s%q %q %d %d %d %d", keyPrefix, e.Key, e.Value, e.CreateRevision, e.ModRevision, e.Version, e.Lease))
 }

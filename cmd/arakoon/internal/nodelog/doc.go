@@ -1,6 +1,6 @@
-// Package nodelog is what a running node writes for people: its log, to files or the console, and
-// the crash log. No output can block the node.
+// Package nodelog writes the diagnostic log of a running node to files or the console, and keeps
+// recent lines for the crash log. Output is buffered so that a slow sink cannot block the node.
 //
-// Read log.go (sinks and levels), handlers.go (which lines pass, and Arakoon's form of them), crashlog.go
-// (the last lines), then file.go (rotation) and spool.go (outputs that hang).
+// Read log.go (sinks and levels), handlers.go (filtering, and the line format of the OCaml
+// Arakoon), crashlog.go (recent lines), then file.go (rotation) and spool.go (asynchronous output).
 package nodelog

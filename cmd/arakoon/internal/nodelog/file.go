@@ -8,27 +8,28 @@ import (
 	"syscall"
 )
 
-// logFile is a file that lines are appended to.
+// logFile is an append-only log file that can be reopened for rotation.
 type logFile struct {
 	path string
-	f    atomic.Pointer[os.File] // nil: it could not be opened yet
+	f    atomic.Pointer[os.File] // nil until the file has been opened successfully
 }
 
-// openLogFile opens a file, or says what is wrong with its path. A full or failing disk doesn't
-// prevent the start: lines are dropped until it recovers.
+// openLogFile opens the log file at path. Errors caused by a full, read-only or failing disk are
+// ignored, so that they do not prevent the node from starting. Lines are dropped until the disk
+// recovers.
 func openLogFile(path string) (*logFile, error) {
 	l := &logFile{path: path}
 	err := l.reopen()
-	for _, ill := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO} {
-		if errors.Is(err, ill) {
+	for _, diskErr := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO} {
+		if errors.Is(err, diskErr) {
 			return l, nil
 		}
 	}
 	return l, err
 }
 
-// Write implements io.Writer. It reopens a file that was removed, in which lines would be
-// unreadable and still use disk space.
+// Write implements io.Writer. If the file has been deleted, Write reopens it, because lines written
+// to a deleted file would use disk space without being readable.
 func (l *logFile) Write(p []byte) (int, error) {
 	f := l.f.Load()
 	if f == nil || removed(f) {
@@ -38,13 +39,14 @@ func (l *logFile) Write(p []byte) (int, error) {
 		f = l.f.Load()
 	}
 	n, err := f.Write(p)
-	if n == 0 && errors.Is(err, os.ErrClosed) && l.f.Load() != f { // it was rotated just now
+	// Retry if the file was rotated concurrently.
+	if n == 0 && errors.Is(err, os.ErrClosed) && l.f.Load() != f {
 		return l.Write(p)
 	}
 	return n, err
 }
 
-// removed reports whether a file has no name any more.
+// removed reports whether the open file has been unlinked.
 func removed(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil {
@@ -63,15 +65,15 @@ func (l *logFile) reopen() error {
 	if err != nil {
 		return err
 	}
-	_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // without it a crash is on standard error only
+	_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // on error, a crash is only reported on standard error
 	if old := l.f.Swap(f); old != nil {
-		_ = old.Close() // lines only: what was written was written
+		_ = old.Close() // log output is best effort
 	}
 	return nil
 }
 
 func (l *logFile) close() {
 	if f := l.f.Load(); f != nil {
-		_ = f.Close() // as above
+		_ = f.Close() // log output is best effort
 	}
 }

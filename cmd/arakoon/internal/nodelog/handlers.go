@@ -13,12 +13,13 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet"
 )
 
-// filter keeps every line for the crash log, and passes those on that reach their component's level.
+// filter is a slog.Handler that records every line for the crash log, and forwards a line to the
+// sinks if its level is enabled for its component.
 type filter struct {
 	log       *Log
 	sinks     slog.Handler
 	component string
-	attrs     string // as text
+	attrs     string // preformatted attributes
 }
 
 // Enabled implements slog.Handler.
@@ -40,15 +41,16 @@ func (f filter) WithAttrs(attrs []slog.Attr) slog.Handler {
 			f.component = a.Value.String()
 			continue
 		}
-		f.sinks, f.attrs = f.sinks.WithAttrs([]slog.Attr{a}), f.attrs+attrText(a)
+		f.sinks = f.sinks.WithAttrs([]slog.Attr{a})
+		f.attrs += attrText(a)
 	}
 	return f
 }
 
-// WithGroup implements slog.Handler. A node's lines have no groups.
+// WithGroup implements slog.Handler. Nodes do not use groups, so the name is ignored.
 func (f filter) WithGroup(string) slog.Handler { return f }
 
-// lineText is a message with its attributes, on one line.
+// lineText formats the message and the attributes of a record as a single line.
 func lineText(r *slog.Record, attrs string) string {
 	text := strings.ReplaceAll(r.Message, "\n", "; ") + attrs
 	for a := range r.Attrs {
@@ -57,7 +59,8 @@ func lineText(r *slog.Record, attrs string) string {
 	return text
 }
 
-// attrText quotes a value that has more than plain characters: a client may have chosen it.
+// attrText formats an attribute as " key=value". It quotes values that are empty or contain spaces
+// or special characters, because a value may come from an untrusted client.
 func attrText(a slog.Attr) string {
 	value := a.Value.Resolve().String()
 	if quoted := strconv.Quote(value); value == "" || len(quoted) != len(value)+2 || strings.Contains(value, " ") {
@@ -66,11 +69,11 @@ func attrText(a slog.Attr) string {
 	return " " + a.Key + "=" + value
 }
 
-// arakoonHandler writes the lines that Arakoon's scripts take apart:
+// arakoonHandler writes lines in the format of the OCaml Arakoon, which existing scripts parse:
 //
 //	time - host - pid/0000 - arakoon - number - level - message
 //
-// The numbers count from 0, so a hole shows that lines were lost.
+// Lines are numbered from 0, so a gap in the numbers indicates lost lines.
 type arakoonHandler struct {
 	*numberedLines
 	attrs string
@@ -78,14 +81,14 @@ type arakoonHandler struct {
 
 type numberedLines struct {
 	to     io.Writer
-	origin string // host and process
+	origin string // host name and process ID
 
 	mu   sync.Mutex
 	next uint64
 }
 
 func newArakoonHandler(to io.Writer) arakoonHandler {
-	host, _ := os.Hostname() // without one that field is empty
+	host, _ := os.Hostname() // on error, the host field is left empty
 	return arakoonHandler{numberedLines: &numberedLines{to: to, origin: fmt.Sprintf("%s - %d/0000", host, os.Getpid())}}
 }
 

@@ -12,23 +12,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Options say where lines go beside the node's own sinks, and in which form.
+// Options configures the console output and the line format of a Log.
 type Options struct {
-	Stdout   io.Writer // the sink console:
-	Terminal io.Writer // gets all lines as text; may be nil
-	Arakoon  bool      // the sinks get Arakoon's lines in place of JSON
+	Stdout   io.Writer // destination of the "console:" sink
+	Terminal io.Writer // if not nil, receives a copy of each line as text
+	Arakoon  bool      // use the line format of the OCaml Arakoon instead of JSON
 }
 
-// Log is the log of a node.
+// Log is the diagnostic logger of a node. It is safe for concurrent use.
 type Log struct {
 	*slog.Logger
-	node   atomic.Pointer[config.Node] // for its levels
+	node   atomic.Pointer[config.Node] // source of the log levels and crash log paths
 	files  []*logFile
-	spools []*Spool // one before each file
-	recent recent
+	spools []*Spool // one per file
+	recent lineRing
 }
 
-// Open opens the sinks of a node.
+// Open opens the log sinks that are configured for node n. The caller must close the Log.
 func Open(n *config.Node, o Options) (*Log, error) {
 	l := &Log{}
 	l.SetLevels(n)
@@ -68,10 +68,10 @@ func (l *Log) openSinks(sinks []config.Sink, stdout io.Writer) (io.Writer, error
 	return io.MultiWriter(all...), nil
 }
 
-// SetLevels takes the levels of a node's section.
+// SetLevels applies the log levels from the node configuration n.
 func (l *Log) SetLevels(n *config.Node) { l.node.Store(n) }
 
-// levelOf is the lowest level that is written of a component.
+// levelOf returns the minimum level that is logged for a component.
 func (l *Log) levelOf(component string) slog.Level {
 	n := l.node.Load()
 	if level, own := n.LogLevels[component]; own {
@@ -80,9 +80,11 @@ func (l *Log) levelOf(component string) slog.Level {
 	return n.LogLevel
 }
 
-// logAttr names time and level as Arakoon's users know them, and writes durations out.
+// logAttr renames the time key to "ts", uses the level names of the configuration file, and formats
+// durations as text.
 func logAttr(groups []string, at slog.Attr) slog.Attr {
-	if at.Value.Kind() == slog.KindDuration { // JSON would have nanoseconds
+	// The JSON handler would print a duration as a number of nanoseconds.
+	if at.Value.Kind() == slog.KindDuration {
 		return slog.String(at.Key, at.Value.Duration().String())
 	}
 	if len(groups) > 0 {
@@ -99,7 +101,7 @@ func logAttr(groups []string, at slog.Attr) slog.Attr {
 	return at
 }
 
-// LevelName is a level as the configuration names it.
+// LevelName returns the name of a level as it is written in the configuration file.
 func LevelName(level slog.Level) string {
 	switch {
 	case level >= config.LevelFatal:
@@ -114,12 +116,12 @@ func LevelName(level slog.Level) string {
 	return strings.ToLower(level.String())
 }
 
-// Fatal writes a line of the highest level.
+// Fatal logs a message at the fatal level. It does not exit the process.
 func (l *Log) Fatal(msg string, args ...any) {
 	l.Log(context.Background(), config.LevelFatal, msg, args...)
 }
 
-// Reopen opens the files again, for log rotation.
+// Reopen reopens all log files, for use after log rotation.
 func (l *Log) Reopen() error {
 	var errs []error
 	for _, f := range l.files {
@@ -128,9 +130,10 @@ func (l *Log) Reopen() error {
 	return errors.Join(errs...)
 }
 
-// Close writes the last lines, as far as the files take them.
+// Close flushes buffered lines and closes the log files. It waits at most spoolFlushTimeout for a
+// file that is blocked.
 func (l *Log) Close() {
-	EndSpools(l.spools...)
+	CloseSpools(l.spools...)
 	for _, f := range l.files {
 		f.close()
 	}

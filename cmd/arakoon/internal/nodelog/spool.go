@@ -8,35 +8,37 @@ import (
 	"time"
 )
 
-// SpoolBytes bounds what waits in a spool.
+// SpoolBytes is the capacity of a Spool's buffer in bytes.
 const SpoolBytes = 1 << 20
 
 // spoolFlushTimeout is how long a stopping node waits for blocked outputs.
 const spoolFlushTimeout = time.Second
 
-// Spool is an output of a node that is written on a goroutine of its own, so that a full pipe, a
-// stopped terminal or a hanging disk can't block the node. Text that doesn't fit, or that the
-// output refuses, is dropped; a line in its place says so.
+// Spool is an io.Writer that buffers text and writes it on a separate goroutine, so that a full
+// pipe, a suspended terminal or a stalled disk cannot block the node. Lines are dropped if the
+// buffer is full or the underlying write fails, and a warning with the number of dropped lines is
+// written in their place. A Spool is safe for concurrent use.
 type Spool struct {
 	to io.Writer
 
 	mu      sync.Mutex
-	waiting []byte        // text to be written; at most SpoolBytes
-	dropped int           // lines that are missing behind waiting
-	torn    bool          // the output ends in the middle of a line
-	closed  bool          // nothing more comes
-	wake    chan struct{} // capacity 1: waiting or closed has changed
-	ended   chan struct{} // closed when all is written
+	waiting []byte        // buffered text, limited by SpoolBytes
+	dropped int           // number of lines dropped since the last warning
+	torn    bool          // a failed write left a partial line in the output
+	closed  bool          // set by CloseSpools
+	wake    chan struct{} // signals a change of waiting or closed
+	ended   chan struct{} // closed when the writer goroutine exits
 }
 
-// NewSpool starts a Spool before an output; EndSpools ends it.
+// NewSpool returns a Spool that writes to the given writer. The caller must stop it with
+// CloseSpools.
 func NewSpool(to io.Writer) *Spool {
 	s := &Spool{to: to, wake: make(chan struct{}, 1), ended: make(chan struct{})}
 	go s.run()
 	return s
 }
 
-// Write implements io.Writer. It neither waits nor fails.
+// Write implements io.Writer. It never blocks and never returns an error.
 func (s *Spool) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +50,7 @@ func (s *Spool) Write(p []byte) (int, error) {
 		if s.torn {
 			s.waiting = append(s.waiting, '\n')
 		}
-		s.waiting = fmt.Appendf(s.waiting, `{"level":"warning","msg":"lines are missing here: nobody took them","lines":%d}`+"\n", s.dropped)
+		s.waiting = fmt.Appendf(s.waiting, `{"level":"warning","msg":"log lines were dropped because the output was blocked or failed","lines":%d}`+"\n", s.dropped)
 		s.dropped = 0
 		s.torn = false
 	}
@@ -57,7 +59,7 @@ func (s *Spool) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// signal wakes the writer. The caller holds mu.
+// signal wakes the writer goroutine. The caller must hold mu.
 func (s *Spool) signal() {
 	select {
 	case s.wake <- struct{}{}:
@@ -82,7 +84,8 @@ func (s *Spool) run() {
 	}
 }
 
-// recordShortWrite notes that the output took only the first n bytes of text.
+// recordShortWrite counts the lines that were lost because only the first n bytes of text were
+// written.
 func (s *Spool) recordShortWrite(text []byte, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,9 +93,9 @@ func (s *Spool) recordShortWrite(text []byte, n int) {
 	s.torn = s.torn || n > 0 && text[n-1] != '\n'
 }
 
-// EndSpools takes no more text and waits until what is there has been written, for
-// spoolFlushTimeout at most.
-func EndSpools(spools ...*Spool) {
+// CloseSpools stops the spools from accepting text and waits until their buffers have been written,
+// for at most spoolFlushTimeout in total.
+func CloseSpools(spools ...*Spool) {
 	late := time.After(spoolFlushTimeout)
 	for _, s := range spools {
 		s.mu.Lock()

@@ -41,7 +41,7 @@ func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	close(to.goOn)
 	<-to.asked // all that waited is taken
 	write("last\n")
-	EndSpools(s)
+	CloseSpools(s)
 	want := "first\n" + strings.Repeat(line, SpoolBytes/len(line)) +
 		`{"level":"warning","msg":"lines are missing here: nobody took them","lines":2}` + "\nlast\n"
 	require.Equal(t, want, to.String())

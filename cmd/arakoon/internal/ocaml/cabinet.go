@@ -8,20 +8,19 @@ import (
 	"strconv"
 )
 
-// Offsets of the B+tree's fields in the header of a Tokyo Cabinet file.
+// Offsets of the B+tree fields in the header of a Tokyo Cabinet file.
 const (
-	atComparator = 128 // 0: by bytes
+	atComparator = 128 // the value 0 selects bytewise key order
 	atFirstLeaf  = 152
 	atLastLeaf   = 160
 	atKeyCount   = 184
 )
 
-// cabinet reads the B+tree of a Tokyo Cabinet file along the chain of its leaves. A leaf is the record
-// whose key is its id in hexadecimal:
+// cabinet reads the B+tree of a Tokyo Cabinet file by following the linked list of leaves, without
+// reading any branch pages. Each leaf is stored as a hash table record whose key is the leaf ID in
+// hexadecimal. Its value has this layout, in which all numbers are variable-length integers:
 //
-//	previous leaf | next leaf | for each key: its length, the value's length, 0, key, value
-//
-// All numbers there are of variable length. Branches aren't read.
+//	previous leaf | next leaf | for each entry: key length, value length, 0, key, value
 type cabinet struct {
 	*hashFile
 	visit   func(key, value []byte) error
@@ -36,7 +35,7 @@ func readCabinet(name string, r io.ReaderAt, size int64, visit func(key, value [
 		return Store{}, err
 	}
 	if file.header[atComparator] != 0 {
-		return Store{}, file.placeOf(atComparator).damage("its keys aren't ordered by their bytes")
+		return Store{}, file.positionAt(atComparator).corrupt("the keys are not in bytewise order")
 	}
 	c := cabinet{hashFile: file, visit: visit, store: Store{LeftOpen: file.header[atFlags]&flagOpen != 0}}
 	var previous uint64
@@ -49,64 +48,69 @@ func readCabinet(name string, r io.ReaderAt, size int64, visit func(key, value [
 		id = next
 	}
 	if previous != file.field(atLastLeaf) || c.keys != file.field(atKeyCount) {
-		return Store{}, file.placeOf(atLastLeaf).damage("the header wants %d keys up to leaf %d; there are %d up to leaf %d",
+		return Store{}, file.positionAt(atLastLeaf).corrupt("the header specifies %d keys and last leaf %d, but the file has %d keys and last leaf %d",
 			file.field(atKeyCount), file.field(atLastLeaf), c.keys, previous)
 	}
 	return c.store, nil
 }
 
-// readLeaf returns the id of the next leaf, or 0. The link back must fit, so the chain has no cycle.
+// readLeaf reads the entries of a leaf and returns the ID of the next leaf, or 0 after the last
+// leaf. It verifies the link to the previous leaf, which rules out cycles.
 func (c *cabinet) readLeaf(id, previous uint64) (next uint64, err error) {
 	leaf, err := c.find(strconv.FormatUint(id, 16))
 	if err != nil {
 		return 0, err
 	}
-	before, next := leaf.number(), leaf.number()
+	before := leaf.number()
+	next = leaf.number()
 	if leaf.err == nil && before != previous {
-		return 0, leaf.place.damage("leaf %d follows leaf %d, and names %d", id, previous, before)
+		return 0, leaf.pos.corrupt("leaf %d follows leaf %d, but links back to leaf %d", id, previous, before)
 	}
 	for leaf.more() {
 		keyLength := leaf.number()
 		valueLength := leaf.number()
 		duplicates := leaf.number()
-		key, value := leaf.bytes(keyLength), leaf.bytes(valueLength)
+		key := leaf.bytes(keyLength)
+		value := leaf.bytes(valueLength)
 		if leaf.err != nil {
 			break
 		}
 		if duplicates != 0 || bytes.Compare(key, c.lastKey) <= 0 {
-			return 0, leaf.place.damage("key %.40q is out of order, or there twice", key)
+			return 0, leaf.pos.corrupt("key %.40q is out of order or duplicated", key)
 		}
-		if err := c.sortOut(leaf.place, key, value); err != nil {
+		if err := c.handleEntry(leaf.pos, key, value); err != nil {
 			return 0, err
 		}
 		c.keys++
 		c.lastKey = key
 	}
 	if leaf.err != nil {
-		return 0, leaf.place.unreadable("a leaf", leaf.err)
+		return 0, leaf.pos.unreadable("a leaf", leaf.err)
 	}
 	return next, nil
 }
 
-// masterKeys name the master and its lease, which means nothing to another cluster.
+// masterKeys are the internal keys that store the master and its lease. They are ignored because
+// they are meaningless in another cluster.
 var masterKeys = []string{"*master", "*lease", "*lease2"}
 
-// sortOut tells keys apart: those of clients begin with @, those of the node with *.
-func (c *cabinet) sortOut(at Place, key, value []byte) error {
+// handleEntry dispatches an entry by the first byte of its key. User keys begin with @ and are
+// passed to visit. Internal keys begin with * and provide the store's metadata.
+func (c *cabinet) handleEntry(at Position, key, value []byte) error {
 	switch {
 	case key[0] == '@':
 		return c.visit(key[1:], value)
 	case key[0] != '*':
-		return at.damage("key %.40q begins with neither @ nor *", key)
+		return at.corrupt("key %.40q begins with neither @ nor *", key)
 	case string(key) == "*i":
 		if len(value) != 8 || binary.LittleEndian.Uint64(value) >= uint64(End) {
-			return at.damage("%.40q is no instance", value)
+			return at.corrupt("invalid instance number %.40q", value)
 		}
 		c.store.Next = int64(binary.LittleEndian.Uint64(value)) + 1
 	case string(key) == "*j":
 		done, err := strconv.ParseUint(string(value), 10, 31)
 		if err != nil {
-			return at.damage("%.40q is no number of updates", value)
+			return at.corrupt("invalid update count %.40q", value)
 		}
 		c.store.Done = int(done)
 	case string(key) == "*cluster_id":

@@ -9,36 +9,38 @@ import (
 	"strings"
 )
 
-// cabinetMagic begins a Tokyo Cabinet file.
+// cabinetMagic is the signature at the start of a Tokyo Cabinet file.
 const cabinetMagic = "ToKyO CaBiNeT\n"
 
-// Offsets in the header of a Tokyo Cabinet file, and what stands there.
+// Field offsets and flag values in the header of a Tokyo Cabinet file.
 const (
 	atKind      = 32
 	atFlags     = 33
-	atAlignment = 34 // links are offsets, shifted right by so many bits
+	atAlignment = 34 // number of bits by which a link is shifted left to get a file offset
 	atOptions   = 36
-	atBuckets   = 40 // their number; they follow the header
+	atBuckets   = 40 // number of hash buckets, which are stored after the header
 	atFileSize  = 56
 	headerBytes = 256
 
-	kindTree    = 1
-	flagOpen    = 1
-	flagFatal   = 2
-	optionLarge = 1 // links have 8 bytes, not 4. All other options are compressions
+	kindTree  = 1
+	flagOpen  = 1
+	flagFatal = 2
+	// optionLarge selects 8-byte links instead of 4-byte links. All other option bits enable
+	// compression.
+	optionLarge = 1
 )
 
-// hashFile is the hash table in which Tokyo Cabinet keeps the pages of a B+tree. Each bucket links to a
-// binary search tree of records:
+// hashFile is the on-disk hash table in which Tokyo Cabinet stores the pages of a B+tree. Each
+// bucket links to a binary search tree of records with this layout:
 //
-//	0xc8 | second hash | left | right | padding u16 | key's length | value's length | key | value
+//	0xc8 | second hash | left | right | padding u16 | key length | value length | key | value
 type hashFile struct {
 	name      string
 	r         io.ReaderAt
 	size      int64
 	header    []byte
 	linkBytes int
-	order     binary.ByteOrder // little-endian, but for Debian's build of the library
+	order     binary.ByteOrder // little-endian, except in files written by Debian's library
 }
 
 const recordMagic = 0xc8
@@ -46,7 +48,7 @@ const recordMagic = 0xc8
 func openHashFile(name string, r io.ReaderAt, size int64) (*hashFile, error) {
 	f := &hashFile{name: name, r: r, size: size, header: make([]byte, headerBytes), linkBytes: 4, order: binary.LittleEndian}
 	if _, err := r.ReadAt(f.header, 0); err != nil {
-		return nil, f.placeOf(0).unreadable("the header", err)
+		return nil, f.positionAt(0).unreadable("the header", err)
 	}
 	if binary.BigEndian.Uint64(f.header[atBuckets:]) < f.field(atBuckets) {
 		f.order = binary.BigEndian
@@ -56,25 +58,26 @@ func openHashFile(name string, r io.ReaderAt, size int64) (*hashFile, error) {
 	}
 	switch {
 	case f.header[atKind] != kindTree || f.header[atOptions]&^optionLarge != 0:
-		return nil, f.placeOf(atKind).damage("it is a Tokyo Cabinet file, but no B+tree without compression")
+		return nil, f.positionAt(atKind).corrupt("the Tokyo Cabinet file is not an uncompressed B+tree")
 	case f.header[atFlags]&flagFatal != 0:
-		return nil, f.placeOf(atFlags).damage("Tokyo Cabinet has marked it as broken")
+		return nil, f.positionAt(atFlags).corrupt("Tokyo Cabinet has marked the file as corrupt")
 	case f.field(atFileSize) > uint64(size):
-		return nil, f.placeOf(size).damage("it ends here, and should have %d bytes", f.field(atFileSize))
+		return nil, f.positionAt(size).corrupt("the file ends here, but its header specifies %d bytes", f.field(atFileSize))
 	case f.field(atBuckets) == 0 || f.field(atBuckets) > uint64(size):
-		return nil, f.placeOf(atBuckets).damage("it can't have %d buckets", f.field(atBuckets))
+		return nil, f.positionAt(atBuckets).corrupt("invalid bucket count %d", f.field(atBuckets))
 	}
 	return f, nil
 }
 
-func (f *hashFile) placeOf(offset int64) Place { return Place{File: f.name, Offset: offset} }
+func (f *hashFile) positionAt(offset int64) Position { return Position{File: f.name, Offset: offset} }
 
 func (f *hashFile) field(offset int) uint64 { return f.order.Uint64(f.header[offset:]) }
 
-// maxChain bounds a search, which damaged links could lead in a circle.
+// maxChain limits the number of records visited in one search, because corrupt links could form a
+// cycle.
 const maxChain = 1 << 16
 
-// find returns a reader of the value of a record.
+// find looks up the record with the given key and returns a reader for its value.
 func (f *hashFile) find(key string) (*fieldReader, error) {
 	bucket, hash := f.hashes(key)
 	r := f.readerAt(headerBytes+int64(bucket)*int64(f.linkBytes), int64(f.linkBytes))
@@ -82,13 +85,14 @@ func (f *hashFile) find(key string) (*fieldReader, error) {
 	for steps := 0; offset != 0 && r.err == nil && steps < maxChain; steps++ {
 		r = f.readerAt(offset, f.size)
 		if magic := r.byte(); magic != recordMagic && r.err == nil {
-			return nil, r.place.damage("a link leads here, and no record begins here")
+			return nil, r.pos.corrupt("a link points to this offset, but no record starts here")
 		}
 		ownHash := r.byte()
 		left := f.link(r)
 		right := f.link(r)
 		_ = r.bytes(2)
-		keyLength, valueLength := r.number(), r.number()
+		keyLength := r.number()
+		valueLength := r.number()
 		own := r.bytes(min(keyLength, maxPageKey))
 		switch order := cmp.Or(cmp.Compare(hash, ownHash), len(key)-len(own), strings.Compare(key, string(own))); {
 		case order > 0:
@@ -101,12 +105,12 @@ func (f *hashFile) find(key string) (*fieldReader, error) {
 		}
 	}
 	if r.err != nil {
-		return nil, r.place.unreadable("a record", r.err)
+		return nil, r.pos.unreadable("a record", r.err)
 	}
-	return nil, r.place.damage("the search for page %s ends here", key)
+	return nil, r.pos.corrupt("page %s not found", key)
 }
 
-// maxPageKey is more than the key of any page has, in bytes.
+// maxPageKey is an upper bound on the length of a page key in bytes.
 const maxPageKey = 32
 
 func (f *hashFile) hashes(key string) (bucket uint64, second byte) {
@@ -131,22 +135,23 @@ func (f *hashFile) link(r *fieldReader) int64 {
 }
 
 func (f *hashFile) readerAt(offset, length int64) *fieldReader {
-	return &fieldReader{place: f.placeOf(offset), in: bufio.NewReader(io.NewSectionReader(f.r, offset, min(length, f.size-offset))), left: uint64(length)}
+	return &fieldReader{pos: f.positionAt(offset), in: bufio.NewReader(io.NewSectionReader(f.r, offset, min(length, f.size-offset))), left: uint64(length)}
 }
 
-// fieldReader reads fields from a part of the file. After an error it gives zeros.
+// fieldReader decodes fields from a region of the file. After the first error, all reads return
+// zero values.
 type fieldReader struct {
-	place Place // where the part begins
-	in    *bufio.Reader
-	left  uint64 // bytes
-	err   error
+	pos  Position // start of the region
+	in   *bufio.Reader
+	left uint64 // bytes remaining in the region
+	err  error
 }
 
-var errLength = errors.New("a length is impossible")
+var errLength = errors.New("invalid length")
 
 func (r *fieldReader) more() bool { return r.err == nil && r.left > 0 }
 
-// reserve reports whether n bytes more may be read.
+// reserve deducts n bytes from the region and reports whether they can be read.
 func (r *fieldReader) reserve(n uint64) bool {
 	if r.err == nil && (n > r.left || n > MaxEntryBytes) {
 		r.err = errLength
@@ -169,7 +174,8 @@ func (r *fieldReader) byte() (b byte) {
 	return b
 }
 
-// number reads digits of base 128, the lowest first. All but the last have their bits inverted.
+// number reads a variable-length integer in base 128, least significant digit first. All digits
+// except the last are stored with their bits inverted.
 func (r *fieldReader) number() (number uint64) {
 	for shift := 0; shift < 64; shift += 7 {
 		digit := uint64(r.byte())

@@ -1,20 +1,23 @@
-// Package ocaml reads the files of the OCaml Arakoon: its log in every container, its store, and
-// what its --dump-store prints. It changes no file, and doesn't execute what it reads.
+// Package ocaml reads the files of the OCaml Arakoon: its transaction log in all container formats,
+// its store, and the output of its --dump-store option. It never modifies a file and does not
+// execute the updates that it reads.
 //
-//	NNN.tlog                 entries ─────────────────┐
-//	NNN.tlx                  blocks of them, snappy ──┼─► Entry ─► Log.Replay: one per instance
-//	NNN.tlf, NNN.tlc         blocks of them, bzip2 ───┘
+//	NNN.tlog                 uncompressed entries ───────┐
+//	NNN.tlx                  blocks of entries, snappy ──┼─► Entry ─► Log.Replay: one per instance
+//	NNN.tlf, NNN.tlc         blocks of entries, bzip2 ───┘
 //	head.db, NODE.db, dump   keys and values ─► ReadStore
 //
-// Input may be damaged or hostile: memory is bounded by [MaxEntryBytes], and whatever doesn't fit
-// the format is a [Damage] that says where. Numbers are little-endian; a string is an int32 length
-// and its bytes; an option is the byte 0, or 1 and a string.
+// Input may be corrupt or malicious. Memory use is bounded by [MaxEntryBytes], and malformed input
+// is reported as a [CorruptionError] with its position.
+//
+// Numbers are encoded in little-endian order. A string is an int32 length followed by the bytes. An
+// option is either the byte 0, or the byte 1 followed by a string.
 //
 // The files, in reading order:
 //
-//	the log    value.go (what an entry holds), logfile.go (one file), log.go (which files and entries count)
-//	the store  store.go, dump.go, quoted.go, cabinet.go (the B+tree), cabinethash.go (the file below it)
-//	both       damage.go
+//	log     value.go (entry contents), logfile.go (one file), log.go (selecting files and entries)
+//	store   store.go, dump.go, quoted.go, cabinet.go (the B+tree), cabinethash.go (its hash table)
+//	errors  corruption.go
 //
-// Package ocamltest writes such logs.
+// Package ocamltest writes logs in these formats.
 package ocaml

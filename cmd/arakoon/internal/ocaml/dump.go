@@ -10,42 +10,44 @@ import (
 	"strings"
 )
 
-// maxDumpLine bounds a line of a dump: the largest update of the OCaml Arakoon, every byte of it escaped.
+// maxDumpLine is the maximum length of a dump line. It allows for the largest update of the OCaml
+// Arakoon with every byte escaped.
 const maxDumpLine = 2 * MaxEntryBytes
 
-// The lines before the entries.
+// These patterns match the header lines that precede the entries in a dump.
 var (
 	counterLine = regexp.MustCompile(`^i: (?:None|Some \("(\d{1,18})"\))$`)
 	headLine    = regexp.MustCompile(`^(master|routing|interval|cluster_id) ?: (.*)$`)
 	clusterID   = regexp.MustCompile(`^Some \("(.*)"\)$`)
 )
 
-// ReadDump is ReadStore for what --dump-store prints with -dump-values. No line says that a dump is
-// whole, so one that was cut between two lines isn't noticed.
+// ReadDump is like [ReadStore], but reads the output of --dump-store with -dump-values. The format
+// has no end marker, so truncation at a line boundary cannot be detected.
 func ReadDump(name string, r io.Reader, visit func(key, value []byte) error) (Store, error) {
-	d := dumpReader{place: Place{File: name}, visit: visit, store: Store{IsDump: true}}
+	d := dumpReader{pos: Position{File: name}, visit: visit, store: Store{IsDump: true}}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxDumpLine)
-	lines.Split(wholeLine)
+	lines.Split(scanFullLines)
 	for lines.Scan() {
 		if err := d.line(strings.TrimRight(lines.Text(), "\r\n")); err != nil {
 			return Store{}, err
 		}
-		d.place.Offset += int64(len(lines.Bytes()))
+		d.pos.Offset += int64(len(lines.Bytes()))
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return Store{}, d.place.damage("the line is longer than %d MiB", maxDumpLine>>20)
+		return Store{}, d.pos.corrupt("the line is longer than %d MiB", maxDumpLine>>20)
 	case err != nil:
-		return Store{}, d.place.unreadable("a line", err)
-	case d.place.Offset == 0:
-		return Store{}, d.place.damage("it is empty")
+		return Store{}, d.pos.unreadable("a line", err)
+	case d.pos.Offset == 0:
+		return Store{}, d.pos.corrupt("the input is empty")
 	}
 	return d.store, nil
 }
 
-// wholeLine splits lines with their ends. One without an end was cut short.
-func wholeLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+// scanFullLines is a bufio.SplitFunc that keeps line terminators. It reports an unterminated last
+// line as io.ErrUnexpectedEOF.
+func scanFullLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	if end := bytes.IndexByte(data, '\n'); end >= 0 {
 		return end + 1, data[:end+1], nil
 	}
@@ -56,14 +58,14 @@ func wholeLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 }
 
 type dumpReader struct {
-	place   Place
+	pos     Position
 	visit   func(key, value []byte) error
 	store   Store
-	entries bool // they have begun
+	entries bool // true once the header lines have been read
 }
 
 func (d *dumpReader) line(line string) error {
-	if d.place.Offset == 0 {
+	if d.pos.Offset == 0 {
 		return d.counter(line)
 	}
 	if !d.entries && d.head(line) {
@@ -74,7 +76,7 @@ func (d *dumpReader) line(line string) error {
 	key, keyOK := Unquote(k)
 	value, valueOK := Unquote(v)
 	if !keyOK || !valueOK {
-		return d.place.damage("%.40q is not a key and a value in double quotes, with a tab between them", line)
+		return d.pos.corrupt("%.40q is not a double-quoted key and value separated by a tab", line)
 	}
 	return d.visit(key, value)
 }
@@ -82,7 +84,7 @@ func (d *dumpReader) line(line string) error {
 func (d *dumpReader) counter(line string) error {
 	match := counterLine.FindStringSubmatch(line)
 	if match == nil {
-		return d.place.damage("it begins with %.20q, so it is neither a store of the OCaml Arakoon nor a dump of one", line)
+		return d.pos.corrupt("the input begins with %.20q, so it is neither a store of the OCaml Arakoon nor a dump of one", line)
 	}
 	if last, err := strconv.ParseInt(match[1], 10, 64); err == nil {
 		d.store.Next = last + 1
@@ -90,7 +92,7 @@ func (d *dumpReader) counter(line string) error {
 	return nil
 }
 
-// head reports whether the line is one of those before the entries.
+// head parses a header line. It returns false if line is not a header line.
 func (d *dumpReader) head(line string) bool {
 	match := headLine.FindStringSubmatch(line)
 	if match == nil {

@@ -14,26 +14,29 @@ import (
 	"strconv"
 )
 
-// End stands for the last instance of a log, whichever that is. No instance is as high.
+// End is a sentinel for the last instance of a log. It is higher than any valid instance number.
 const End int64 = math.MaxInt64 - 1
 
-// Log is the log of one node, in the order of its files' numbers.
+// Log is the transaction log of one node. It consists of files ordered by their numbers.
 type Log struct{ files []logFile }
 
 type logFile struct {
 	path   string
 	number uint64
-	first  int64 // its first instance; End if it is empty, or that entry is damaged
-	// next is the first instance of the files behind it, whose entries replace its own; End if none is known.
+	first  int64 // first instance in the file, or End if the file is empty or its first entry is corrupt
+	// next is the first instance in the following files, or End if it is unknown. Entries in those
+	// files supersede this file's entries for the same instances.
 	next int64
 }
 
 var logFileName = regexp.MustCompile(`^([0-9]{1,18})\.(tlog|tl[xfcs])$`)
 
-// preferred orders files of one number: a crash leaves an archive beside the file that it was made of.
+// preferred lists file extensions in order of preference. Several files can have the same number,
+// because a crash during compression leaves both the archive and its source file.
 var preferred = []string{".tlx", ".tlf", ".tlog", ".tlc", ".tls"}
 
-// OpenLog finds the log files in the directories of one node. It reads the first entry of each.
+// OpenLog finds the log files in the directories of one node, and reads the first entry of each
+// file.
 func OpenLog(ctx context.Context, dirs []string) (*Log, error) {
 	files, err := listLogFiles(dirs)
 	if err != nil {
@@ -44,22 +47,23 @@ func OpenLog(ctx context.Context, dirs []string) (*Log, error) {
 		f := &files[k]
 		f.first = End
 		f.next = next
-		_ = f.read(func(e *Entry) error { // damage is met again if the file is needed
+		// Errors are ignored here, because Replay reports them if it needs the file.
+		_ = f.read(func(e *Entry) error {
 			f.first = e.Instance
 			next = e.Instance
-			return errEnough
+			return errStop
 		})
 		if f.first != End && f.next < f.first {
-			f.next = End // out of order, which Replay finds
+			f.next = End // the files are out of order, which Replay will report
 		}
 	}
 	return &Log{files}, ctx.Err()
 }
 
-var errEnough = errors.New("no more entries are wanted")
+var errStop = errors.New("stop reading entries")
 
 func listLogFiles(dirs []string) (files []logFile, err error) {
-	paths := map[string]string{} // by name
+	paths := map[string]string{} // maps file names to paths
 	for _, dir := range dirs {
 		names, err := os.ReadDir(dir)
 		if err != nil {
@@ -72,10 +76,11 @@ func listLogFiles(dirs []string) (files []logFile, err error) {
 				continue
 			}
 			if other := paths[name.Name()]; other != "" && !sameFile(other, path) {
-				return nil, fmt.Errorf("%s and %s have the same name: give the directories of one node only", other, path)
+				return nil, fmt.Errorf("%s and %s have the same name: pass the directories of only one node", other, path)
 			}
-			number, _ := strconv.ParseUint(match[1], 10, 64) // 18 digits fit
-			paths[name.Name()], files = path, append(files, logFile{path: path, number: number})
+			number, _ := strconv.ParseUint(match[1], 10, 64) // cannot fail, because 18 digits fit in a uint64
+			paths[name.Name()] = path
+			files = append(files, logFile{path: path, number: number})
 		}
 	}
 	rank := func(f logFile) int { return slices.Index(preferred, filepath.Ext(f.path)) }
@@ -94,24 +99,25 @@ func (f *logFile) read(visit func(*Entry) error) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	defer func() { _ = file.Close() }() // read-only
 	return readLogFile(f.path, file, visit)
 }
 
-// openRegular opens a file and returns its size. It refuses a named pipe, whose opening might never end.
+// openRegular opens a regular file and returns its size. It rejects other file types, because
+// opening a named pipe could block forever.
 func openRegular(path string) (*os.File, int64, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, 0, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, 0, fmt.Errorf("%s is no ordinary file", path)
+		return nil, 0, fmt.Errorf("%s is not a regular file", path)
 	}
 	f, err := os.Open(path)
 	return f, info.Size(), err
 }
 
-// Newest returns the path of the file with the highest number; "" if there is no file.
+// Newest returns the path of the log file with the highest number, or "" if the log has no files.
 func (l *Log) Newest() string {
 	if len(l.files) == 0 {
 		return ""
@@ -119,38 +125,46 @@ func (l *Log) Newest() string {
 	return l.files[len(l.files)-1].path
 }
 
-// Replayed says what Replay has read.
+// Replayed holds the statistics and the result of a call to Replay.
 type Replayed struct {
 	Files   int
-	Entries int64 // also those that were repeated, or are below the first one wanted
-	Highest int64 // instance of any of them; -1 if there is none
-	// Last is the instance through which all is there, after Damage too; below the first one wanted if none is.
+	Entries int64 // entries read, including duplicates and entries before the requested range
+	Highest int64 // highest instance read, or -1 if there were no entries
+	// Last is the highest instance up to which the log is complete. It is also valid after a
+	// CorruptionError. If no requested instance was found, it is one less than the first requested
+	// instance.
 	Last int64
-	// Chosen says that the log goes on behind Last. The very last entry may only have been accepted.
+	// Chosen is true if the log continues after Last, which proves that Last was chosen. The final
+	// entry of a log may have been accepted without being chosen.
 	Chosen bool
-	// Replaced counts the instances that were written again with another value; the first of them
-	// is FirstReplaced. A new master does that, and so does a damaged number.
+	// Replaced counts the instances that were overwritten with a different value, and FirstReplaced
+	// is the position of the first such entry. This happens after a change of master, but can also
+	// indicate a corrupt instance number.
 	Replaced      int64
-	FirstReplaced Place
+	FirstReplaced Position
 }
 
-// ErrBeginsLater is given for a log that lacks the first instance that is wanted.
-var ErrBeginsLater = errors.New("the log begins too late")
+// ErrStartsTooLate is returned if the log starts after the first requested instance.
+var ErrStartsTooLate = errors.New("the log begins too late")
 
-// Replay calls apply for the instances from first through last, which may be End, until that fails.
-// Of several entries of an instance it takes the newest. It doesn't read files that lie wholly below
-// first, and ignores damage behind the entry of last. A gap is Damage.
+// Replay calls apply for each instance from first to last inclusive, and stops at the first error.
+// last may be End. If an instance has several entries, the newest is used.
+//
+// Files that only contain instances before first are skipped, and corruption after the entry for
+// last is ignored. A gap in the instance numbers is reported as a *CorruptionError.
 func (l *Log) Replay(ctx context.Context, first, last int64, apply func(*Entry) error) (Replayed, error) {
 	r := replay{first: first, last: last, apply: apply}
 	r.Last = first - 1
 	r.Highest = -1
 	err := r.readFiles(ctx, l.files)
-	damaged := errors.As(err, new(*Damage))
+	damaged := errors.As(err, new(*CorruptionError))
 	switch {
-	case errors.Is(err, errEnough):
+	case errors.Is(err, errStop):
 		r.Chosen = true
 	case damaged && r.Last == last:
-	case damaged && r.replaces: // its number may be what is damaged
+	case damaged && r.replaces:
+		// The pending entry overwrote another value just before the corruption, so its instance
+		// number may itself be corrupt.
 		r.Last = r.held.Instance - 1
 		return r.Replayed, err
 	case err != nil:
@@ -159,13 +173,15 @@ func (l *Log) Replay(ctx context.Context, first, last int64, apply func(*Entry) 
 	return r.Replayed, r.applyHeld()
 }
 
-// replay is one run through a log.
+// replay holds the state of one call to Log.Replay.
 type replay struct {
 	Replayed
 	first, last int64
 	apply       func(*Entry) error
-	held        *Entry // the newest entry; it counts once no other one of its instance follows
-	replaces    bool   // held is wanted, and has replaced another value
+	// held is the most recently read entry. It is only applied once it is certain that no later
+	// entry has the same instance.
+	held     *Entry
+	replaces bool // held is in the requested range and has overwritten a different value
 }
 
 func (r *replay) readFiles(ctx context.Context, files []logFile) error {
@@ -182,7 +198,7 @@ func (r *replay) readFiles(ctx context.Context, files []logFile) error {
 			r.Entries++
 			r.Highest = max(r.Highest, e.Instance)
 			if e.Instance > f.next && r.held != nil && r.held.Instance >= f.next {
-				return nil // a later file has it again
+				return nil // superseded by an entry in a later file
 			}
 			return r.hold(e)
 		})
@@ -191,7 +207,7 @@ func (r *replay) readFiles(ctx context.Context, files []logFile) error {
 		}
 	}
 	if r.held != nil && r.held.Instance < r.Highest {
-		return r.held.damage("the log ends with instance %d, and had reached %d before", r.held.Instance, r.Highest)
+		return r.held.corrupt("the log ends with instance %d, but contains the higher instance %d", r.held.Instance, r.Highest)
 	}
 	return nil
 }
@@ -202,7 +218,7 @@ func (r *replay) hold(e *Entry) error {
 	}
 	switch {
 	case e.Instance > r.last:
-		return errEnough
+		return errStop
 	case r.held != nil && e.Instance == r.held.Instance:
 		r.noteReplacement(e)
 	default:
@@ -216,18 +232,19 @@ func (r *replay) hold(e *Entry) error {
 	return nil
 }
 
-// checkNumber is all that protects the number of an instance, which no checksum covers.
+// checkNumber verifies that the instance number of e is consistent with the previous entry. This is
+// the only check on instance numbers, because the entry checksum does not cover them.
 func (r *replay) checkNumber(e *Entry) error {
 	switch held := r.held; {
 	case held == nil && e.Instance > r.first:
-		return fmt.Errorf("%v: %w: with instance %d, and %d is needed", e.Place, ErrBeginsLater, e.Instance, r.first)
+		return fmt.Errorf("%v: %w: its first instance is %d, but %d is needed", e.Position, ErrStartsTooLate, e.Instance, r.first)
 	case held == nil:
 	case e.Instance < held.Instance:
-		return e.damage("instance %d follows %d", e.Instance, held.Instance)
+		return e.corrupt("instance %d follows %d", e.Instance, held.Instance)
 	case e.Instance > r.Last+1:
-		return e.damage("instance %d follows %d: a file is missing, or a number is damaged", e.Instance, held.Instance)
+		return e.corrupt("instance %d follows %d: a file is missing, or an instance number is corrupt", e.Instance, held.Instance)
 	case e.marked && e.Instance > held.Instance && bytes.Equal(e.Value.b, held.Value.b):
-		return e.damage("a marker repeats instance %d, but has number %d", held.Instance, e.Instance)
+		return e.corrupt("a marker repeats instance %d, but has number %d", held.Instance, e.Instance)
 	}
 	return nil
 }
@@ -238,7 +255,7 @@ func (r *replay) noteReplacement(e *Entry) {
 	}
 	r.Replaced++
 	if r.Replaced == 1 {
-		r.FirstReplaced = e.Place
+		r.FirstReplaced = e.Position
 	}
 	r.replaces = true
 }

@@ -201,7 +201,7 @@ func TestLog_WhichEntriesCount(t *testing.T) {
 	}
 }
 
-func TestLog_SaysWhereItIsDamagedAndHowFarItIsSound(t *testing.T) {
+func TestLog_ReportsCorruptionAndLastValidInstance(t *testing.T) {
 	a, b, c, d := set(0, "a"), set(1, "b"), set(2, "c"), set(3, "d")
 	for want, test := range map[string]struct {
 		files files
@@ -249,7 +249,7 @@ func FuzzLogFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, kind byte, file []byte) {
 		if _, err := entriesOf(names[int(kind)%len(names)], file); err != nil {
-			require.ErrorAs(t, err, new(*Damage))
+			require.ErrorAs(t, err, new(*CorruptionError))
 		}
 	})
 }

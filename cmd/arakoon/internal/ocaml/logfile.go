@@ -14,34 +14,36 @@ import (
 	"github.com/klauspost/compress/snappy"
 )
 
-// MaxEntryBytes bounds an entry of the log, and a key or value of a store. It is twice what
-// the OCaml Arakoon allows by default.
+// MaxEntryBytes is the maximum size of a log entry, and of a key or value in a store. It is twice
+// the default limit of the OCaml Arakoon.
 const MaxEntryBytes = 64 << 20
 
-// maxBlockBytes bounds a block of snappy, packed or not: it is closed at 2 MiB, but has two entries at least.
+// maxBlockBytes is the maximum size of a snappy block, both compressed and decompressed. The OCaml
+// Arakoon closes a block at 2 MiB, but always puts at least two entries in it.
 const maxBlockBytes = 4<<20 + 2*MaxEntryBytes
 
-// Entry is an entry of the log. Its checksum covers the body only, not the instance:
+// Entry is a log entry. Its checksum covers the body but not the instance number. The encoding is:
 //
 //	instance int64 | CRC-32C of the body, not inverted | int32 length | body
 type Entry struct {
-	Place
-	Instance int64 // from 0
+	Position
+	Instance int64 // zero-based
 	Value    Value
-	marked   bool // a start or stop has written it
+	marked   bool // the entry has a marker, written when the node started or stopped
 }
 
 const entryHeaderBytes = 16
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// snappyHeader begins a .tlx file.
+// snappyHeader is the signature at the start of a .tlx file.
 const snappyHeader = "\x06\x00\x00\x00snappy"
 
-// readLogFile gives every entry of a file to visit, until that fails. The name says which container it is.
+// readLogFile calls visit for each entry of a log file, and stops at the first error. The extension
+// of name determines the container format.
 func readLogFile(name string, r io.Reader, visit func(*Entry) error) error {
 	in := bufio.NewReaderSize(r, 64<<10)
-	at := Place{File: name}
+	at := Position{File: name}
 	switch filepath.Ext(name) {
 	case ".tlog":
 		return readEntries(in, at, visit)
@@ -55,14 +57,14 @@ func readLogFile(name string, r io.Reader, visit func(*Entry) error) error {
 		return at.unreadable("the header", err)
 	}
 	if string(header) != snappyHeader {
-		return at.damage("it doesn't begin as a .tlx of the OCaml Arakoon does")
+		return at.corrupt("the file does not have the .tlx header of the OCaml Arakoon")
 	}
 	at.Offset = int64(len(header))
 	return container{numberBytes: 8, unpack: unpackSnappy}.readBlocks(in, at, visit)
 }
 
-// readEntries reads entries to the end of a .tlog or of an unpacked block.
-func readEntries(in io.Reader, at Place, visit func(*Entry) error) error {
+// readEntries calls visit for each entry of a .tlog file or a decompressed block.
+func readEntries(in io.Reader, at Position, visit func(*Entry) error) error {
 	offset := &at.Offset
 	if at.InBlock {
 		offset = &at.Unpacked
@@ -85,41 +87,43 @@ func readEntries(in io.Reader, at Place, visit func(*Entry) error) error {
 	}
 }
 
-// readEntry reads the body that follows a header, and returns its length too.
-func readEntry(in io.Reader, header []byte, at Place) (*Entry, int, error) {
-	e := &Entry{Place: at, Instance: int64(binary.LittleEndian.Uint64(header))}
+// readEntry reads and verifies the body that follows an entry header. It returns the entry and the
+// length of the body.
+func readEntry(in io.Reader, header []byte, at Position) (*Entry, int, error) {
+	e := &Entry{Position: at, Instance: int64(binary.LittleEndian.Uint64(header))}
 	sum := binary.LittleEndian.Uint32(header[8:])
 	length := binary.LittleEndian.Uint32(header[12:])
 	switch {
 	case e.Instance == 0 && sum == 0 && length == 0:
-		return nil, 0, at.damage("zeros stand in place of an entry, as a power loss leaves them")
+		return nil, 0, at.corrupt("found zeros instead of an entry, which is typical after a power loss")
 	case e.Instance < 0 || e.Instance >= End || length > MaxEntryBytes:
-		return nil, 0, at.damage("no entry has instance %d and %d bytes; at most %d MiB are read", e.Instance, length, MaxEntryBytes>>20)
+		return nil, 0, at.corrupt("invalid entry header with instance %d and length %d (the limit is %d MiB)", e.Instance, length, MaxEntryBytes>>20)
 	}
 	body, err := readBytes(in, int(length))
 	if err != nil {
 		return nil, 0, at.unreadable(fmt.Sprintf("the entry of instance %d", e.Instance), err)
 	}
 	if ^crc32.Checksum(body, castagnoli) != sum {
-		return nil, 0, at.damage("the entry of instance %d doesn't match its checksum", e.Instance)
+		return nil, 0, at.corrupt("the entry of instance %d does not match its checksum", e.Instance)
 	}
 	if e.Value, e.marked, err = decodeValue(body); err != nil {
-		return nil, 0, at.damage("the entry of instance %d is malformed: %v", e.Instance, err)
+		return nil, 0, at.corrupt("the entry of instance %d is malformed: %v", e.Instance, err)
 	}
 	return e, len(body), nil
 }
 
-// container is a kind of archive. Each block of it is
+// container describes a compressed log format, which is a sequence of blocks with this layout:
 //
-//	number | int32 length | entries, packed
+//	number | int32 length | compressed entries
 //
-// A number of 8 bytes is the block's last instance. One of 4 is a count that was written wrongly.
+// An 8-byte number is the last instance in the block. A 4-byte number is an entry count, which is
+// ignored because the OCaml Arakoon wrote it incorrectly.
 type container struct {
 	numberBytes int
 	unpack      func(packed *io.LimitedReader) (io.Reader, error)
 }
 
-func (c container) readBlocks(in io.Reader, at Place, visit func(*Entry) error) error {
+func (c container) readBlocks(in io.Reader, at Position, visit func(*Entry) error) error {
 	header := make([]byte, c.numberBytes+4)
 	for {
 		if _, err := io.ReadFull(in, header); err == io.EOF {
@@ -133,14 +137,15 @@ func (c container) readBlocks(in io.Reader, at Place, visit func(*Entry) error) 
 			return err
 		}
 		if c.numberBytes == 8 && last >= 0 && last != int64(binary.LittleEndian.Uint64(header)) {
-			return at.damage("the block ends with instance %d, its header says %d", last, int64(binary.LittleEndian.Uint64(header)))
+			return at.corrupt("the block ends with instance %d, but its header specifies %d", last, int64(binary.LittleEndian.Uint64(header)))
 		}
 		at.Offset += int64(len(header)) + length
 	}
 }
 
-// readBlock returns the block's last instance; -1 if it has none.
-func (c container) readBlock(packed *io.LimitedReader, at Place, visit func(*Entry) error) (last int64, err error) {
+// readBlock calls visit for each entry of a block. It returns the last instance in the block, or -1
+// if the block is empty.
+func (c container) readBlock(packed *io.LimitedReader, at Position, visit func(*Entry) error) (last int64, err error) {
 	entries, err := c.unpack(packed)
 	if err != nil {
 		return 0, at.unreadable("a block", err)
@@ -158,16 +163,17 @@ func (c container) readBlock(packed *io.LimitedReader, at Place, visit func(*Ent
 	return last, err
 }
 
-// unpackBzip2 unpacks as the entries are read, so a block may have any size.
+// unpackBzip2 returns a streaming decompressor, so bzip2 blocks need no size limit.
 func unpackBzip2(packed *io.LimitedReader) (io.Reader, error) {
 	return bufio.NewReader(bzip2.NewReader(packed)), nil
 }
 
-// maxSnappyRatio is more than snappy can pack: three bytes stand for 64 at most.
+// maxSnappyRatio is an upper bound on snappy's compression ratio. At best, snappy encodes 64 bytes
+// in 3.
 const maxSnappyRatio = 22
 
 func unpackSnappy(packed *io.LimitedReader) (io.Reader, error) {
-	errSize := errors.New("it claims an impossible size")
+	errSize := errors.New("invalid block size")
 	if packed.N > maxBlockBytes {
 		return nil, errSize
 	}

@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// Unquote reads a word in double quotes with the escapes of Go or of OCaml. Where
-// three digits follow a backslash they are decimal, as OCaml writes them: Go's
-// quoting never makes any.
+// Unquote decodes a double-quoted string that uses Go or OCaml escapes, and reports whether it is
+// valid. A backslash followed by three digits is read as a decimal byte value, as in OCaml. This is
+// unambiguous because strconv.Quote never produces octal escapes.
 func Unquote(s string) ([]byte, bool) {
 	if len(s) < 2 || s[0] != '"' || s[len(s)-1] != '"' {
 		return nil, false

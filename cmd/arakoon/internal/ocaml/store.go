@@ -6,30 +6,34 @@ import (
 	"os"
 )
 
-// Store is what a store says of itself.
+// Store holds the metadata of an OCaml Arakoon store.
 type Store struct {
-	Next int64 // the first instance that it doesn't have whole; 0 in a new store
-	// Done is how many updates of instance Next it has already. A dump doesn't say.
+	Next int64 // first instance that is not fully applied, or 0 for a new store
+	// Done is the number of updates of instance Next that have already been applied. It is always 0
+	// for a dump, which does not record it.
 	Done      int
 	IsDump    bool
-	ClusterID string // "": not known
-	Nursery   bool   // it has a routing, an interval or other administrative keys, which aren't given
-	LeftOpen  bool   // the node hasn't closed the file: it was killed, or still runs
+	ClusterID string // empty if unknown
+	// Nursery is true if the store contains a routing table, an interval or other administrative
+	// keys. These keys are not passed to the visitor.
+	Nursery  bool
+	LeftOpen bool // the file was not closed, because its node was killed or is still running
 }
 
-// ReadStore gives every key and value of a store to visit, until that fails. The file is head.db,
-// NODE.db, a backup, or a dump. A store has no checksums, so only damage to its structure is found.
+// ReadStore calls visit for each key and value in a store, and stops at the first error. The file
+// can be head.db, NODE.db, a backup or a dump. A store has no checksums, so only structural
+// corruption is detected.
 func ReadStore(path string, visit func(key, value []byte) error) (Store, error) {
 	f, size, err := openRegular(path)
 	if err != nil {
 		return Store{}, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }() // read-only
 	if begin, _ := bufio.NewReader(io.NewSectionReader(f, 0, size)).Peek(len(cabinetMagic)); string(begin) != cabinetMagic {
 		return ReadDump(path, f, visit)
 	}
 	if journal, err := os.Stat(path + ".wal"); err == nil && journal.Size() > 0 {
-		return Store{}, Place{File: path + ".wal"}.damage("it isn't empty, so the store is in the middle of a transaction")
+		return Store{}, Position{File: path + ".wal"}.corrupt("the journal is not empty, so the store is in the middle of a transaction")
 	}
 	return readCabinet(path, f, size, visit)
 }

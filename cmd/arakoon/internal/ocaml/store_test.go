@@ -111,7 +111,7 @@ func FuzzDump(f *testing.F) {
 	f.Add(dump)
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, err := ReadDump("f", strings.NewReader(text), pairs{}.add); err != nil {
-			require.ErrorAs(t, err, new(*Damage))
+			require.ErrorAs(t, err, new(*CorruptionError))
 		}
 	})
 }
@@ -120,7 +120,7 @@ func FuzzCabinet(f *testing.F) {
 	f.Add(smallStore(f))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		if _, _, err := cabinetOf(file); err != nil {
-			require.ErrorAs(t, err, new(*Damage))
+			require.ErrorAs(t, err, new(*CorruptionError))
 		}
 	})
 }

@@ -10,37 +10,38 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Tag is the kind of an update, as the log has it.
+// Tag identifies the kind of an update in the log encoding.
 type Tag uint32
 
-// The tags, each with what follows it.
+// The update tags. The comments list the fields that follow each tag in the encoding.
 const (
 	TagSet             Tag = 1  // key, value
 	TagDelete          Tag = 2  // key
-	TagTestAndSet      Tag = 3  // key, option expected, option wanted
-	TagMasterSet       Tag = 4  // name, int64
+	TagTestAndSet      Tag = 3  // key, optional expected value, optional new value
+	TagMasterSet       Tag = 4  // master name, int64
 	TagSequence        Tag = 5  // int32 count, updates
-	TagNop             Tag = 6  // nothing
-	TagUserFunction    Tag = 7  // name, option argument
-	TagAssert          Tag = 8  // key, option expected
-	TagAdminSet        Tag = 9  // key, option value
-	TagSetInterval     Tag = 10 // four options
-	TagSetRouting      Tag = 11 // a tree: true and a name, or false, a separator and two trees
+	TagNop             Tag = 6  // no fields
+	TagUserFunction    Tag = 7  // function name, optional argument
+	TagAssert          Tag = 8  // key, optional expected value
+	TagAdminSet        Tag = 9  // key, optional value
+	TagSetInterval     Tag = 10 // four optional strings
+	TagSetRouting      Tag = 11 // a tree, encoded as true and a name, or as false, a separator and two subtrees
 	TagSetRoutingDelta Tag = 12 // name, separator, name
-	TagSyncedSequence  Tag = 13 // as a sequence
+	TagSyncedSequence  Tag = 13 // same fields as TagSequence
 	TagDeletePrefix    Tag = 14 // prefix
 	TagAssertExists    Tag = 15 // key
-	TagReplace         Tag = 16 // key, option wanted
-	TagAssertRange     Tag = 17 // prefix, int32 1, int32 count, keys from the last to the first
+	TagReplace         Tag = 16 // key, optional new value
+	TagAssertRange     Tag = 17 // prefix, int32 1, int32 count, keys in reverse order
 )
 
-// Step is an update without its members, which follow it as steps of their own.
+// Step is a single operation of an update. A sequence is represented as one Step for the sequence
+// itself, followed by the steps of its members.
 type Step struct {
 	Tag      Tag
-	Key      []byte         // or the prefix, or the name of the function
-	Value    command.Option // what is to be stored, or the function's argument
+	Key      []byte         // key, prefix or function name, depending on Tag
+	Value    command.Option // value to store, or function argument
 	Expected command.Option
-	keys     []byte // of TagAssertRange, encoded
+	keys     []byte // encoded keys of a TagAssertRange
 }
 
 // Keys returns the keys of a range assertion, in the order in which they are compared.
@@ -52,22 +53,25 @@ func (s *Step) Keys() (keys []string) {
 	return keys
 }
 
-// Update is a well-formed update, encoded. Each is a transaction of its own.
+// Update is an encoded update that has been validated. Each Update is executed as a separate
+// transaction.
 type Update struct{ b []byte }
 
-// Steps gives the update itself, then all members of its sequences in the order of their execution.
+// Steps returns an iterator over the update itself and the members of all its nested sequences, in
+// execution order.
 func (u Update) Steps() iter.Seq[Step] {
 	return func(yield func(Step) bool) { decoderOf(u.b).update(yield) }
 }
 
-// Value is what was proposed for an instance: updates, or the name of a master, which has none.
-// It stays encoded, so that millions of tiny updates take little more room than in the file.
+// Value is the value proposed for an instance. It is either a batch of updates or a master
+// announcement, which contains no updates. The value is kept in encoded form, so that millions of
+// tiny updates use little more memory than they do in the file.
 type Value struct {
 	b      []byte
-	starts []int32 // of the updates in b, in the order of their execution
+	starts []int32 // offsets of the updates in b, in execution order
 }
 
-// Updates gives the updates in the order of their execution.
+// Updates returns an iterator over the updates and their indexes, in execution order.
 func (v Value) Updates() iter.Seq2[int, Update] {
 	return func(yield func(int, Update) bool) {
 		for k, start := range v.starts {
@@ -78,10 +82,12 @@ func (v Value) Updates() iter.Seq2[int, Update] {
 	}
 }
 
-// valueTag begins a value since version 1.5. Before that a value was one update.
+// valueTag marks the start of a value written by version 1.5 or later. In older versions, a value
+// was a single update.
 const valueTag = 0xff
 
-// decodeValue reads the body of an entry: a value, and perhaps a marker of a start or stop.
+// decodeValue decodes the body of a log entry, which consists of a value and an optional marker
+// that the node wrote when it started or stopped.
 func decodeValue(body []byte) (v Value, marked bool, err error) {
 	d := decoderOf(body)
 	updates := 1
@@ -93,33 +99,36 @@ func decodeValue(body []byte) (v Value, marked bool, err error) {
 		v.starts = append(v.starts, int32(len(body)-len(d.Rest)))
 		d.update(func(Step) bool { return true })
 	}
-	slices.Reverse(v.starts) // the log has the last one first
+	slices.Reverse(v.starts) // the log stores updates in reverse order
 	v.b = body[:len(body)-len(d.Rest)]
 	marked = len(d.Rest) > 0 && d.option().Some
 	switch {
 	case d.unknown != "":
 		return Value{}, false, errors.New(d.unknown)
 	case !d.Done():
-		return Value{}, false, errors.New("its fields don't fit its length")
+		return Value{}, false, errors.New("its fields do not match its length")
 	}
 	return v, marked, nil
 }
 
-// decoder reads the fields of a value. Nothing in it is recursive: sequences nest without a limit.
+// decoder decodes the fields of a value. It avoids recursion, because sequences can be nested
+// arbitrarily deeply.
 type decoder struct {
 	le.Reader
-	unknown string // what made it fail, unless that was a length
+	unknown string // description of the invalid field, or empty if a length was wrong
 }
 
 func decoderOf(b []byte) *decoder { return &decoder{Reader: le.Reader{Rest: b}} }
 
-func (d *decoder) refuse(what string, number uint32) {
+func (d *decoder) failInvalid(what string, number uint32) {
 	if !d.Failed {
-		d.Failed, d.unknown = true, fmt.Sprintf("%d is no %s", number, what)
+		d.Failed = true
+		d.unknown = fmt.Sprintf("%d is not a valid %s", number, what)
 	}
 }
 
-// count reads a length, or a number of things that take a byte at least.
+// count reads a length or an element count. Every element occupies at least one byte, so count
+// fails if the number exceeds the remaining input.
 func (d *decoder) count() int {
 	n := d.U32()
 	if uint64(n) > uint64(len(d.Rest)) {
@@ -134,7 +143,7 @@ func (d *decoder) bytes() []byte { return d.Take(d.count()) }
 func (d *decoder) flag() bool {
 	b := d.U8()
 	if b > 1 {
-		d.refuse("boolean", uint32(b))
+		d.failInvalid("boolean", uint32(b))
 	}
 	return b == 1
 }
@@ -146,22 +155,23 @@ func (d *decoder) option() command.Option {
 	return command.None
 }
 
-// valueHeader reads what stands between valueTag and the updates, and returns their number.
+// valueHeader decodes the fields between valueTag and the updates, and returns the number of
+// updates.
 func (d *decoder) valueHeader() int {
 	switch kind := d.U8(); kind {
-	case 'c': // of clients
+	case 'c': // client updates
 		d.flag() // whether the log was synced
 		return d.count()
-	case 'm': // a master and the start of its lease
+	case 'm': // master name and lease start time
 		d.bytes()
 		d.U64()
 	default:
-		d.refuse("kind of value", uint32(kind))
+		d.failInvalid("kind of value", uint32(kind))
 	}
 	return 0
 }
 
-// update reads one update with all its members.
+// update decodes one update, including nested updates, and calls yield for each step.
 func (d *decoder) update(yield func(Step) bool) {
 	for left := int64(1); left > 0; left-- {
 		s, members := d.step()
@@ -176,30 +186,41 @@ func (d *decoder) step() (s Step, members int) {
 	s.Tag = Tag(d.U32())
 	switch s.Tag {
 	case TagSet:
-		s.Key, s.Value = d.bytes(), command.Some(d.bytes())
+		s.Key = d.bytes()
+		s.Value = command.Some(d.bytes())
 	case TagDelete, TagDeletePrefix, TagAssertExists:
 		s.Key = d.bytes()
 	case TagTestAndSet:
-		s.Key, s.Expected, s.Value = d.bytes(), d.option(), d.option()
+		s.Key = d.bytes()
+		s.Expected = d.option()
+		s.Value = d.option()
 	case TagReplace, TagUserFunction, TagAdminSet:
-		s.Key, s.Value = d.bytes(), d.option()
+		s.Key = d.bytes()
+		s.Value = d.option()
 	case TagAssert:
-		s.Key, s.Expected = d.bytes(), d.option()
+		s.Key = d.bytes()
+		s.Expected = d.option()
 	case TagAssertRange:
-		s.Key, s.keys = d.bytes(), d.assertedKeys()
+		s.Key = d.bytes()
+		s.keys = d.assertedKeys()
 	case TagSequence, TagSyncedSequence:
 		members = d.count()
 	case TagMasterSet:
-		_, _ = d.bytes(), d.U64()
+		d.bytes()
+		d.U64()
 	case TagSetInterval:
-		_, _, _, _ = d.option(), d.option(), d.option(), d.option()
+		for range 4 {
+			d.option()
+		}
 	case TagSetRouting:
 		d.skipRouting()
 	case TagSetRoutingDelta:
-		_, _, _ = d.bytes(), d.bytes(), d.bytes()
+		for range 3 {
+			d.bytes()
+		}
 	case TagNop:
 	default:
-		d.refuse("tag of an update", uint32(s.Tag))
+		d.failInvalid("update tag", uint32(s.Tag))
 	}
 	return s, members
 }
@@ -207,7 +228,7 @@ func (d *decoder) step() (s Step, members int) {
 func (d *decoder) assertedKeys() []byte {
 	const containsExactly = 1
 	if kind := d.U32(); kind != containsExactly {
-		d.refuse("kind of range assertion", kind)
+		d.failInvalid("kind of range assertion", kind)
 	}
 	n := d.count()
 	keys := d.Rest

@@ -14,32 +14,36 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Content is the keys and values that a node held after instance Log.Last, and how they were found.
+// Content holds the keys and values that a node had after applying instance Log.Last, together with
+// statistics about the replay that produced them.
 type Content struct {
 	Store     ocaml.Store
 	StoreKeys int64
 	Log       ocaml.Replayed
-	Updates   int64 // that were executed; a sequence is one
-	Failed    int64 // those of them that failed, as they did in the old cluster
+	Updates   int64 // number of updates executed, counting a sequence as one
+	Failed    int64 // number of updates that failed, as they did in the old cluster
 
 	Keys   int64
-	Bytes  int64       // of keys and values
-	Digest tree.Digest // the content digest, as nodes report it
-	// SHA256 is in hex, and over each key and value in the order of the keys, each after its length in four bytes,
-	// little-endian. Any client can compute it.
+	Bytes  int64       // total size of the keys and values
+	Digest tree.Digest // content digest, as reported by nodes
+	// SHA256 is a hex-encoded hash that any client can reproduce. It covers all keys and values in
+	// key order, each prefixed with its length as a 4-byte little-endian integer.
 	SHA256 string
 
-	options       Options
-	state         *scratch
-	tx            transaction
-	newestFile    string
-	repeatMatters bool // a dump may have a part of the next instance, which mustn't be executed twice
+	options    Options
+	state      *scratch
+	tx         transaction
+	newestFile string
+	// mayApplyTwice is set if the store is a dump and the next instance contains updates that are
+	// not idempotent. The dump may already include some of those updates.
+	mayApplyTwice bool
 }
 
-// Close gives the scratch file up.
+// Close releases the scratch file.
 func (c *Content) Close() { c.state.close() }
 
-// Entries calls visit with every entry, ascending, until it fails. A value is valid until visit returns.
+// Entries calls visit for each entry in ascending key order, and stops at the first error. The
+// value is only valid until visit returns.
 func (c *Content) Entries(ctx context.Context, visit func(key string, value []byte) error) error {
 	for key, value := range c.state.ascend("") {
 		if err := ctx.Err(); err != nil {
@@ -52,19 +56,22 @@ func (c *Content) Entries(ctx context.Context, visit func(key string, value []by
 	return c.state.err
 }
 
-// sum computes the figures of the content, and finds entries that no cluster would take.
+// sum computes the counts and digests of the content. It returns an error if an entry exceeds the
+// maximum update size.
 func (c *Content) sum(ctx context.Context) error {
 	sum := newEntryHash()
 	var buffer []byte
 	err := c.Entries(ctx, func(key string, value []byte) error {
 		if size := command.Size(command.Sequence{}) + command.Size(command.Set{Key: key, Value: value}); size > command.MaxUpdateBytes {
-			return fmt.Errorf("key %.40q and its value need an update of %d bytes, and %d are allowed: delete it in the old cluster", key, size, command.MaxUpdateBytes)
+			return fmt.Errorf("key %.40q and its value need an update of %d bytes, but the limit is %d: delete the key in the old cluster", key, size, command.MaxUpdateBytes)
 		}
 		var digest tree.Digest
 		digest, buffer = tree.EntryDigest(buffer, key, value)
-		c.Keys, c.Bytes, c.Digest = c.Keys+1, c.Bytes+int64(len(key)+len(value)), c.Digest.Add(digest)
+		c.Keys++
+		c.Bytes += int64(len(key) + len(value))
+		c.Digest = c.Digest.Add(digest)
 		sum.writeEntry(key, value)
-		c.options.Progress.tell(c.Keys, "counted %d keys", c.Keys)
+		c.options.Progress.report(c.Keys, "counted %d keys", c.Keys)
 		return nil
 	})
 	c.SHA256 = sum.String()
@@ -82,10 +89,11 @@ func (h entryHash) writeEntry(key string, value []byte) {
 	h.Write(value)
 }
 
-// String is the sum in hex.
+// String returns the hash in hexadecimal.
 func (h entryHash) String() string { return hex.EncodeToString(h.Sum(nil)) }
 
-// Warnings says in which ways the content may differ from the old cluster's, as far as the files can't tell.
+// Warnings describes the ways in which the content may differ from the old cluster's data, for
+// reasons that cannot be verified from the input files.
 func (c *Content) Warnings() (all []string) {
 	warn := func(applies bool, format string, args ...any) {
 		if applies {
@@ -94,18 +102,18 @@ func (c *Content) Warnings() (all []string) {
 	}
 	log := &c.Log
 	toEnd := c.options.Last == ocaml.End
-	warn(c.Store.LeftOpen, "%s was not closed: unless its node was killed, it is a copy of a file in use and can't be trusted", c.options.Store)
-	warn(c.StoreKeys > 0 && c.Store.Next == 0, "%s has keys, and doesn't say of which instance: the log is replayed from its start", c.options.Store)
-	warn(c.repeatMatters, "a dump doesn't say whether its store had a part of instance %d already. A head.db hasn't; "+
-		"in place of a dump of NODE.db, give --store that file", c.Store.Next)
+	warn(c.Store.LeftOpen, "%s was not closed: unless its node was killed, it was copied while in use and cannot be trusted", c.options.Store)
+	warn(c.StoreKeys > 0 && c.Store.Next == 0, "%s has keys but records no instance: the log is replayed from its start", c.options.Store)
+	warn(c.mayApplyTwice, "a dump does not record whether instance %d was partially applied. This cannot happen in head.db. "+
+		"If this is a dump of NODE.db, pass that file to --store instead", c.Store.Next)
 	warn(c.newestFile == "", "no log was given: updates after instance %d are missing", log.Last)
 	warn(c.newestFile != "" && toEnd && filepath.Ext(c.newestFile) != ".tlog",
-		"the newest log file, %s, is an archive, and a node always has a .tlog behind it: is a directory missing?", c.newestFile)
-	warn(c.newestFile != "" && toEnd && log.Highest < log.Last, "the log ends before the store, which is at instance %d: are they of the same node?", log.Last)
-	warn(log.Replaced > 0, "%d instances were written again with another value, first in %v. The newer value counts. "+
-		"That is usual after a change of master; otherwise a number is damaged: compare the digest with another node's", log.Replaced, log.FirstReplaced)
-	warn(toEnd && c.tx.wrote, "the last entry, instance %d, changes keys. It counts, since a client may have got its answer. "+
-		"If another node has another value there, it may not have been chosen: --until %d leaves it out", log.Last, log.Last-1)
-	warn(c.Store.Nursery || c.tx.nursery, "routing, interval and other keys of a nursery are left out")
+		"the newest log file, %s, is an archive, but a node's newest file is always a .tlog: is a directory missing?", c.newestFile)
+	warn(c.newestFile != "" && toEnd && log.Highest < log.Last, "the log ends before the store, which is at instance %d: do they belong to the same node?", log.Last)
+	warn(log.Replaced > 0, "%d instances were overwritten with a different value, first in %v. The newer value is used. "+
+		"This is normal after a change of master. Otherwise an instance number is corrupt: compare the digest with another node's", log.Replaced, log.FirstReplaced)
+	warn(toEnd && c.tx.wrote, "the last entry, instance %d, changes keys. It is included because it may have been acknowledged to a client. "+
+		"If another node has a different value for this instance, it may not have been chosen: use --until %d to exclude it", log.Last, log.Last-1)
+	warn(c.Store.Nursery || c.tx.nursery, "the routing, interval and other keys of a nursery are not imported")
 	return all
 }

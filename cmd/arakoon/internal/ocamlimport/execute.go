@@ -10,26 +10,30 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// transaction executes one update as the OCaml Arakoon does. That keeps an update's writes in a cache
-// until its end, and lets ranges go past the cache. So, unlike in package kvstore,
+// transaction executes one update with the semantics of the OCaml Arakoon, which buffers the writes
+// of an update in a cache and lets range operations bypass that cache. This differs from package
+// kvstore in three ways:
 //
-//   - a DeletePrefix stays in effect when its sequence fails later;
-//   - a user function that fails outside of a sequence keeps what it wrote;
-//   - the ranges of a user function don't see what the update wrote.
+//   - A DeletePrefix is not rolled back if its sequence fails later.
+//   - A user function that fails outside a sequence keeps its writes.
+//   - Range reads in a user function do not see the writes of the current update.
 //
-// In both, DeletePrefix and AssertRange don't see the earlier writes of their sequence.
+// In both implementations, DeletePrefix and AssertRange do not see earlier writes of the same
+// sequence.
 type transaction struct {
 	state     *scratch
 	functions command.Functions
 	cache     map[string]command.Option
-	wrote     bool // some update has changed keys, or may have
-	nursery   bool // some update was for a nursery
+	wrote     bool // an update may have modified keys
+	nursery   bool // an update has modified the nursery configuration
 }
 
-// errFailed is the failure of an update that the node answers, and goes on.
+// errFailed reports an ordinary failure of an update, such as a failed assertion. The OCaml node
+// would have returned it to the client and continued.
 var errFailed = errors.New("the update fails")
 
-// execute returns errFailed, or an error that ends the import.
+// execute applies one update. It returns errFailed if the update fails normally. Any other error
+// aborts the import.
 func (t *transaction) execute(u ocaml.Update) (err error) {
 	t.cache = map[string]command.Option{}
 	inSequence := false
@@ -40,7 +44,7 @@ func (t *transaction) execute(u ocaml.Update) (err error) {
 		}
 	}
 	if err == nil || !inSequence {
-		for key, value := range t.cache { // in any order
+		for key, value := range t.cache { // iteration order does not matter
 			t.state.put(key, value)
 			t.wrote = true
 		}
@@ -70,7 +74,9 @@ func (t *transaction) step(s *ocaml.Step, inSequence bool) error {
 	case ocaml.TagUserFunction:
 		return t.callFunction(key, s.Value, inSequence)
 	case ocaml.TagAdminSet, ocaml.TagSetInterval, ocaml.TagSetRouting, ocaml.TagSetRoutingDelta:
-		t.nursery = true // an interval limits what a master accepts, never what is executed
+		// Nursery updates are only noted for a warning. An interval restricts the requests that a
+		// master accepts, but does not affect their execution.
+		t.nursery = true
 	case ocaml.TagSequence, ocaml.TagSyncedSequence, ocaml.TagMasterSet, ocaml.TagNop:
 	}
 	return nil
@@ -96,18 +102,18 @@ func (t *transaction) hasExactly(prefix string, keys []string) bool {
 	return len(keys) == 0
 }
 
-// callFunction runs a user function. Within a sequence only a failed assertion is survived by the OCaml
-// Arakoon, so any other failure there has no outcome to be imported.
+// callFunction runs a user function. Inside a sequence, any failure other than a failed assertion
+// crashes an OCaml node. Such a failure has no defined result, so it aborts the import.
 func (t *transaction) callFunction(name string, arg command.Option, inSequence bool) error {
 	function := t.functions[name]
 	if function == nil {
-		return fmt.Errorf("calls the user function %q, and this binary doesn't have it", name)
+		return fmt.Errorf("calls the user function %q, which is not linked into this binary", name)
 	}
 	err := t.run(function, arg)
-	var answer *command.Error
-	if err != nil && inSequence && !(errors.As(err, &answer) && answer.Code == command.CodeAssertionFailed) {
-		return fmt.Errorf("calls the user function %q in a sequence, where it fails (%v): that stops an OCaml node, "+
-			"so either the cluster ended here, or the function differs from its original", name, err)
+	var commandErr *command.Error
+	if err != nil && inSequence && !(errors.As(err, &commandErr) && commandErr.Code == command.CodeAssertionFailed) {
+		return fmt.Errorf("calls the user function %q in a sequence, where it fails (%v): this would crash an OCaml node, "+
+			"so either the old cluster stopped here, or the function differs from the original", name, err)
 	}
 	return failUnless(err == nil)
 }
@@ -122,7 +128,8 @@ func (t *transaction) run(function command.Function, arg command.Option) (err er
 	return err
 }
 
-// find returns the value that the update sees, which must not be changed.
+// find returns the value of key as seen by the current update. The caller must not modify the
+// result.
 func (t *transaction) find(key string) command.Option {
 	if value, written := t.cache[key]; written {
 		return value

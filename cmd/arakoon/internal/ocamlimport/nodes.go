@@ -18,28 +18,32 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// unfinishedFile is in the home of each node while Nodes fills it.
+// unfinishedFile is the name of a marker file that exists in each node's home directory while an
+// import is in progress.
 const unfinishedFile = "IMPORTING"
 
-// CheckFinished refuses the home of a node that has only a part of an import.
+// CheckFinished returns an error if the node's home directory contains an incomplete import.
 func CheckFinished(home string) error {
 	if _, err := os.Stat(filepath.Join(home, unfinishedFile)); err == nil {
-		return fmt.Errorf("an import into %s has not finished (%s is there): wait for its end, run arakoon import again, or empty the directories of all nodes", home, unfinishedFile)
+		return fmt.Errorf("an import into %s has not finished (%s exists): wait for it to finish, run arakoon import again, or empty the directories of all nodes", home, unfinishedFile)
 	}
 	return nil
 }
 
-// Nodes are the voters of a new cluster that all belong on this machine, and don't run.
+// Nodes imports data into a new cluster whose voters are all configured on this machine and are not
+// running.
 type Nodes struct {
-	Configs  []realnet.Config // as the nodes are started, with absolute paths
-	Timeout  time.Duration    // for each request
+	Configs  []realnet.Config // startup configuration of each node, with absolute paths
+	Timeout  time.Duration    // timeout for each request
 	Progress Progress
 }
 
-// nodeFile matches the files of a node with data, ours and the OCaml Arakoon's.
+// nodeFile matches the names of the data files of a node, in both this implementation and the OCaml
+// Arakoon.
 var nodeFile = regexp.MustCompile(`^(ID|.*\.db|\d+\.tl(og|[xfc]))$`)
 
-// CheckEmpty refuses directories with a log or a store, unless an import that has not finished made those.
+// CheckEmpty returns an error if a node's directories contain a log or a store, unless these were
+// left by an incomplete import.
 func (n *Nodes) CheckEmpty(context.Context) error {
 	for i := range n.Configs {
 		c := &n.Configs[i]
@@ -52,7 +56,7 @@ func (n *Nodes) CheckEmpty(context.Context) error {
 				return err
 			}
 			if k := slices.IndexFunc(files, func(f os.DirEntry) bool { return nodeFile.MatchString(f.Name()) }); k >= 0 {
-				return fmt.Errorf("node %s has %s, and only empty directories take an import; move the files away, or start the nodes if they are new and hold no keys",
+				return fmt.Errorf("node %s has %s, but an import requires empty directories: move the files away, or start the nodes if they are new and hold no keys",
 					c.Name, filepath.Join(dir, files[k].Name()))
 			}
 		}
@@ -60,7 +64,8 @@ func (n *Nodes) CheckEmpty(context.Context) error {
 	return nil
 }
 
-// Import runs the nodes in this process, where no other client reaches them, until each has the content on its disk.
+// Import starts the nodes inside this process, where other clients cannot reach them, and writes
+// content to the cluster. It returns once every node has checkpointed the data to disk.
 func (n *Nodes) Import(ctx context.Context, content *Content) error {
 	if err := n.CheckEmpty(ctx); err != nil {
 		return err
@@ -74,12 +79,13 @@ func (n *Nodes) Import(ctx context.Context, content *Content) error {
 		err = n.fill(ctx, &r, content)
 	}
 	if err = errors.Join(err, r.close()); err != nil {
-		return fmt.Errorf("%w; the nodes won't start until the import is run again", err)
+		return fmt.Errorf("%w. The nodes will not start until the import is run again", err)
 	}
 	return n.eachHome(func(d *osdisk.Disk) error { return d.Remove(unfinishedFile) })
 }
 
-// markUnfinished fails for a node that was started meanwhile: what it holds must not be taken for a part of an import.
+// markUnfinished creates the marker file for an incomplete import. It fails if a running node has
+// locked the directory, because that node's data must not be mistaken for a partial import.
 func markUnfinished(d *osdisk.Disk) error {
 	lock, err := d.Lock(".")
 	if err != nil {
@@ -92,7 +98,7 @@ func markUnfinished(d *osdisk.Disk) error {
 	return errors.Join(err, lock.Unlock())
 }
 
-// eachHome changes the names in each node's home, durably.
+// eachHome calls change on the home directory of each node, and then syncs the directory.
 func (n *Nodes) eachHome(change func(*osdisk.Disk) error) error {
 	for i := range n.Configs {
 		d, err := osdisk.New(n.Configs[i].Home)
@@ -111,7 +117,7 @@ func (n *Nodes) fill(ctx context.Context, r *running, content *Content) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // every answer that counts has been read
+	defer func() { _ = c.Close() }() // all writes have been acknowledged
 	earlier := bulk.Writer{Client: c, Timeout: n.Timeout}
 	if err := earlier.Apply(ctx, client.NewSequence().DeletePrefix("")); err != nil {
 		return err
@@ -128,27 +134,28 @@ func (n *Nodes) fill(ctx context.Context, r *running, content *Content) error {
 	return r.checkpoint(ctx, core.Instance(last))
 }
 
-// running are nodes in this process.
+// running is a set of nodes that run inside this process.
 type running struct {
 	servers []*realnet.Server
-	ports   map[string]*pipeListener // for clients, by node
+	ports   map[string]*pipeListener // client listeners by node name
 }
 
-// Several nodes share the process, so each does with little memory.
+// These settings reduce the memory use of each node, because several nodes share the process.
 const (
-	storeCache = 16 << 20
-	scarcity   = 6
+	storeCache    = 16 << 20
+	memoryDivisor = 6
 )
 
 func (r *running) start(configs []realnet.Config) error {
 	for _, c := range configs {
 		r.ports[c.Name] = newPipeListener()
-		c.ClientListener, c.AdminListener = r.ports[c.Name], newPipeListener()
+		c.ClientListener = r.ports[c.Name]
+		c.AdminListener = newPipeListener()
 		c.TLS.Service = false
 		c.TLS.ValidateService = false
 		c.ReadOnly = false
 		c.StoreCache = storeCache
-		c.Limits.Scarcity = scarcity
+		c.Limits.MemoryDivisor = memoryDivisor
 		server, err := realnet.Start(c)
 		if err != nil {
 			return fmt.Errorf("node %s: %w", c.Name, err)
@@ -161,16 +168,17 @@ func (r *running) start(configs []realnet.Config) error {
 func (r *running) client(cluster string, timeout time.Duration) (*client.Client, error) {
 	config := client.Config{Cluster: cluster, FixedNodes: true, PageTimeout: timeout}
 	config.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-		name, _, _ := net.SplitHostPort(address) // it is made below
+		name, _, _ := net.SplitHostPort(address) // cannot fail for the addresses built below
 		return r.ports[name].dial(ctx)
 	}
-	for name := range r.ports { // in any order
+	for name := range r.ports { // iteration order does not matter
 		config.Nodes = append(config.Nodes, client.Node{Name: name, Addresses: []string{net.JoinHostPort(name, "0")}})
 	}
 	return client.New(config)
 }
 
-// checkpoint waits until each node has applied an instance, and has written it to its store.
+// checkpoint waits until every node has applied the instance last and written a checkpoint of its
+// store.
 func (r *running) checkpoint(ctx context.Context, last core.Instance) error {
 	for _, s := range r.servers {
 		for s.Status().Applied < last {

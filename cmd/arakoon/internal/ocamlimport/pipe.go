@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// pipeListener is a port that only this process can connect to.
+// pipeListener is an in-memory net.Listener that only accepts connections from this process.
 type pipeListener struct {
 	connections chan net.Conn
 	closed      chan struct{}

@@ -14,33 +14,37 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Options say which files of an OCaml node to read. Instances are the OCaml Arakoon's, from 0.
+// Options specifies the files of the OCaml node to read. Instance numbers are those of the OCaml
+// Arakoon, which start at 0.
 type Options struct {
-	Store string    // path of a store or dump; "-": a dump in Input; "": begin without keys
+	// Store is the path of a store or a dump. If it is "-", a dump is read from Input. If it is
+	// empty, the replay starts with no keys.
+	Store string
 	Input io.Reader // standard input
-	Dirs  []string  // with the node's log files
-	First int64     // without Store: the first instance
-	Last  int64     // the last instance; ocaml.End: that of the log
+	Dirs  []string  // directories that contain the node's log files
+	First int64     // first instance to replay if Store is empty
+	Last  int64     // last instance to replay, or ocaml.End for the whole log
 
 	Functions command.Functions
 	Progress  Progress
-	memory    int // bytes of changes that wait for the scratch file; 0: changesBytes
+	memory    int // size of the scratch write buffer in bytes (default changesBytes)
 }
 
-// Progress is told now and then how far the work is, in a few words. It may be nil.
+// Progress is a callback that periodically receives a short progress message. It may be nil.
 type Progress func(text string)
 
-// progressEvery is after how many entries progress is told.
+// progressEvery is the number of entries between two progress messages.
 const progressEvery = 1 << 10
 
-func (p Progress) tell(count int64, format string, args ...any) {
+func (p Progress) report(count int64, format string, args ...any) {
 	if p != nil && count%progressEvery == 0 {
 		p(fmt.Sprintf(format, args...))
 	}
 }
 
-// Replay reads and verifies the files, and returns what the node held; close that. Its errors say
-// where the input is at fault and what can be saved. Damage is an *ocaml.Damage.
+// Replay reads and verifies the files, and returns the resulting keys and values. The caller must
+// close the Content. Errors identify the faulty input and suggest how to recover as much data as
+// possible. Corrupt input is reported as an *ocaml.CorruptionError.
 func Replay(ctx context.Context, options Options) (*Content, error) {
 	state, err := newScratch(cmp.Or(options.memory, changesBytes))
 	if err != nil {
@@ -60,7 +64,7 @@ func (c *Content) readStore(ctx context.Context) (err error) {
 	take := func(key, value []byte) error {
 		c.state.put(string(key), command.Some(value))
 		c.StoreKeys++
-		c.options.Progress.tell(c.StoreKeys, "read %d keys of the store", c.StoreKeys)
+		c.options.Progress.report(c.StoreKeys, "read %d keys of the store", c.StoreKeys)
 		return cmp.Or(c.state.err, ctx.Err())
 	}
 	switch path := c.options.Store; path {
@@ -74,12 +78,12 @@ func (c *Content) readStore(ctx context.Context) (err error) {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.As(err, new(*ocaml.Damage)):
-		return fmt.Errorf("%w; take another store (head.db, a backup, another node's), or none if the log begins with instance 0", err)
+	case errors.As(err, new(*ocaml.CorruptionError)):
+		return fmt.Errorf("%w. Use another store (head.db, a backup, another node's), or none if the log begins with instance 0", err)
 	case err == nil && c.Store.IsDump && c.Store.Next > 0 && c.StoreKeys == 0:
-		return fmt.Errorf("%s has no keys: make the dump with -dump-values; if the store is empty indeed, give --from %d in its place", c.options.Store, c.Store.Next)
+		return fmt.Errorf("%s has no keys: create the dump with -dump-values. If the store really is empty, pass --from %d instead", c.options.Store, c.Store.Next)
 	case err == nil && c.options.Last < c.Store.Next-1:
-		return fmt.Errorf("%s is at instance %d already, behind --until %d: take an older store", c.options.Store, c.Store.Next-1, c.options.Last)
+		return fmt.Errorf("%s is already at instance %d, after --until %d: use an older store", c.options.Store, c.Store.Next-1, c.options.Last)
 	}
 	return err
 }
@@ -91,39 +95,43 @@ func (c *Content) readLog(ctx context.Context) error {
 	}
 	c.newestFile = log.Newest()
 	if c.newestFile == "" && len(c.options.Dirs) > 0 {
-		return fmt.Errorf("no log file (NNN.tlog, .tlx, .tlf, .tlc) is in %s: give the node's tlog_dir and tlx_dir", strings.Join(c.options.Dirs, ", "))
+		return fmt.Errorf("no log file (NNN.tlog, .tlx, .tlf, .tlc) found in %s: pass the node's tlog_dir and tlx_dir", strings.Join(c.options.Dirs, ", "))
 	}
 	c.Log, err = log.Replay(ctx, c.Store.Next, c.options.Last, c.apply)
 	switch {
-	case errors.Is(err, ocaml.ErrBeginsLater):
-		return fmt.Errorf("%w; give all its directories, and with --store a store that reaches it%s", err, c.storesAtHand())
-	case errors.As(err, new(*ocaml.Damage)):
-		return fmt.Errorf("%w; take another node's files, or %s", err, saved(c.Log.Last))
+	case errors.Is(err, ocaml.ErrStartsTooLate):
+		return fmt.Errorf("%w. Pass all log directories, and use --store to name a store that covers the entries before the log begins%s", err, c.nearbyStores())
+	case errors.As(err, new(*ocaml.CorruptionError)):
+		return fmt.Errorf("%w. Use another node's files, or %s", err, salvageAdvice(c.Log.Last))
 	case err == nil && c.options.Last != ocaml.End && c.Log.Last < c.options.Last:
 		return fmt.Errorf("the log ends with instance %d, before --until %d", c.Log.Last, c.options.Last)
 	}
 	return err
 }
 
-// storesAtHand names the stores that lie beside the log.
-func (c *Content) storesAtHand() (text string) {
+// nearbyStores returns a hint for an error message that lists the store files in the log
+// directories.
+func (c *Content) nearbyStores() (text string) {
 	for _, dir := range c.options.Dirs {
-		if paths, _ := filepath.Glob(filepath.Join(dir, "*.db")); len(paths) > 0 { // no match is as good as an error
-			text += " (here: " + strings.Join(paths, ", ") + ")"
+		// A Glob error is treated as no match.
+		if paths, _ := filepath.Glob(filepath.Join(dir, "*.db")); len(paths) > 0 {
+			text += " (found: " + strings.Join(paths, ", ") + ")"
 		}
 	}
 	return text
 }
 
-// saved says what can be imported of a log that is sound through an instance.
-func saved(last int64) string {
+// salvageAdvice returns the end of an error message that explains how to import a log that is valid
+// up to the instance last.
+func salvageAdvice(last int64) string {
 	if last < 0 {
-		return "a store: nothing before this place can be saved"
+		return "use a store, because the log has no valid entries before this position"
 	}
-	return fmt.Sprintf("save all through instance %d with --until %[1]d", last)
+	return fmt.Sprintf("import everything up to instance %d with --until %[1]d", last)
 }
 
-// apply executes the updates of an instance. One that fails doesn't stop the others.
+// apply executes the updates of one instance. A failed update does not prevent the remaining
+// updates from running.
 func (c *Content) apply(e *ocaml.Entry) error {
 	c.tx.wrote = false
 	afterStore := e.Instance == c.Store.Next
@@ -131,21 +139,22 @@ func (c *Content) apply(e *ocaml.Entry) error {
 		if afterStore && k < c.Store.Done {
 			continue
 		}
-		c.repeatMatters = c.repeatMatters || afterStore && c.Store.IsDump && !isRepeatable(update)
+		c.mayApplyTwice = c.mayApplyTwice || afterStore && c.Store.IsDump && !isRepeatable(update)
 		c.Updates++
 		switch err := c.tx.execute(update); {
 		case errors.Is(err, errFailed):
 			c.Failed++
 		case err != nil:
-			return cmp.Or(c.state.err, fmt.Errorf("%v: instance %d %w; link the function (docs/guides/user-functions.md), give a later store, or %s",
-				e.Place, e.Instance, err, saved(e.Instance-1)))
+			return cmp.Or(c.state.err, fmt.Errorf("%v: instance %d %w. Link the function (docs/guides/user-functions.md), pass a later store, or %s",
+				e.Position, e.Instance, err, salvageAdvice(e.Instance-1)))
 		}
 	}
-	c.options.Progress.tell(e.Instance+1, "replayed instance %d in %s", e.Instance, e.File)
+	c.options.Progress.report(e.Instance+1, "replayed instance %d in %s", e.Instance, e.File)
 	return c.state.err
 }
 
-// isRepeatable reports whether what an update leaves doesn't depend on what it finds.
+// isRepeatable reports whether the effect of an update is independent of the stored data, so that
+// executing it twice is harmless.
 func isRepeatable(u ocaml.Update) bool {
 	for step := range u.Steps() {
 		if slices.Contains(conditional, step.Tag) {
@@ -155,5 +164,5 @@ func isRepeatable(u ocaml.Update) bool {
 	return true
 }
 
-// conditional are the steps that can make writes depend on what is stored.
+// conditional lists the operations that can make the writes of an update depend on the stored data.
 var conditional = []ocaml.Tag{ocaml.TagDelete, ocaml.TagTestAndSet, ocaml.TagUserFunction, ocaml.TagAssert, ocaml.TagAssertExists, ocaml.TagAssertRange}

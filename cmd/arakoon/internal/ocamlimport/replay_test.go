@@ -134,7 +134,7 @@ func TestReplay_ARealNode(t *testing.T) {
 	}
 
 	_, _, err = replayed(t, Options{Dirs: collapsed})
-	require.ErrorIs(t, err, ocaml.ErrBeginsLater)
+	require.ErrorIs(t, err, ocaml.ErrStartsTooLate)
 	_, _, err = replayed(t, Options{Dirs: collapsed, Store: realData + "dump-without-values.txt"})
 	require.ErrorContains(t, err, "make the dump with -dump-values")
 	_, err = Replay(t.Context(), Options{Dirs: []string{realData + "arakoon_0"}, Last: ocaml.End})
@@ -179,7 +179,7 @@ func TestReplay_SkipsWhatTheStoreHasOfAnInstance(t *testing.T) {
 	require.Subset(t, got, pairs{"three": "", "four": "", "key10": "value10"})
 }
 
-func TestReplay_WarnsOfWhatTheFilesCannotTell(t *testing.T) {
+func TestReplay_WarnsAboutAmbiguousInput(t *testing.T) {
 	set, nop := old.Set("a", "1"), old.Fields(6)
 	dump := func(last int64) string { return write(t, t.TempDir(), "dump", []byte(dumpOf(last, pairs{"k": "v"}))) }
 	for want, options := range map[string]Options{

@@ -15,32 +15,36 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// The memory of a scratch, in bytes.
+// Memory limits of the scratch map, in bytes.
 const (
 	changesBytes   = 32 << 20
 	cacheBytes     = 32 << 20
-	bytesPerChange = 96 // beside its key and value
+	bytesPerChange = 96 // overhead of a buffered change, in addition to its key and value
 )
 
-// scratch is an ordered map that may be larger than memory: the newest changes, over a temporary file.
-// After an error of the file it reads as if that were empty, and err is set.
+// scratch is an ordered map that can grow larger than memory. Recent changes are buffered in memory
+// on top of a B+tree in a temporary file. After an I/O error, err is set and reads behave as if the
+// file were empty.
 type scratch struct {
 	file    *tree.Tree
 	root    *tree.Root
 	changes btree.Map[string, command.Option]
-	cleared btree.Set[string] // prefixes that are deleted in the file; none begins with another
-	bytes   int               // of changes and cleared
-	limit   int               // of bytes
+	// cleared holds deleted prefixes, which hide the matching keys in the file. No element is a
+	// prefix of another.
+	cleared btree.Set[string]
+	bytes   int // memory used by changes and cleared
+	limit   int // value of bytes above which the changes are written to the file
 	err     error
 }
 
-// newScratch removes the file's name at once, so that nothing is left however the process ends.
+// newScratch creates an empty scratch map. Its file is unlinked immediately, so that nothing is
+// left on disk even if the process crashes.
 func newScratch(limit int) (*scratch, error) {
 	dir, err := os.MkdirTemp("", "arakoon-import-")
 	if err != nil {
 		return nil, scratchError(err)
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // at worst a temporary file stays
+	defer func() { _ = os.RemoveAll(dir) }() // on error, a temporary file is left behind
 	d, err := osdisk.New(dir)
 	if err != nil {
 		return nil, scratchError(err)
@@ -56,14 +60,14 @@ func scratchError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("scratch file in %s: %w; let TMPDIR name a directory with room for twice the data", os.TempDir(), err)
+	return fmt.Errorf("scratch file in %s: %w. Set TMPDIR to a directory with free space for twice the size of the data", os.TempDir(), err)
 }
 
 func (s *scratch) fail(err error) { s.err = cmp.Or(s.err, scratchError(err)) }
 
 func (s *scratch) close() {
 	s.root.Release()
-	_ = s.file.Close() // nobody reads it again
+	_ = s.file.Close() // the contents are no longer needed
 }
 
 func (s *scratch) get(key string) command.Option {
@@ -78,7 +82,7 @@ func (s *scratch) get(key string) command.Option {
 	return command.Option{Bytes: value, Some: found}
 }
 
-// put stores a copy of the value, or deletes the key.
+// put stores a copy of value under key, or deletes the key if value is None.
 func (s *scratch) put(key string, value command.Option) {
 	value.Bytes = bytes.Clone(value.Bytes)
 	if old, replaced := s.changes.Set(key, value); replaced {
@@ -104,7 +108,7 @@ func (s *scratch) deletePrefix(prefix string) {
 	s.grow(len(prefix) + bytesPerChange)
 }
 
-// withPrefix collects keys up to the first that lacks the prefix.
+// withPrefix returns the leading elements of keys that have the given prefix.
 func withPrefix(prefix string, keys iter.Seq[string]) (found []string) {
 	for key := range keys {
 		if !strings.HasPrefix(key, prefix) {
@@ -115,17 +119,18 @@ func withPrefix(prefix string, keys iter.Seq[string]) (found []string) {
 	return found
 }
 
-// clearedPrefix returns the deleted prefix that hides a key of the file.
+// clearedPrefix returns the deleted prefix, if any, that hides key in the file.
 func (s *scratch) clearedPrefix(key string) (prefix string, hidden bool) {
 	s.cleared.Descend(key, func(p string) bool {
-		prefix, hidden = p, strings.HasPrefix(key, p)
+		prefix = p
+		hidden = strings.HasPrefix(key, p)
 		return false
 	})
 	return prefix, hidden
 }
 
-// ascend gives the entries from a key on, ascending. A value is valid until the next one is given, and
-// nothing may be changed meanwhile.
+// ascend returns an iterator over the entries in ascending order, starting at the key first. Each
+// value is only valid until the next iteration, and the map must not be modified while iterating.
 func (s *scratch) ascend(first string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		old := s.root.Cursor()
@@ -151,7 +156,8 @@ func (s *scratch) ascend(first string) iter.Seq2[string, []byte] {
 	}
 }
 
-// skipCleared moves a cursor over deleted prefixes, and reports whether it is at an entry then.
+// skipCleared advances the cursor past keys with a deleted prefix, and reports whether the cursor
+// is still valid.
 func (s *scratch) skipCleared(c *tree.Cursor) bool {
 	for c.Valid() && s.cleared.Len() > 0 {
 		prefix, hidden := s.clearedPrefix(string(c.Key()))
@@ -174,11 +180,12 @@ func (s *scratch) grow(bytes int) {
 	}
 }
 
-// spill moves the changes into the file.
+// spill writes the buffered changes to the file and clears the buffer.
 func (s *scratch) spill() {
 	if s.err == nil {
 		c := s.file.Begin(tree.Meta{}, spilled{s})
-		for !c.Done() && c.Run() == nil { // Finish returns the error
+		// An error from Run is returned again by Finish.
+		for !c.Done() && c.Run() == nil {
 		}
 		s.fail(s.file.Finish(c))
 		s.root.Release()
@@ -189,7 +196,7 @@ func (s *scratch) spill() {
 	s.bytes = 0
 }
 
-// spilled is a scratch as tree.Changes.
+// spilled adapts the buffered changes of a scratch map to the tree.Changes interface.
 type spilled struct{ *scratch }
 
 // Len implements tree.Changes.

@@ -11,17 +11,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// content is a copy-on-write file: reads go to the real file until the first change, then to a copy
-// in memory. Handles share it.
+// content is a copy-on-write file that is shared by all its handles. Reads go to the real file
+// until the first modification, and to an in-memory copy afterwards.
 type content struct {
 	mu       sync.Mutex
-	f        *os.File // the real file; nil if the file was created in memory
-	b        []byte   // instead of f, once changed
-	inMemory bool     // b has replaced f
-	size     int64    // of f
+	f        *os.File // the real file, or nil if the file was created in memory
+	b        []byte   // the in-memory copy
+	inMemory bool     // true if b is used instead of f
+	size     int64    // size of f in bytes
 }
 
-// read is ReadAt.
+// read behaves like io.ReaderAt.ReadAt.
 func (c *content) read(p []byte, off int64) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -29,7 +29,7 @@ func (c *content) read(p []byte, off int64) (int, error) {
 		return c.f.ReadAt(p, off)
 	}
 	if off < 0 {
-		return 0, fmt.Errorf("offset %d", off)
+		return 0, fmt.Errorf("negative offset %d", off)
 	}
 	n := copy(p, c.b[min(off, int64(len(c.b))):])
 	if n < len(p) {
@@ -38,7 +38,8 @@ func (c *content) read(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// loadIntoMemory brings the content into memory. The caller holds mu.
+// loadIntoMemory copies the real file into memory unless that has already happened. The caller must
+// hold mu.
 func (c *content) loadIntoMemory() error {
 	if c.inMemory || c.f == nil {
 		c.inMemory = true
@@ -58,7 +59,7 @@ func (c *content) resize(size int64) error {
 	defer c.mu.Unlock()
 	switch {
 	case size < 0:
-		return fmt.Errorf("size %d", size)
+		return fmt.Errorf("negative size %d", size)
 	case size == 0:
 		c.b = nil
 		c.inMemory = true
@@ -72,7 +73,7 @@ func (c *content) resize(size int64) error {
 	return nil
 }
 
-// grow makes the content at least size bytes long. The caller holds mu.
+// grow pads the content with zeros to at least size bytes. The caller must hold mu.
 func (c *content) grow(size int64) {
 	if n := int64(len(c.b)); size > n {
 		c.b = append(c.b, make([]byte, size-n)...)
@@ -89,7 +90,7 @@ func (c *content) write(p []byte, off int64) (int, error) {
 		return 0, nil
 	}
 	if off < 0 {
-		return 0, fmt.Errorf("offset %d", off)
+		return 0, fmt.Errorf("negative offset %d", off)
 	}
 	c.grow(off + int64(len(p)))
 	return copy(c.b[off:], p), nil
@@ -104,7 +105,7 @@ func (c *content) length() int64 {
 	return int64(len(c.b))
 }
 
-// handle is an open file.
+// handle implements disk.File for an open copy-on-write file.
 type handle struct {
 	content *content
 	closed  atomic.Bool

@@ -14,23 +14,23 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Disk is a disk.Disk over a directory that it never changes: what is written, made,
-// renamed or removed happens in memory. So the node's own recovery can run over
-// the files of a dead node, byte for byte, and leave the evidence alone.
+// Disk is a copy-on-write disk.Disk on top of a real directory. Writes, creations, renames and
+// removals only take effect in memory. This allows the node's normal recovery code to run on the
+// files of a failed node without modifying them.
 type Disk struct {
 	root string
-	// archive is where files of root lie too, whose names have .tlx in them: a node
-	// may keep its compressed segments elsewhere. Empty: nowhere.
+	// archive is a second directory that is searched for compressed log segments (.tlx files),
+	// because a node may store them outside root. It is empty if there is no such directory.
 	archive string
 
 	mu     sync.Mutex
-	files  map[string]*content // opened, or made in memory; nil: removed
-	dirs   map[string]bool     // made in memory
-	locked map[string]bool     // locked by this process
+	files  map[string]*content // files opened or created so far, with nil for a removed file
+	dirs   map[string]bool     // directories created in memory
+	locked map[string]bool     // directories locked through this Disk
 }
 
-// Open returns the disk over root, which must exist. archive is where compressed
-// segments of root's log lie, if not in root; empty: nowhere else.
+// Open returns a Disk for the directory root, which must exist. archive is the directory that holds
+// the compressed log segments, or "" if they are in root.
 func Open(root, archive string) (*Disk, error) {
 	if archive == root {
 		archive = ""
@@ -45,28 +45,28 @@ func Open(root, archive string) (*Disk, error) {
 	return &Disk{root: root, archive: archive, files: map[string]*content{}, dirs: map[string]bool{}, locked: map[string]bool{}}, nil
 }
 
-// Close gives up the files of the directory.
+// Close closes all real files that the Disk has opened.
 func (o *Disk) Close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, c := range o.files { // any order
+	for _, c := range o.files { // iteration order does not matter
 		if c != nil && c.f != nil {
-			_ = c.f.Close() // it was only read
+			_ = c.f.Close() // read-only
 		}
 	}
 }
 
 func (o *Disk) realPath(p string) string { return filepath.Join(o.root, filepath.FromSlash(p)) }
 
-func translated(err error) error {
+func translateError(err error) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%w: %w", disk.ErrNotExist, err)
 	}
 	return err
 }
 
-// Lock implements disk.Disk within this process only. Running tells whether a node uses the
-// directory.
+// Lock implements disk.Disk. The lock only exists in memory and does not exclude other processes.
+// Use [Running] to check whether a node is using the directory.
 func (o *Disk) Lock(dir string) (disk.Unlocker, error) {
 	if err := o.hasDir(dir); err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (u unlocker) Unlock() error {
 	return nil
 }
 
-// hasDir says whether a directory exists.
+// hasDir returns an error unless dir exists on disk or was created in memory.
 func (o *Disk) hasDir(dir string) error {
 	if err := disk.CheckPath(dir); err != nil {
 		return err
@@ -108,11 +108,11 @@ func (o *Disk) hasDir(dir string) error {
 	if err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is not a directory", dir)
 	}
-	return translated(err)
+	return translateError(err)
 }
 
-// find returns a file, opening that of the directory the first time. The caller
-// holds mu.
+// find returns the content of the file at path p, and opens the real file on first use. The caller
+// must hold mu.
 func (o *Disk) find(p string) (*content, error) {
 	if c, known := o.files[p]; known {
 		if c == nil {
@@ -125,14 +125,14 @@ func (o *Disk) find(p string) (*content, error) {
 		f, err = os.Open(filepath.Join(o.archive, filepath.FromSlash(p)))
 	}
 	if err != nil {
-		return nil, translated(err)
+		return nil, translateError(err)
 	}
 	info, err := f.Stat()
 	if err == nil && info.IsDir() {
 		err = fmt.Errorf("%s is a directory", p)
 	}
 	if err != nil {
-		_ = f.Close() // it was only looked at
+		_ = f.Close() // read-only
 		return nil, err
 	}
 	c := &content{f: f, size: info.Size()}
@@ -228,7 +228,7 @@ func (o *Disk) List(dir string) ([]string, error) {
 			names = append(names, name)
 		}
 	}
-	for p, b := range o.files { // sorted below
+	for p, b := range o.files { // the result is sorted below
 		if b != nil && path.Dir(p) == dir {
 			names = append(names, path.Base(p))
 		}
@@ -237,7 +237,8 @@ func (o *Disk) List(dir string) ([]string, error) {
 	return slices.Compact(names), nil
 }
 
-// realNames lists the files of the directory, and those of the archive.
+// realNames lists the real files in dir, including the compressed segments in the archive
+// directory.
 func (o *Disk) realNames(dir string) ([]string, error) {
 	var names []string
 	for _, root := range []string{o.root, o.archive} {
@@ -272,7 +273,8 @@ func (o *Disk) MkdirAll(dir string) error {
 	}
 }
 
-// SyncDir implements disk.Disk: nothing is more durable than it was.
+// SyncDir implements disk.Disk. It only checks that the directory exists, because changes are never
+// written to disk.
 func (o *Disk) SyncDir(dir string) error { return o.hasDir(dir) }
 
 // Free implements disk.Disk.

@@ -1,8 +1,7 @@
-// Package offline looks at a node's files without the node: a Disk that reads a
-// directory and keeps every change in memory, so that the node's own code can run
-// over its files, recovery included, and leave them byte for byte as they were. It
-// needs no right to write.
+// Package offline inspects the files of a node that is not running. Its [Disk] reads from a
+// directory and keeps all changes in memory, so the node's own code, including recovery, can run on
+// the files without modifying them. No write permission is required.
 //
-// Read disk.go (the directory), content.go (one copy-on-write file), then running.go (whether a
-// node has locked the directory) and store.go (what a store's file holds).
+// Read disk.go (the directory), content.go (a copy-on-write file), then running.go (detecting a
+// running node) and store.go (inspecting a store file).
 package offline

@@ -9,25 +9,27 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Store says what a store's file holds.
+// Store holds the metadata of a store file.
 type Store struct {
-	Instance core.Instance    // of its newest checkpoint
-	Cluster  core.Incarnation // zero: it doesn't say
-	Copied   bool             // it was built from a checkpoint, and nothing was added since
+	Instance core.Instance    // instance of the latest checkpoint
+	Cluster  core.Incarnation // zero if the file does not record its cluster
+	Copied   bool             // the file was installed from a checkpoint and has not been updated since
 }
 
-// DescribeStore reads the first pages of a store's file.
+// DescribeStore returns the metadata of the store file at path. It only reads the first pages of
+// the file.
 func DescribeStore(path string) (Store, error) {
 	d, err := Open(filepath.Dir(path), "")
 	if err != nil {
 		return Store{}, err
 	}
 	defer d.Close()
-	f, err := d.Open(filepath.Base(path)) // kvstore.Open takes a missing file for a new store
+	// Check that the file exists, because kvstore.Open would treat a missing file as a new store.
+	f, err := d.Open(filepath.Base(path))
 	if err != nil {
 		return Store{}, err
 	}
-	_ = f.Close() // nothing was written
+	_ = f.Close() // read-only
 	s, err := kvstore.Open(kvstore.Options{Disk: d, Path: filepath.Base(path)})
 	if err != nil {
 		return Store{}, err
@@ -35,7 +37,8 @@ func DescribeStore(path string) (Store, error) {
 	return Store{Instance: s.Applied(), Cluster: s.Cluster(), Copied: s.Installed()}, s.Close()
 }
 
-// CheckStore is DescribeStore for a file of which every page is in order.
+// CheckStore is like DescribeStore, but first verifies every page of the file and returns an error
+// if any page is corrupt.
 func CheckStore(path string) (Store, error) {
 	d, err := Open(filepath.Dir(path), "")
 	if err != nil {

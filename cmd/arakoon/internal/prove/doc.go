@@ -1,29 +1,34 @@
-// Package prove finds out what one datacentre's directories prove about a cluster
-// that may be lost otherwise.
+// Package prove determines what the files of one datacentre prove about the state of a cluster
+// whose other datacentres may be lost.
 //
-// Under the locality rule an update is acknowledged only when a voter of every
-// datacentre holds it durably. So the logs of all voters of one datacentre hold
-// everything that was acknowledged, up to three things that Examine looks for and
-// names as doubts: a voter whose directory is missing, damaged or new; a waiver
-// of that datacentre; a cluster that counts by majority. The voters are those of the
-// log: a datacentre that came later has learned all that was chosen before it voted.
+// Under the locality rule, an update is only acknowledged once a voter in every datacentre has
+// stored it durably. The logs of all voters in one datacentre therefore contain every acknowledged
+// update. There are three exceptions, which [Examine] detects and reports as doubts:
 //
-// # What is proven
+//   - A voter's directory is missing, corrupt or new.
+//   - The datacentre has been waived.
+//   - The cluster uses the majority rule.
 //
-//   - Through the *base*, the highest commit index that one of these nodes holds,
-//     every value is chosen, and known.
-//   - Above it, per instance, the value of the highest ballot that one of these
-//     nodes has accepted. If anything was chosen there, it is this value: a later
-//     ballot never replaces a chosen value. Whether it was chosen, and so perhaps
-//     acknowledged, these directories can't tell. They can tell that nothing above
-//     the last of these instances was.
+// The voters are taken from the log. A datacentre that was added later is covered too, because its
+// nodes learned all chosen values before they became voters.
 //
-// The state after the last of these instances therefore contains every
-// acknowledged update, and at most some that were sent and never answered.
+// # Guarantees
 //
-// # How
+// The base is the highest commit index among the examined nodes. Every value up to the base is
+// chosen and available.
 //
-// The node's own recovery runs over each log, and the node's own store replays
-// the entries, both on a disk that leaves the files as they are (package offline).
-// examine.go reads the nodes, state.go replays, doubts.go finds the doubts.
+// For each instance above the base, Examine takes the value that the examined nodes accepted in the
+// highest ballot. If any value was chosen for that instance, it is this one, because a later ballot
+// never replaces a chosen value. The files do not show whether the value was actually chosen and
+// acknowledged. They do show that nothing was acknowledged after the last such instance.
+//
+// The state after that last instance therefore contains every acknowledged update. It may also
+// contain updates for which the client never received a response.
+//
+// # Implementation
+//
+// Each log is opened with the node's normal recovery code, and the entries are replayed by the
+// normal state machine. Both run on a copy-on-write disk (package offline), so the files are not
+// modified. examine.go reads the nodes, state.go replays the entries, and doubts.go checks for the
+// exceptions.
 package prove

@@ -8,12 +8,14 @@ import (
 )
 
 // checkSettings checks every membership and waiver under which an update above the base may have
-// been acknowledged. A change of voters counts as soon as it is accepted here: a majority elsewhere
-// may have put it in force and gone on without this datacentre.
+// been acknowledged. A change of voters is considered as soon as an examined node has accepted it,
+// because a majority elsewhere may have activated the change and continued without this datacentre.
 func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
 	chosen := decoded(p.setting)
 	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.Instance+core.Instance(g.Alpha) {
-		chosen = afterChange(chosen) // only no-ops are left before the boundary
+		// The remaining instances before the epoch boundary can only hold no-ops, so the old voters
+		// no longer matter.
+		chosen = afterChange(chosen)
 	}
 	p.checkVoters(dc, g, chosen.Members)
 	p.checkVoters(dc, g, afterChange(chosen).Members)
@@ -24,19 +26,19 @@ func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instanc
 	}
 	switch last := decoded(setting); {
 	case chosen.Has(dc):
-		p.doubt("datacentre %s is waived, as of instance %d: updates were acknowledged without it since", dc, chosen.Instance)
+		p.doubt("datacentre %s is waived, as of instance %d: later updates were acknowledged without it", dc, chosen.Instance)
 	case last.Instance > chosen.Instance && last.Has(dc):
 		p.doubt("a waiver of datacentre %s was proposed, up to instance %d: if it was chosen, updates may have been acknowledged without it", dc, last.Instance)
 	}
 }
 
 func decoded(setting []byte) core.Setting {
-	s, _ := core.DecodeSetting(setting) // NewestSetting and SettingAfter give none that can't be read
+	s, _ := core.DecodeSetting(setting) // NewestSetting and SettingAfter only return valid encodings
 	return s
 }
 
-// afterChange returns the setting that holds once the pending change of voters, if any, is in
-// force.
+// afterChange returns the setting that applies once the pending change of voters, if any, has taken
+// effect.
 func afterChange(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
 
 // checkVoters records a doubt if, under membership m, the available logs may lack an acknowledged
@@ -57,15 +59,16 @@ func (p *Proof) checkVoters(dc string, g *core.Genesis, m core.Membership) {
 		}
 	}
 	if !slices.ContainsFunc(m.Voters, func(v core.Member) bool { return v.Datacentre == dc }) {
-		p.doubt("no voter of the cluster is in datacentre %s, as of instance %d; there are: %s", dc, m.Epoch, strings.Join(m.Datacentres(), " "))
+		p.doubt("no voter of the cluster is in datacentre %s, as of instance %d. The datacentres are: %s", dc, m.Epoch, strings.Join(m.Datacentres(), " "))
 	}
-	// Those that aren't here may have chosen something among themselves.
+	// Under the majority rule, the missing voters could have chosen values on their own if they
+	// form a majority.
 	if p.Rule == core.RuleMajority && missing > len(m.Voters)/2 {
-		p.doubt("the cluster counts by majority (quorum_rule): the %d voters elsewhere can have acknowledged updates without the ones here", missing)
+		p.doubt("the cluster uses the majority rule (quorum_rule): the %d other voters may have acknowledged updates without this datacentre", missing)
 	}
 }
 
-// nodeNamed returns the node of that name; nil if its log isn't at hand.
+// nodeNamed returns the node with the given name, or nil if its log is not available.
 func (p *Proof) nodeNamed(name string) *openedNode {
 	if k := slices.IndexFunc(p.nodes, func(h *openedNode) bool { return h.name == name }); k >= 0 {
 		return p.nodes[k]
@@ -73,19 +76,20 @@ func (p *Proof) nodeNamed(name string) *openedNode {
 	return nil
 }
 
-// checkLog records a doubt unless h has everything that voter v accepted.
+// checkLog records a doubt unless the log of h contains every entry that voter v accepted. h is nil
+// if the log is not available.
 func (p *Proof) checkLog(g *core.Genesis, v *core.Member, h *openedNode) {
 	if h == nil {
-		p.doubt("the log of voter %s is not at hand: what only it holds is missing", v.Name)
+		p.doubt("the log of voter %s is not available: entries that only this voter stored are missing", v.Name)
 		return
 	}
 	switch r := &h.opened.Restored; {
 	case h.opened.Incarnation != v.Incarnation:
-		p.doubt("the log of %s is not that of the voter: it was lost, and this is a new one", v.Name)
-	case h.opened.Ahead:
+		p.doubt("the log of %s is not the voter's original log: the original was lost and replaced by a new one", v.Name)
+	case h.opened.CheckpointAhead:
 		p.doubt("the store of voter %s is ahead of its log, which was lost or replaced", v.Name)
 	case r.Forgotten && v.ID <= max(r.ForgottenID, g.Membership().LastID):
-		p.doubt("the log of voter %s is an older copy of itself: what it accepted later is missing", v.Name)
+		p.doubt("the log of voter %s was restored from an older copy: entries that it accepted later are missing", v.Name)
 	case len(r.Unknown) > 0:
 		p.doubt("the log of voter %s is damaged at or above instance %d", v.Name, r.Unknown[0].Instance)
 	}

@@ -16,63 +16,63 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Node says where one node's files are.
+// Node specifies the location of one node's files.
 type Node struct {
 	Name       string
 	LogDir     string
-	ArchiveDir string // of compressed segments; empty: LogDir
+	ArchiveDir string // directory of the compressed segments, or empty for LogDir
 	StoreDir   string
-	StoreFile  string // in StoreDir
+	StoreFile  string // name of the store file in StoreDir
 }
 
-// Options is what Examine looks at: all nodes of one datacentre, as configured.
+// Options specifies the input of Examine. Nodes must list all configured nodes of the datacentre.
 type Options struct {
 	ClusterID  string
 	Datacentre string
 	Nodes      []Node
-	Functions  command.Functions // the nodes' user functions
+	Functions  command.Functions // user functions that the nodes run with
 }
 
-// Proof is what the directories prove.
+// Proof is the result of Examine. The caller must close it.
 type Proof struct {
 	Rule core.Rule
-	// Base is the instance through which every value is known to be chosen.
+	// Base is the instance up to which every value is known to be chosen.
 	Base core.Instance
-	// Through is the last instance that these nodes accepted: nothing above it was
-	// acknowledged. The values from Base on are in Undecided.
+	// Through is the last instance that the examined nodes accepted. Unless there are Doubts, no
+	// later instance was acknowledged. Undecided describes the instances after Base up to Through.
 	Through   core.Instance
 	Undecided []Accepted
 	Sources   []Source
-	// Doubts say why something acknowledged may be missing; none: the proof is
-	// complete.
+	// Doubts lists the reasons why an acknowledged update may be missing. It is empty if the proof
+	// is complete.
 	Doubts []string
-	// AtBase and AtThrough are the states after these instances.
+	// AtBase and AtThrough are the states after applying the instances Base and Through.
 	AtBase, AtThrough State
 
 	nodes   []*openedNode
-	setting []byte // the newest that is known to be chosen
+	setting []byte // the newest encoded core.Setting that is known to be chosen
 }
 
-// Accepted is a value above the base: whether it was chosen isn't known here.
+// Accepted describes a value above the base, which was accepted but is not known to be chosen.
 type Accepted struct {
 	Instance core.Instance
 	Ballot   core.Ballot
-	Updates  int      // of clients; 0 for control entries
-	Nodes    []string // that hold it in this ballot
+	Updates  int      // number of client updates, or 0 for a control entry
+	Nodes    []string // nodes that accepted the value in Ballot
 }
 
-// Source is what one node's directories hold.
+// Source summarizes the log and the store of one examined node.
 type Source struct {
 	Node         string
 	Commit       core.Instance
-	Last         core.Instance // accepted
+	Last         core.Instance // last accepted instance
 	Promised     core.Ballot
-	Checkpoint   core.Instance // of the store; 0: none
-	StoreProblem string        // why the store is unusable; "": it is usable
-	LogProblem   string        // why the log is unusable; "": it is usable
+	Checkpoint   core.Instance // instance of the store's checkpoint, or 0 if there is none
+	StoreProblem string        // why the store is unusable, or empty if it is usable
+	LogProblem   string        // why the log is unusable, or empty if it is usable
 }
 
-// Close gives up the files that the states are read from.
+// Close releases the states and closes the underlying files.
 func (p *Proof) Close() {
 	p.AtBase.release()
 	p.AtThrough.release()
@@ -82,8 +82,7 @@ func (p *Proof) Close() {
 	p.nodes = nil
 }
 
-// Complete reports whether everything that was acknowledged is in the state after
-// Through.
+// Complete reports whether AtThrough is proven to contain every acknowledged update.
 func (p *Proof) Complete() bool { return len(p.Doubts) == 0 }
 
 func (p *Proof) doubt(format string, args ...any) {
@@ -92,7 +91,7 @@ func (p *Proof) doubt(format string, args ...any) {
 	}
 }
 
-// openedNode is a node whose log could be read.
+// openedNode holds the open log and store of a node whose log is readable.
 type openedNode struct {
 	name   string
 	log    *tlog.Log
@@ -100,22 +99,23 @@ type openedNode struct {
 	disk   *offline.Disk
 
 	store     *kvstore.Store
-	storeDisk *offline.Disk // nil: the store is empty, in memory
-	// storeProblem is why an existing store file could not be opened.
+	storeDisk *offline.Disk // nil if the store started empty and is kept in memory
+	// storeProblem is the error from opening an existing store file, or nil.
 	storeProblem error
 }
 
 func (h *openedNode) close() {
-	_ = h.log.Close() // nothing was written
+	_ = h.log.Close() // read-only
 	h.disk.Close()
-	_ = h.store.Close() // as above
+	_ = h.store.Close() // read-only
 	if h.storeDisk != nil {
 		h.storeDisk.Close()
 	}
 }
 
-// Examine reads the directories and changes nothing in them. The nodes must not
-// run. It fails only if nothing at all can be proven.
+// Examine reads the directories of the given nodes without modifying them. The nodes must not be
+// running. It only returns an error if no state can be reconstructed at all. Lesser problems are
+// reported in Proof.Doubts.
 func Examine(o Options) (*Proof, error) {
 	p := &Proof{}
 	for i := range o.Nodes {
@@ -128,7 +128,7 @@ func Examine(o Options) (*Proof, error) {
 	return p, nil
 }
 
-// open reads one node.
+// open opens the files of one node and records the result in p.Sources.
 func (p *Proof) open(o *Options, n *Node) {
 	h, err := openNode(o, n)
 	if err != nil {
@@ -145,7 +145,7 @@ func (p *Proof) open(o *Options, n *Node) {
 		Last: max(h.opened.Last, h.opened.Restored.Commit), Promised: h.opened.Restored.Promised})
 }
 
-// evaluate finds out what the nodes prove together.
+// evaluate merges the logs of the opened nodes, rebuilds the state and checks for doubts.
 func (p *Proof) evaluate(o *Options) error {
 	genesis := findGenesis(p.nodes)
 	if genesis == nil {
@@ -168,24 +168,26 @@ func (p *Proof) problems() string {
 		}
 	}
 	if len(list) == 0 {
-		return "the cluster was never founded"
+		return "the cluster was never bootstrapped"
 	}
 	return strings.Join(list, "; ")
 }
 
-// openNode opens a node's store, and runs the node's own recovery over its log.
+// openNode opens a node's store and runs the normal recovery procedure on its log.
 func openNode(o *Options, n *Node) (*openedNode, error) {
 	if err := checkStopped(n.LogDir); err != nil {
 		return nil, err
 	}
 	store, storeDisk, err := openStore(o, n)
-	if err != nil { // another node's may do
+	// Continue with an empty store if the file is unusable, because another node's store may be
+	// sufficient.
+	if err != nil {
 		store = kvstore.New(kvstore.Options{Functions: o.Functions})
 		storeDisk = nil
 	}
 	h := &openedNode{name: n.Name, store: store, storeDisk: storeDisk, storeProblem: err}
 	if err := h.openLog(o, n); err != nil {
-		_ = store.Close() // nothing was written
+		_ = store.Close() // read-only
 		if storeDisk != nil {
 			storeDisk.Close()
 		}
@@ -194,8 +196,8 @@ func openNode(o *Options, n *Node) (*openedNode, error) {
 	return h, nil
 }
 
-// openStore opens the store at its newest checkpoint. Where there is none the log
-// must have everything.
+// openStore opens a node's store at its latest checkpoint. If there is no store file, it returns an
+// empty in-memory store, and the logs must then contain every entry.
 func openStore(o *Options, n *Node) (*kvstore.Store, *offline.Disk, error) {
 	if _, err := os.Stat(filepath.Join(n.StoreDir, n.StoreFile)); errors.Is(err, os.ErrNotExist) {
 		return kvstore.New(kvstore.Options{Functions: o.Functions}), nil, nil
@@ -217,7 +219,8 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.Open("ID"); err != nil { // recovery would found a new log
+	// Check that the log exists, because recovery would otherwise create a new one.
+	if _, err := d.Open("ID"); err != nil {
 		d.Close()
 		return fmt.Errorf("there is no log in %s: %w", n.LogDir, err)
 	}
@@ -225,7 +228,7 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 	options.SetStateMachine(h.store)
 	h.log, h.opened, err = tlog.Open(d, options)
 	if err == nil && h.storeDisk != nil {
-		err = h.store.Bind(h.opened.Incarnation) // refuses the store of another log
+		err = h.store.Bind(h.opened.Incarnation) // fails if the store belongs to a different log
 	}
 	if err != nil {
 		d.Close()
@@ -235,10 +238,10 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 	return nil
 }
 
-// random fills b from the system's generator, which can't fail on Linux.
+// random fills b from the system's random number generator, which cannot fail on Linux.
 func random(b []byte) { _, _ = rand.Read(b) }
 
-// findGenesis returns the genesis of the first node that has one, or nil.
+// findGenesis returns the genesis record of the first node that has one, or nil.
 func findGenesis(holders []*openedNode) *core.Genesis {
 	for _, h := range holders {
 		if h.opened.Restored.Genesis != nil {
@@ -248,7 +251,8 @@ func findGenesis(holders []*openedNode) *core.Genesis {
 	return nil
 }
 
-// merge finds the base and the values above it.
+// merge sets Base, Through and Undecided from the logs of the nodes. It returns the entry with the
+// highest ballot for each instance above the base.
 func (p *Proof) merge(holders []*openedNode) map[core.Instance]core.Entry {
 	for _, h := range holders {
 		p.Base = max(p.Base, h.opened.Restored.Commit)
@@ -262,7 +266,8 @@ func (p *Proof) merge(holders []*openedNode) map[core.Instance]core.Entry {
 			}
 			switch was, known := best[e.Instance]; {
 			case !known || was.Ballot.Less(e.Ballot):
-				best[e.Instance], held[e.Instance] = e, []string{h.name}
+				best[e.Instance] = e
+				held[e.Instance] = []string{h.name}
 			case was.Ballot == e.Ballot:
 				held[e.Instance] = append(held[e.Instance], h.name)
 			}
@@ -277,13 +282,13 @@ func (p *Proof) merge(holders []*openedNode) map[core.Instance]core.Entry {
 		p.Through++
 		updates, err := e.Value.Updates()
 		if err != nil {
-			updates = nil // chosen or not: it changes nothing
+			updates = nil // a value that cannot be decoded as updates changes no keys
 		}
 		p.Undecided = append(p.Undecided, Accepted{e.Instance, e.Ballot, len(updates), held[e.Instance]})
 	}
 }
 
-// checkStopped fails if a process has the log open.
+// checkStopped returns an error if dir does not exist or a running node has locked it.
 func checkStopped(dir string) error {
 	running, err := offline.Running(dir)
 	switch {
@@ -292,7 +297,7 @@ func checkStopped(dir string) error {
 	case err != nil:
 		return err
 	case running:
-		return fmt.Errorf("a node runs on %s: stop it first", dir)
+		return fmt.Errorf("a node is running in %s: stop it first", dir)
 	default:
 		return nil
 	}

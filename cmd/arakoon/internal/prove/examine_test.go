@@ -146,7 +146,7 @@ func TestExamine_TakesTheHighestBallot(t *testing.T) {
 	require.Equal(t, p.AtThrough.Content, again.AtThrough.Content, "nothing was changed")
 }
 
-func TestExamine_SaysWhyAProofIsIncomplete(t *testing.T) {
+func TestExamine_ReportsWhyAProofIsIncomplete(t *testing.T) {
 	three := []entry{{1, 1, "one"}, {2, 1, "two"}, {3, 1, "three"}}
 	for _, c := range []struct {
 		name string

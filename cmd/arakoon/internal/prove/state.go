@@ -11,12 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// State is the state of the store after an instance.
+// State is a read-only view of the state machine after applying an instance.
 type State struct {
 	Instance core.Instance
 	Keys     uint64
-	Content  kvstore.Digest // of all plain entries
-	Chain    kvstore.Chain  // of all values and results so far
+	Content  kvstore.Digest // digest of the native key space
+	Chain    kvstore.Chain  // hash chain over all applied values and their results
 	view     *kvstore.View
 }
 
@@ -27,8 +27,9 @@ func (s *State) release() {
 	}
 }
 
-// WalkRevised is the mvcc.Walk of the state's revised key space, which may be off.
-func (s *State) WalkRevised(visit func(key string, value []byte) bool) error {
+// WalkMVCC is an mvcc.Walk over the MVCC store of the state. It visits nothing if the MVCC store is
+// not enabled.
+func (s *State) WalkMVCC(visit func(key string, value []byte) bool) error {
 	r := s.view.MVCC()
 	if r == nil {
 		return nil
@@ -37,7 +38,8 @@ func (s *State) WalkRevised(visit func(key string, value []byte) bool) error {
 	return r.Err()
 }
 
-// Entries calls fn with every plain entry, ascending, until it fails.
+// Entries calls fn for each entry of the native key space in ascending order, until fn returns an
+// error.
 func (s *State) Entries(fn func(key string, value []byte) error) error {
 	var failed error
 	err := s.view.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {
@@ -48,13 +50,14 @@ func (s *State) Entries(fn func(key string, value []byte) error) error {
 	return errors.Join(failed, err)
 }
 
-// replayBytes bounds how much of a log is in memory at a time.
+// replayBytes limits the number of log bytes that are read into memory at a time.
 const replayBytes = 4 << 20
 
-// replay builds the states after Base and Through. It tries each node's store until it finds one
-// from which the logs continue without a gap.
+// replay builds the states after Base and Through. It tries each node's store until it finds a
+// store from which the logs continue without a gap.
 func (p *Proof) replay(above map[core.Instance]core.Entry) error {
-	// The log that goes farthest first: its own store fits to it.
+	// Try the node with the highest commit index first, because its own log should cover everything
+	// between its store and the base.
 	order := slices.Clone(p.nodes)
 	slices.SortStableFunc(order, func(a, b *openedNode) int {
 		return int(min(max(int64(b.opened.Restored.Commit)-int64(a.opened.Restored.Commit), -1), 1))
@@ -68,10 +71,11 @@ func (p *Proof) replay(above map[core.Instance]core.Entry) error {
 		p.AtBase.release()
 		errs = append(errs, fmt.Errorf("from the store of %s: %w", h.name, err))
 	}
-	return fmt.Errorf("the state can't be rebuilt: %w", errors.Join(errs...))
+	return fmt.Errorf("cannot rebuild the state: %w", errors.Join(errs...))
 }
 
-// replayFrom replays from what a store has.
+// replayFrom applies the entries after the store's checkpoint up to Through, and sets AtBase and
+// AtThrough.
 func (p *Proof) replayFrom(store *kvstore.Store, order []*openedNode, above map[core.Instance]core.Entry) error {
 	for next := store.Applied() + 1; next <= p.Base; next = store.Applied() + 1 {
 		entries, err := readChosen(order, next, p.Base)
@@ -98,7 +102,7 @@ func (p *Proof) replayFrom(store *kvstore.Store, order []*openedNode, above map[
 	return err
 }
 
-// stateOf reads all of a store.
+// stateOf takes a view of the store and scans it to compute the key count and the content digest.
 func stateOf(store *kvstore.Store) (State, error) {
 	v := store.View().(*kvstore.View)
 	keys, content, err := v.Scan()
@@ -109,8 +113,8 @@ func stateOf(store *kvstore.Store) (State, error) {
 	return State{Instance: v.Applied(), Keys: keys, Content: content, Chain: v.Chain(), view: v}, nil
 }
 
-// readChosen reads the next chosen entries from the first log that has them. An entry at or below a
-// log's commit index has the chosen value.
+// readChosen reads a batch of chosen entries, starting at the instance from, out of the first log
+// that contains them. An entry at or below a log's commit index holds the chosen value.
 func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry, error) {
 	var errs []error
 	for _, h := range order {
@@ -128,5 +132,5 @@ func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry,
 		}
 		errs = append(errs, fmt.Errorf("log of %s: %w", h.name, err))
 	}
-	return nil, fmt.Errorf("chosen instance %d is in no log at hand: %w", from, errors.Join(errs...))
+	return nil, fmt.Errorf("chosen instance %d is not in any available log: %w", from, errors.Join(errs...))
 }

@@ -7,30 +7,33 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// statusEvery is how often the status line is compared with the node.
+// statusEvery is the interval at which the systemd status line is refreshed.
 const statusEvery = time.Second
 
-// Announce says that a node is ready, keeps its status line up to date, and returns the function
-// that says that it stops. Ready means that ports and files are open: if it meant a master, the
-// first node of a cluster could never finish its start.
+// Announce notifies systemd that the node is ready and keeps its status line up to date. The caller
+// must call the returned function when the node begins to shut down.
+//
+// Ready means that the node's ports and files are open. Readiness does not require a master,
+// because otherwise the first node of a cluster could never finish starting.
 func Announce(status func() replica.Status, log *slog.Logger) (stopping func()) {
 	if socket() == "" {
 		return func() {}
 	}
 	line := func() string { return describe(status()) }
 	if err := notify("READY=1\nSTATUS=" + line()); err != nil {
-		log.Warn("systemd was not told that the node is ready, and may end it; check the unit's Type and NotifyAccess", "reason", err)
+		log.Warn("failed to notify systemd that the node is ready, so systemd may stop it: check the unit's Type and NotifyAccess", "reason", err)
 	}
-	stop, ended := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		updateStatus(line, stop)
-		_ = notify("STOPPING=1\nSTATUS=stopping") // the end of the process says it too
+		_ = notify("STOPPING=1\nSTATUS=stopping") // on error, systemd still notices the process exit
 	}()
 	return func() { close(stop); <-ended }
 }
 
-// updateStatus sends the line whenever it has changed, until stop is closed.
+// updateStatus sends the status line to systemd whenever it changes, until stop is closed.
 func updateStatus(line func() string, stop <-chan struct{}) {
 	tick := time.NewTicker(statusEvery)
 	defer tick.Stop()
@@ -46,11 +49,11 @@ func updateStatus(line func() string, stop <-chan struct{}) {
 	}
 }
 
-// describe is the line that "systemctl status" shows.
+// describe returns the status line that "systemctl status" displays.
 func describe(st replica.Status) string {
 	switch st.Master {
 	case "":
-		return st.Name + " knows no master; look with: arakoon status"
+		return st.Name + " has no master. Next: arakoon status"
 	case st.Name:
 		return st.Name + " is master"
 	}

@@ -1,5 +1,5 @@
-// Package systemd tells the service manager how a node is, by the protocol of sd_notify(3). Without
-// NOTIFY_SOCKET in the environment it does nothing.
+// Package systemd reports the state of a node to the service manager using the sd_notify(3)
+// protocol. It does nothing unless the environment variable NOTIFY_SOCKET is set.
 package systemd
 
 import (
@@ -8,17 +8,18 @@ import (
 	"time"
 )
 
-// sendTimeout bounds the wait for a manager that doesn't read.
+// sendTimeout limits how long a notification blocks if systemd is not reading from its socket.
 const sendTimeout = time.Second
 
 func socket() string { return os.Getenv("NOTIFY_SOCKET") }
 
 func notify(message string) error {
-	c, err := net.Dial("unixgram", socket()) // a leading @ is an abstract name for both
+	// Both systemd and package net treat a leading @ as an abstract socket name.
+	c, err := net.Dial("unixgram", socket())
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()                    // a datagram has left, or Write has failed
+	defer func() { _ = c.Close() }()
 	_ = c.SetWriteDeadline(time.Now().Add(sendTimeout)) // fails only on a closed socket
 	_, err = c.Write([]byte(message))
 	return err

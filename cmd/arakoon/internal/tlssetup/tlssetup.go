@@ -1,5 +1,6 @@
-// Package tlssetup gives a cluster's configuration file its certificates: it has package authority make
-// them, and writes the options that name them into the file. It serves "arakoon tls" and "arakoon dev".
+// Package tlssetup enables TLS for a cluster. It creates certificates using package authority and
+// writes the corresponding options to the configuration file. It is used by "arakoon tls" and
+// "arakoon dev".
 package tlssetup
 
 import (
@@ -13,34 +14,39 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// FirstUser is the name of the client's certificate that Init makes.
+// FirstUser is the user name in the client certificate that Init creates.
 const FirstUser = "admin"
 
-// Options say how a cluster is locked.
+// Options configures how Init enables TLS.
 type Options struct {
-	Dir        string    // of CA and certificates; "": DefaultDir
-	End        time.Time // of all certificates; zero: after authority.DefaultDays
-	Running    bool      // the nodes run in clear text: they are to speak both at first
-	PlainAdmin bool      // the admin port speaks plain HTTP too
+	Dir    string    // directory for the CA and certificates, or empty for DefaultDir
+	Expiry time.Time // expiry of all certificates, or zero for authority.DefaultDays from now
+	// Running indicates that the nodes are already running in plaintext. Init then sets
+	// tls_optional, so that they accept both plaintext and TLS during the transition.
+	Running    bool
+	PlainAdmin bool // also allow plain HTTP on the admin port
 }
 
-// DefaultDir is beside the file: /etc/arakoon-tls for /etc/arakoon.ini.
+// DefaultDir returns the default certificate directory for a configuration file, for example
+// /etc/arakoon-tls for /etc/arakoon.ini.
 func DefaultDir(file string) string { return strings.TrimSuffix(file, filepath.Ext(file)) + "-tls" }
 
-// EndAfter is the end of certificates that are made now for so many days. The spare hour lets the days
-// that are left be that many, and not one less.
-func EndAfter(days int) time.Time {
+// ExpiryAfter returns the expiry time for a certificate that is valid for the given number of days
+// from now. It adds an hour so that the remaining validity, rounded down to whole days, initially
+// equals days.
+func ExpiryAfter(days int) time.Time {
 	return time.Now().Add(time.Duration(days)*24*time.Hour + time.Hour)
 }
 
-// Init makes a CA, a certificate for each node of cfg and one for FirstUser, and changes cfg's file so that
-// all ports speak TLS and clients need a certificate. The file must have no options of TLS yet.
+// Init creates a CA, a certificate for each node in cfg, and a client certificate for FirstUser. It
+// then edits the configuration file so that all ports use TLS and clients must present a
+// certificate. It returns an error if the file already contains TLS options.
 func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 	text, err := config.OpenText(cfg.File)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkUnlocked(text.File, cfg); err != nil {
+	if err := checkNoTLS(text.File, cfg); err != nil {
 		return nil, err
 	}
 	ca, err := create(cfg.File, o)
@@ -59,18 +65,18 @@ func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 	return ca, save(text)
 }
 
-// written are the options that Init writes into [global], or that would undo them.
-var written = []string{"tls_ca_cert", "tls_cert", "tls_key", "tls_service", "tls_service_validate_peer", "tls_admin", "tls_optional", "clear_text"}
+// tlsOptions lists the options that Init writes to [global] or that would conflict with them.
+var tlsOptions = []string{"tls_ca_cert", "tls_cert", "tls_key", "tls_service", "tls_service_validate_peer", "tls_admin", "tls_optional", "clear_text"}
 
-func checkUnlocked(f *config.File, cfg *config.Config) error {
+func checkNoTLS(f *config.File, cfg *config.Config) error {
 	if cfg.Node(FirstUser) != nil {
-		return fmt.Errorf("a node is called %s, like the first user. Next: rename the node", FirstUser)
+		return fmt.Errorf("the node name %s conflicts with the name of the first user. Next: rename the node", FirstUser)
 	}
 	for _, s := range f.Sections {
 		for _, e := range s.Entries {
-			if slices.Contains(written, e.Key) {
-				return &config.Error{File: f.Name, Line: e.Line, Code: config.ExitConfig, Cause: "the file has " + e.Key + " already",
-					Next: "arakoon tls show; to begin anew, remove its lines about TLS and clear_text"}
+			if slices.Contains(tlsOptions, e.Key) {
+				return &config.Error{File: f.Name, Line: e.Line, Code: config.ExitConfig, Cause: "the configuration file already sets " + e.Key,
+					Next: "arakoon tls show. To start over, remove the TLS options and clear_text from the file"}
 			}
 		}
 	}
@@ -81,17 +87,17 @@ func create(file string, o Options) (*authority.Authority, error) {
 	if o.Dir == "" {
 		o.Dir = DefaultDir(file)
 	}
-	if o.End.IsZero() {
-		o.End = EndAfter(authority.DefaultDays)
+	if o.Expiry.IsZero() {
+		o.Expiry = ExpiryAfter(authority.DefaultDays)
 	}
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
 		return nil, err
 	}
 	if strings.ContainsFunc(dir, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, fmt.Errorf("%q: a path in an INI file has printable ASCII only, and no blank. Next: choose another --dir", dir)
+		return nil, fmt.Errorf("%q: a path in an INI file must be printable ASCII without spaces. Next: choose another --dir", dir)
 	}
-	return authority.Create(dir, o.End)
+	return authority.Create(dir, o.Expiry)
 }
 
 func setGlobal(text *config.Text, ca *authority.Authority, o Options) {
@@ -112,8 +118,8 @@ func save(text *config.Text) error {
 	return authority.ReplaceFile(text.Name, []byte(text.String()), 0o644)
 }
 
-// IssueNode makes the certificate of a node of cfg. If the node's section names none, it is changed to
-// name this one.
+// IssueNode creates a certificate for node n. If the node's section of the configuration file has
+// no tls_cert, the section is updated to use the new certificate.
 func IssueNode(ca *authority.Authority, cfg *config.Config, n *config.Node) error {
 	text, err := config.OpenText(cfg.File)
 	if err != nil {

@@ -10,27 +10,27 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// Chart is one curve with its labels. Its paths are SVG in a box of 100 by 100, whose right edge is now and
-// whose lower edge is 0.
+// A Chart is one plotted time series with its labels. Line and Area are SVG paths in a 100 by 100
+// box, whose right edge is the present and whose bottom edge is the value 0.
 type Chart struct {
 	Title       string
-	Latest      string // the newest value, with its unit; "": there is none
-	Top, Middle string // values on the vertical axis, with their unit
-	Span        string // length of the horizontal axis, with its unit
+	Latest      string // most recent value with its unit, or "" if there is none
+	Top, Middle string // labels of the vertical axis, including the unit
+	Span        string // time covered by the horizontal axis, for example "30 min"
 	Line, Area  string
 }
 
-// point is the value of one interval.
+// A point is the value computed for the interval between two samples.
 type point struct {
-	age   time.Duration // of the interval's end
-	value float64       // NaN: there is none
+	age   time.Duration // time from the end of the interval to the latest sample
+	value float64       // NaN if the interval has no value
 }
 
-// quantity is what a curve shows of an interval, and how its values are written.
+// A quantity defines how a chart's values are computed from two samples and how they are formatted.
 type quantity struct {
 	value  func(before, now metrics.Total, elapsed time.Duration) float64
 	format func(float64) string
-	minTop float64 // the vertical axis reaches at least so far
+	minTop float64 // lower bound for the maximum of the vertical axis
 }
 
 var (
@@ -38,7 +38,8 @@ var (
 	meanDuration = quantity{meanSeconds, formatSeconds, 2e-6}
 )
 
-// Charts returns the rate and the mean duration of updates, then of reads, then of syncs.
+// Charts returns six charts: the rate and the mean latency of updates, reads and log syncs, in that
+// order.
 func (h *History) Charts() []Chart {
 	samples := h.spaced()
 	updates := func(s *Sample) metrics.Total { return s.Updates }
@@ -60,11 +61,14 @@ func (q quantity) chart(title string, samples []Sample, total func(*Sample) metr
 		span = max(span, p.age)
 		c.Latest = ""
 		if !math.IsNaN(p.value) {
-			top, c.Latest = max(top, p.value), q.format(p.value)
+			top = max(top, p.value)
+			c.Latest = q.format(p.value)
 		}
 	}
 	top = roundUp(top)
-	c.Top, c.Middle, c.Span = q.format(top), q.format(top/2), formatNumber(span.Minutes())+" min"
+	c.Top = q.format(top)
+	c.Middle = q.format(top / 2)
+	c.Span = formatNumber(span.Minutes()) + " min"
 	c.draw(points, top, span)
 	return c
 }
@@ -77,7 +81,8 @@ func (q quantity) points(samples []Sample, total func(*Sample) metrics.Total) (p
 	return points
 }
 
-// draw makes the paths. An interval without a value leaves a gap; a lone value becomes a dot.
+// draw sets the SVG paths c.Line and c.Area. An interval without a value leaves a gap, and an
+// isolated value is drawn as a dot.
 func (c *Chart) draw(points []point, top float64, span time.Duration) {
 	var line, area strings.Builder
 	absent := func(i int) bool { return i < 0 || i == len(points) || math.IsNaN(points[i].value) }
@@ -96,7 +101,8 @@ func (c *Chart) draw(points []point, top float64, span time.Duration) {
 			area.WriteString("V100Z")
 		}
 	}
-	c.Line, c.Area = line.String(), area.String()
+	c.Line = line.String()
+	c.Area = area.String()
 }
 
 func perSecond(before, now metrics.Total, elapsed time.Duration) float64 {
@@ -110,7 +116,8 @@ func meanSeconds(before, now metrics.Total, _ time.Duration) float64 {
 	return (now.Sum - before.Sum).Seconds() / float64(now.Timed-before.Timed)
 }
 
-// roundUp returns a round number that isn't below v, and whose half is round too. v must be positive.
+// roundUp rounds v up to 1, 2, 4, 6 or 8 times a power of ten, so that both the result and its half
+// make readable axis labels. The value v must be positive.
 func roundUp(v float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, factor := range []float64{1, 2, 4, 6, 8} {
@@ -138,7 +145,7 @@ func formatSeconds(s float64) string {
 	return formatNumber(s*1e6) + " µs"
 }
 
-// formatNumber writes one decimal below 10, and none from there on.
+// formatNumber rounds v to one decimal place if it is below 10, and to an integer otherwise.
 func formatNumber(v float64) string {
 	if v >= 10 {
 		v = math.Round(v)

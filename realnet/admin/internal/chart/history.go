@@ -1,5 +1,5 @@
-// Package chart remembers a node's counters of the last half hour (history.go), and turns them into charts
-// of rates and durations that a template draws as SVG (chart.go).
+// Package chart records a node's counters over the last half hour (history.go) and converts them to
+// charts of rates and latencies, which the status page renders as SVG (chart.go).
 package chart
 
 import (
@@ -14,23 +14,25 @@ const (
 	samplePeriod = 3 * time.Second
 	window       = 30 * time.Minute
 	maxSamples   = int(window/samplePeriod) + 1
-	maxPoints    = 120 // of a curve
+	maxPoints    = 120 // maximum number of points in a chart
 )
 
-// Sample is a node's totals since its start, at one time.
+// A Sample holds a node's cumulative counters at one point in time.
 type Sample struct {
 	Time                  time.Time
 	Updates, Reads, Syncs metrics.Total
 }
 
-// History is a ring of the newest samples. The zero value is empty. It is safe for concurrent use.
+// History is a ring buffer of the most recent samples. The zero value is an empty history. It is
+// safe for concurrent use.
 type History struct {
 	mu    sync.Mutex
 	ring  [maxSamples]Sample
-	count int // of all samples so far
+	count int // total number of samples ever added
 }
 
-// Record takes a sample now and every few seconds, until ctx ends.
+// Record calls sample immediately and then every few seconds, and stores the results. It blocks
+// until ctx is done.
 func (h *History) Record(ctx context.Context, sample func() Sample) {
 	tick := time.NewTicker(samplePeriod)
 	defer tick.Stop()
@@ -51,8 +53,8 @@ func (h *History) put(s Sample) {
 	h.count++
 }
 
-// spaced returns evenly spaced samples for at most maxPoints intervals, the newest last. Samples are totals,
-// so no operation is lost by leaving some out.
+// spaced returns evenly spaced samples, oldest first, that delimit at most maxPoints intervals.
+// Skipping samples loses no operations, because the counters are cumulative.
 func (h *History) spaced() (samples []Sample) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

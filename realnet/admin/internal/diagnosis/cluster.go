@@ -1,14 +1,15 @@
-// Package diagnosis says what is wrong with a cluster, the worst first and each with the next step, and
-// what the next failure would cost. Both are pure functions of what the nodes have reported.
+// Package diagnosis analyzes the health reports of a cluster's nodes. It lists the cluster's
+// problems by severity, each with a next step for the operator, and describes the impact of one
+// more failure. Both results are pure functions of the reports.
 //
 // # Reading order
 //
-//	cluster      the reports, and what follows from them directly
-//	findings     what a finding is; the checks in the order of their weight
-//	master       checks of the whole cluster: master, datacentres, members, versions
-//	nodes        checks of each node
-//	cost         what the next failure would cost
-//	words        lists, durations and sizes as people write them
+//	cluster      the reports, and facts derived from them
+//	findings     the Finding type, and the list of checks in priority order
+//	master       cluster-wide checks: master, datacentres, membership and versions
+//	nodes        per-node checks
+//	impact       the impact of one more failure
+//	format       formatting of lists, durations and sizes
 package diagnosis
 
 import (
@@ -18,31 +19,34 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Cluster is what one node has found out about all.
+// Cluster holds the reports that the local node has collected about all nodes.
 type Cluster struct {
-	Local       *client.Membership // the answer of the node that asks
-	Nodes       []Report           // of each member, and of the node that asks
+	Local       *client.Membership // the local node's own view of the membership
+	Nodes       []Report           // one report for each member and for the local node
 	LeasePeriod time.Duration
 }
 
-// Report is what is known of one node.
+// A Report holds the information collected about one node.
 type Report struct {
-	client.Member                    // as the node that asks knows it
-	Answer        *client.Membership // nil: it gave none
-	Failure       string             // why it gave none
-	Connected     bool               // the node that asks can send it messages
-	Disconnected  time.Duration      // for how long it could not; 0: it can, or never could
+	client.Member                    // the member as known to the local node
+	Response      *client.Membership // nil if the node did not respond
+	Failure       string             // reason why the node did not respond
+	Connected     bool               // whether the local node has a peer connection to the node
+	// Disconnected is the time since the peer connection was lost. It is 0 if the node is connected
+	// or has never been connected.
+	Disconnected time.Duration
 }
 
-// Health returns what the node says of itself; nil if it hasn't answered, or its build doesn't tell.
+// Health returns the health that the node reported. It returns nil if the node did not respond or
+// runs a version that does not report its health.
 func (r Report) Health() *client.Health {
-	if r.Answer == nil {
+	if r.Response == nil {
 		return nil
 	}
-	return r.Answer.Health
+	return r.Response.Health
 }
 
-// names returns the nodes for which a condition holds.
+// names returns the names of the nodes that satisfy the predicate.
 func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
 	for i := range c.Nodes {
 		if holds(&c.Nodes[i]) {
@@ -52,12 +56,13 @@ func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
 	return names
 }
 
-// master returns the node that serves, or else the one that the local node follows if only its client
-// port is silent; nil if there is neither.
+// master returns the report of the node that is serving as master. If no node reports that it is
+// serving, master falls back to the local node's master, provided that this node is still connected
+// as a peer and only its client port failed to respond. Otherwise it returns nil.
 func (c *Cluster) master() *Report {
-	i := slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Answer != nil && r.Answer.Serving })
+	i := slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Response != nil && r.Response.Serving })
 	if i < 0 {
-		i = slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Name == c.Local.Master && r.Answer == nil && r.Connected })
+		i = slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Name == c.Local.Master && r.Response == nil && r.Connected })
 	}
 	if i < 0 {
 		return nil
@@ -65,22 +70,22 @@ func (c *Cluster) master() *Report {
 	return &c.Nodes[i]
 }
 
-// membership returns the members as the master knows them, or else as the local node does.
+// membership returns the master's view of the membership, falling back to the local node's view.
 func (c *Cluster) membership() *client.Membership {
-	if m := c.master(); m != nil && m.Answer != nil {
-		return m.Answer
+	if m := c.master(); m != nil && m.Response != nil {
+		return m.Response
 	}
 	return c.Local
 }
 
-// votes reports whether a node is known to add to a majority now.
+// votes reports whether a node is known to count towards a majority at the moment.
 func (c *Cluster) votes(r *Report) bool {
 	m := c.membership().Find(r.Name)
 	h := r.Health()
-	return m != nil && m.Votes && r.Answer != nil && r.Answer.Cluster != "" && (h == nil || !h.VoteLost && !h.Diverged && h.Hanging == "")
+	return m != nil && m.Votes && r.Response != nil && r.Response.Cluster != "" && (h == nil || !h.VoteLost && !h.Diverged && h.Hanging == "")
 }
 
-// lacksVote reports whether a voter runs, and says that it has no vote.
+// lacksVote reports whether the node is a voter that responded and has lost its vote.
 func (r *Report) lacksVote() bool {
 	return r.Voter && r.Health() != nil && r.Health().VoteLost
 }

@@ -19,11 +19,11 @@ func healthy(n int) *Cluster {
 		members = append(members, client.Member{Name: string(rune('a' + i)), Voter: true, Votes: true})
 	}
 	for _, m := range members {
-		c.Nodes = append(c.Nodes, Report{Member: m, Connected: true, Answer: &client.Membership{Source: m.Name, Master: "a", Serving: m.Name == "a",
+		c.Nodes = append(c.Nodes, Report{Member: m, Connected: true, Response: &client.Membership{Source: m.Name, Master: "a", Serving: m.Name == "a",
 			Cluster: "5a0c91e7", Voters: n, Needed: n/2 + 1, Members: slices.Clone(members),
 			Health: &client.Health{Vote: "votes", Build: "v1", DiskFree: 50 << 30, DiskSize: 100 << 30}}})
 	}
-	c.Local = c.Nodes[0].Answer
+	c.Local = c.Nodes[0].Response
 	return c
 }
 
@@ -36,7 +36,7 @@ func health(i int, edit func(h *client.Health)) event {
 
 func down(i int) event {
 	return func(c *Cluster) {
-		c.Nodes[i].Answer, c.Nodes[i].Connected, c.Nodes[i].Disconnected = nil, false, 3*time.Minute
+		c.Nodes[i].Response, c.Nodes[i].Connected, c.Nodes[i].Disconnected = nil, false, 3*time.Minute
 	}
 }
 
@@ -45,7 +45,7 @@ func loseVote(i int, why string) event {
 }
 
 func warn(i int, text string) event {
-	return func(c *Cluster) { c.Nodes[i].Answer.Protection.Warnings = []string{text} }
+	return func(c *Cluster) { c.Nodes[i].Response.Protection.Warnings = []string{text} }
 }
 
 func resign(c *Cluster) { c.Local.Serving, c.Local.Master = false, "" }
@@ -54,14 +54,14 @@ func twoDatacentres(c *Cluster) { c.Local.Rule, c.Nodes[2].Datacentre = "localit
 
 const (
 	ending    = "the certificate expires in 9 days. Next: arakoon tls renew"
-	spareOne  = "Any one voter may fail, and nothing is lost. If the master does, clients wait about 10 s"
+	spareOne  = "Any one voter can fail without data loss. If the master fails, clients wait about 10 s"
 	spareNone = "If a or b fails, updates and consistent reads stop."
-	stopped   = "stopped already"
+	stopped   = "already stopped"
 )
 
 var (
 	nearlyFull = health(2, func(h *client.Health) { h.DiskFree = 9 << 30 })
-	refusal    = "no connection to c: " + (&certs.Error{Mistake: certs.Expired}).Error()
+	refusal    = "no connection to c: " + (&certs.Error{Reason: certs.Expired}).Error()
 )
 
 func TestDiagnosis(t *testing.T) {
@@ -70,39 +70,39 @@ func TestDiagnosis(t *testing.T) {
 		events      []event
 		first, cost string // the beginning of the first line; a part of the cost
 	}{
-		{3, nil, "All is well: a is master, and 3 of 3 voters vote.", spareOne},
-		{5, nil, "All is well", "Any 2 voters may fail"},
-		{1, nil, "All is well: a is master, and the only voter.", "If a fails, nothing is served"},
-		{3, []event{down(2)}, "c has been down or out of reach for 3 min. Next: start it", spareNone},
+		{3, nil, "The cluster is healthy: a is master, and 3 of 3 voters can vote.", spareOne},
+		{5, nil, "The cluster is healthy", "Any 2 voters can fail"},
+		{1, nil, "The cluster is healthy: a is master and the only voter.", "If a fails, nothing is served"},
+		{3, []event{down(2)}, "c has been down or unreachable for 3 min. Next: start it", spareNone},
 		{5, []event{down(2)}, "c has been down", spareOne},
-		{3, []event{func(c *Cluster) { c.Nodes[2].Answer = nil }}, "c is connected, but doesn't answer on its client port. Next:", spareNone},
-		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Answer, c.Nodes[2].Answer = c.Nodes[1].Answer, nil, nil }}, "a is connected, but", "Not known"},
-		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "out of reach" }}, "c runs, but a has no vote of it (out of reach)", spareNone},
-		{3, []event{resign}, "There is no master, though a majority votes. Next: wait 20 s", stopped},
-		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Answer }, down(0)}, "There is no master, though", stopped},
+		{3, []event{func(c *Cluster) { c.Nodes[2].Response = nil }}, "c is connected, but does not respond on its client port. Next:", spareNone},
+		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Response, c.Nodes[2].Response = c.Nodes[1].Response, nil, nil }}, "a is connected, but", "Unknown"},
+		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot count its vote (unreachable)", spareNone},
+		{3, []event{resign}, "There is no master, although a majority can vote. Next: wait 20 s", stopped},
+		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Response }, down(0)}, "There is no master, although", stopped},
 		{3, []event{resign, down(1), down(2)}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b and c, each", stopped},
 		{3, []event{resign, down(1), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b, with", stopped},
-		{3, []event{resign, loseVote(1, "new disk"), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: look for the disks", stopped},
-		{3, []event{func(c *Cluster) { *c.Local = client.Membership{Source: "a"} }}, "There is no master: the cluster has not been founded", stopped},
+		{3, []event{resign, loseVote(1, "new disk"), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: find the disks", stopped},
+		{3, []event{func(c *Cluster) { *c.Local = client.Membership{Source: "a"} }}, "There is no master: the cluster has not been bootstrapped", stopped},
 		{3, []event{loseVote(2, "new disk"), nearlyFull}, "c has no vote (new disk). Next: wait", spareNone},
-		{3, []event{loseVote(2, "replaced disk")}, "c has no vote (replaced disk). Next: switch it off; if the disk that replaced it is gone, arakoon member promote c", spareNone},
+		{3, []event{loseVote(2, "replaced disk")}, "c has no vote (replaced disk). Next: shut it down. If its replacement disk is lost, run arakoon member promote c", spareNone},
 		{3, []event{nearlyFull, warn(0, ending)}, "The disk of c is nearly full: 9216 MiB of 100 GiB are free. Next: free space", spareOne},
 		{3, []event{down(2), health(1, func(h *client.Health) { h.DiskLow = true })}, "The disk of b is full", spareNone},
-		{3, []event{health(2, func(h *client.Health) { h.Hanging = "a sync for 4 s" })}, "c hangs: a sync for 4 s. Next: look at its disk", spareNone},
+		{3, []event{health(2, func(h *client.Health) { h.Hanging = "a sync for 4 s" })}, "c is stalled: a sync for 4 s. Next: check its disk", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.Diverged = true })}, "The state of c differs", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.LostFile = true })}, "A file of c was removed", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Damaged = true })}, "c has met damage", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Behind, h.Lag = true, 20000 })}, "c catches up, and lacks 20000 instances", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Waiting = "it is no member. Next: add it" })}, "c says: it is no member. Next: add it", spareOne},
-		{3, []event{warn(0, ending), warn(1, ending)}, "a and b say: " + ending, spareOne},
-		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b says: " + refusal, spareNone},
-		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A change of members is under way: c leaves. Next: wait", spareOne},
+		{3, []event{health(2, func(h *client.Health) { h.Damaged = true })}, "c has detected corruption", spareOne},
+		{3, []event{health(2, func(h *client.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
+		{3, []event{health(2, func(h *client.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
+		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending, spareOne},
+		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal, spareNone},
+		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A membership change is in progress: c is leaving. Next: wait", spareOne},
 		{3, []event{health(2, func(h *client.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
-		{3, []event{func(c *Cluster) { c.Nodes[2].Answer.Health = nil }}, "The nodes run different versions: v1 on a and b; an older one on c", spareOne},
-		{3, []event{func(c *Cluster) { c.Nodes[1].Witness, c.Nodes[2].Witness = true, true }}, "All is well", "If a fails, updates and consistent reads stop: the other"},
-		{3, []event{twoDatacentres}, "All is well", "If c fails, updates wait"},
+		{3, []event{func(c *Cluster) { c.Nodes[2].Response.Health = nil }}, "The nodes run different versions: v1 on a and b; an older version on c", spareOne},
+		{3, []event{func(c *Cluster) { c.Nodes[1].Witness, c.Nodes[2].Witness = true, true }}, "The cluster is healthy", "If a fails, updates and consistent reads stop: the other"},
+		{3, []event{twoDatacentres}, "The cluster is healthy", "If c fails, updates wait"},
 		{3, []event{twoDatacentres, health(0, func(h *client.Health) { h.Waived = []string{"west"} })}, "Datacentre west is waived", spareOne},
-		{3, []event{twoDatacentres, down(2), health(0, func(h *client.Health) { h.Awaited = []string{"west"} })}, "Updates wait for datacentre west. Next:", spareNone},
+		{3, []event{twoDatacentres, down(2), health(0, func(h *client.Health) { h.Awaited = []string{"west"} })}, "Updates are waiting for datacentre west. Next:", spareNone},
 	} {
 		c := healthy(row.voters)
 		for _, happen := range row.events {

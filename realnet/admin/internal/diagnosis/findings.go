@@ -6,64 +6,67 @@ import (
 	"slices"
 )
 
-// Severity says how urgent a finding is.
+// Severity indicates how urgent a finding is.
 type Severity int
 
 // The severities, in ascending order.
 const (
-	Well     Severity = iota
-	Notice            // it passes by itself, or is part of an operator's work
-	Warning           // clients are served, and an operator should act
-	Critical          // clients are refused, or data is in danger
+	Healthy  Severity = iota
+	Notice            // resolves by itself, or results from planned maintenance
+	Warning           // clients are still served, but an operator should act
+	Critical          // client requests fail, or data is at risk
 )
 
 // String returns the severity in lower case.
-func (s Severity) String() string { return [...]string{"well", "notice", "warning", "critical"}[s] }
+func (s Severity) String() string { return [...]string{"healthy", "notice", "warning", "critical"}[s] }
 
-// Finding is one thing that is wrong, or that nothing is.
+// A Finding describes one problem in the cluster, or states that the cluster is healthy.
 type Finding struct {
 	Severity Severity
-	What     string   // a sentence without its full stop
-	Next     string   // the next step; may be empty
-	Nodes    []string // that it is about
+	Summary  string   // one sentence without the final period
+	Next     string   // next step for the operator, may be empty
+	Nodes    []string // names of the affected nodes
 }
 
 // String returns the finding as one line.
 func (f Finding) String() string {
 	if f.Next == "" {
-		return f.What + "."
+		return f.Summary + "."
 	}
-	return f.What + ". Next: " + f.Next
+	return f.Summary + ". Next: " + f.Next
 }
 
-// check returns its findings about a cluster.
+// A check examines a cluster for one kind of problem and returns its findings.
 type check func(c *Cluster) []Finding
 
-// checks are in the order in which findings of equal severity are shown: a cause before its effects.
+// checks lists all checks. Findings of equal severity are shown in this order, which puts causes
+// before their effects.
 var checks = []check{
 	eachHealth(diverged), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow),
-	refusedByTLS, eachHealth(hanging), silentNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
+	refusedByTLS, eachHealth(hanging), unresponsiveNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), certificates, eachHealth(waiting),
-	changeOfMembers, eachHealth(behind), waivedDatacentres, mixedVersions,
+	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions,
 }
 
-// Findings returns what is wrong, the worst first; or else one finding that says that all is well.
+// Findings returns the cluster's problems, most severe first. If there are none, it returns a
+// single finding with severity Healthy.
 func (c *Cluster) Findings() []Finding {
 	var all []Finding
 	for _, check := range checks {
 		all = append(all, check(c)...)
 	}
 	if len(all) == 0 {
-		return []Finding{c.allWell()}
+		return []Finding{c.healthyFinding()}
 	}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return all
 }
 
-// allWell needs a master, which noMaster has checked.
-func (c *Cluster) allWell() Finding {
+// healthyFinding returns the finding for a cluster without problems. The cluster must have a
+// master.
+func (c *Cluster) healthyFinding() Finding {
 	if n := c.membership().Voters; n > 1 {
-		return Finding{What: fmt.Sprintf("All is well: %s is master, and %d of %d voters vote", c.master().Name, len(c.names(c.votes)), n)}
+		return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master, and %d of %d voters can vote", c.master().Name, len(c.names(c.votes)), n)}
 	}
-	return Finding{What: fmt.Sprintf("All is well: %s is master, and the only voter", c.master().Name)}
+	return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master and the only voter", c.master().Name)}
 }

@@ -15,72 +15,75 @@ func noMaster(c *Cluster) []Finding {
 	}
 	voting := len(c.names(c.votes))
 	m := c.membership()
-	f := Finding{Severity: Critical, What: "There is no master, though a majority votes",
-		Next: fmt.Sprintf("wait %s for the election; then look at the messaging ports, and at the nodes' logs", Duration(2*c.LeasePeriod))}
+	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
+		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(2*c.LeasePeriod))}
 	switch {
 	case m.Voters == 0:
-		f.What = "There is no master: the cluster has not been founded, or this node has not heard of it"
-		f.Next = "start all nodes of the file"
+		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
+		f.Next = "start all nodes in the configuration file"
 	case voting < m.Needed:
-		f.What, f.Next = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed), c.wayToMajority()
+		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
+		f.Next = c.majorityAdvice()
 	}
 	return []Finding{f}
 }
 
-// wayToMajority says how a cluster with too few votes gets enough.
-func (c *Cluster) wayToMajority() string {
+// majorityAdvice returns the next step for an operator when too few voters are available to form a
+// majority.
+func (c *Cluster) majorityAdvice() string {
 	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && (!r.lacksVote() || r.Health().Damaged) })
 	if len(c.names(c.votes))+len(missing) < c.membership().Needed {
-		return `look for the disks that voted last (is one not mounted?); else see "Loss of a majority" in docs/operations/recovery.md`
+		return `find the disks that last voted (one may not be mounted). If they are lost, see "Loss of a majority" in docs/operations/recovery.md`
 	}
-	return "bring back " + list(missing) + choose(missing, ", with its own disk", ", each with its own disk")
+	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk")
 }
 
 func awaitedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Awaited {
-		all = append(all, Finding{Severity: Critical, What: "Updates wait for datacentre " + name,
-			Next: "bring a voter of it back, or arakoon cluster locality waive " + name})
+		all = append(all, Finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,
+			Next: "bring back a voter in that datacentre, or run arakoon cluster locality waive " + name})
 	}
 	return all
 }
 
 func waivedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Waived {
-		all = append(all, Finding{Severity: Notice, What: "Datacentre " + name + " is waived: updates are acknowledged without it",
-			Next: "when it has caught up, arakoon cluster locality restore " + name})
+		all = append(all, Finding{Severity: Notice, Summary: "Datacentre " + name + " is waived: updates are acknowledged without it",
+			Next: "once it has caught up, run arakoon cluster locality restore " + name})
 	}
 	return all
 }
 
-// masterHealth returns what the master says of itself, or else the local node, or else the zero value.
+// masterHealth returns the health reported by the master, falling back to that of the local node
+// and then to the zero value. It never returns nil.
 func (c *Cluster) masterHealth() *client.Health {
 	return cmp.Or(c.membership().Health, c.Local.Health, &client.Health{})
 }
 
-func changeOfMembers(c *Cluster) []Finding {
+func membershipChange(c *Cluster) []Finding {
 	m := c.membership()
 	if !m.Changing {
 		return nil
 	}
-	f := Finding{Severity: Notice, Next: "wait, and touch no other node; arakoon member ls says what it waits for"}
+	f := Finding{Severity: Notice, Next: "wait, and do not restart other nodes. Run arakoon member ls to see its progress"}
 	var changes []string
 	for _, member := range m.Members {
 		if member.Joining {
-			changes = append(changes, member.Name+" joins")
+			changes = append(changes, member.Name+" is joining")
 			f.Nodes = append(f.Nodes, member.Name)
 		} else if member.Leaving {
-			changes = append(changes, member.Name+" leaves")
+			changes = append(changes, member.Name+" is leaving")
 			f.Nodes = append(f.Nodes, member.Name)
 		}
 	}
-	f.What = strings.TrimSuffix("A change of members is under way: "+list(changes), ": ")
+	f.Summary = strings.TrimSuffix("A membership change is in progress: "+list(changes), ": ")
 	return []Finding{f}
 }
 
 func mixedVersions(c *Cluster) []Finding {
 	var builds []string
 	for _, r := range c.Nodes {
-		if r.Answer != nil && !slices.Contains(builds, buildOf(&r)) {
+		if r.Response != nil && !slices.Contains(builds, buildOf(&r)) {
 			builds = append(builds, buildOf(&r))
 		}
 	}
@@ -88,9 +91,9 @@ func mixedVersions(c *Cluster) []Finding {
 		return nil
 	}
 	for i, build := range builds {
-		builds[i] = build + " on " + list(c.names(func(r *Report) bool { return r.Answer != nil && buildOf(r) == build }))
+		builds[i] = build + " on " + list(c.names(func(r *Report) bool { return r.Response != nil && buildOf(r) == build }))
 	}
-	return []Finding{{Severity: Notice, What: "The nodes run different versions: " + strings.Join(builds, "; "),
+	return []Finding{{Severity: Notice, Summary: "The nodes run different versions: " + strings.Join(builds, "; "),
 		Next: "finish the upgrade, one node at a time"}}
 }
 
@@ -98,5 +101,5 @@ func buildOf(r *Report) string {
 	if h := r.Health(); h != nil {
 		return h.Build
 	}
-	return "an older one"
+	return "an older version"
 }

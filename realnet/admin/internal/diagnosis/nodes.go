@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// eachHealth makes a check of one that is about a single node's health, and returns nil if that is fine.
+// eachHealth returns a check that applies the given function to the health of every node that
+// reported one. The function returns nil if it finds no problem.
 func eachHealth(about func(name string, h *client.Health) *Finding) check {
 	return func(c *Cluster) (all []Finding) {
 		for _, r := range c.Nodes {
@@ -25,89 +26,91 @@ func eachHealth(about func(name string, h *client.Health) *Finding) check {
 	}
 }
 
-// when returns a finding if a condition holds, else nil.
+// when returns a new finding if holds is true, and nil otherwise.
 func when(holds bool, severity Severity, what, next string) *Finding {
 	if !holds {
 		return nil
 	}
-	return &Finding{Severity: severity, What: what, Next: next}
+	return &Finding{Severity: severity, Summary: what, Next: next}
 }
 
 func diverged(name string, h *client.Health) *Finding {
-	return when(h.Diverged, Critical, "The state of "+name+" differs from that of other nodes, and it doesn't serve",
-		"read its log, and keep the store that it sets aside; it rebuilds by itself if a majority agrees")
+	return when(h.Diverged, Critical, "The state of "+name+" differs from that of the other nodes, so it is not serving requests",
+		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees")
 }
 
 func lostFile(name string, h *client.Health) *Finding {
-	return when(h.LostFile, Critical, "A file of "+name+" was removed or moved: what it writes is lost when it stops",
-		"see that the others are well before you stop it; its log names the file")
+	return when(h.LostFile, Critical, "A file of "+name+" was removed or moved: data written to that file will be lost when the node stops",
+		"make sure that the other nodes are healthy before you stop it. Its log names the file")
 }
 
-const freeSpace = "free space on it, make it larger, or delete keys"
+const freeSpace = "free space on the disk, enlarge it, or delete keys"
 
 func diskLow(name string, h *client.Health) *Finding {
 	return when(h.DiskLow, Critical, "The disk of "+name+" is full: it refuses updates that need space", freeSpace)
 }
 
-// diskNearlyFull warns when less than a tenth is free.
+// diskNearlyFull warns if less than 10% of a node's disk is free.
 func diskNearlyFull(name string, h *client.Health) *Finding {
 	return when(!h.DiskLow && h.DiskFree > 0 && h.DiskFree < h.DiskSize/10, Warning,
 		fmt.Sprintf("The disk of %s is nearly full: %s of %s are free", name, Bytes(h.DiskFree), Bytes(h.DiskSize)), freeSpace)
 }
 
 func hanging(name string, h *client.Health) *Finding {
-	return when(h.Hanging != "", Warning, name+" hangs: "+h.Hanging, "look at its disk, and at the load of its machine")
+	return when(h.Hanging != "", Warning, name+" is stalled: "+h.Hanging, "check its disk and the load on its machine")
 }
 
 func damaged(name string, h *client.Health) *Finding {
-	return when(h.Damaged && !h.VoteLost, Warning, name+" has met damage in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
+	return when(h.Damaged && !h.VoteLost, Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
 func withoutVote(name string, h *client.Health) *Finding {
-	next := "wait, and touch no other node: it votes again by itself when it has caught up"
+	next := "wait, and do not restart other nodes. It regains its vote automatically once it has caught up"
 	if h.Vote == core.VoteRetired.String() {
-		next = "switch it off; if the disk that replaced it is gone, arakoon member promote " + name
+		next = "shut it down. If its replacement disk is lost, run arakoon member promote " + name
 	}
 	return when(h.VoteLost, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
 }
 
-// waiting passes on what a node says that it waits for, unless another check has said it.
+// waiting reports the reason why a node cannot participate fully, unless another check already
+// covers that reason.
 func waiting(name string, h *client.Health) *Finding {
 	what, next := splitNext(h.Waiting)
-	return when(what != "" && !h.VoteLost && !h.Diverged && len(h.Awaited) == 0, Warning, name+" says: "+what, next)
+	return when(what != "" && !h.VoteLost && !h.Diverged && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
 }
 
 func behind(name string, h *client.Health) *Finding {
-	return when(h.Behind && !h.VoteLost, Notice, fmt.Sprintf("%s catches up, and lacks %d instances", name, h.Lag),
-		"wait; arakoon node status says for how long")
+	return when(h.Behind && !h.VoteLost, Notice, fmt.Sprintf("%s is catching up and is %d instances behind", name, h.Lag),
+		"wait. Run arakoon node status to see the remaining time")
 }
 
-// silentNodes reports those that gave no answer. One that is connected all the same isn't called down.
-func silentNodes(c *Cluster) (all []Finding) {
+// unresponsiveNodes reports the nodes that did not respond on their client port. A node that is
+// still connected as a peer is not described as down.
+func unresponsiveNodes(c *Cluster) (all []Finding) {
 	for _, r := range c.Nodes {
-		if r.Answer != nil {
+		if r.Response != nil {
 			continue
 		}
-		f := Finding{Warning, r.Name + " is down or out of reach", "start it, or look at its machine and its network", []string{r.Name}}
+		f := Finding{Warning, r.Name + " is down or unreachable", "start it, or check its machine and network", []string{r.Name}}
 		if r.Connected {
-			f.What = r.Name + " is connected, but doesn't answer on its client port"
-			f.Next = "see whether its machine runs, its process hangs, or a firewall is between the nodes"
+			f.Summary = r.Name + " is connected, but does not respond on its client port"
+			f.Next = "check whether its machine is down, its process is stalled, or a firewall blocks the port"
 		} else if r.Disconnected > 0 {
-			f.What = r.Name + " has been down or out of reach for " + Duration(r.Disconnected)
+			f.Summary = r.Name + " has been down or unreachable for " + Duration(r.Disconnected)
 		}
 		all = append(all, f)
 	}
 	return all
 }
 
-// unreachableNodes reports voters that run and have their votes, but that the master (or else the local node)
-// can't count on.
+// unreachableNodes reports voters that are running and able to vote, but whose votes the master
+// cannot count. If there is no master, the local node's view is used.
 func unreachableNodes(c *Cluster) (all []Finding) {
 	ms := c.membership()
 	for _, r := range c.Nodes {
-		if m := ms.Find(r.Name); m != nil && m.Voter && !m.Votes && r.Answer != nil && !r.lacksVote() {
-			all = append(all, Finding{Warning, fmt.Sprintf("%s runs, but %s has no vote of it (%s)", r.Name, ms.Source, m.Note),
-				"if that stays so, look at its log and its messaging port", []string{r.Name}})
+		if m := ms.Find(r.Name); m != nil && m.Voter && !m.Votes && r.Response != nil && !r.lacksVote() {
+			all = append(all, Finding{Warning, fmt.Sprintf("%s is running, but %s cannot count its vote (%s)", r.Name, ms.Source, m.Note),
+				"if this persists, check its log and its messaging port", []string{r.Name}})
 		}
 	}
 	return all
@@ -117,8 +120,9 @@ func refusedByTLS(c *Cluster) []Finding { return c.tlsWarnings(true) }
 
 func certificates(c *Cluster) []Finding { return c.tlsWarnings(false) }
 
-// tlsWarnings returns the nodes' warnings that are about a refusal, or the others. Nodes that say the same
-// share a finding.
+// tlsWarnings converts the nodes' TLS warnings to findings. It selects the warnings about failed
+// handshakes if refusals is true, and all other warnings otherwise. Identical warnings from several
+// nodes are merged into one finding.
 func (c *Cluster) tlsWarnings(refusals bool) (all []Finding) {
 	var seen []string
 	for _, r := range c.Nodes {
@@ -129,18 +133,19 @@ func (c *Cluster) tlsWarnings(refusals bool) (all []Finding) {
 			seen = append(seen, text)
 			names := c.names(func(r *Report) bool { return slices.Contains(r.warnings(), text) })
 			what, next := splitNext(text)
-			all = append(all, Finding{Warning, list(names) + choose(names, " says: ", " say: ") + what, next, names})
+			all = append(all, Finding{Warning, list(names) + pluralize(names, " reports: ", " report: ") + what, next, names})
 		}
 	}
 	return all
 }
 
 func (r *Report) warnings() []string {
-	if r.Answer == nil {
+	if r.Response == nil {
 		return nil
 	}
-	return r.Answer.Protection.Warnings
+	return r.Response.Protection.Warnings
 }
 
-// isRefusal reports whether a warning quotes a mistake of TLS, as certs.Error words it.
+// isRefusal reports whether a warning contains the text of a certs.Error, which indicates a failed
+// TLS handshake.
 func isRefusal(warning string) bool { return strings.Contains(warning, ": TLS: ") }

@@ -1,6 +1,8 @@
-// Package keylist reads one page of keys for people to look through, with bounded work and in the name of
-// a user: the store denies what that user's roles don't allow. keylist.go reads; printable.go turns any
-// bytes into text.
+// Package keylist reads pages of keys for the key browser. The work per page is bounded. Queries
+// run on behalf of a user, so the store enforces that user's roles.
+//
+// The file keylist.go reads the pages, and printable.go converts arbitrary bytes to displayable
+// text.
 package keylist
 
 import (
@@ -11,44 +13,50 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// What one page may cost.
+// Limits on the work done for one page.
 const (
-	maxRows       = 50
-	maxKeyBytes   = 256 << 10 // of its keys together; the key that goes beyond it is the last
-	maxValueBytes = 64 << 10  // a longer value isn't read
-	maxSkipped    = 100_000   // deleted entries that are passed
-	maxStartBytes = 1 << 10   // of Page.Next, which must fit into a URL
+	maxRows = 50
+	// maxKeyBytes limits the total size of the keys on a page. The key that exceeds the limit is
+	// the last one included.
+	maxKeyBytes   = 256 << 10
+	maxValueBytes = 64 << 10 // longer values are not read
+	maxSkipped    = 100_000  // maximum number of deleted entries to skip
+	maxStartBytes = 1 << 10  // maximum length of Page.Next, which must fit in a URL
 )
 
-// View is the part of a kvstore.View that obeys its policy.
+// View is the subset of kvstore.View's methods that this package uses. Its queries are subject to
+// the access policy.
 type View interface {
 	Policy() *auth.Policy
 	QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult
 }
 
-// Request says which page is wanted.
+// A Request selects a page of keys.
 type Request struct {
-	User   string // command.Anonymous for a caller without identity
-	Prefix string // "": all keys, or else the first prefix that the user may read
-	Start  string // the page has no keys below it
+	User string // command.Anonymous for an unauthenticated caller
+	// Prefix selects the keys to list. If it is empty, the first prefix on which the user has a
+	// role is used, or all keys if there is no such prefix.
+	Prefix string
+	Start  string // inclusive lower bound for the keys on the page
 }
 
-// Page is consecutive keys with a prefix.
+// A Page is a sequence of consecutive keys that share a prefix.
 type Page struct {
 	Prefix   string
-	Prefixes []string // that the user has roles on
+	Prefixes []string // prefixes on which the user has a role
 	Rows     []Row
-	Next     string // Request.Start of the following page; "": this is the last
+	Next     string // Request.Start for the next page, or "" on the last page
 }
 
-// Row is one key with the beginning of its value.
+// A Row holds one key and the beginning of its value.
 type Row struct {
-	Key, Value string // as Printable returns them
-	Size       int64  // bytes of the value
-	Unread     bool   // the value is too long to be read for a page
+	Key, Value string // escaped and truncated by Printable
+	Size       int64  // length of the value in bytes
+	Unread     bool   // true if the value was too large to read
 }
 
-// Prefixes returns the prefixes that a user has a role on; each role allows reading.
+// Prefixes returns the prefixes on which a user has a role. The user can read all of them, because
+// every role includes read access.
 func Prefixes(p *auth.Policy, user string) (prefixes []string) {
 	for _, u := range p.Users(user) {
 		if u.Name == user {
@@ -60,7 +68,8 @@ func Prefixes(p *auth.Policy, user string) (prefixes []string) {
 	return prefixes
 }
 
-// Read reads a page. A refusal of the store is a *command.Error; the page then has its prefixes only.
+// Read returns the requested page of keys. If the store rejects a query, the error is a
+// *command.Error. After any error, only the page's Prefix and Prefixes are set.
 func Read(v View, r Request) (Page, error) {
 	p := Page{Prefix: r.Prefix, Prefixes: Prefixes(v.Policy(), r.User)}
 	if p.Prefix == "" && len(p.Prefixes) > 0 {
@@ -78,14 +87,14 @@ func Read(v View, r Request) (Page, error) {
 	}
 	p.Rows = rows
 	if more {
-		p.Next = startBehind(keys[len(keys)-1])
+		p.Next = startAfter(keys[len(keys)-1])
 	}
 	return p, nil
 }
 
-var errSkipped = errors.New("too many keys were deleted here lately: try a longer prefix, or again after the next checkpoint")
+var errSkipped = errors.New("too many keys in this range were deleted recently: use a longer prefix, or try again after the next checkpoint")
 
-// listKeys returns the keys of a page. If more may follow, there is at least one.
+// listKeys returns the keys of a page. If it succeeds and more is true, keys is not empty.
 func listKeys(v View, user, prefix, start string) (keys []string, more bool, err error) {
 	_, last := command.PrefixBounds(prefix)
 	var b budget
@@ -97,7 +106,7 @@ func listKeys(v View, user, prefix, start string) (keys []string, more bool, err
 	return a.Keys[:min(len(a.Keys), maxRows)], b.exhausted || len(a.Keys) > maxRows, err
 }
 
-// budget is the work that a list of keys has taken.
+// budget tracks the key bytes returned and the deleted entries skipped while listing one page.
 type budget struct {
 	bytes, skipped int
 	exhausted      bool
@@ -132,9 +141,9 @@ func query(v View, user string, q command.Query, reserve func(bytes int) bool) (
 	return a, nil
 }
 
-// startBehind returns the start of the page that follows a key. Behind a key that is too long for that,
-// all keys with the same beginning are left out.
-func startBehind(key string) string {
+// startAfter returns the start key of the page that follows key. If key is too long to fit in a
+// URL, the next page skips all keys that share its first maxStartBytes bytes.
+func startAfter(key string) string {
 	if len(key) < maxStartBytes {
 		return key + "\x00"
 	}

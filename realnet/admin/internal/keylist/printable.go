@@ -6,11 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// shownBytes is how much of a key or a value a page shows.
+// shownBytes is the number of bytes of a key or value that the key browser displays.
 const shownBytes = 200
 
-// Printable returns the beginning of any bytes as text, with "…" if there is more. What isn't a printable
-// character of UTF-8 is escaped as in Go, and so is the backslash. It doesn't escape HTML.
+// Printable converts arbitrary bytes to displayable text, truncating long input and marking the cut
+// with "…". Backslashes, unprintable characters and invalid UTF-8 are escaped as in a Go string
+// literal. HTML is not escaped.
 func Printable(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); {

@@ -1,17 +1,19 @@
-// Package route decides at which address a node talks to one peer. It has neither sockets nor a clock.
+// Package route selects the address at which a node connects to a peer. It performs no I/O and does
+// not read the clock.
 //
-// A node has one outgoing connection per peer name, the link. Messages on it reveal incarnations,
-// so it should reach the right process. In order of preference it goes:
+// A node has one outgoing connection per peer name, called the link. Messages on the link reveal
+// incarnations, so it is important that the link reaches the right process. In order of preference,
+// it connects:
 //
-//  1. to the process that has the voter's disk, wherever that is found;
-//  2. to a process with another disk, if the voter is at no known address;
-//  3. to an address announced without proof, if the member has been away for a grace period.
+//  1. to the process that has the voter's disk, at any address.
+//  2. to a process with a different disk, if the voter was not found at any known address.
+//  3. to an address announced without proof, if the member has been absent for a grace period.
 //
-// While the link isn't the best one possible, the better addresses are still tried.
+// Better addresses continue to be tried until the link is the best one possible.
 //
-//	file, membership ───── Learn ─► Table ─► Candidates ─► the node dials
-//	inbound connections ── Add ───►   ▲                          │
-//	                                  └─── Offer, Miss, Lose ◄───┘
+//	configuration, membership ── Learn ─► Table ─► Candidates ─► the node dials
+//	inbound connections ──────── Add ───►   ▲                          │
+//	                                        └─── Offer, Miss, Lose ◄───┘
 package route
 
 import (
@@ -21,60 +23,63 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// Origin says where an address comes from. Of two addresses of one disk, the lower value wins.
+// Origin identifies the source of an address. If two addresses lead to the same disk, the one with
+// the lower Origin is preferred.
 type Origin int
 
-// The sources of addresses.
+// These are the sources of addresses, in order of preference.
 const (
-	File       Origin = iota // this node's configuration; first, for it may name a proxy or a tunnel
-	Log                      // the membership
+	File       Origin = iota // the configuration file, preferred because it may name a proxy
+	Log                      // the membership in the replicated log
 	Proven                   // announced by a process that knows this node's incarnation
-	Claimed                  // announced without proof, as a node with a new disk must
-	NumOrigins               // how many there are
+	Claimed                  // announced without proof, for example from an empty disk
+	NumOrigins               // number of origins
 )
 
-// String names the origin for log lines.
+// String returns the name of the origin for use in log messages.
 func (s Origin) String() string { return [...]string{"file", "log", "announcement", "announcement"}[s] }
 
-// Known is what the file and the log say of a peer. Addresses are host:port.
+// Known holds the information about a peer from the configuration file and the replicated log.
+// Addresses have the form host:port.
 type Known struct {
 	File, Log []string
 	Member    bool
-	Voter     handshake.Fingerprint // zero: it is no voter, or its disk isn't known
+	Voter     handshake.Fingerprint // zero if the peer is not a voter or its disk is unknown
 	Retired   []handshake.Fingerprint
 }
 
-// Link is a connection that this node has dialled.
+// Link is an outgoing connection to the peer.
 type Link struct {
 	handshake.Identity
 	Dialled string
 }
 
-// Caller is an inbound connection under the peer's name. Its announced addresses are candidates
-// while it is open.
+// Caller is an inbound connection that uses the peer's name. The addresses that it announces are
+// dial candidates for as long as the connection is open.
 type Caller struct {
 	handshake.Identity
 	Announced []string
 	Proven    bool
 }
 
-// Table is the state of the choice for one peer. It is not safe for concurrent use.
+// Table holds the address selection state for one peer. It is not safe for concurrent use.
 type Table struct {
 	known       Known
 	grace       time.Duration
 	callers     []*Caller
 	link        *Link
-	linkEndedAt time.Time       // when the last link ended
-	missed      map[string]bool // known addresses at which the voter wasn't found since linkEndedAt
+	linkEndedAt time.Time       // time at which the last link closed
+	missed      map[string]bool // known addresses tried since linkEndedAt without finding the voter
 }
 
-// New returns a table without a link. A member must be away for grace before a Claimed address is
-// dialled: otherwise any process could take over the link while the member restarts.
+// New returns a Table with no link. A Claimed address is dialled only after the member has been
+// absent for the grace period. Otherwise any process could take over the link while the member is
+// restarting.
 func New(now time.Time, grace time.Duration) *Table {
 	return &Table{grace: grace, linkEndedAt: now, missed: map[string]bool{}}
 }
 
-// Learn replaces what the file and the membership say of the peer.
+// Learn replaces the information from the configuration file and the membership.
 func (t *Table) Learn(k Known) {
 	if k.Voter != t.known.Voter || !slices.Equal(k.Log, t.known.Log) {
 		clear(t.missed)
@@ -82,10 +87,10 @@ func (t *Table) Learn(k Known) {
 	t.known = k
 }
 
-// Link returns the present link; nil if there is none.
+// Link returns the current link, or nil if there is none.
 func (t *Table) Link() *Link { return t.link }
 
-// Candidates lists the addresses of a source that are worth dialling now.
+// Candidates returns the addresses of origin s that should be dialled now.
 func (t *Table) Candidates(s Origin, now time.Time) []string {
 	if !t.mayImprove(s, now) {
 		return nil
@@ -95,7 +100,8 @@ func (t *Table) Candidates(s Origin, now time.Time) []string {
 	})
 }
 
-// mayImprove reports whether addresses of origin s may give a better link than the present one.
+// mayImprove reports whether an address of origin s could provide a better link than the current
+// one.
 func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	switch {
 	case t.link != nil && t.mayBeVoter(t.link.Disk):
@@ -109,12 +115,14 @@ func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	}
 }
 
-// away reports whether the peer has shown no sign of life for the grace period.
+// away reports whether the peer has been absent for at least the grace period. Connections to a
+// replaced disk do not count as presence.
 func (t *Table) away(now time.Time) bool {
 	return !t.hasInboundVoter() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.linkEndedAt) >= t.grace
 }
 
-// hasInboundVoter says that the voter has a connection to this node.
+// hasInboundVoter reports whether there is a proven inbound connection that may be from the voter's
+// disk.
 func (t *Table) hasInboundVoter() bool {
 	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.mayBeVoter(c.Disk) })
 }
@@ -131,7 +139,8 @@ func (t *Table) addresses(s Origin) (all []string) {
 	return all
 }
 
-// originOf returns the best origin of an address; Proven for any announced one.
+// originOf returns the most preferred origin of an address. It returns Proven for every announced
+// address, with or without proof.
 func (t *Table) originOf(addr string) Origin {
 	switch {
 	case slices.Contains(t.known.File, addr):
@@ -143,7 +152,7 @@ func (t *Table) originOf(addr string) Origin {
 	}
 }
 
-// mayBeVoter reports whether disk is the voter's, or either fingerprint is unknown.
+// mayBeVoter reports whether disk matches the voter's fingerprint or either fingerprint is unknown.
 func (t *Table) mayBeVoter(disk handshake.Fingerprint) bool {
 	return disk == t.known.Voter || disk.IsZero() || t.known.Voter.IsZero()
 }
@@ -152,23 +161,25 @@ func (t *Table) retired(disk handshake.Fingerprint) bool {
 	return !t.mayBeVoter(disk) && slices.Contains(t.known.Retired, disk)
 }
 
-// missedAt reports whether all these addresses were tried without finding the voter. The link's
-// address counts as tried: this is only called while the link, if any, leads to another disk.
+// missedAt reports whether all of the given addresses have been tried without finding the voter.
+// The address of the current link counts as tried, because missedAt is called only when the link,
+// if any, leads to a different disk.
 func (t *Table) missedAt(lists ...[]string) bool {
 	return !slices.ContainsFunc(slices.Concat(lists...), func(a string) bool {
 		return !t.missed[a] && (t.link == nil || t.link.Dialled != a)
 	})
 }
 
-// Miss notes that the voter wasn't found at an address.
+// Miss records that the voter was not found at addr.
 func (t *Table) Miss(addr string) {
 	if t.originOf(addr) <= Log {
 		t.missed[addr] = true
 	}
 }
 
-// Offer makes l the link if it is better than the present one, and reports whether it did. The voter
-// may have come back while l was dialled, so the source is asked about again.
+// Offer makes l the current link if it is better than the existing one, and reports whether it did
+// so. It checks again that origin s is eligible, because the voter may have returned while l was
+// being dialled.
 func (t *Table) Offer(l *Link, s Origin, now time.Time) bool {
 	if !t.mayBeVoter(l.Disk) {
 		t.Miss(l.Dialled)
@@ -190,7 +201,8 @@ func (t *Table) better(a, b *Link) bool {
 	return t.rank(a) < t.rank(b)
 }
 
-// rank orders disks: the voter's, a new one in the voter's machine, any other, a replaced one.
+// rank returns the preference of the disk that l leads to, where lower is better. The order is the
+// voter's disk, a new disk at the voter's address, any other disk, and a replaced disk.
 func (t *Table) rank(l *Link) int {
 	switch {
 	case t.mayBeVoter(l.Disk):
@@ -204,7 +216,7 @@ func (t *Table) rank(l *Link) int {
 	}
 }
 
-// Lose notes that a connection has ended, and reports whether it still was the link.
+// Lose records that l has closed and reports whether it was still the current link.
 func (t *Table) Lose(l *Link, now time.Time) bool {
 	if t.link != l {
 		return false
@@ -215,26 +227,26 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	return true
 }
 
-// Admit decides whether an inbound connection is accepted. A second process under the peer's name
-// is refused: answers would go to the first one, and the master would mistake the second one's
-// address, or its empty disk, for the voter's.
+// Admit decides whether to accept an inbound connection. A second process that uses the peer's name
+// is refused, because responses would be sent to the first process, and the master would mistake
+// the second process's address or empty disk for the voter's.
 func (t *Table) Admit(c *Caller) handshake.Refusal {
 	switch l := t.link; {
 	case l == nil || l.Identity == c.Identity || l.Disk.IsZero() || c.Disk.IsZero():
 		return handshake.Accepted
 	case t.retired(c.Disk):
 		return handshake.Replaced
-	case t.retired(l.Disk) || !t.mayBeVoter(l.Disk) && t.mayBeVoter(c.Disk): // it may announce a better link
+	case t.retired(l.Disk) || !t.mayBeVoter(l.Disk) && t.mayBeVoter(c.Disk): // the caller may announce a better address
 		return handshake.Accepted
 	default:
 		return handshake.NameInUse
 	}
 }
 
-// Add registers an inbound connection, until Remove.
+// Add registers an inbound connection.
 func (t *Table) Add(c *Caller) { t.callers = append(t.callers, c) }
 
-// Remove forgets a caller and what it announced.
+// Remove unregisters an inbound connection and its announced addresses.
 func (t *Table) Remove(c *Caller) {
 	t.callers = slices.DeleteFunc(t.callers, func(d *Caller) bool { return d == c })
 }

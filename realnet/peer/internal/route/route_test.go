@@ -17,7 +17,7 @@ var (
 
 func disk(n byte) handshake.Identity { return handshake.Identity{Disk: handshake.Fingerprint{n}} }
 
-// table is that of a voter with two known addresses, in whose name a stranger calls.
+// table is that of a voter with two known addresses, in whose name an outsider calls.
 func table(missed ...string) *Table {
 	t := New(begin, time.Minute)
 	t.Learn(Known{File: []string{"file"}, Log: []string{"log"}, Member: true, Voter: voter.Disk, Retired: []handshake.Fingerprint{retired.Disk}})

@@ -54,7 +54,7 @@ func prepare(ctx context.Context, c *client.Client, change func(map[string]strin
 // Follow calls use with the present settings and then with each later version, until ctx ends. A program that
 // was cut off for very long goes on with the newest one.
 func Follow(ctx context.Context, c *client.Client, use func(Settings)) error {
-	for batch, err := range c.Watch(ctx, key, client.Place{}) {
+	for batch, err := range c.Watch(ctx, key, client.ResumeToken{}) {
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,6 @@
-// Package ocamltest writes logs as the OCaml Arakoon does, for tests and trials of what reads them.
-// It shares no code with the reader. Updates, values and entries are their bytes.
+// Package ocamltest writes logs in the format of the OCaml Arakoon, for testing code that reads
+// them. It shares no code with the reader. Updates, values and entries are all represented as
+// encoded bytes.
 package ocamltest
 
 import (
@@ -13,14 +14,15 @@ import (
 	"github.com/klauspost/compress/snappy"
 )
 
-// None is the option without a string.
+// None is the encoding of an absent optional string.
 var None = []byte{0}
 
-// Some is the option with a string.
+// Some encodes an optional string that is present.
 func Some(s string) []byte { return Fields(true, s) }
 
-// Fields encodes an int as int32, an int64, a bool and a string; bytes are taken as they are. An
-// update is its tag and its fields: Fields(1, "key", "value").
+// Fields concatenates the encodings of its arguments. It supports int (encoded as int32), int64,
+// bool and string, and copies byte slices unchanged. An update is its tag followed by its fields,
+// for example Fields(1, "key", "value").
 func Fields(fields ...any) (b []byte) {
 	for _, f := range fields {
 		switch f := f.(type) {
@@ -37,38 +39,40 @@ func Fields(fields ...any) (b []byte) {
 	return b
 }
 
-// Set is the update that stores a value.
+// Set encodes an update that sets key to value.
 func Set(key, value string) []byte { return Fields(1, key, value) }
 
-// Sequence is the update that consists of others.
+// Sequence encodes a sequence of updates.
 func Sequence(updates ...[]byte) []byte { return Fields(5, len(updates), slices.Concat(updates...)) }
 
-// Value is a value of clients.
+// Value encodes a log value that contains the given client updates.
 func Value(updates ...[]byte) []byte {
 	updates = slices.Clone(updates)
 	slices.Reverse(updates)
 	return Fields(0xff, byte('c'), false, len(updates), slices.Concat(updates...))
 }
 
-// Master is the value that names a master.
+// Master encodes a log value that announces a master.
 func Master(name string, lease int64) []byte { return Fields(0xff, byte('m'), name, lease) }
 
-// Marked is a value with the marker of a start or stop.
+// Marked appends to value a marker like those that a node writes when it starts or stops.
 func Marked(value []byte, marker string) []byte { return Fields(value, Some(marker)) }
 
-// Entry is an entry of the log. Its body is a value, or one update as old versions wrote it.
+// Entry encodes a log entry. The body is a value, or a single update as written by old versions.
 func Entry(instance int64, body []byte) []byte {
 	return Fields(instance, ^crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)), len(body), body)
 }
 
-// File is a log file in the container that its name says. An archive has so many entries per block.
+// File encodes a log file in the container format that the extension of name selects. Compressed
+// formats contain perBlock entries in each block.
 func File(name string, perBlock int, entries ...[]byte) (file []byte) {
 	extension := filepath.Ext(name)
 	if extension == ".tlx" {
 		file = Fields("snappy")
 	}
 	for block := range slices.Chunk(entries, perBlock) {
-		last, all := block[len(block)-1][:8], slices.Concat(block...)
+		last := block[len(block)-1][:8]
+		all := slices.Concat(block...)
 		switch extension {
 		case ".tlx":
 			file = append(file, Fields(last, string(snappy.Encode(nil, all)))...)
@@ -83,7 +87,7 @@ func File(name string, perBlock int, entries ...[]byte) (file []byte) {
 	return file
 }
 
-// Bzip2 packs bytes.
+// Bzip2 returns b compressed with bzip2.
 func Bzip2(b []byte) string {
 	var packed bytes.Buffer
 	w := must(bzip2.NewWriter(&packed, &bzip2.WriterConfig{Level: bzip2.BestSpeed}))

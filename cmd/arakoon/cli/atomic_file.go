@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+)
+
+// outputFile is the destination of a backup or dump. A regular file is replaced atomically once the
+// new content is complete. A pipe or device is written directly and never replaced.
+type outputFile struct {
+	io.Writer
+	file *os.File // nil for standard output
+	path string   // final name of file, or "" if file is written directly
+}
+
+// openOutputFile opens path for writing. If path is "-" or refers to standard output, the data goes
+// to standard output and the command's other output is redirected to standard error.
+func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, error) {
+	info, err := os.Stat(path)
+	switch {
+	case path == "-" || err == nil && a.isStdout(info):
+		t := &outputFile{Writer: a.stdout}
+		a.stdout = a.stderr
+		return t, nil
+	case errors.Is(err, os.ErrNotExist) || err == nil && info.Mode().IsRegular():
+		return newAtomicFile(path, info)
+	case err != nil:
+		return nil, err
+	case info.IsDir():
+		return nil, &usageError{fmt.Sprintf("%s is a directory; specify a file name", path)}
+	}
+	f, err := openInterruptibly(ctx, path)
+	return &outputFile{Writer: f, file: f}, err
+}
+
+// isStdout reports whether info describes the same file as standard output, for example
+// /dev/stdout. Such a file must not be reopened, because writes would then start at offset 0.
+func (a *app) isStdout(info os.FileInfo) bool {
+	f, ok := a.stdout.(*os.File)
+	if !ok {
+		return false
+	}
+	out, err := f.Stat()
+	return err == nil && os.SameFile(info, out)
+}
+
+// openInterruptibly opens an existing file for writing. For a named pipe, it blocks until the pipe
+// has a reader or ctx is done.
+func openInterruptibly(ctx context.Context, path string) (*os.File, error) {
+	type opened struct {
+		f   *os.File
+		err error
+	}
+	done := make(chan opened, 1)
+	go func() {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		done <- opened{f, err}
+	}()
+	select {
+	case o := <-done:
+		return o.f, o.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// newAtomicFile creates a temporary file in the directory of path, which finish later renames to
+// path. If path is a symbolic link, the link is kept and its target is replaced. old describes the
+// existing file, whose permissions are preserved, or is nil if there is none.
+func newAtomicFile(path string, old os.FileInfo) (*outputFile, error) {
+	for range 40 { // the Linux limit on nested symbolic links
+		link, err := os.Readlink(path)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(link) {
+			link = filepath.Join(filepath.Dir(path), link)
+		}
+		path = link
+	}
+	if running, err := offline.Running(filepath.Dir(path)); running && err == nil {
+		return nil, &usageError{fmt.Sprintf("%s is in the directory of a running node; choose another directory", path)}
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), "arakoon-*.part")
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		if err := f.Chmod(old.Mode().Perm()); err != nil {
+			return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
+		}
+	}
+	return &outputFile{Writer: f, file: f, path: path}, nil
+}
+
+// finish closes the file. If err is nil, it syncs the data and renames the temporary file to its
+// final name. Otherwise it removes the temporary file, leaving any previous file intact, and
+// returns err.
+func (t *outputFile) finish(err error) error {
+	switch {
+	case t.file == nil:
+		return err
+	case t.path == "":
+		// pipes do not support fsync
+		if serr := t.file.Sync(); !errors.Is(serr, syscall.EINVAL) && !errors.Is(serr, syscall.ENOTSUP) {
+			err = errors.Join(err, serr)
+		}
+		return errors.Join(err, t.file.Close())
+	case err != nil:
+		return errors.Join(err, t.file.Close(), os.Remove(t.file.Name()))
+	}
+	if err := errors.Join(t.file.Sync(), t.file.Close()); err != nil {
+		return errors.Join(err, os.Remove(t.file.Name()))
+	}
+	if err := os.Rename(t.file.Name(), t.path); err != nil {
+		return fmt.Errorf("output written to %s, but renaming it to %s failed: %w", t.file.Name(), t.path, err)
+	}
+	return syncDirectory(filepath.Dir(t.path))
+}
+
+// syncDirectory fsyncs dir, which makes its entries durable.
+func syncDirectory(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

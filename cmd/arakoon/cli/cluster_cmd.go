@@ -1,0 +1,367 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// clusterCommands returns the top-level commands that query or control the cluster.
+func (a *app) clusterCommands() []*cobra.Command {
+	return []*cobra.Command{a.whoMasterCommand(), a.statusCommand(), a.dropMasterCommand(), a.pingCommand()}
+}
+
+func (a *app) whoMasterCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "who-master",
+		Short: "Print the name of the master",
+		Long: `Print the name of the master (the leader). If there is no master, wait up to
+--timeout for an election to finish, and then exit with status 5.`,
+		Example: `  arakoon who-master
+  arakoon who-master --timeout 1s || echo "no master"`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				name, err := c.WhoMaster(ctx)
+				if err != nil {
+					return err
+				}
+				if a.isJSON() {
+					return a.json(object{"master": name})
+				}
+				_, err = fmt.Fprintln(a.stdout, name)
+				return err
+			})
+		},
+	}
+}
+
+func (a *app) dropMasterCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "drop-master [NODE]",
+		Short: "Transfer leadership to another node",
+		Long: `Make the master transfer leadership to another up-to-date node. Updates in flight
+complete first, and the cluster is unavailable for only a few milliseconds. If no
+node takes over within half a lease period, the master steps down anyway and does
+not campaign for two lease periods.
+
+If NODE is given, the request goes to that node and has no effect unless it is the
+master. The command returns when the next master is serving, or one lease period
+after the old master stepped down.`,
+		Example: `  arakoon drop-master
+  arakoon drop-master arakoon_0`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.dropMaster(cmd.Context(), args) },
+	}
+}
+
+func (a *app) pingCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "ping [NODE...]",
+		Short: "Check that nodes respond and measure their latency",
+		Long: `Ping the named nodes, or all nodes, and print each node's response time and version.
+Exit with status 5 if any node does not respond.`,
+		Example: `  arakoon ping
+  arakoon ping arakoon_1 --timeout 1s`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				if len(args) == 0 {
+					args = cfg.Names()
+				}
+				return a.printPings(args, pingAll(ctx, c, args))
+			})
+		},
+	}
+}
+
+// pingResult is the result of pinging one node.
+type pingResult struct {
+	version string
+	took    time.Duration
+	err     error
+}
+
+// pingTimeout limits the wait for a node's response, so that a node that is down does not delay the
+// report on the others.
+const pingTimeout = 3 * time.Second
+
+func pingAll(ctx context.Context, c *client.Client, nodes []string) []pingResult {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	pongs := make([]pingResult, len(nodes))
+	var wg sync.WaitGroup
+	for i, name := range nodes {
+		wg.Go(func() {
+			start := time.Now()
+			version, err := c.Ping(ctx, name)
+			pongs[i] = pingResult{version, time.Since(start), err}
+		})
+	}
+	wg.Wait()
+	return pongs
+}
+
+func (a *app) printPings(nodes []string, pongs []pingResult) error {
+	var failed error
+	var list []object
+	t := a.table("NODE", "TOOK", "VERSION")
+	for i, p := range pongs {
+		if errors.Is(p.err, client.ErrUnknownNode) {
+			return &usageError{fmt.Sprintf("no node %s in the configuration", nodes[i])}
+		}
+		o := object{"node": nodes[i], "ok": p.err == nil}
+		if p.err != nil {
+			failed = errors.Join(failed, p.err)
+			o["error"] = errorText(p.err)
+		} else {
+			o["took_seconds"] = p.took.Seconds()
+			o["version"] = p.version
+			if err := t.row(nodes[i], p.took.Round(time.Microsecond).String(), p.version); err != nil {
+				return err
+			}
+		}
+		list = append(list, o)
+	}
+	if a.isJSON() {
+		return errors.Join(a.jsonList("nodes", list), failed)
+	}
+	return errors.Join(t.end(), failed)
+}
+
+func (a *app) statusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Show the status of every node",
+		Long: `Show the role, master, log progress and content digest of every cluster member. The
+status comes from the node's admin port if that is reachable. Otherwise a subset
+comes from the client port. A warning is printed if the configuration file differs
+from the actual membership.
+
+Nodes with the same AT (the instance at which the digest was taken) must have the
+same DIGEST. The digest is omitted where computing it would be slow: above 100,000
+keys or 64 MiB. The lines after the table show when the certificates expire and who
+can access the cluster. Exit with status 5 if no master is serving.`,
+		Example: `  arakoon status
+  arakoon status --output json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withSurvey(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error {
+				nodes, err := selectNodes(cfg, nil)
+				if err != nil {
+					return err
+				}
+				return a.printStatus(nodeStatuses(ctx, c, cfg, nodes, false), s.Protections())
+			})
+		},
+	}
+}
+
+// nodeStatus is the status reported by one node, or the error from querying it.
+type nodeStatus struct {
+	page admin.StatusPage
+	// fromAdminPort is set if page came from the admin port. Otherwise page came from the client
+	// port, and only Name, Role, Master, Serving and Applied are set.
+	fromAdminPort bool
+	err           error
+}
+
+// nodeStatuses queries the status of all given nodes concurrently. If brief is set, the results
+// contain no digests.
+func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, nodes []*config.Node, brief bool) []nodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	all := make([]nodeStatus, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		wg.Go(func() {
+			all[i] = adminPortStatus(ctx, cfg, n, brief)
+			if errors.Is(all[i].err, adminclient.ErrLoopbackOnly) || errors.Is(all[i].err, adminclient.ErrNoAdminPort) {
+				all[i] = clientPortStatus(ctx, c, n.Name)
+			}
+			all[i].page.Name = n.Name
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+// adminPortStatus fetches the status of n from its admin port. It requests the brief status first,
+// so that a node that is too slow to compute its digest is still reported as up.
+func adminPortStatus(ctx context.Context, cfg *config.Config, n *config.Node, brief bool) nodeStatus {
+	page, err := adminclient.Status(ctx, cfg, n, true)
+	if err != nil || brief {
+		return nodeStatus{page, err == nil, err}
+	}
+	if page, err := adminclient.Status(ctx, cfg, n, false); err == nil {
+		return nodeStatus{page, true, nil}
+	}
+	return nodeStatus{page, true, nil}
+}
+
+// roleOf maps the state names in a CURRENT_STATE response, which the Arakoon protocol defines, to
+// role names.
+var roleOf = map[string]string{
+	"Stable_master": core.RoleMaster.String(), "Master_consensus": core.RoleMaster.String(),
+	"Wait_for_promises": core.RoleCandidate.String(), "Slave_steady_state": core.RoleFollower.String(),
+	"Slave_discovered_other_master": core.RoleFollower.String(),
+}
+
+// clientPortStatus fetches the part of a node's status that is available on the client port.
+func clientPortStatus(ctx context.Context, c *client.Client, name string) nodeStatus {
+	var s nodeStatus
+	role, err := c.CurrentState(ctx, name)
+	if err != nil {
+		s.err = err
+		return s
+	}
+	s.page.Role = roleOf[role]
+	master, err := c.AskMaster(ctx, name)
+	s.page.Master = master
+	s.page.Serving = master == name
+	s.err = err
+	if at, err := c.GetTxID(ctx, name); err == nil {
+		s.page.Applied = uint64(at)
+	}
+	return s
+}
+
+func (a *app) printStatus(all []nodeStatus, protections []members.Protection) error {
+	err := error(&silentError{fmt.Errorf("no node serves as master: %w", client.ErrNoMaster)})
+	if !slices.ContainsFunc(all, func(s nodeStatus) bool { return exitCode(s.err) != exitDenied }) {
+		err = &silentError{all[0].err} // all nodes denied access, so a master may exist
+	}
+	var list []object
+	t := a.table("NODE", "ROLE", "MASTER", "COMMIT", "APPLIED", "AT", "KEYS", "DIGEST", "VERSION", "NOTE")
+	for _, s := range all {
+		p := s.page
+		if p.Serving {
+			err = nil
+		}
+		if s.err != nil {
+			list = append(list, object{"name": p.Name, "error": errorText(s.err)})
+			if err := t.row(p.Name, "-", "-", "-", "-", "-", "-", "-", "-", errorText(s.err)); err != nil {
+				return err
+			}
+			continue
+		}
+		list = append(list, statusObject(&s))
+		if err := t.row(statusCells(&s)...); err != nil {
+			return err
+		}
+	}
+	if len(nodesByCluster(all)) > 1 && err == nil {
+		err = errors.New("the nodes belong to different clusters: stop the node that bootstrapped its own cluster, and restart it with empty directories and the current configuration file")
+	}
+	if a.isJSON() {
+		return errors.Join(a.jsonList("nodes", list), err)
+	}
+	return errors.Join(t.end(), a.printSecurity(protections), a.printIncarnation(all), err)
+}
+
+// printSecurity prints the TLS and access control status of the nodes. In plain output it writes to
+// standard error, so that standard output contains only the rows.
+func (a *app) printSecurity(all []members.Protection) error {
+	w := a.stdout
+	lines := securityLines(all)
+	if a.flags.output != outputTable {
+		w = a.stderr
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(lines, "\n"))
+	return err
+}
+
+// nodesByCluster groups the node names by cluster incarnation.
+func nodesByCluster(all []nodeStatus) map[string][]string {
+	nodes := map[string][]string{}
+	for _, s := range all {
+		if p := &s.page; s.fromAdminPort && p.Cluster != "" && p.Cluster != (core.Incarnation{}).String() {
+			nodes[p.Cluster] = append(nodes[p.Cluster], p.Name)
+		}
+	}
+	return nodes
+}
+
+// printIncarnation prints the cluster incarnation as a line for the configuration file. If the
+// nodes report different incarnations, it lists the nodes of each.
+func (a *app) printIncarnation(all []nodeStatus) error {
+	nodes := nodesByCluster(all)
+	format := "\ncluster_incarnation = %s\n"
+	if len(nodes) > 1 {
+		format = "\nnot one cluster: cluster_incarnation %s has only %s\n"
+	}
+	for _, incarnation := range slices.Sorted(maps.Keys(nodes)) {
+		args := []any{incarnation, strings.Join(nodes[incarnation], ", ")}
+		if _, err := fmt.Fprintf(a.stdout, format, args[:min(len(nodes), 2)]...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func statusObject(s *nodeStatus) object {
+	p := &s.page
+	if s.fromAdminPort {
+		return object{"name": p.Name, "status": p}
+	}
+	return object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
+}
+
+func statusCells(s *nodeStatus) []string {
+	p := &s.page
+	master := p.Master
+	if master == "" {
+		master = "-"
+	}
+	if !s.fromAdminPort {
+		return []string{p.Name, p.Role, master, "-", strconv.FormatUint(p.Applied, 10), "-", "-", "-", "-", ""}
+	}
+	at, keys := "-", "-"
+	if p.Chain != "" { // empty if the node omitted its digest
+		at = strconv.FormatUint(p.Instance, 10)
+		keys = strconv.FormatUint(p.KeyCount, 10)
+	}
+	return []string{p.Name, p.Role, master, strconv.FormatUint(p.Commit, 10), strconv.FormatUint(p.Applied, 10),
+		at, keys, shortDigest(p.ContentDigest), versions(p), notes(p)}
+}
+
+// versions formats the VERSION column: the cluster's protocol version as seen by the node, followed
+// by the highest version that the node supports if the two differ.
+func versions(p *admin.StatusPage) string {
+	switch p.MaxVersion {
+	case 0: // older binaries do not report a version
+		return "-"
+	case p.Version:
+		return strconv.Itoa(int(p.Version))
+	default:
+		return fmt.Sprintf("%d (supports %d)", p.Version, p.MaxVersion)
+	}
+}
+
+// shortDigest truncates a digest to 16 characters for display.
+func shortDigest(d string) string {
+	if d == "" {
+		return "-"
+	}
+	if len(d) > 16 {
+		return d[:16]
+	}
+	return d
+}

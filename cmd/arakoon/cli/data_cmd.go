@@ -1,0 +1,262 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// dataCommands returns the commands that read and write keys.
+func (a *app) dataCommands() []*cobra.Command {
+	return []*cobra.Command{
+		a.getCommand(), a.setCommand(), a.deleteCommand(), a.deletePrefixCommand(), a.testAndSetCommand(),
+		a.rangeCommand(), a.prefixCommand(), a.watchCommand(), a.sequenceCommand(), a.loadCommand(),
+	}
+}
+
+// readFlags holds the flags that select the consistency of a read.
+type readFlags struct {
+	local    bool
+	minStamp int64
+}
+
+func (f *readFlags) register(c *cobra.Command) {
+	c.Flags().BoolVar(&f.local, "local", false, "allow any node to respond, even with stale data")
+	c.Flags().Int64Var(&f.minStamp, "at-least", 0, "allow any node to respond that has applied the log up to this stamp")
+	c.MarkFlagsMutuallyExclusive("local", "at-least")
+}
+
+func (f *readFlags) options() []client.ReadOption {
+	switch {
+	case f.local:
+		return []client.ReadOption{client.Local()}
+	case f.minStamp > 0:
+		return []client.ReadOption{client.AtLeast(client.Stamp(f.minStamp))}
+	}
+	return nil
+}
+
+func (a *app) getCommand() *cobra.Command {
+	var consistency readFlags
+	var raw bool
+	c := &cobra.Command{
+		Use:   "get KEY",
+		Short: "Print the value of a key",
+		Long: `Print the value of a key, followed by a newline unless --raw is given. Exit with
+status 3 if the key does not exist.`,
+		Example: `  arakoon get colour
+  arakoon get picture --raw > picture.png
+  arakoon get colour --output json`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				value, err := c.Get(ctx, key, consistency.options()...)
+				if err != nil {
+					return err
+				}
+				return a.printValue(key, value, raw)
+			})
+		},
+	}
+	consistency.register(c)
+	c.Flags().BoolVar(&raw, "raw", false, "print only the bytes of the value, without a newline")
+	return c
+}
+
+func (a *app) printValue(key string, value []byte, raw bool) error {
+	if a.isJSON() {
+		o := object{}
+		a.put(o, "key", []byte(key))
+		a.put(o, "value", value)
+		return a.json(o)
+	}
+	if raw || !a.flags.hex && !a.flags.base64 {
+		if _, err := a.stdout.Write(value); err != nil || raw {
+			return err
+		}
+		_, err := fmt.Fprintln(a.stdout)
+		return err
+	}
+	_, err := fmt.Fprintln(a.stdout, a.show(value))
+	return err
+}
+
+// printOutcome returns err if it is not nil. Otherwise it reports success, which prints {"ok":true}
+// in JSON output and nothing in other formats.
+func (a *app) printOutcome(err error) error {
+	if err != nil || !a.isJSON() {
+		return err
+	}
+	return a.json(object{"ok": true})
+}
+
+func (a *app) setCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "set KEY VALUE",
+		Short: "Set the value of a key",
+		Long: `Set the value of a key. If VALUE is -, the value is read verbatim from standard
+input.`,
+		Example: `  arakoon set colour green
+  arakoon set picture - < picture.png
+  arakoon set --hex 00ff cafe`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			value, err := a.value(args[1])
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				return a.printOutcome(c.Set(ctx, key, value))
+			})
+		},
+	}
+}
+
+func (a *app) deleteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "delete KEY",
+		Short:   "Delete a key",
+		Long:    "Delete a key. Exit with status 3 if the key does not exist.",
+		Example: "  arakoon delete colour",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				return a.printOutcome(c.Delete(ctx, key))
+			})
+		},
+	}
+}
+
+func (a *app) deletePrefixCommand() *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "delete-prefix PREFIX",
+		Short: "Delete all keys with a prefix",
+		Long: `Delete all keys with a prefix and print the number of deleted keys. The empty prefix
+deletes every key and requires --yes.`,
+		Example: `  arakoon delete-prefix tmp/
+  arakoon delete-prefix "" --yes`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			prefix, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			if prefix == "" && !yes {
+				return &usageError{"the empty prefix deletes every key: pass --yes to confirm"}
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				n, err := c.DeletePrefix(ctx, prefix)
+				if err != nil {
+					return err
+				}
+				if a.isJSON() {
+					return a.json(object{"deleted": n})
+				}
+				_, err = fmt.Fprintln(a.stdout, n)
+				return err
+			})
+		},
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "confirm deleting every key")
+	return c
+}
+
+// errNotSwapped is returned by test-and-set if the current value differs from the expected value.
+var errNotSwapped = fmt.Errorf("the current value differs from the expected value; nothing was changed: %w", client.ErrAssertionFailed)
+
+func (a *app) testAndSetCommand() *cobra.Command {
+	var absent, remove bool
+	c := &cobra.Command{
+		Use:   "test-and-set KEY [EXPECTED] [WANTED]",
+		Short: "Set a key if it has the expected value (compare-and-swap)",
+		Long: `Set KEY to WANTED if its current value is EXPECTED, and print the previous value.
+With --absent, omit EXPECTED: the key must not exist. With --delete, omit WANTED:
+the key is deleted. Exit with status 4 if the value was not as expected.`,
+		Example: `  arakoon test-and-set colour green blue
+  arakoon test-and-set colour --absent green
+  arakoon test-and-set colour green --delete`,
+		Args: func(_ *cobra.Command, args []string) error {
+			want := 3
+			if absent {
+				want--
+			}
+			if remove {
+				want--
+			}
+			if len(args) != want {
+				return fmt.Errorf("test-and-set takes %d arguments with these flags, got %d", want, len(args))
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			expected, rest, err := a.optional(args[1:], !absent)
+			if err != nil {
+				return err
+			}
+			wanted, _, err := a.optional(rest, !remove)
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				before, err := c.TestAndSet(ctx, key, expected, wanted)
+				if err != nil {
+					return err
+				}
+				return a.printSwap(key, before, before.Some == expected.Some && string(before.Bytes) == string(expected.Bytes))
+			})
+		},
+	}
+	c.Flags().BoolVar(&absent, "absent", false, "expect the key not to exist")
+	c.Flags().BoolVar(&remove, "delete", false, "delete the key instead of setting it")
+	return c
+}
+
+// optional decodes args[0] as a value and returns it with the remaining arguments. If present is
+// false, it returns client.None and consumes no argument.
+func (a *app) optional(args []string, present bool) (client.Option, []string, error) {
+	if !present {
+		return client.None, args, nil
+	}
+	v, err := a.value(args[0])
+	return client.Some(v), args[1:], err
+}
+
+func (a *app) printSwap(key string, before client.Option, swapped bool) error {
+	var err error
+	if a.isJSON() {
+		o := object{"swapped": swapped, "existed": before.Some}
+		a.put(o, "key", []byte(key))
+		if before.Some {
+			a.put(o, "before", before.Bytes)
+		}
+		err = a.json(o)
+	} else if before.Some {
+		_, err = fmt.Fprintln(a.stdout, a.show(before.Bytes))
+	}
+	if !swapped {
+		err = errors.Join(err, errNotSwapped)
+	}
+	return err
+}

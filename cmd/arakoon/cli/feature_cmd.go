@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) featureCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "feature COMMAND",
+		Short: "List and enable optional features",
+		Long: `List and enable optional features. A disabled feature has no overhead.
+
+  revisions   the etcd key space, a second key space with revisions and leases`,
+		Example: "  arakoon feature ls\n  arakoon feature enable revisions",
+	}
+	c.AddCommand(&cobra.Command{
+		Use:   "enable NAME",
+		Short: "Enable a feature permanently",
+		Long: `Enable a feature for the whole cluster. All nodes must run a version that supports
+the feature, and the user needs the admin role on all keys. This cannot be undone:
+afterwards, older versions cannot read the nodes' files or backups.`,
+		Example: "  arakoon feature enable revisions",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				return a.printOutcome(c.EnableFeature(ctx, args[0]))
+			})
+		},
+	}, &cobra.Command{
+		Use:     "ls",
+		Short:   "List features and whether they are enabled",
+		Long:    "List the optional features and whether each is enabled.",
+		Example: "  arakoon feature ls\n  arakoon feature ls -o json",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.withClient(cmd.Context(), a.listFeatures) },
+	})
+	return c
+}
+
+func (a *app) listFeatures(ctx context.Context, c *client.Client, _ *config.Config) error {
+	enabled, err := c.Features(ctx)
+	if err != nil {
+		return err
+	}
+	var list []object
+	t := a.table("FEATURE", "ENABLED")
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(command.Features(), enabled...)))) {
+		on := slices.Contains(enabled, name)
+		list = append(list, object{"name": name, "enabled": on})
+		if err := t.row(name, yesNo(on)); err != nil {
+			return err
+		}
+	}
+	return a.endList(t, "features", list)
+}

@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) clusterCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "cluster COMMAND",
+		Short: "Inspect the cluster and manage its datacentres",
+		Long:  "Inspect the cluster and manage its datacentres.",
+		Example: `  arakoon cluster status
+  arakoon cluster locality show
+  arakoon cluster prove west --config cluster.ini`,
+	}
+	locality := &cobra.Command{
+		Use:   "locality COMMAND",
+		Short: "Show the quorum rule, and waive or restore datacentres",
+		Long: `Show the quorum rule, and waive or restore datacentres. With quorum_rule = locality,
+an update is committed only when a majority of the voters has stored it, including
+at least one voter in every datacentre. The loss of a datacentre therefore blocks
+all updates until an operator waives it.`,
+		Example: `  arakoon cluster locality show
+  arakoon cluster locality waive west
+  arakoon cluster locality restore west`,
+	}
+	locality.AddCommand(a.localityShowCommand(), a.localityCommand(true), a.localityCommand(false))
+	c.AddCommand(a.statusCommand(), locality, a.proveCommand())
+	return c
+}
+
+func (a *app) localityShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "show",
+		Short: "Show the quorum rule, the datacentres and their waivers",
+		Long:  "Show the quorum rule, the datacentres, and which of them are waived.",
+		Example: `  arakoon cluster locality show
+  arakoon cluster locality show -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withMembers(cmd.Context(), nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				nodes, err := selectNodes(cfg, nil)
+				if err != nil {
+					return err
+				}
+				return a.printLocality(nodeStatuses(ctx, c, cfg, nodes, true))
+			})
+		},
+	}
+}
+
+// printLocality prints the quorum rule and datacentres as reported by the master, or, if no master
+// responded, by the node with the highest commit index.
+func (a *app) printLocality(answers []nodeStatus) error {
+	var best *admin.StatusPage
+	var errs []error
+	for i := range answers {
+		p := &answers[i].page
+		if err := answers[i].err; err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		if !answers[i].fromAdminPort {
+			errs = append(errs, fmt.Errorf("node %s: the admin port is not reachable from this machine", p.Name))
+			continue
+		}
+		if best == nil || p.Serving || !best.Serving && p.Commit > best.Commit {
+			best = p
+		}
+	}
+	if best == nil {
+		return errors.Join(append(errs, client.ErrUnavailable)...)
+	}
+	if a.isJSON() {
+		return a.json(object{"quorum_rule": best.QuorumRule, "datacentres": best.Datacentres, "waived": best.Waived, "source": best.Name})
+	}
+	list := func(names []string) string {
+		if len(names) == 0 {
+			return "-"
+		}
+		return strings.Join(names, " ")
+	}
+	t := a.table("RULE", "DATACENTRES", "WAIVED", "SOURCE")
+	if err := t.row(best.QuorumRule, list(best.Datacentres), list(best.Waived), best.Name); err != nil {
+		return err
+	}
+	return t.end()
+}
+
+// localityCommand returns the "waive" command if waive is set, and the "restore" command otherwise.
+func (a *app) localityCommand(waive bool) *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "restore DATACENTRE",
+		Short: "Require a waived datacentre in quorums again",
+		Long: `Cancel the waiver of a datacentre. From then on, an update is committed only when a
+voter in that datacentre has stored it and all earlier updates. The change is
+recorded in the replicated log.`,
+		Example: "  arakoon cluster locality restore west --yes",
+		Args:    cobra.ExactArgs(1),
+	}
+	if waive {
+		c.Use = "waive DATACENTRE"
+		c.Short = "Continue without a failed datacentre"
+		c.Long = `Commit updates without a failed datacentre until it is restored. A majority of the
+voters must be reachable. Updates acknowledged from then on may be missing in the
+waived datacentre, so it can no longer be used on its own to recover all data. The
+waiver is recorded in the replicated log, in the nodes' log output and in their
+status.`
+		c.Example = "  arakoon cluster locality waive west"
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		cfg, err := a.memberConfig(cmd.Context())
+		if err != nil {
+			return err
+		}
+		dc := args[0]
+		warning := fmt.Sprintf("Updates of cluster %s will wait for datacentre %s again.", cfg.ClusterID, dc)
+		if waive {
+			warning = fmt.Sprintf("Updates of cluster %s will be acknowledged without being stored in datacentre %s.", cfg.ClusterID, dc)
+		}
+		if err := a.confirm(yes, dc, warning); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
+		defer cancel()
+		q := url.Values{"datacentre": {dc}, "waived": {strconv.FormatBool(waive)}}
+		_, err = sendAdminRequest(ctx, cfg, "/locality?"+q.Encode())
+		return a.printOutcome(err)
+	}
+	return c
+}

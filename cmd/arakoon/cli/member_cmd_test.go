@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// write sends updates through a client that was told of arakoon_0 only, until stop is called.
+func (m *machines) write() (stop func() error) {
+	c, err := client.New(client.Config{Cluster: "ricky", Nodes: []client.Node{{Name: "arakoon_0", Addresses: []string{m.here.Replace("192.168.1.10:4000")}}}})
+	require.NoError(m.t, err)
+	m.t.Cleanup(func() { _ = c.Close() })
+	set := func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+		defer cancel()
+		return c.Set(ctx, "k", nil)
+	}
+	ctx, cancel := context.WithCancel(m.t.Context())
+	var writers errgroup.Group
+	for range 4 {
+		writers.Go(func() error {
+			for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+				if err := set(); err != nil {
+					return err
+				}
+			}
+			return set()
+		})
+	}
+	return func() error { cancel(); return writers.Wait() }
+}
+
+func TestMember_AClientOutlivesAllMachines(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	long := strings.NewReplacer("lease_period = 1", "lease_period = 5") // no master is lost on a busy machine
+	incarnation := m.bootstrap(long.Replace(fileOf("", 0, 1, 2)), 0, 1, 2)
+	m.boot(long.Replace(fileOf(incarnation, 0, 1, 2, 3, 4, 5)), 3, 4, 5)
+	stop := m.write()
+	for n := range 3 {
+		if n == 2 { // a file of which one node is left
+			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is no member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
+		}
+		m.ok("m13", fmt.Sprintf("arakoon member replace arakoon_%d arakoon_%d", n, n+3))
+		m.powerOff(machineOf(n))
+	}
+	require.NoError(t, stop())
+}
+
+// From one voter to two and back to the other one, with all that can go wrong on the way.
+func TestMember_Refusals(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	incarnation := m.bootstrap(fileOf("", 0), 0)
+	m.writeConfig(fileOf("", 0, 1, 2, 3, 4), 0)
+	m.boot(fileOf(incarnation, 0, 1), 1)
+	m.boot(fileOf("", 3, 4), 3)
+	m.bootstrap(fileOf("", 2), 2)
+	expect := func(code int, line, want string) {
+		t.Helper()
+		assert.Regexp(t, want, m.exits(code, "m10", "arakoon "+line), line)
+	}
+	expect(exitFailure, "member add arakoon_2", "arakoon_2 is of another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
+	m.powerOff("m12")
+	expect(exitFailure, "member add arakoon_3", "its file lets it found a second one. Next: put "+strings.TrimSpace(incarnation))
+	expect(exitFailure, "member add arakoon_1 arakoon_4 --timeout 2s", "arakoon_4 doesn't answer at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
+	expect(exitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
+	expect(exitUsage, "member add arakoon_1 arakoon_1", "listed twice")
+	expect(exitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
+	expect(exitUsage, "member replace arakoon_0 arakoon_0", "needs no command")
+	expect(exitUsage, "status -o ini", "choose table")
+	expect(exitFailure, "member remove arakoon_1", "arakoon_1 is no member. Next: arakoon member ls")
+	expect(exitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is no member. Next: arakoon member ls")
+	expect(exitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
+	expect(exitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
+	expect(exitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit when retrying.: arakoon_1")
+
+	m.powerOff("m11")
+	expect(exitUnknown, "member promote arakoon_1 --timeout 1500ms", "the change is not done .*switch no machine off")
+	m.boot(fileOf(incarnation, 0, 1), 1)
+	m.ok("m10", "until arakoon member ls | grep '2 of 2 vote'; do sleep 1; done")
+	m.ok("m10", "until arakoon status 2>&1 | grep 'arakoon_0 was started .* could found a second cluster'; do sleep 1; done")
+
+	m.powerOff("m11")
+	m.ok("m10", "while arakoon who-master --timeout 200ms; do sleep 1; done")
+	expect(exitUnavailable, "member remove arakoon_1 --timeout 1s", `1 of 2 vote \(arakoon_1: unreachable\), and a change of members needs 2`)
+	m.boot(fileOf(incarnation, 0, 1), 1)
+	expect(exitOK, "member remove arakoon_0 -o json", `"changing":false.*"members":\[\{"name":"arakoon_1".*"voters":1`)
+	m.powerOff("m10")
+	expect(exitOK, "get colour", "green")
+	expect(exitFailure, "drop-master", "not supported for singletons")
+}

@@ -1,0 +1,250 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+func (a *app) nodeCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "node COMMAND",
+		Short: "Inspect and maintain nodes",
+		Long:  "Inspect and maintain running nodes.",
+		Example: `  arakoon node status
+  arakoon node collapse arakoon_1 --leave 2`,
+	}
+	c.AddCommand(a.nodeStatusCommand(), a.nodeHealthCommand(), a.nodeSpareCommand(), a.nodeCheckpointCommand(), a.nodeCollapseCommand(), a.nodeBackupCommand())
+	return c
+}
+
+// lookupNode returns the cluster's current configuration and the named node in it.
+func (a *app) lookupNode(ctx context.Context, name string) (*config.Config, *config.Node, error) {
+	cfg, err := a.memberConfig(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	n := cfg.Node(name)
+	if n == nil {
+		return nil, nil, &usageError{fmt.Sprintf("no node %s in the configuration, which has %v", name, cfg.Names())}
+	}
+	return cfg, n, nil
+}
+
+// withNode calls f with a connection to the client port of the named node. --timeout applies only
+// to establishing the connection, because maintenance operations can take arbitrarily long.
+func (a *app) withNode(ctx context.Context, name string, f func(r *remote) error) error {
+	cfg, n, err := a.lookupNode(ctx, name)
+	if err != nil {
+		return err
+	}
+	r, err := dialRemote(ctx, cfg, n, a.flags.timeout)
+	if exitCode(err) == exitDenied {
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", client.ErrUnavailable, err)
+	}
+	defer r.close()
+	return f(r)
+}
+
+func (a *app) nodeHealthCommand() *cobra.Command {
+	var level string
+	var exclude []string
+	c := &cobra.Command{
+		Use:   "health NODE",
+		Short: "Check whether a node is ready to serve",
+		Long: `Query the /readyz endpoint of a node's admin port and print the result of each
+check. Exit with status 5 if the node is not ready or not reachable.`,
+		Example: `  arakoon node health arakoon_0
+  arakoon node health arakoon_0 --level local
+  arakoon node health arakoon_0 --exclude lag`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, n, err := a.lookupNode(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
+			defer cancel()
+			q := url.Values{"verbose": {""}, "exclude": exclude}
+			if level != "" {
+				q.Set("level", level)
+			}
+			return a.printHealth(adminclient.Request(ctx, cfg, http.MethodGet, n, "/readyz?"+q.Encode()))
+		},
+	}
+	c.Flags().StringVar(&level, "level", "", "set to local to check only that the node can serve reads from its own state")
+	c.Flags().StringSliceVar(&exclude, "exclude", nil, "checks to skip")
+	return c
+}
+
+// printHealth prints the response of the /readyz endpoint, and returns an error if the node is not
+// ready.
+func (a *app) printHealth(body []byte, err error) error {
+	var refused *adminclient.StatusError
+	if errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable {
+		return &usageError{refused.Text}
+	}
+	if err != nil && refused == nil {
+		return err
+	}
+	ready := err == nil
+	if a.isJSON() {
+		err = a.json(object{"ready": ready, "report": string(body)})
+	} else {
+		_, err = a.stdout.Write(body)
+	}
+	if err == nil && !ready {
+		err = &silentError{fmt.Errorf("not ready: %w", client.ErrUnavailable)}
+	}
+	return err
+}
+
+func (a *app) nodeSpareCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "spare [NODE]",
+		Short: "Check whether a node can be stopped safely",
+		Long: `Check whether NODE can be stopped now without making the cluster unavailable. The
+default is the node on this machine. A node can be stopped if all other voters are
+voting and have caught up, and if a quorum and a node that is eligible to be master
+remain.
+
+The command waits up to --timeout for these conditions, and otherwise exits with
+status 1. It takes no lock, so check and stop only one node at a time.`,
+		Example: `  arakoon node spare && systemctl restart arakoon
+  arakoon node spare arakoon_1 --timeout 5m`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withMembers(cmd.Context(), args, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				name, err := namedOrOwnNode(cfg, args)
+				if err != nil {
+					return err
+				}
+				if err := members.WaitSafeToStop(ctx, c, name, cfg.Master); err != nil {
+					return fmt.Errorf("%s cannot be stopped safely: %w", name, err)
+				}
+				return a.printOutcome(nil)
+			})
+		},
+	}
+}
+
+// namedOrOwnNode returns the node named in args, or, if args is empty, the node that "arakoon
+// server" would run on this machine.
+func namedOrOwnNode(cfg *config.Config, args []string) (string, error) {
+	if len(args) > 0 {
+		_, err := selectNodes(cfg, args)
+		return args[0], err
+	}
+	n, err := configfile.LocalNode(cfg)
+	if err != nil {
+		return "", &usageError{fmt.Sprintf("cannot determine this machine's node: specify one of %v", cfg.Names())}
+	}
+	return n.Name, nil
+}
+
+func (a *app) nodeCheckpointCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "checkpoint NODE",
+		Short: "Write a checkpoint of a node's store",
+		Long: `Write all applied updates to the node's store file and wait until they are durable.
+Nodes also write checkpoints automatically. A node that restarts directly after a
+checkpoint has no log entries to replay.`,
+		Example: "  arakoon node checkpoint arakoon_0",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
+				return a.printOutcome(r.do(cmd.Context(), wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)))
+			})
+		},
+	}
+}
+
+func (a *app) nodeCollapseCommand() *cobra.Command {
+	var leave int32
+	c := &cobra.Command{
+		Use:   "collapse NODE",
+		Short: "Remove log files that a node no longer needs",
+		Long: `Write a checkpoint, and then remove all but --leave log files, regardless of the
+node's retention settings. Files that the node still needs are kept.
+
+Nodes remove old log files automatically, so use this command only to free disk
+space immediately. A peer that needs the removed entries catches up from a snapshot
+instead. If there is enough free space, a copy of the store is written to head.db.
+Only witnesses need that file.`,
+		Example: "  arakoon node collapse arakoon_0 --leave 1",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if leave < 1 {
+				return &usageError{fmt.Sprintf("--leave %d: must be at least 1, because the active log file cannot be removed", leave)}
+			}
+			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
+				return a.printOutcome(r.collapse(cmd.Context(), leave, a.progress("step", 1)))
+			})
+		},
+	}
+	c.Flags().Int32Var(&leave, "leave", 1, "number of log files to keep")
+	return c
+}
+
+func (a *app) nodeBackupCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "backup NODE FILE",
+		Short: "Back up a node's store",
+		Long: `Write a complete, compacted copy of a node's applied state to FILE. The node keeps
+serving during the backup. Any node except a witness can be backed up, including the
+master. The backup is a store file: check it with "arakoon store check" and restore
+it with "arakoon load".
+
+An existing file is replaced only once the backup is complete. FILE may also be a
+pipe, a device, or - for standard output.`,
+		Example: `  arakoon node backup arakoon_1 /backup/ricky.db
+  arakoon store check /backup/ricky.db
+  arakoon node backup arakoon_1 - | gzip > ricky.db.gz
+  arakoon load --config new.ini /backup/ricky.db`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			report := a.progress("MiB", 1<<20)
+			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
+				return a.printOutcome(a.backup(cmd.Context(), r, args[1], true, func(done, total int64) { report(int(done), int(total)) }))
+			})
+		},
+	}
+}
+
+// backup writes a backup of the node r to path, which may be "-" for standard output.
+func (a *app) backup(ctx context.Context, r *remote, path string, anyMaster bool, progress func(done, total int64)) error {
+	to, err := a.openOutputFile(ctx, path)
+	if err != nil {
+		return err
+	}
+	return to.finish(r.backup(ctx, to, anyMaster, progress))
+}
+
+// progress returns a function that displays progress on standard error if that is a terminal. The
+// displayed values are done and total divided by unit.
+func (a *app) progress(what string, unit int) func(done, total int) {
+	if !isTerminal(a.stderr) {
+		return func(int, int) {}
+	}
+	return func(done, total int) {
+		end := ""
+		if done >= total {
+			end = "\n"
+		}
+		fmt.Fprintf(a.stderr, "\r%s %d of %d%s", what, done/unit, total/unit, end)
+	}
+}

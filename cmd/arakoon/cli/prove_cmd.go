@@ -1,0 +1,203 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/prove"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) proveCommand() *cobra.Command {
+	var dump string
+	var atBase bool
+	c := &cobra.Command{
+		Use:   "prove DATACENTRE",
+		Short: "Recover the state of a lost cluster from one datacentre's files",
+		Long: `Read the directories of all nodes in one datacentre and report how much of the
+cluster's state they provably contain. The directories must be on this machine and
+the nodes must be stopped. No files are modified.
+
+The report gives the instance up to which every update is known to be chosen
+(committed), with the key count and content digest of that state. It then lists the
+later updates that were accepted but may or may not have been acknowledged. With
+quorum_rule = locality, the state after the last of these contains every
+acknowledged update. If that cannot be guaranteed, for example because of a missing
+or corrupt log, a waiver or another quorum rule, the command prints the reason and
+exits with status 9.
+
+For a cluster without datacentres, pass "" as DATACENTRE. The command then uses the
+nodes whose directories are on this machine.
+
+--dump writes the recovered state, including the etcd key space, to a file (- for
+standard output). Use "arakoon load" to store the dump in another cluster.`,
+		Example: `  arakoon cluster prove west --config cluster.ini
+  arakoon cluster prove west --config cluster.ini --dump west.tsv
+  arakoon cluster prove west --config cluster.ini -o json
+  arakoon cluster prove "" --config cluster.ini --dump rest.tsv`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if a.configPath() == "" {
+				return &usageError{"no configuration file specified: pass --config FILE, which lists the nodes' directories"}
+			}
+			cfg, _, err := config.Load(a.configPath())
+			if err != nil {
+				return err
+			}
+			o, err := proveOptions(cfg, args[0])
+			if err != nil {
+				return err
+			}
+			o.Functions = kvstore.WithRestore(a.functions)
+			p, err := prove.Examine(o)
+			if err != nil {
+				return err
+			}
+			defer p.Close()
+			if dump != "" {
+				st := &p.AtThrough
+				if atBase {
+					st = &p.AtBase
+				}
+				if err := a.dumpState(cmd.Context(), dump, st); err != nil {
+					return err
+				}
+			}
+			return a.printProof(args[0], p)
+		},
+	}
+	c.Flags().StringVar(&dump, "dump", "", "write all keys and values to this file")
+	c.Flags().BoolVar(&atBase, "at-base", false, "dump only the updates that are known to be chosen")
+	return c
+}
+
+// proveOptions returns the options for examining the directories of the nodes that cfg places in
+// datacentre dc.
+func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
+	o := prove.Options{ClusterID: cfg.ClusterID, Datacentre: dc}
+	known := map[string]bool{}
+	for i := range cfg.Nodes {
+		n := &cfg.Nodes[i]
+		if n.Datacentre == dc {
+			o.Nodes = append(o.Nodes, prove.Node{Name: n.Name, LogDir: n.TLogDir, ArchiveDir: n.TLXDir, StoreDir: n.StoreDir(), StoreFile: n.StoreFile()})
+		}
+		known[n.Datacentre] = true
+	}
+	if len(o.Nodes) == 0 {
+		var names []string
+		for i := range cfg.Nodes {
+			if name := cfg.Nodes[i].Datacentre; name != "" && known[name] {
+				names = append(names, name)
+				known[name] = false
+			}
+		}
+		return o, &usageError{fmt.Sprintf("no node of %s is in datacentre %s; the datacentres are: %s", cfg.File, dc, strings.Join(names, " "))}
+	}
+	return o, nil
+}
+
+func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error {
+	to, err := a.openOutputFile(ctx, path)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriter(to)
+	d, err := a.newDump(w)
+	if err == nil {
+		err = st.Entries(func(key string, value []byte) error { return d.entry([]byte(key), value) })
+	}
+	if err == nil {
+		err = d.writeMVCC(a.stderr, st.WalkMVCC)
+	}
+	if err == nil {
+		err = errors.Join(d.end(""), w.Flush())
+	}
+	return to.finish(err)
+}
+
+// maxListedUndecided is the maximum number of accepted but undecided instances that the text report
+// lists.
+const maxListedUndecided = 20
+
+func (a *app) printProof(dc string, p *prove.Proof) error {
+	var err error
+	if !p.Complete() {
+		err = &silentError{errIntegrity}
+	}
+	if a.isJSON() {
+		return errors.Join(a.json(proofObject(dc, p)), err)
+	}
+	w := bufio.NewWriter(a.stdout)
+	where := "datacentre " + dc
+	if dc == "" {
+		where = "nodes without a datacentre"
+	}
+	fmt.Fprintf(w, "%s, quorum rule %v\n", where, p.Rule)
+	for _, s := range p.Sources {
+		if s.LogProblem != "" {
+			fmt.Fprintf(w, "  node %s: %s\n", s.Node, s.LogProblem)
+			continue
+		}
+		store := fmt.Sprintf("at %d", s.Checkpoint)
+		if s.StoreProblem != "" {
+			store = "unusable: " + s.StoreProblem
+		}
+		fmt.Fprintf(w, "  node %s: committed through %d, accepted through %d, store %s\n", s.Node, s.Commit, s.Last, store)
+	}
+	printState(w, "chosen through", &p.AtBase)
+	updates := 0
+	for _, m := range p.Undecided {
+		updates += m.Updates
+	}
+	if len(p.Undecided) == 0 {
+		fmt.Fprintln(w, "no later instances were accepted")
+	} else {
+		fmt.Fprintf(w, "accepted later, possibly chosen: %d instances with %d updates\n", len(p.Undecided), updates)
+		for i, m := range p.Undecided {
+			if i == maxListedUndecided {
+				fmt.Fprintln(w, "  ... (-o json lists all)")
+				break
+			}
+			fmt.Fprintf(w, "  instance %d in ballot %v: %d updates, on %s\n", m.Instance, m.Ballot, m.Updates, strings.Join(m.Nodes, " "))
+		}
+		printState(w, "including these, through", &p.AtThrough)
+	}
+	if p.Complete() {
+		fmt.Fprintln(w, "assuming that this datacentre was not waived and none of these disks was replaced after they were last written:")
+		fmt.Fprintf(w, "COMPLETE: the state after instance %d contains every acknowledged update\n", p.Through)
+	}
+	for _, d := range p.Doubts {
+		fmt.Fprintf(w, "INCOMPLETE: %s\n", d)
+	}
+	return errors.Join(w.Flush(), err)
+}
+
+func printState(w io.Writer, what string, s *prove.State) {
+	fmt.Fprintf(w, "%s instance %d: %d keys, content digest %v\n", what, s.Instance, s.Keys, s.Content)
+}
+
+func proofObject(dc string, p *prove.Proof) object {
+	state := func(s *prove.State) object {
+		return object{"instance": s.Instance, "keys": s.Keys, "content_digest": s.Content.String(), "chain": s.Chain.String()}
+	}
+	sources, more := []object{}, []object{}
+	for _, s := range p.Sources {
+		o := object{"node": s.Node, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
+		if s.LogProblem != "" {
+			o = object{"node": s.Node, "problem": s.LogProblem}
+		}
+		sources = append(sources, o)
+	}
+	for _, m := range p.Undecided {
+		more = append(more, object{"instance": m.Instance, "ballot": m.Ballot.String(), "updates": m.Updates, "nodes": m.Nodes})
+	}
+	return object{"datacentre": dc, "quorum_rule": p.Rule.String(), "complete": p.Complete(), "doubts": orEmpty(p.Doubts), "sources": sources,
+		"chosen": state(&p.AtBase), "accepted_above": more, "through": state(&p.AtThrough)}
+}

@@ -1,0 +1,365 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) tlsCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "tls COMMAND",
+		Short: "Create, list and renew the cluster's certificates",
+		Long: `Create, list and renew the cluster's certificates. They are stored together with the
+CA's private key in the directory of tls_ca_cert. These commands change files on
+this machine only. Copy the files to the nodes, which reload them within a second.`,
+		Example: `  arakoon tls init
+  arakoon tls issue alice
+  arakoon tls renew`,
+	}
+	ca := &cobra.Command{
+		Use:   "ca COMMAND",
+		Short: "Replace the CA without downtime",
+		Long: `Replace the CA, for example after a key is lost or compromised. Run the three
+commands below in order, and copy the changed files to all nodes and clients after
+each.`,
+		Example: `  arakoon tls ca add
+  arakoon tls renew
+  arakoon tls ca drop`,
+	}
+	ca.AddCommand(a.caAddCommand(), a.caDropCommand())
+	c.AddCommand(a.tlsInitCommand(), a.tlsIssueCommand(), a.tlsShowCommand(), a.tlsRenewCommand(), ca)
+	return c
+}
+
+// maxDays is the maximum value of --days, about 100 years.
+const maxDays = 36500
+
+// daysFlag adds the --days flag to c. The returned function validates the flag and converts it to
+// an expiry time.
+func daysFlag(c *cobra.Command) (end func() (time.Time, error)) {
+	days := c.Flags().Int("days", authority.DefaultDays, "validity period of the certificates in days")
+	return func() (time.Time, error) {
+		if *days < 1 || *days > maxDays {
+			return time.Time{}, &usageError{fmt.Sprintf("--days %d: must be between 1 and %d", *days, maxDays)}
+		}
+		return tlssetup.ExpiryAfter(*days), nil
+	}
+}
+
+func (a *app) tlsInitCommand() *cobra.Command {
+	var o tlssetup.Options
+	c := &cobra.Command{
+		Use:   "init",
+		Short: "Enable TLS: create a CA and certificates, and update the configuration",
+		Long: `Create a CA, a certificate for each node, and a certificate for the user admin.
+Update the configuration file so that every port uses TLS and clients must present a
+certificate.
+
+If any configured node is running, or if --running is given, tls_optional = true is
+added as well. Nodes then accept both TLS and plaintext, so they can be restarted
+one at a time.`,
+		Example: `  arakoon tls init --config /etc/arakoon.ini
+  arakoon tls init --dir /etc/ssl/arakoon --days 365`,
+		Args: cobra.NoArgs,
+	}
+	c.Flags().StringVar(&o.Dir, "dir", "", "directory for the certificates (default NAME-tls next to the configuration file)")
+	c.Flags().BoolVar(&o.Running, "running", false, "assume that the cluster is running without TLS, even if no node responds")
+	end := daysFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if o.Expiry, err = end(); err != nil {
+			return err
+		}
+		return a.tlsInit(cmd.Context(), o)
+	}
+	return c
+}
+
+func (a *app) tlsInit(ctx context.Context, o tlssetup.Options) error {
+	cfg, err := a.clientConfig()
+	if err != nil {
+		return err
+	}
+	if cfg.File == "" {
+		return &usageError{"tls init edits the configuration file: pass --config FILE"}
+	}
+	o.Running = o.Running || len(members.RunSurvey(ctx, cfg).Protections()) > 0
+	ca, err := tlssetup.Init(cfg, o)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%w: a CA already exists. Next: choose another --dir, or move the existing CA away", err)
+	}
+	if err != nil {
+		return err
+	}
+	next := "start the nodes"
+	if o.Running {
+		next = "restart the nodes one at a time: they accept both TLS and plaintext until tls_optional is removed"
+	}
+	return a.printFiles(ca, append([]string{"ca", tlssetup.FirstUser}, cfg.Names()...),
+		fmt.Sprintf("copy to each node %s, ca.crt, and its own .crt and .key; then %s. Keep ca.key and admin.key on this machine", cfg.File, next))
+}
+
+// authorityDir returns the configuration and the absolute path of the directory that contains its
+// CA certificate.
+func (a *app) authorityDir() (cfg *config.Config, dir string, err error) {
+	if cfg, err = a.clientConfig(); err != nil {
+		return nil, "", err
+	}
+	if cfg.TLS.CA == "" {
+		return nil, "", errors.New("the configuration has no tls_ca_cert. Next: arakoon tls init")
+	}
+	dir, err = filepath.Abs(filepath.Dir(cfg.TLS.CA))
+	return cfg, dir, err
+}
+
+// openAuthority opens the cluster's CA. If a CA rotation is in progress and force is not set, it
+// also checks that all running nodes satisfy ready, so that the next step cannot lock a node out.
+func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*config.Config, *authority.Authority, error) {
+	cfg, dir, err := a.authorityDir()
+	if err != nil {
+		return nil, nil, err
+	}
+	ca, err := authority.Open(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = fmt.Errorf("%v. Next: run this command on the machine where arakoon tls init created ca.crt and ca.key; if the key is lost, run arakoon tls ca add", err)
+	case errors.Is(err, fs.ErrPermission):
+		err = fmt.Errorf("%v. Next: run this as the owner of that file", err)
+	case err == nil && ca.Replacing() && !force:
+		err = a.awaitNodes(ctx, cfg, ca.Signer(), ready)
+	}
+	return cfg, ca, err
+}
+
+// uncheckedFlag adds the --unchecked flag to c. Its value is passed to openAuthority as force.
+func uncheckedFlag(c *cobra.Command) *bool {
+	return c.Flags().Bool("unchecked", false, "during a CA rotation, do not check that the nodes have the files from the previous step")
+}
+
+func (a *app) tlsIssueCommand() *cobra.Command {
+	var force bool
+	c := &cobra.Command{
+		Use:   "issue NAME",
+		Short: "Issue a certificate for a user or a node",
+		Long: `Create a private key and a certificate that expires together with the cluster's
+other certificates. If NAME is a node in the configuration file, this is a node
+certificate, and the node's section is updated to use it. Otherwise it is a user
+certificate, which cannot authenticate as a node.`,
+		Example: `  arakoon tls issue alice
+  arakoon tls issue arakoon_3`,
+		Args: cobra.ExactArgs(1),
+	}
+	unchecked := uncheckedFlag(c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := authority.CheckName(args[0]); err != nil {
+			return &usageError{err.Error()}
+		}
+		cfg, ca, err := a.openAuthority(cmd.Context(), trustsSigner, *unchecked)
+		if err != nil {
+			return err
+		}
+		return a.tlsIssue(cfg, ca, args[0], force)
+	}
+	c.Flags().BoolVar(&force, "force", false, "replace an existing key and certificate; copies of the old ones remain valid")
+	return c
+}
+
+func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string, force bool) (err error) {
+	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
+		return fmt.Errorf("%s already exists. Next: arakoon tls renew to extend its validity, or --force to create a new key", ca.KeyPath(name))
+	}
+	if time.Now().After(ca.End()) {
+		return errors.New("the CA has expired. Next: arakoon tls renew")
+	}
+	next := fmt.Sprintf("give the user the .crt and .key files and ca.crt; if the cluster has users, run: arakoon user add %s", name)
+	if n := cfg.Node(name); n == nil || cfg.File == "" {
+		err = ca.Issue(authority.Subject{Name: name})
+	} else {
+		err = tlssetup.IssueNode(ca, cfg, n)
+		next = fmt.Sprintf("copy the .crt and .key files, ca.crt and %s to the node", cfg.File)
+	}
+	if err != nil {
+		return err
+	}
+	return a.printFiles(ca, []string{name}, next)
+}
+
+func (a *app) tlsRenewCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "renew",
+		Short: "Extend the validity of the CA and all its certificates",
+		Long: `Re-sign the CA and every certificate in its directory that it has issued, even if
+they have expired. The keys do not change, so only the .crt files need to be copied,
+in any order, and no restart is required.
+
+After "arakoon tls ca add", the new CA signs the certificates and all keys are
+regenerated.`,
+		Example: `  arakoon tls renew
+  arakoon tls renew --days 90`,
+		Args: cobra.NoArgs,
+	}
+	end := daysFlag(c)
+	unchecked := uncheckedFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		until, err := end()
+		if err != nil {
+			return err
+		}
+		_, ca, err := a.openAuthority(cmd.Context(), trustsSigner, *unchecked)
+		if err != nil {
+			return err
+		}
+		return a.tlsRenew(ca, until)
+	}
+	return c
+}
+
+func (a *app) tlsRenew(ca *authority.Authority, end time.Time) error {
+	renewed, err := ca.Renew(end)
+	if err != nil {
+		return err
+	}
+	names := []string{"ca"}
+	for _, c := range renewed {
+		names = append(names, c.Name)
+	}
+	if ca.Replacing() {
+		return a.printFiles(ca, names, "copy to each node and user its new .crt and .key; then run: arakoon tls ca drop")
+	}
+	return a.printFiles(ca, names, "copy to each node and user ca.crt and its own .crt")
+}
+
+func (a *app) caAddCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "add",
+		Short: "Create a new CA and trust both the old and the new CA",
+		Long: `Create a new CA, which signs all certificates from now on. The file ca.crt then
+contains both CAs. The old CA's key is not needed and is overwritten.`,
+		Example: "  arakoon tls ca add",
+		Args:    cobra.NoArgs,
+	}
+	end := daysFlag(c)
+	c.RunE = func(*cobra.Command, []string) error {
+		until, err := end()
+		if err != nil {
+			return err
+		}
+		_, dir, err := a.authorityDir()
+		if err != nil {
+			return err
+		}
+		ca, err := authority.AddCA(dir, until)
+		if err != nil {
+			return err
+		}
+		return a.printFiles(ca, []string{"ca"}, "copy ca.crt to all nodes and users; then run: arakoon tls renew")
+	}
+	return c
+}
+
+func (a *app) caDropCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "drop",
+		Short: "Stop trusting the old CA",
+		Long: `Remove the old CA from ca.crt. Once a node has the new file, it rejects new
+connections that use certificates of the old CA. Existing connections stay open
+until the node is restarted.`,
+		Example: "  arakoon tls ca drop",
+		Args:    cobra.NoArgs,
+	}
+	unchecked := uncheckedFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		_, ca, err := a.openAuthority(cmd.Context(), usesSigner, *unchecked)
+		if err == nil {
+			err = ca.DropCA()
+		}
+		if err != nil {
+			return err
+		}
+		return a.printFiles(ca, []string{"ca"}, "copy ca.crt to all nodes and users")
+	}
+	return c
+}
+
+// readiness checks whether a running node with certificate status c is ready for the next step of a
+// rotation to the CA signer. It returns "" if so, and otherwise a description of the problem and
+// its fix.
+type readiness func(c *client.Certificate, signer string) string
+
+func trustsSigner(c *client.Certificate, signer string) string {
+	if slices.Contains(c.Trusts, signer) {
+		return ""
+	}
+	return "does not trust the new CA yet. Next: copy ca.crt to it"
+}
+
+func usesSigner(c *client.Certificate, signer string) string {
+	if c.Issuer == signer {
+		return ""
+	}
+	return "still uses a certificate of the old CA. Next: arakoon tls renew, and copy its new .crt to it"
+}
+
+// reloadGracePeriod is the time allowed for a node to reload certificate files that were just
+// copied to it.
+const reloadGracePeriod = 2 * time.Second
+
+// awaitNodes waits up to reloadGracePeriod until all running nodes satisfy ready. On success, it
+// prints a warning for each node that did not respond.
+func (a *app) awaitNodes(ctx context.Context, cfg *config.Config, signer string, ready readiness) error {
+	for end := time.Now().Add(reloadGracePeriod); ctx.Err() == nil; time.Sleep(reloadGracePeriod / 10) {
+		warnings, err := checkReady(members.RunSurvey(ctx, cfg), signer, ready)
+		if err == nil {
+			a.printWarnings(warnings)
+		}
+		if err == nil || time.Now().After(end) {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// checkReady returns an error if any node does not satisfy ready, and a warning for each node that
+// is unreachable. A TLS failure counts as an error, because the node is running but its
+// certificates cannot be checked.
+func checkReady(s *members.Survey, signer string, ready readiness) (warnings []string, err error) {
+	for _, p := range s.Protections() {
+		if p.Certificate != nil && ready(p.Certificate, signer) != "" {
+			err = errors.Join(err, errors.New(p.Node+" "+ready(p.Certificate, signer)))
+		}
+	}
+	for node, why := range s.Failures {
+		if e, ok := errors.AsType[*certs.Error](why); ok {
+			err = errors.Join(err, fmt.Errorf("cannot check %s: %v. Next: copy the files from the previous step to it, or pass --unchecked", node, e.Reason))
+		} else {
+			warnings = append(warnings, node+" does not respond: copy all its new files to it before it starts")
+		}
+	}
+	return warnings, err
+}
+
+// printFiles prints the names of the certificates that were written, followed by the next step.
+func (a *app) printFiles(ca *authority.Authority, names []string, next string) error {
+	dir := filepath.Dir(ca.CAPath())
+	end := ca.End().Format(time.DateOnly)
+	if a.isJSON() {
+		return a.json(object{"dir": dir, "names": names, "expires": ca.End(), "next": next})
+	}
+	_, err := fmt.Fprintf(a.stdout, "wrote certificates to %s, valid until %s: %s\nnext: %s\n", dir, end, strings.Join(names, ", "), next)
+	return err
+}

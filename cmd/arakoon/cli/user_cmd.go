@@ -1,0 +1,215 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) userCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "user COMMAND",
+		Short: "Manage users",
+		Long: `List, add and remove users. A client's user name is the name in its certificate, or
+anonymous if it has no certificate. A cluster without users gives full access to
+every client that can connect.`,
+		Example: `  arakoon user add admin
+  arakoon user add alice
+  arakoon user ls`,
+	}
+	c.AddCommand(a.userListCommand(), a.userAddCommand(), a.userRemoveCommand(), a.userTokenCommand())
+	return c
+}
+
+func (a *app) roleCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "role COMMAND",
+		Short: "Manage the roles of users",
+		Long: `List, grant and revoke roles. A role applies to the keys with a given prefix, or to
+all keys if the prefix is "". Each role includes the ones before it.
+
+  read    read keys; on all keys, also count keys and take backups
+  write   change keys; on all keys, also call user functions
+  admin   grant and revoke roles; on all keys, also manage users and the cluster`,
+		Example: `  arakoon role grant alice read config/
+  arakoon role grant billing write invoices/
+  arakoon role ls`,
+	}
+	c.AddCommand(a.roleListCommand(),
+		a.roleChangeCommand("grant", "Grant a user a role on a prefix", "Grant a user a role on a prefix, replacing any previous role on that prefix.", (*client.Client).GrantRole),
+		a.roleChangeCommand("revoke", "Revoke a role", "Revoke a role. The role and prefix must match the grant. The last admin on all keys\ncannot lose that role.", (*client.Client).RevokeRole))
+	return c
+}
+
+// changeUsers calls change with a client for the cluster and prints the outcome.
+func (a *app) changeUsers(ctx context.Context, change func(ctx context.Context, c *client.Client) error) error {
+	return a.withClient(ctx, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+		return a.printOutcome(change(ctx, c))
+	})
+}
+
+func (a *app) userAddCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "add NAME",
+		Short: "Add a user; adding the first user enables access control",
+		Long: `Add a user without any roles. The first user must have the name in your own
+certificate, and becomes admin on all keys. From then on, the cluster denies every
+request that no role allows. Access control cannot be disabled again, so collect the
+names of all clients first.`,
+		Example: "  arakoon user add admin\n  arakoon user add alice",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.AddUser(ctx, args[0]) })
+		},
+	}
+}
+
+func (a *app) userRemoveCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Remove a user, including its roles and token",
+		Long: `Remove a user, including its roles and token. This takes effect immediately, even on
+open connections. The last admin on all keys cannot be removed.`,
+		Example: "  arakoon user remove alice",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveUser(ctx, args[0]) })
+		},
+	}
+}
+
+func (a *app) userTokenCommand() *cobra.Command {
+	var remove bool
+	c := &cobra.Command{
+		Use:   "token NAME",
+		Short: "Create a token for access to the admin port",
+		Long: `Create and print a token for a user, replacing any previous token. The admin port
+accepts it as a bearer token, or as the password when a browser prompts for one. The
+cluster stores only a hash of the token.`,
+		Example: "  arakoon user token prometheus > token\n  arakoon user token prometheus --remove",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if remove {
+				return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveToken(ctx, args[0]) })
+			}
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				return a.printToken(c.NewToken(ctx, args[0]))
+			})
+		},
+	}
+	c.Flags().BoolVar(&remove, "remove", false, "remove the token instead of creating one")
+	return c
+}
+
+func (a *app) printToken(token string, err error) error {
+	switch {
+	case err != nil:
+	case a.isJSON():
+		err = a.json(object{"token": token})
+	default:
+		_, err = fmt.Fprintln(a.stdout, token)
+	}
+	return err
+}
+
+func (a *app) roleChangeCommand(name, short, long string, change func(*client.Client, context.Context, string, client.Grant) error) *cobra.Command {
+	return &cobra.Command{
+		Use:     name + " USER read|write|admin PREFIX",
+		Short:   short,
+		Long:    long,
+		Example: fmt.Sprintf("  arakoon role %s alice read config/\n  arakoon role %[1]s backup read \"\"", name),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 3 {
+				return fmt.Errorf(`role %s takes a user, a role and a prefix; use "" for all keys`, name)
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			role, ok := command.ParseRole(args[1])
+			if !ok {
+				return &usageError{fmt.Sprintf("unknown role %s: choose read, write or admin", args[1])}
+			}
+			prefix, err := a.key(args[2])
+			if err != nil {
+				return err
+			}
+			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				return change(c, ctx, args[0], client.Grant{Role: role, Prefix: prefix})
+			})
+		},
+	}
+}
+
+// listCommand returns the "ls" subcommand of parent, which fetches the users and passes them to
+// print.
+func (a *app) listCommand(parent, short string, print func([]client.User) error) *cobra.Command {
+	return &cobra.Command{
+		Use:     "ls",
+		Short:   short,
+		Long:    short + ".\nAn admin on all keys sees all roles. Other users see their own roles and the roles\nwithin the prefixes that they administer.",
+		Example: fmt.Sprintf("  arakoon %s ls\n  arakoon %[1]s ls -o json", parent),
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				users, err := c.Users(ctx)
+				if err != nil {
+					return err
+				}
+				if len(users) == 0 {
+					a.printWarnings([]string{"the cluster has no users, so every client that can connect has full access. Next: arakoon user add NAME"})
+				}
+				return print(users)
+			})
+		},
+	}
+}
+
+func (a *app) userListCommand() *cobra.Command {
+	return a.listCommand("user", "List users and their roles", func(users []client.User) error {
+		var list []object
+		t := a.table("USER", "TOKEN", "ROLES")
+		for _, u := range users {
+			grants := []object{}
+			texts := []string{}
+			for _, g := range u.Grants {
+				grants = append(grants, a.grantObject(g))
+				texts = append(texts, g.String())
+			}
+			list = append(list, object{"name": u.Name, "has_token": u.HasToken, "roles": grants})
+			if err := t.row(u.Name, yesNo(u.HasToken), strings.Join(texts, ", ")); err != nil {
+				return err
+			}
+		}
+		return a.endList(t, "users", list)
+	})
+}
+
+func (a *app) roleListCommand() *cobra.Command {
+	return a.listCommand("role", "List roles, one per line", func(users []client.User) error {
+		var list []object
+		t := a.table("USER", "ROLE", "PREFIX")
+		for _, u := range users {
+			for _, g := range u.Grants {
+				o := a.grantObject(g)
+				o["user"] = u.Name
+				list = append(list, o)
+				if err := t.row(u.Name, g.Role.String(), a.show([]byte(g.Prefix))); err != nil {
+					return err
+				}
+			}
+		}
+		return a.endList(t, "roles", list)
+	})
+}
+
+func (a *app) grantObject(g client.Grant) object {
+	o := object{"role": g.Role.String()}
+	a.put(o, "prefix", []byte(g.Prefix))
+	return o
+}

@@ -1,0 +1,267 @@
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+func (a *app) watchCommand() *cobra.Command {
+	var from, command string
+	c := &cobra.Command{
+		Use:   "watch PREFIX",
+		Short: "Print the entries with a prefix and stream their changes",
+		Long: `Print the current entries with PREFIX, and then every change to them in order, until
+Ctrl-C. If a node fails, the watch continues on another node. --timeout applies only
+until the first response. A "reset" row means that all earlier state must be
+discarded, because the full contents follow.
+
+With --output json, each line contains either all changes of one instance or a part
+of the initial contents. Its "place" field is a resume token to pass to --from.
+
+With --exec, COMMAND is run by sh for each row, one at a time, instead of printing
+the row. The environment variables ARAKOON_CHANGE (set, delete, delete-prefix or
+reset), ARAKOON_KEY and ARAKOON_INSTANCE are set as in the table, and the value is
+passed on standard input. If COMMAND fails, the watch stops and prints a resume
+token from before the current instance, so COMMAND may run twice for the same
+change.`,
+		Example: `  arakoon watch config/
+  arakoon watch config/ --output json --from "$token"
+  arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			prefix, err := a.key(args[0])
+			if err != nil {
+				return err
+			}
+			place, err := client.ParseResumeToken(from)
+			if err != nil {
+				return &usageError{"--from: " + err.Error()}
+			}
+			if command == "" && cmd.Flags().Changed("exec") {
+				return &usageError{"--exec: the command is empty"}
+			}
+			w := &prefixWatch{app: a, prefix: prefix, command: command}
+			w.resumeToken.Store(&place)
+			return a.withConnection(func(c *client.Client, _ *config.Config) error { return w.run(cmd.Context(), c) })
+		},
+	}
+	c.Flags().StringVar(&from, "from", "", "resume an earlier watch of the same prefix after this `TOKEN`")
+	c.Flags().StringVar(&command, "exec", "", "run this `COMMAND` for each change")
+	return c
+}
+
+// prefixWatch holds the state of a running watch command.
+type prefixWatch struct {
+	app             *app
+	prefix, command string
+	resumeToken     atomic.Pointer[client.ResumeToken] // position after the last batch that was fully processed
+	started         bool                               // set once the first batch has arrived
+	outage          bool                               // set while an outage has been reported and not yet ended
+}
+
+// execGracePeriod is the time that an --exec command has to exit after SIGTERM before it is killed.
+const execGracePeriod = 2 * time.Second
+
+// errStdoutClosed indicates that the reader of standard output has closed the pipe.
+var errStdoutClosed = errors.New("standard output is closed")
+
+// run watches the prefix until an error occurs or ctx is cancelled, and then prints the resume
+// token. Cancellation is not an error, and makes run return even if a write to standard output is
+// blocked.
+func (w *prefixWatch) run(ctx context.Context, c *client.Client) error {
+	ended := make(chan error, 1)
+	go func() { ended <- w.follow(ctx, c) }()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(execGracePeriod+time.Second, func() { ended <- nil }) })()
+	err := <-ended
+	if err == errStdoutClosed {
+		return nil
+	}
+	if place := w.resumeToken.Load(); *place != (client.ResumeToken{}) && !errors.Is(err, client.ErrRefused) {
+		fmt.Fprintf(w.app.stderr, "to resume: --from %v\n", place)
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+func (w *prefixWatch) follow(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first := time.AfterFunc(w.app.flags.timeout, cancel)
+	defer first.Stop()
+	for b, err := range c.Watch(ctx, w.prefix, *w.resumeToken.Load(), client.OnOutage(w.warnOnce)) {
+		if errors.Is(err, context.Canceled) {
+			return watchTimeoutError(err)
+		}
+		first.Stop()
+		if err == nil {
+			err = w.deliver(ctx, b)
+		}
+		if err != nil {
+			return err
+		}
+		w.resumeToken.Store(&b.Place)
+	}
+	return nil
+}
+
+// watchTimeoutError converts the cancellation error of a watch that received no first response
+// within --timeout into a timeout error.
+func watchTimeoutError(err error) error {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		e.Cause = context.DeadlineExceeded
+		return e
+	}
+	return fmt.Errorf("%w: %w", client.ErrUnavailable, context.DeadlineExceeded)
+}
+
+func (w *prefixWatch) warnOnce(err error) {
+	if w.started && !w.outage {
+		w.outage = true
+		fmt.Fprintf(w.app.stderr, "warning: the watch is waiting for an available node: %v\n", err)
+	}
+}
+
+func (w *prefixWatch) deliver(ctx context.Context, b client.Batch) error {
+	if w.outage {
+		fmt.Fprintln(w.app.stderr, "the watch has resumed")
+	}
+	header := !w.started && w.app.flags.output == outputTable
+	w.started = true
+	w.outage = false
+	switch {
+	case isClosedPipe(w.app.stdout):
+		return errStdoutClosed
+	case w.command != "":
+		return w.eachRow(b, func(r watchRow) error { return w.execute(ctx, r) })
+	case w.app.isJSON():
+		return w.app.json(w.object(b))
+	default:
+		return w.print(b, header)
+	}
+}
+
+// isClosedPipe reports whether out is a pipe whose reader has exited. Checking this lets a pipeline
+// such as "arakoon watch | head" finish even if there are no further changes to write.
+func isClosedPipe(out io.Writer) bool {
+	f, ok := out.(*os.File)
+	if !ok {
+		return false
+	}
+	fds := []unix.PollFd{{Fd: int32(f.Fd())}}
+	n, _ := unix.Poll(fds, 0) // if Poll fails, the next write detects a closed pipe
+	return n > 0 && fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
+}
+
+// watchRow is one row in the output of watch: a change or a reset.
+type watchRow struct {
+	instance, change, key string
+	value                 []byte // nil if the change has no value
+}
+
+func (w *prefixWatch) eachRow(b client.Batch, do func(watchRow) error) (err error) {
+	instance := fmt.Sprint(b.Place.Instance)
+	if b.Reset {
+		err = do(watchRow{instance, "reset", w.app.show([]byte(w.prefix)), nil})
+	}
+	for i := 0; i < len(b.Changes) && err == nil; i++ {
+		c := b.Changes[i]
+		err = do(watchRow{instance, c.Kind.String(), w.app.show([]byte(c.Key)), c.Value})
+	}
+	return err
+}
+
+// print writes the rows of one batch and flushes them. The columns have fixed widths because future
+// rows are not known yet.
+func (w *prefixWatch) print(b client.Batch, header bool) error {
+	table := w.app.flags.output == outputTable
+	out := bufio.NewWriter(w.app.stdout)
+	if header {
+		// Flush reports any write error
+		fmt.Fprintf(out, watchColumns+"%-24s  %s\n", "INSTANCE", "CHANGE", "KEY", "VALUE")
+	}
+	return cmp.Or(w.eachRow(b, func(r watchRow) (err error) {
+		value := ""
+		if r.value != nil {
+			value = w.app.show(r.value)
+		}
+		switch {
+		case !table:
+			_, err = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", r.instance, r.change, r.key, value)
+		case r.value == nil:
+			_, err = fmt.Fprintf(out, watchColumns+"%s\n", r.instance, r.change, quotePadded(r.key))
+		default:
+			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n", r.instance, r.change, quotePadded(r.key), quotePadded(value))
+		}
+		return err
+	}), out.Flush())
+}
+
+// watchColumns is the format string for the INSTANCE and CHANGE columns.
+const watchColumns = "%-10s  %-13s  "
+
+// quotePadded quotes cell if it has leading or trailing spaces, which would be mistaken for column
+// padding.
+func quotePadded(cell string) string {
+	if strings.Trim(cell, " ") != cell {
+		return strconv.Quote(cell)
+	}
+	return cell
+}
+
+// object returns the JSON representation of a batch. It matches the format of the admin port's
+// /watch endpoint.
+func (w *prefixWatch) object(b client.Batch) object {
+	changes := make([]object, len(b.Changes))
+	for i, c := range b.Changes {
+		changes[i] = object{"kind": c.Kind.String()}
+		w.app.put(changes[i], "key", []byte(c.Key))
+		if c.Kind == client.ChangeSet {
+			w.app.put(changes[i], "value", c.Value)
+		}
+	}
+	return object{"place": b.Place, "reset": b.Reset, "content": b.Content, "changes": changes}
+}
+
+// execute runs the --exec command for one row. The key and value are passed in the environment and
+// on standard input, never in the command string, which prevents shell injection.
+func (w *prefixWatch) execute(ctx context.Context, r watchRow) error {
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", w.command)
+	cmd.Env = append(os.Environ(), "ARAKOON_INSTANCE="+r.instance, "ARAKOON_CHANGE="+r.change, "ARAKOON_KEY="+r.key)
+	cmd.Stdin = bytes.NewReader(r.value)
+	cmd.Stdout = w.app.stdout
+	cmd.Stderr = w.app.stderr
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.WaitDelay = execGracePeriod
+	// Use a separate process group, so that cancellation also terminates the command's children.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	switch err := cmd.Run(); {
+	case err == nil, errors.Is(err, exec.ErrWaitDelay): // the command succeeded, but a child still holds its pipes
+		return nil
+	case isClosedPipe(w.app.stdout):
+		return errStdoutClosed
+	case errors.Is(err, syscall.E2BIG):
+		return fmt.Errorf("the key %.100s... is too long for an environment variable: delete the key, or use --output json", r.key)
+	default:
+		return fmt.Errorf("the --exec command failed for %s %.100s: %w", r.change, r.key, err)
+	}
+}

@@ -1,0 +1,418 @@
+package core
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strings"
+)
+
+// MemberRequest is an operator's request to change the membership.
+//
+// A change can outlast the master that starts it, so every request gets an immediate Outcome. While
+// that has ReasonPending, the caller repeats the request to the current master. Success of a change
+// of voters means that the new voters have chosen an entry, so a removed node can safely be shut
+// down.
+type MemberRequest struct {
+	Op MemberOp
+	// Node identifies the node by name. The datacentre, witness flag and address are used only if
+	// the node is not yet a member.
+	Node Member
+	Old  string // name of the voter that MemberOpReplace removes
+	// Repeated indicates that an earlier attempt may already have taken effect. If the membership
+	// is already in the requested state, the request then succeeds instead of being rejected.
+	Repeated bool
+}
+
+// MemberOp is the operation that a MemberRequest performs.
+type MemberOp uint8
+
+// The membership operations.
+const (
+	// MemberOpAdd adds a learner and promotes it to voter once it has caught up.
+	MemberOpAdd MemberOp = 1 + iota
+	// MemberOpAddLearner adds a learner that is not promoted automatically.
+	MemberOpAddLearner
+	// MemberOpPromote makes a learner a voter, or restores the vote of a disk that had been
+	// replaced.
+	MemberOpPromote
+	// MemberOpReplace is like MemberOpAdd, but removes the voter named by MemberRequest.Old in the
+	// same change.
+	MemberOpReplace
+	// MemberOpRemove removes a voter or a learner.
+	MemberOpRemove
+)
+
+// poll marks the start of the heartbeat round that checks which voters are alive before a
+// membership request is accepted. Older responses are not used, because they could include a voter
+// that has just failed, and the change could then leave the cluster without a quorum.
+type poll struct {
+	since  Time // 0 if no poll has started
+	commit Instance
+}
+
+// maxRequestedBytes is the maximum encoded size of the membership after adding a node or changing
+// an address. It is lower than MaxMembershipBytes so that the change that replaces a lost disk
+// always fits.
+const maxRequestedBytes = MaxMembershipBytes - 700
+
+var reasonTooLong = fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses: remove a member with arakoon member remove",
+	MaxMembers, maxRequestedBytes)
+
+func refused(format string, args ...any) Outcome {
+	return refusedFor(fmt.Sprintf(format, args...))
+}
+
+func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
+
+func (n *Node) onChangeMembers(in ChangeMembers) {
+	n.reportOutcome(in.RequestID, n.advanceMemberRequest(in.Request))
+}
+
+// advanceMemberRequest performs the next step of a membership request and returns its current
+// status.
+//
+// Only a master that is serving reads may report success. Such a master has the latest membership,
+// and its barrier proves that the current voters can choose an entry.
+func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
+	switch awaited := n.Awaited(); {
+	case n.proposer.role != RoleMaster:
+		return notMaster
+	case !n.membersMayChange():
+		return refusedFor(n.reasonOldVersion())
+	case !o.Node.wellFormed() || o.Op < MemberOpAdd || o.Op > MemberOpRemove || len(o.Old) > MaxNameBytes:
+		return refused("a membership request needs an operation and a node name (limits: name %d bytes, address %d bytes, datacentre %d bytes): see arakoon member --help",
+			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
+	case len(awaited) > 0 && o.Repeated:
+		return pending(reasonAwaited(awaited[0]))
+	case len(awaited) > 0:
+		return refusedFor(reasonAwaited(awaited[0]))
+	case n.changingVoters() || n.kindInFlight(KindMembers):
+		return pending("a membership change is being committed")
+	case n.now >= n.LeaseEnd():
+		return pending("the master is not serving requests yet")
+	case o.Op == MemberOpRemove:
+		return n.remove(o)
+	case n.members.Voter(o.Node.Name) != nil:
+		return n.addExistingVoter(o)
+	default:
+		return n.addLearner(o)
+	}
+}
+
+func (n *Node) reasonOldVersion() string {
+	version, _ := n.Version()
+	return fmt.Sprintf("the cluster uses protocol version %d, but membership changes require version %d: upgrade all nodes (arakoon status shows their versions)",
+		version, membersVersion)
+}
+
+func reasonAwaited(datacentre string) string {
+	return fmt.Sprintf("updates need datacentre %s, where no voter is responding: restart a voter there, or run arakoon cluster locality waive %[1]s", datacentre)
+}
+
+func (n *Node) refusedOneAtATime() Outcome {
+	return refused("one change at a time: %s is still waiting to become a voter. Wait for it (arakoon member ls), or cancel with arakoon member remove %[1]s", n.members.Joining)
+}
+
+func (n *Node) remove(o MemberRequest) Outcome {
+	name := o.Node.Name
+	m := n.members.withRetired(removedName(name), true)
+	switch {
+	case m.Find(name) == nil && o.Repeated:
+		return done
+	case m.Find(name) == nil:
+		return refused("%s is not a member: arakoon member ls lists the members", name)
+	case m.Voter(name) == nil:
+		return n.proposeRequested(m.withoutLearner(name))
+	case m.Joining != "":
+		return n.refusedOneAtATime()
+	}
+	m.Change = Change{Removed: name}
+	return n.proposeIfViable(o, m, m.Change)
+}
+
+// addExistingVoter handles a request to add, promote or substitute a node that is already listed as
+// a voter.
+func (n *Node) addExistingVoter(o MemberRequest) Outcome {
+	name := o.Node.Name
+	seat := n.SeatOf(name)
+	responsive := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
+	claimed := !responsive && n.hasApplicant(seat)
+	disk := n.learner.peers[seat].applicant.disk
+	replaced := o.Op == MemberOpReplace && o.Repeated && n.members.Voter(o.Old) == nil
+	// The node may already have been added automatically, because all configuration files list it.
+	o.Repeated = o.Repeated || o.Op == MemberOpAdd && n.isConfiguredJoiner(name)
+	wantsVote := o.Op == MemberOpPromote || o.Op == MemberOpAdd || replaced
+	switch {
+	case wantsVote && claimed && slices.Contains(n.members.Retired, disk):
+		return n.proposeRequested(n.members.withRetired(disk, false))
+	case wantsVote && claimed:
+		return n.pendingVote(name)
+	case !o.Repeated || o.Op == MemberOpAddLearner || o.Op == MemberOpReplace && n.members.Voter(o.Old) != nil:
+		return refused("%s is already a voter (see arakoon member ls). To replace its machine or disk, stop the old node and start the new one under the same name", name)
+	case !responsive:
+		return pending(name + " is now a voter, but has not responded yet")
+	default:
+		return done
+	}
+}
+
+// addLearner handles a request for a node that is not a voter. It adds the node as a learner if
+// necessary and, unless the operation is MemberOpAddLearner, marks it for promotion.
+func (n *Node) addLearner(o MemberRequest) Outcome {
+	m := n.members.Membership
+	name := o.Node.Name
+	if o.Op != MemberOpReplace {
+		o.Old = ""
+	}
+	switch known := m.Find(name) != nil; {
+	case o.Op == MemberOpAddLearner && known && o.Repeated:
+		return done
+	case o.Op == MemberOpAddLearner && known:
+		return refused("%s is already a learner: run arakoon member promote %[1]s to make it a voter", name)
+	case m.Joining == name && m.Replaces == o.Old:
+		return n.pendingVote(name)
+	case o.Op == MemberOpAdd && m.Replaces == "" && n.isConfiguredJoiner(name) && n.isConfiguredJoiner(m.Joining):
+		// Both nodes are listed in the configuration file, so they will be added one after the
+		// other.
+		return n.pendingVote(m.Joining)
+	case m.Joining != "":
+		return n.refusedOneAtATime()
+	case o.Op == MemberOpReplace && m.Voter(o.Old) == nil:
+		return refused("%s is not a voter: arakoon member ls lists the voters", o.Old)
+	case o.Op == MemberOpPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
+		return refused("%s is not a member: add it with arakoon member add %[1]s", name)
+	case !known:
+		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
+	}
+	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != "" {
+		return refusedFor(reason)
+	}
+	if o.Op == MemberOpAddLearner {
+		return n.proposeRequested(m)
+	}
+	m.Joining = name
+	m.Replaces = o.Old
+	return n.proposeIfViable(o, m, Change{Removed: o.Old, Added: *m.Find(name)})
+}
+
+// whyCannotAdd returns the reason why the membership m, which includes the new member added, is
+// invalid, or "" if it is valid. The new member may reuse the address of old, the voter that it
+// replaces.
+func (m Membership) whyCannotAdd(added Member, old string) string {
+	for _, v := range slices.Concat(m.Voters, m.Learners) {
+		if v.Address != "" && v.Address == added.Address && v.Name != added.Name && v.Name != old {
+			return fmt.Sprintf("%s has the same address as %s: correct its section in the configuration file, or run arakoon member replace %[2]s %[1]s", added.Name, v.Name)
+		}
+	}
+	if !m.wellFormed() || m.encodedBytes() > maxRequestedBytes {
+		return reasonTooLong
+	}
+	return ""
+}
+
+func (n *Node) pendingVote(name string) Outcome {
+	return pending(name + ": " + cmp.Or(n.whyNoVoteYet(name), awaitsEntry))
+}
+
+// proposeRequested proposes m if a membership can be proposed now. Unless m is too large, the
+// Outcome is pending either way, so the caller repeats the request until the change has taken
+// effect.
+func (n *Node) proposeRequested(m Membership) Outcome {
+	if m.encodedBytes() > MaxMembershipBytes {
+		return refusedFor(reasonTooLong)
+	}
+	if n.mayProposeMembers() {
+		n.proposeMembers(m)
+	}
+	return pending("a membership change is being committed")
+}
+
+// proposeIfViable proposes m if the cluster would remain available after the change c. It sends a
+// fresh round of heartbeats to determine which voters are alive, and rejects the request if too few
+// respond within half a lease period.
+func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome {
+	if reason := n.whyUnviable(c, n.identity.voters); reason != "" {
+		return refusedFor(reason)
+	}
+	p := &n.proposer.admissions.poll
+	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
+		*p = poll{n.now, n.learner.commit}
+		n.lease.heartbeatAt = n.now
+	}
+	switch reason := n.whyUnviableNow(c, n.responsiveVoters(p.since, p.commit)); {
+	case reason == "":
+		return n.proposeRequested(m)
+	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
+		return pending("the master is checking which voters are up")
+	default:
+		return refusedFor(reason)
+	}
+}
+
+// responsiveVoters returns the master itself and the voters that have granted a heartbeat sent at
+// or after since, and whose logs reach to within alpha instances of holding.
+func (n *Node) responsiveVoters(since Time, holding Instance) SeatSet {
+	seats := SeatSet(0).With(n.cfg.Self)
+	for _, seat := range n.identity.otherVoters {
+		if p := &n.proposer.progress[seat]; p.grantedAt != 0 && p.grantedAt >= since && p.match+n.alpha() >= holding {
+			seats = seats.With(seat)
+		}
+	}
+	return seats
+}
+
+// whyUnviable returns the reason why the cluster could not commit the change c or could not operate
+// afterwards, or "" if it could. It assumes that only the voters in up and the added voter are
+// running.
+func (n *Node) whyUnviable(c Change, up SeatSet) string {
+	after := n.members.withChange(c)
+	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.Added.Name && !up.Has(n.SeatOf(v.Name)) })
+	down := namesOf(slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
+	switch {
+	case len(after.Voters) == 0:
+		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Removed)
+	case len(after.Voters) > max(MaxVoters, len(n.members.Voters)):
+		return fmt.Sprintf("a cluster is limited to %d voters: use arakoon member replace or arakoon member add --learner", MaxVoters)
+	case !n.electionQuorum().Met(up):
+		return fmt.Sprintf("no live quorum: no response from %s. Bring these nodes back (arakoon status shows their state)", strings.Join(down, ", "))
+	case 2*len(live) <= len(after.Voters):
+		return fmt.Sprintf("no live quorum would be left: %d of %d voters, with %s down or behind. Bring these nodes back, or first run arakoon member remove %s",
+			len(live), len(after.Voters), strings.Join(down, ", "), down[0])
+	case !slices.ContainsFunc(live, n.mayLead):
+		return "no remaining live node could become master, because each is a witness or is excluded by the master option. Change that option, or first add another node with arakoon member add"
+	case n.identity.genesis.Rule == RuleLocality:
+		before := slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
+		return cmp.Or(n.whyDatacentreUnviable(after.Voters, live), n.whyDatacentreUnviable(n.members.Voters, before))
+	default:
+		return ""
+	}
+}
+
+// whyUnviableNow is like whyUnviable, but if the change removes the current master, it also
+// requires another node that is ready to take over. That node must have reported its readiness,
+// because its own configuration file may prevent it from becoming master.
+func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
+	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
+	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
+	if reason := n.whyUnviable(c, up); reason != "" || led {
+		return reason
+	}
+	return "no other node is ready to lead: the others are lagging or their configuration files do not allow them to be master (see arakoon status)"
+}
+
+// whyDatacentreUnviable returns the reason why the given voters could not satisfy the locality rule
+// if only those in live are running, or "" if they could.
+func (n *Node) whyDatacentreUnviable(voters, live []Member) string {
+	for _, v := range voters {
+		dc := v.Datacentre
+		switch {
+		case dc == "":
+			return fmt.Sprintf("quorum_rule = locality needs a datacentre for every voter: set one in the configuration section of %s, then run arakoon member add again", v.Name)
+		case !slices.ContainsFunc(voters, func(w Member) bool { return w.Datacentre == dc && !w.Witness }):
+			return fmt.Sprintf("datacentre %s would have no full voter, only the witness %s: first add a full voter there with arakoon member add, or remove the witness", dc, v.Name)
+		case !n.locality.setting.Has(dc) && !slices.ContainsFunc(live, func(w Member) bool { return w.Datacentre == dc }):
+			return reasonAwaited(dc)
+		}
+	}
+	return ""
+}
+
+// mayLead reports whether v is allowed to become master according to the membership and the local
+// configuration file. For a node that is not yet a voter, it also considers that node's own
+// configuration, as stated in its Report.
+func (n *Node) mayLead(v Member) bool {
+	seat := n.SeatOf(v.Name)
+	if seat != NoSeat && (n.Witness(seat) || n.voter(seat) == nil && n.hasApplicant(seat) && !n.learner.peers[seat].applicant.MayLead) {
+		return false
+	}
+	return !v.Witness && n.cfg.allowsMaster(seat)
+}
+
+// Scripts written for the original Arakoon add a node by listing it in every configuration file and
+// restarting the nodes. The master treats this as an implicit MemberOpAdd request. It does so once
+// the new node has caught up, and both that node and all voters have reported the same list of
+// configured voters as the master's.
+
+// peerConfig records the hash of the voter list in a peer's configuration file (see voterHash).
+type peerConfig struct {
+	voters uint64
+	seenAt Time // 0 if the peer has never reported the hash
+}
+
+// admitListed starts adding a node that has caught up and is listed as a voter in all configuration
+// files. As a side effect, it probes the peers for their current configuration.
+func (n *Node) admitListed() {
+	if !n.membersMayChange() || n.members.Joining != "" || n.changingVoters() {
+		return
+	}
+	for _, s := range n.members.configured {
+		seat := n.SeatOf(s.Name)
+		if seat == NoSeat || !n.hasApplicant(seat) || n.members.Find(s.Name) != nil || !n.isConfiguredJoiner(s.Name) || n.wasRemoved(s.Name) {
+			continue
+		}
+		if n.whyNotCaughtUp(s.Name) == "" && n.configsAgree(n.identity.voters.With(seat)) && n.proposeListed(s) {
+			return
+		}
+	}
+}
+
+// isConfiguredJoiner reports whether the local configuration file lists the named node as a voter
+// although it is not one of the cluster's initial voters.
+func (n *Node) isConfiguredJoiner(name string) bool {
+	return n.identity.genesis.Membership().Voter(name) == nil &&
+		slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == name && !s.Learner })
+}
+
+// configsAgree reports whether all the given nodes have, within the last half lease period,
+// reported the same list of configured voters as this node's. It also probes them again, because
+// any of them may restart with a different configuration file.
+func (n *Node) configsAgree(seats SeatSet) bool {
+	agree := true
+	own := n.voterHash()
+	for seat := range Seat(len(n.cfg.Seats)) {
+		if f := n.learner.peers[seat].config; seats.Has(seat) && seat != n.cfg.Self {
+			agree = agree && f.voters == own && f.seenAt != 0 && n.now <= f.seenAt.Add(n.cfg.LeasePeriod/2)
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+		}
+	}
+	return agree
+}
+
+// proposeListed proposes adding the configured node s as a learner that is marked for promotion,
+// and reports whether it did. It applies the same checks as an explicit MemberOpAdd request.
+func (n *Node) proposeListed(s SeatConfig) bool {
+	m := n.members.Membership
+	added := Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}
+	m.Learners = withMember(m.Learners, added)
+	m.Joining = s.Name
+	up := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), 0)
+	if !n.mayProposeMembers() || m.whyCannotAdd(added, "") != "" || n.whyUnviable(Change{Added: added}, up) != "" {
+		return false
+	}
+	n.proposeMembers(m)
+	return true
+}
+
+// wasRemoved reports whether an operator recently removed the named node. Such a node is not added
+// again automatically, even if it has a new disk and the configuration files still list it.
+func (n *Node) wasRemoved(name string) bool {
+	return slices.Contains(n.members.Retired, removedName(name))
+}
+
+// removedPrefix marks the entries of Membership.Retired that represent removed node names rather
+// than disks.
+const removedPrefix = "removed:"
+
+// removedName returns the entry of Membership.Retired that represents a removed node name. Older
+// binaries treat the entry as the incarnation of a disk that does not exist, which is harmless.
+func removedName(name string) Incarnation {
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return Incarnation(binary.LittleEndian.AppendUint64([]byte(removedPrefix), h.Sum64()))
+}
+
+func isRemovedName(entry Incarnation) bool { return bytes.HasPrefix(entry[:], []byte(removedPrefix)) }

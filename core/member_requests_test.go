@@ -1,0 +1,188 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func memberRequestOf(op MemberOp, node, old string) MemberRequest {
+	s := seatsOf(node)[0]
+	return MemberRequest{Op: op, Node: Member{Name: s.Name, Datacentre: s.Datacentre, Address: s.Address}, Old: old}
+}
+
+// requestMembers repeats a request to the master until it ends, stop returns true, or time is up.
+func (c *cluster) requestMembers(o MemberRequest, stop func() bool) (last Outcome) {
+	last.Reason = ReasonPending
+	for end := c.now.Add(5 * testLease); c.now < end && (stop == nil || !stop()); c.run(time.Millisecond) {
+		for _, h := range c.hosts {
+			if h.down || h.node.Role() != RoleMaster {
+				continue
+			}
+			c.step(h, ChangeMembers{Request: o})
+			if last, o.Repeated = h.ended[len(h.ended)-1], true; last.Reason != ReasonPending {
+				return last
+			}
+		}
+	}
+	return last
+}
+
+func (c *cluster) must(op MemberOp, node, old string) {
+	c.t.Helper()
+	require.Equal(c.t, Outcome{}, c.requestMembers(memberRequestOf(op, node, old), nil))
+}
+
+func (c *cluster) refuses(o MemberRequest, cause string) {
+	c.t.Helper()
+	out := c.requestMembers(o, nil)
+	require.Equal(c.t, ReasonRefused, out.Reason, out.Text)
+	require.Contains(c.t, out.Text, cause)
+	require.Contains(c.t, out.Text, "arakoon ", "the next command")
+}
+
+// No two files list the same nodes, so no two tables of seats are alike.
+func TestMembers_OneThreeFiveThree(t *testing.T) {
+	c := bootstrapped(t, "e")
+	for _, name := range []string{"d", "c", "b", "a"} {
+		c.boot(name, name+" e")
+		c.must(MemberOpAdd, name, "")
+		c.update()
+	}
+	for range 2 {
+		m := c.elect()
+		c.must(MemberOpRemove, m.name(), "")
+		require.Equal(t, RoleLearner, m.node.Role())
+		m.down = true
+	}
+	require.Len(t, c.elect().node.members.Voters, 3)
+	c.elect().down = true
+	c.update()
+}
+
+// Of two voters both are needed up to the boundary.
+func TestMembers_DoneMeansThatTheOldMachineMayGo(t *testing.T) {
+	for k := range 2 {
+		c := bootstrapped(t, "a b")
+		c.must(MemberOpRemove, c.hosts[k].name(), "")
+		c.hosts[k].down, c.wires = true, nil
+		c.restart(1 - k)
+		c.update()
+	}
+}
+
+func TestMembers_ALearnerCountsOnlyOncePromoted(t *testing.T) {
+	c := bootstrapped(t, "a")
+	h := c.boot("b", "a b")
+	c.must(MemberOpAddLearner, "b", "")
+	c.run(5 * testLease)
+	require.False(t, h.node.Voter())
+	h.down = true
+	c.update()
+	c.start(h)
+	c.must(MemberOpPromote, "b", "")
+	c.votesAs(h, 2)
+}
+
+func TestMembers_AWaiverEndsWithItsDatacentre(t *testing.T) {
+	c := bootstrapped(t, "a@x b@x c@y")
+	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, RequestID: 1})
+	c.run(testLease)
+	c.crash(2)
+	c.boot("d", "a@x d@z")
+	c.must(MemberOpReplace, "d@z", "c")
+	require.Empty(t, c.elect().node.Setting().Waived)
+	require.Equal(t, []string{"x", "z"}, c.elect().node.members.Datacentres())
+}
+
+func TestMembers_MoreNamesThanSeats(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	for k := range 2 * MaxSeats {
+		c.step(c.elect(), AddPeer{fmt.Sprint("stranger", k)})
+	}
+	c.boot("d", "a d")
+	c.must(MemberOpAdd, "d", "")
+	c.update()
+}
+
+// Limit: members
+func TestMemberRequest_RefusedIfInvalid(t *testing.T) {
+	c := bootstrapped(t, "a")
+	c.refuses(MemberRequest{Op: MemberOpAdd}, "needs an operation and a node name")
+	c.refuses(memberRequestOf(MemberOpRemove, "x", ""), "x is not a member")
+	c.refuses(MemberRequest{Op: MemberOpPromote, Node: Member{Name: "x"}}, "x is not a member")
+	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), "the last voter")
+	c.refuses(memberRequestOf(MemberOpAdd, "a", ""), "already a voter")
+	c.refuses(memberRequestOf(MemberOpReplace, "b", "x"), "x is not a voter")
+	c.refuses(MemberRequest{Op: MemberOpAdd, Node: Member{Name: "b", Address: "at a"}}, "has the same address as a")
+	c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "b", Witness: true}, Old: "a"}, "could become master")
+
+	require.Contains(t, c.requestMembers(memberRequestOf(MemberOpAdd, "b", ""), nil).Text, "not responding")
+	c.refuses(memberRequestOf(MemberOpAddLearner, "b", ""), "already a learner")
+	c.refuses(memberRequestOf(MemberOpAdd, "c", ""), "one change at a time")
+	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), "one change at a time")
+	c.must(MemberOpRemove, "b", "")
+	for _, letter := range []string{"k", "l", "m"} {
+		c.must(MemberOpAddLearner, strings.Repeat(letter, 250), "")
+	}
+	c.refuses(memberRequestOf(MemberOpAddLearner, strings.Repeat("n", 250), ""), "remove a member")
+
+	bootstrapped(t, "a b c d e f g h i").refuses(memberRequestOf(MemberOpAdd, "j", ""), "limited to 9 voters")
+	atVersion2(t, "a b c").refuses(memberRequestOf(MemberOpAdd, "d", ""), "uses protocol version 2")
+}
+
+// The voter fails in the very moment before the request.
+func TestMemberRequest_RefusedWithoutALiveQuorum(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	f := c.followers()
+	f[0].down = true
+	c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), "no live quorum would be left")
+	c.must(MemberOpRemove, f[0].name(), "")
+	f[1].down = true
+	c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), "no live quorum: no response from "+f[1].name())
+}
+
+func TestMemberRequest_RefusedForADatacentre(t *testing.T) {
+	c := bootstrapped(t, "a@x b@y c@z")
+	c.refuses(memberRequestOf(MemberOpAdd, "d", ""), "needs a datacentre")
+	c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "d", Datacentre: "z", Witness: true}, Old: "c"}, "z would have no full voter")
+	f := c.followers()[0]
+	f.down = true
+	c.refuses(memberRequestOf(MemberOpAdd, "d@w", ""), "locality waive")
+	c.refuses(memberRequestOf(MemberOpRemove, f.name(), ""), "locality waive")
+}
+
+func TestMemberRequest_RefusedIfNoOtherNodeIsConfiguredToLead(t *testing.T) {
+	c := bootstrapped(t, "a b")
+	f := c.followers()[0]
+	f.cfg.Seats[f.cfg.Self].Witness = true
+	c.start(f)
+	c.refuses(memberRequestOf(MemberOpRemove, c.elect().name(), ""), "ready to lead")
+}
+
+func TestMemberRequest_RefusedBeyondTheLimitOfMembers(t *testing.T) {
+	c := bootstrapped(t, "a")
+	for k := range MaxMembers - 1 {
+		c.must(MemberOpAddLearner, fmt.Sprint("n", k), "")
+	}
+	c.refuses(memberRequestOf(MemberOpAddLearner, "z", ""), "limited to 24 members")
+}
+
+// While the request was in progress the new voter ran without its mount, and now has it back.
+func TestMembers_ARequestGivesTheVoteToADiskThatWasReplacedMeanwhile(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	d := c.boot("d", "a b c d")
+	c.must(MemberOpReplace, "d", "c")
+	mount := c.image(d)
+	c.newDisk(d)
+	c.votesAs(d, 5)
+	mount()
+	c.run(2 * testLease)
+	o := memberRequestOf(MemberOpReplace, "d", "c")
+	o.Repeated = true
+	require.Equal(t, done, c.requestMembers(o, nil))
+	c.votesAs(d, 6)
+}

@@ -1,0 +1,155 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// leaderTasks drives the timer-based work that the master performs for its state machine, such as
+// expiring client leases. See core.LeaderTasks.
+type leaderTasks struct {
+	core.LeaderTasks
+	leading    bool           // true if this node held the read lease at the last check
+	ballot     core.Ballot    // ballot in which the read lease was last acquired
+	proposalID core.RequestID // ID of the most recent leader task proposal
+	queries    []leaderQuery  // pending queries, oldest first
+	// asked is the number of queries at the front of the queue that have already been evaluated
+	// against the current state.
+	asked int
+}
+
+// leaderQuery is a Consult request that is waiting for the read lease or for an update proposed by
+// the leader tasks.
+type leaderQuery struct {
+	query, tag any
+	since      core.Time // time of the first Flush after arrival, or 0 until then
+}
+
+// Consult submits a query to the state machine's leader tasks. The master evaluates the query while
+// it holds the read lease and returns the result in Response.Result. After ErrNotMaster, ErrBusy or
+// ErrNoView, the query can safely be retried on any node.
+func (r *Replica) Consult(query, tag any) {
+	switch {
+	case r.cfg.ReadOnly:
+		r.respond(Response{Tag: tag, Err: ErrReadOnly})
+	case len(r.leaderTasks.queries) >= r.cfg.Limits.Reads:
+		r.respond(Response{Tag: tag, Err: ErrBusy})
+	default:
+		r.leaderTasks.queries = append(r.leaderTasks.queries, leaderQuery{query: query, tag: tag})
+	}
+}
+
+// observeApplied notifies the leader tasks of newly applied entries. It must not be called while an
+// apply job is running.
+func (d *leaderTasks) observeApplied(now core.Time) {
+	d.Observe(now)
+	d.asked = 0
+}
+
+// checkLeadership notifies the leader tasks when this node acquires the read lease. It also
+// notifies them when an expired lease is regained in the same ballot, because clients could not
+// reach the leader tasks in the meantime.
+func (r *Replica) checkLeadership(now core.Time) {
+	d := &r.leaderTasks
+	leads := now < r.node.LeaseEnd() && r.readable() && !r.quiescing() && !r.cfg.ReadOnly
+	if leads && (!d.leading || d.ballot != r.node.Ballot()) {
+		d.ballot = r.node.Ballot()
+		d.asked = 0
+		d.Lead(now, d.ballot)
+	}
+	d.leading = leads
+}
+
+// leaderTasksDue returns the time at which the leader tasks next have updates to propose, or
+// core.Never. At most one batch of these updates is in flight at a time.
+func (r *Replica) leaderTasksDue() core.Time {
+	d := &r.leaderTasks
+	if !d.leading {
+		return core.Never
+	}
+	due := d.Due()
+	if due == core.Never || r.proposals.byID[d.proposalID] != nil || !r.mayPropose() || !r.node.Fits(core.MaxLeaderTaskBytes) {
+		return core.Never
+	}
+	return due
+}
+
+// proposeLeaderTasks proposes any updates that the leader tasks have due. No client waits for the
+// results of these updates.
+func (r *Replica) proposeLeaderTasks(now core.Time) {
+	r.checkLeadership(now)
+	if now < r.leaderTasksDue() {
+		return
+	}
+	updates := r.leaderTasks.Updates(now)
+	if len(updates) == 0 {
+		return
+	}
+	r.proposals.lastID++
+	id := r.proposals.lastID
+	r.leaderTasks.proposalID = id
+	r.proposals.byID[id] = &proposal{Proposed: core.Proposed{RequestID: id}, proposedAt: now}
+	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(updates)})
+}
+
+// proposeAlternately gives leader tasks and client updates alternating priority in the pipeline, so
+// that neither can starve the other.
+func (r *Replica) proposeAlternately(now core.Time) {
+	if r.leaderTasks.proposalID != r.proposals.lastID {
+		r.proposeLeaderTasks(now)
+	}
+	r.propose(now)
+}
+
+// tickLeaderTasks evaluates pending queries and then proposes any leader task updates that are due.
+func (r *Replica) tickLeaderTasks(now core.Time) {
+	r.checkLeadership(now)
+	if len(r.leaderTasks.queries) > 0 {
+		r.serveQueries(now)
+	}
+	r.proposeLeaderTasks(now)
+}
+
+func (r *Replica) serveQueries(now core.Time) {
+	d := &r.leaderTasks
+	for k := len(d.queries) - 1; k >= 0 && d.queries[k].since == 0; k-- {
+		d.queries[k].since = now
+	}
+	switch {
+	case !r.node.AcceptsRequests():
+		r.failQueries(ErrNotMaster)
+	case !r.readable():
+		r.failQueries(ErrNoView)
+	case d.leading:
+		waiting := slices.DeleteFunc(d.queries[d.asked:], func(q leaderQuery) bool {
+			result, ready := d.Answer(now, q.query)
+			if ready {
+				r.respond(Response{Tag: q.tag, Result: result, Instance: r.applier.applied})
+			}
+			return ready
+		})
+		d.asked += len(waiting)
+		d.queries = d.queries[:d.asked]
+	}
+	if now >= r.queriesDue() {
+		r.failQueries(ErrBusy)
+	}
+}
+
+// queriesDue returns the time at which the pending queries time out, or core.Never if there are
+// none. As with linearizable reads, all queries share the deadline of the oldest one.
+func (r *Replica) queriesDue() core.Time {
+	if len(r.leaderTasks.queries) == 0 {
+		return core.Never
+	}
+	return r.leaderTasks.queries[0].since.Add(readTimeoutLeases * r.cfg.Core.LeasePeriod)
+}
+
+func (r *Replica) failQueries(err error) {
+	for _, q := range r.leaderTasks.queries {
+		r.respond(Response{Tag: q.tag, Err: err})
+	}
+	r.leaderTasks.queries = nil
+	r.leaderTasks.asked = 0
+}

@@ -1,0 +1,142 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// These constants limit how much log is kept for lagging peers beyond the configured retention.
+const (
+	feedHold      = 60 * time.Second // default for Config.FeedHold
+	feedHoldBytes = 2 << 30          // maximum bytes kept beyond the retention limit
+)
+
+// maintenanceInterval is the maximum interval between checks for log maintenance work.
+const maintenanceInterval = time.Second
+
+// logMaintenance compresses, removes and preallocates log segments, one job at a time.
+type logMaintenance struct {
+	busy  bool
+	dueAt core.Time
+	// fed records the most recent catch-up request served for each peer, indexed by core.Seat.
+	fed       []feedProgress
+	done      uint64
+	lastError string // error of the last job, or empty if it succeeded
+}
+
+type feedProgress struct {
+	from   core.Instance
+	sentAt core.Time
+}
+
+// scheduleSoon schedules the next maintenance check within a tenth of the usual interval.
+func (u *logMaintenance) scheduleSoon(now core.Time) {
+	u.dueAt = min(u.dueAt, now.Add(maintenanceInterval/10))
+}
+
+// noteFeed records that a peer is being sent entries starting at instance i.
+func (u *logMaintenance) noteFeed(seat core.Seat, i core.Instance, now core.Time) {
+	u.fed[seat] = feedProgress{from: i, sentAt: now}
+}
+
+// restartNeedsFrom returns the first instance that a restart may have to replay, from either of the
+// two checkpoints. Until this process has written a checkpoint, it returns 0, which retains the
+// entire log.
+func (r *Replica) restartNeedsFrom() core.Instance {
+	if !r.checkpointer.written {
+		return 0
+	}
+	newest, older := r.sm.Checkpoints()
+	return min(newest, older) + 1
+}
+
+// logNeededFrom returns the first instance that is needed by a restart, a lagging peer or an open
+// snapshot export. Peers and exports are ignored while disk space is low or the log far exceeds its
+// retention limit, because peers can fetch a newer snapshot instead.
+func (r *Replica) logNeededFrom(now core.Time) core.Instance {
+	keep := r.restartNeedsFrom()
+	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
+		return keep
+	}
+	hold := r.cfg.FeedHold
+	if r.collapseIsRemoving() {
+		// Shorten the hold so that a peer that has stopped fetching cannot pin the segments that an
+		// operator asked to remove. The shorter hold must apply only while the collapse's own
+		// retention is in effect. Combined with the configured retention, it could remove segments
+		// that the operator wanted to keep and that the peer still needs.
+		hold = min(hold, r.cfg.Core.LeasePeriod/2)
+	}
+	for _, f := range r.maintenance.fed {
+		if f.from != 0 && now < f.sentAt.Add(hold) {
+			keep = min(keep, f.from)
+		}
+	}
+	for _, e := range r.exports {
+		keep = min(keep, e.snapshot.Instance()+1)
+	}
+	return keep
+}
+
+// collapseIsRemoving reports whether a collapse has written its checkpoints and is now removing
+// segments.
+func (r *Replica) collapseIsRemoving() bool {
+	return r.admin.collapse != nil && r.admin.collapse.removing
+}
+
+// maintenanceDue returns the time of the next log maintenance check, or core.Never.
+func (r *Replica) maintenanceDue() core.Time {
+	if r.maintenance.busy || r.quiescing() || r.stopped() {
+		return core.Never
+	}
+	return r.maintenance.dueAt
+}
+
+// startMaintenance starts the next log maintenance job, if one is due.
+func (r *Replica) startMaintenance(now core.Time) {
+	u := &r.maintenance
+	if now < r.maintenanceDue() {
+		return
+	}
+	u.dueAt = now.Add(maintenanceInterval)
+	r.checkpointer.mayHaveWork = true // pages released by readers may allow compaction
+	if r.collapseIsRemoving() && r.log.Collapsible(r.logNeededFrom(now), r.admin.collapse.leave) == 0 {
+		r.finishCollapse()
+	}
+	// Compute both arguments only now, because finishing a collapse changes them.
+	j := r.log.NextMaintenance(r.logNeededFrom(now), r.retention())
+	if j == nil {
+		r.finishCollapse()
+		return
+	}
+	u.busy = true
+	r.startJob(JobMaintenance, j.Run, func(now core.Time) { r.finishMaintenance(now, j) })
+}
+
+// retention returns how much log to keep before logNeededFrom. A running collapse or a shortage of
+// disk space overrides the configured value.
+func (r *Replica) retention() tlog.Retention {
+	if r.collapseIsRemoving() {
+		return tlog.Retention{Segments: r.admin.collapse.leave}
+	}
+	if r.space.dropRetention {
+		return tlog.Retention{}
+	}
+	return r.cfg.Retention
+}
+
+func (r *Replica) finishMaintenance(now core.Time, j *tlog.MaintenanceJob) {
+	u := &r.maintenance
+	u.busy = false
+	u.done++
+	_, err := r.log.FinishMaintenance(j)
+	if err != nil {
+		u.lastError = err.Error()
+		u.dueAt = now.Add(maintenanceInterval)
+		return
+	}
+	u.lastError = ""
+	u.dueAt = now
+	r.noteCollapseProgress(now)
+}

@@ -1,0 +1,596 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// small makes logs that roll, checkpoints that come, and nothing that is retained.
+func small(freeze int) func(*bench) {
+	return func(b *bench) {
+		b.freeze = freeze
+		b.configure = func(_ int, c *Config) {
+			c.TLogMaxEntries, c.LogCacheBytes = 5, 1
+			c.Retention = tlog.Retention{}
+		}
+	}
+}
+
+func (b *bench) write(m, from, count int) {
+	for k := from; k < from+count; k++ {
+		require.NoError(b.t, b.submit(m, fmt.Sprintf("u%04d", k)).Err)
+	}
+}
+
+func (b *bench) pass(d time.Duration) {
+	for end := b.now.Add(d); b.now < end; {
+		b.turn()
+	}
+}
+
+func (b *bench) status(k int) Status { return b.nodes[k].Status(b.now) }
+
+func TestReplica_ARestartReplaysFromTheCheckpointOnly(t *testing.T) {
+	b := newBench(t, 1, small(10))
+	b.elect()
+	b.write(0, 0, 35)
+	b.until("a checkpoint", func() bool { return b.status(0).Checkpoint >= 30 })
+	b.kill(0)
+	b.open(0)
+	st := b.status(0)
+	require.GreaterOrEqual(t, st.ReplayFrom, core.Instance(30))
+	b.elect()
+	require.Equal(t, 36, b.submit(0, "last").Result)
+}
+
+func TestReplica_TheMasterProposesAFreezePointForOldChanges(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.write(m, 0, 3)
+	b.until("a checkpoint on every node", func() bool {
+		return !slices.ContainsFunc(b.nodes, func(r *Replica) bool { return r.Status(b.now).Checkpoint == 0 })
+	})
+	at := b.status(m).Checkpoint
+	for k := range b.nodes {
+		require.Equal(t, at, b.status(k).Checkpoint, "freeze points are the same everywhere")
+	}
+	b.pass(2 * DefaultCheckpointPeriod)
+	require.Equal(t, at, b.status(m).Checkpoint, "nothing changed, so nothing is written")
+}
+
+func TestReplica_TheLogIsCutBelowTheOlderCheckpoint(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	b.write(m, 0, 100)
+	b.until("a short log", func() bool { return b.status(m).Log.First > 50 })
+	st := b.status(m)
+	require.LessOrEqual(t, st.Log.First, st.OlderCheckpoint+1, "a restart from the older checkpoint needs the rest")
+}
+
+func TestReplica_ANodeThatWasAwayTooLongGetsASnapshot(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	b.write(m, 0, 10)
+	away := (m + 1) % 3
+	b.kill(away)
+	b.write(m, 10, 100)
+	b.pass(2 * feedHold)
+	b.write(m, 110, 30)
+	b.until("a short log", func() bool { return b.status(m).Log.First > 60 })
+	b.open(away)
+	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 140 })
+	require.True(t, b.sms[away].imported)
+	require.Equal(t, uint64(1), b.status(away).Install.Done)
+	for range 3 { // and it votes, restarts and leads like any other
+		b.kill(away)
+		b.open(away)
+		b.until("caught up again", func() bool { return len(b.sms[away].Updates) >= 140 })
+	}
+	b.kill(m)
+	require.NoError(t, b.submit(b.elect(), "more").Err)
+}
+
+// A wiped node asks for the first instance until it has a snapshot, which may never reach it.
+func TestReplica_APeerThatAsksForRemovedEntriesPinsNoLog(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	away := core.Seat((m + 1) % 3)
+	b.kill(int(away))
+	b.write(m, 0, 60)
+	b.until("a short log", func() bool { return b.status(m).Log.First > 20 })
+	asks := core.Envelope{From: away, To: core.Seat(m), Cluster: b.nodes[m].node.Cluster(), Msg: &core.Fetch{From: 1, Through: 1}}
+	for k := range 60 {
+		b.nodes[m].Deliver(b.now, asks)
+		b.write(m, 60+k, 1)
+		b.pass(50 * time.Millisecond)
+	}
+	require.Greater(t, b.status(m).Log.First, core.Instance(60))
+}
+
+// What it asked for may have been removed while that was being read.
+func TestReplica_APeerThatIsOfferedASnapshotPinsNoLog(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	b.write(m, 0, 30)
+	b.until("a checkpoint", func() bool { return b.status(m).Checkpoint > 5 })
+	r, peer := b.nodes[m], core.Seat((m+1)%3)
+	r.maintenance.noteFeed(peer, 5, b.now)
+	r.offerSnapshot(core.Feed{Envelope: core.Envelope{To: peer}, From: 5})
+	require.Zero(t, r.maintenance.fed[peer])
+}
+
+func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	away := (m + 1) % 3
+	b.kill(away)
+	b.write(m, 0, 120)
+	b.until("short logs", func() bool {
+		return b.status(m).Log.First > 20 && b.status((m+2)%3).Log.First > 20
+	})
+	b.open(away)
+	b.until("a part of it", func() bool { return b.status(away).Install.Chunks > 30 })
+	from := (m + 1 + 1) % 3
+	if b.status(away).Install.From == fmt.Sprintf("n%d", m) {
+		from = m
+	}
+	b.kill(from)
+	b.pass(20 * time.Second)
+	b.open(from)
+	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 120 })
+	require.LessOrEqual(t, b.status(away).Install.Chunks, uint64(120), "one chunk is one update here: none is fetched twice")
+}
+
+// What was taken in of a snapshot is as large as a store may be.
+func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
+	b := newBench(t, 1)
+	b.elect()
+	in := &b.nodes[0].installer
+	in.incoming = &journalImport{j: b.sms[0], want: kept{At: b.nodes[0].applier.applied + 1}}
+	b.turn()
+	require.NotNil(t, in.incoming, "another source may have the rest")
+	b.write(0, 0, 1)
+	require.Nil(t, in.incoming)
+}
+
+func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
+	b := newBench(t, 1, func(b *bench) {
+		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
+	})
+	b.elect()
+	b.write(0, 0, 60)
+	before := b.status(0).Log.Segments
+	require.Greater(t, before, 5)
+	b.nodes[0].Collapse(2, "collapse")
+	b.until("collapsed", func() bool { _, ok := b.answers["collapse"]; return ok })
+	require.NoError(t, b.answers["collapse"].Err)
+	require.Equal(t, 1+2+before-2, b.progress["collapse"])
+	require.Equal(t, 2, b.status(0).Log.Segments)
+	b.nodes[0].Collapse(0, "none")
+	b.until("refused", func() bool { return b.answers["none"].Err != nil })
+}
+
+// However often it is requested meanwhile, the log is collapsed once, to what leaves least; each
+// request receives all of its steps, whenever it came.
+func TestReplica_ConcurrentCollapseRequestsRunOnce(t *testing.T) {
+	b := newBench(t, 1, func(b *bench) {
+		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
+	})
+	b.elect()
+	b.write(0, 0, 60)
+	segments := b.status(0).Log.Segments
+	steps := map[string]int{}
+	request := func(name string, leave int) {
+		steps[name] = 1 + 2 + max(0, b.status(0).Log.Segments-leave)
+		b.nodes[0].Collapse(leave, name)
+	}
+	for k := range 9 {
+		request(fmt.Sprint("at once ", k), 4+k%3)
+	}
+	b.until("removing", func() bool { return b.progress["at once 0"] > 3 })
+	request("late", 2)
+	b.until("collapsed", func() bool { _, ok := b.answers["late"]; return ok })
+	for name, n := range steps {
+		require.Contains(t, b.answers, name)
+		require.NoError(t, b.answers[name].Err, name)
+		require.Equal(t, n, b.progress[name], name)
+	}
+	require.Equal(t, 2, b.status(0).Log.Segments, "of %d", segments)
+	require.Nil(t, b.nodes[0].admin.collapse)
+}
+
+func TestReplica_StopLeavesNothingToReplay(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.write(m, 0, 20)
+	b.nodes[m].Stop(b.now, "stop")
+	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })
+	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
+	require.NotEmpty(t, b.status(m).Master, "it has heard from its successor")
+	applied := b.status(m).Applied
+	require.NoError(t, b.nodes[m].Close())
+	require.Zero(t, b.sms[m].live, "views that nobody released")
+	b.kill(m)
+	b.open(m)
+	require.GreaterOrEqual(t, b.status(m).ReplayFrom, applied-1)
+}
+
+func TestReplica_ALateCheckpointHoldsApplyBack(t *testing.T) {
+	b := newBench(t, 1, small(10))
+	b.elect()
+	b.hold[0] = true
+	for k := range 60 {
+		b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
+		b.turnsWithout(JobCheckpoint, 0, 10)
+	}
+	st := b.status(0)
+	require.True(t, st.Full)
+	require.Len(t, b.sms[0].Updates, 30, "one table is frozen, the other is full")
+	b.turnsWithout(JobCheckpoint, 0, 3000)
+	for k := range 60 { // nobody waits for a checkpoint for longer than a lease period
+		require.Contains(t, b.answers, k)
+		require.Equal(t, k >= 30, b.answers[k].Err != nil, "%d: %v", k, b.answers[k].Err)
+	}
+	b.hold[0] = false
+	b.until("free memory", func() bool { return !b.status(0).Full })
+	require.NoError(t, b.submit(0, "more").Err)
+}
+
+// What was proposed before it was known that there is no space is answered in time as
+// well, though nobody can say how it ends: it is chosen, and applied later.
+func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T) {
+	b := newBench(t, 1, small(10))
+	b.elect()
+	b.hold[0] = true
+	submit := func(k int) { b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k}) }
+	for k := range 29 {
+		submit(k)
+		b.turnsWithout(JobCheckpoint, 0, 10)
+	}
+	for _, k := range []int{29, 30} { // both in flight before the one that fills the table is applied
+		submit(k)
+		b.turn()
+	}
+	b.turnsWithout(JobCheckpoint, 0, 1000)
+	require.Contains(t, b.answers, 29)
+	require.NotContains(t, b.answers, 30, "it may have space yet")
+	b.turnsWithout(JobCheckpoint, 0, 2000)
+	require.ErrorIs(t, b.answers[30].Err, ErrOutcomeUnknown)
+	require.Len(t, b.sms[0].Updates, 30)
+	b.hold[0] = false
+	b.until("free memory", func() bool { return len(b.sms[0].Updates) == 31 })
+}
+
+func TestReplica_ASnapshotThatNobodyReadsIsLetGo(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	away := (m + 1) % 3
+	b.kill(away)
+	b.write(m, 0, 120)
+	b.until("short logs", func() bool { return b.status(m).Log.First > 20 && b.status((m+2)%3).Log.First > 20 })
+	b.open(away)
+	exports := func() int { return b.status(m).Exports + b.status((m+2)%3).Exports }
+	b.until("a part of it", func() bool { return exports() > 0 })
+	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 120 })
+	b.pass(2 * exportIdle)
+	require.Zero(t, exports(), "it would keep pages and log for ever")
+}
+
+// After a restart both checkpoints may be of the present state, and neither be this
+// process's: nothing can go, and that is said.
+func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
+	b := newBench(t, 2)
+	m := b.elect()
+	b.write(m, 0, 3)
+	other := 1 - m
+	for range 2 {
+		b.nodes[other].Collapse(1, b.now)
+		tag := b.now
+		b.until("collapsed", func() bool { _, ok := b.answers[tag]; return ok })
+	}
+	st := b.status(other)
+	require.Equal(t, st.Checkpoint, st.OlderCheckpoint)
+	b.kill(m)
+	b.kill(other)
+	b.open(other) // alone, so it applies nothing
+	b.nodes[other].Collapse(1, "again")
+	b.until("an answer", func() bool { _, ok := b.answers["again"]; return ok })
+	require.NoError(t, b.answers["again"].Err)
+}
+
+// Under load the disk is looked at while something is applied.
+func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
+	b := newBench(t, 1)
+	b.elect()
+	b.write(0, 0, 3)
+	b.disks[0].SetCapacity(b.disks[0].Used() + 1<<20) // less than a segment
+	b.nodes[0].Submit(Request{Update: []byte("x"), Tag: "x"})
+	b.hold[0] = true
+	for k := 0; !b.nodes[0].applier.busy && k < 100; k++ { // let the sync go, and hold the apply
+		b.turn()
+		b.runHeld(0, JobSync)
+	}
+	require.True(t, b.nodes[0].applier.busy)
+	b.pass(2 * spaceCheckInterval)
+	b.runHeld(0, JobMaintenance)
+	require.False(t, b.nodes[0].space.low, "the state machine can't be asked what it needs")
+	b.runHeld(0, JobApply)
+	require.True(t, b.nodes[0].space.low)
+	b.hold[0] = false
+	b.nodes[0].Submit(Request{Update: []byte("grows"), Tag: "grows"})
+	b.nodes[0].Submit(Request{Update: []byte("-key"), Tag: "shrinks"})
+	b.until("both answered", func() bool { return len(b.answers) >= 6 })
+	require.ErrorIs(t, b.answers["grows"].Err, ErrDiskFull)
+	require.NoError(t, b.answers["shrinks"].Err)
+}
+
+// Log and store may have disks of their own: each is held against what comes to it.
+func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
+	b := newBench(t, 1)
+	b.elect()
+	store := simdisk.NewMem(0)
+	b.sms[0].d, b.sms[0].needs = store, 10*DefaultTLogMaxSize
+	for _, c := range []struct {
+		log, store int64 // segments' worth that is free
+		low        bool
+	}{{2, 20, false}, {2, 5, true}, {2, 20, false}, {0, 20, true}} {
+		b.disks[0].SetCapacity(b.disks[0].Used() + c.log*DefaultTLogMaxSize + 1)
+		store.SetCapacity(c.store * DefaultTLogMaxSize)
+		b.pass(2 * spaceCheckInterval)
+		require.Equal(t, c.low, b.status(0).DiskLow, "%+v", c)
+	}
+}
+
+// What a checkpoint wrote isn't needed any more, and not free either.
+func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
+	b := newBench(t, 1, small(10))
+	b.elect()
+	b.write(0, 0, 9)
+	next := b.nodes[0].space.checkAt
+	b.until("a look at the disk", func() bool { return b.nodes[0].space.checkAt != next })
+	b.disks[0].SetCapacity(b.disks[0].Used() + 1<<20) // less than a segment
+	b.write(0, 9, 1)
+	b.pass(spaceCheckInterval / 10)
+	require.Positive(t, b.status(0).Checkpoint)
+	require.True(t, b.status(0).DiskLow)
+}
+
+// The others may have space for what a master has to refuse.
+func TestReplica_AMasterShortOfSpaceHandsOver(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.write(m, 0, 3)
+	b.disks[m].SetCapacity(b.disks[m].Used() + 1<<20) // less than a segment
+	b.until("another leads", func() bool { return b.nodes[m].node.Role() != core.RoleMaster && b.elect() != m })
+	require.True(t, b.nodes[m].space.low)
+}
+
+// What fails when a snapshot is put in place may have put it there.
+func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
+	for _, c := range []struct {
+		err   error
+		stops bool
+	}{{core.ErrSnapshot, false}, {disk.ErrFull, false}, {simdisk.ErrSync, true}} {
+		b := newBench(t, 1)
+		b.elect()
+		r := b.nodes[0]
+		r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: b.sms[0]}, retryAt: core.Never}
+		if r.node.Role() == core.RoleMaster { // never on a master: let it be none
+			r.step(b.now, core.DropMaster{})
+		}
+		r.finishInstall(b.now, c.err)
+		require.Equal(t, c.stops, r.output.Fatal != nil, "%v", c.err)
+		require.Equal(t, c.stops, r.installer.phase != installIdle)
+	}
+}
+
+// The file below a view takes space until the view goes, and an idle node takes no other.
+func TestReplica_NoViewIsKeptOnWhatASnapshotReplaces(t *testing.T) {
+	b := newBench(t, 1)
+	r, j := b.nodes[0], b.sms[0]
+	r.publishView(j.View(), 0)
+	r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: j}}
+	r.finishInstall(b.now, nil)
+	require.EqualValues(t, 1, r.Status(b.now).Install.Done)
+	require.Zero(t, j.viewed)
+}
+
+func TestReplica_AHandOverIsTriedUntilSomebodyIsReady(t *testing.T) {
+	b := newBench(t, 2)
+	m := b.elect()
+	b.kill(1 - m)
+	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
+	b.nodes[m].HandOver(b.now, "", "over")
+	b.pass(200 * time.Millisecond)
+	require.NotContains(t, b.answers, "over", "nobody is heard of, yet")
+	b.open(1 - m)
+	b.until("handed over", func() bool { _, ok := b.answers["over"]; return ok })
+	require.NoError(t, b.answers["over"].Err)
+	require.Equal(t, 1-m, b.elect())
+	b.nodes[m].HandOver(b.now, "nobody", "wrong")
+	b.nodes[m].HandOver(b.now, "", "follower")
+	b.until("refused", func() bool { return b.answers["wrong"].Err != nil && b.answers["follower"].Err != nil })
+}
+
+func TestReplica_HandsOverToTheNamedNode(t *testing.T) {
+	b := newBench(t, 3)
+	for _, to := range []int{0, 1, 2, 0} {
+		m := b.elect()
+		if m == to {
+			continue
+		}
+		b.nodes[m].HandOver(b.now, fmt.Sprintf("n%d", to), to)
+		b.until("an answer", func() bool { _, ok := b.answers[to]; return ok })
+		require.NoError(t, b.answers[to].Err)
+		require.Equal(t, to, b.elect())
+		delete(b.answers, to)
+	}
+}
+
+func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
+	b := newBench(t, 2)
+	m := b.elect()
+	b.kill(1 - m)
+	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
+	b.nodes[m].HandOver(b.now, "", "over")
+	b.nodes[m].DropMaster(b.now, "drop")
+	b.until("both ended", func() bool { return len(b.answers) == 2 })
+	require.Error(t, b.answers["over"].Err)
+	require.NoError(t, b.answers["drop"].Err)
+	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
+}
+
+func TestReplica_QueuedUpdatesFailWhenTheMasterStepsDown(t *testing.T) {
+	b := newBench(t, 2, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Seats[1].Witness = true } })
+	m := b.elect()
+	b.hold[1-m] = true
+	for k := range core.DefaultAlpha + 1 {
+		b.nodes[m].Submit(Request{Update: []byte("u"), Tag: k})
+		b.turn()
+	}
+	b.nodes[m].DropMaster(b.now, "drop")
+	b.until("it steps down", func() bool { _, ok := b.answers["drop"]; return ok })
+	require.ErrorIs(t, b.answers[core.DefaultAlpha].Err, ErrNotMaster, "in the same turn: the next may be far")
+}
+
+func TestReplica_AFollowersLateCheckpointHoldsItsApplyBackOnly(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	late := (m + 1) % 3
+	b.hold[late] = true
+	for k := range 60 {
+		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
+		b.turnsWithout(JobCheckpoint, late, 10)
+	}
+	require.Len(t, b.answers, 60)
+	require.Len(t, b.sms[late].Updates, 30)
+	require.Greater(t, b.status(late).Commit, b.status(late).Applied+20)
+	b.hold[late] = false
+	b.until("caught up", func() bool { return len(b.sms[late].Updates) == 60 })
+}
+
+// Moving pages about in the store's file waits after a checkpoint, for under load the
+// next one comes soon and uses them. That next one doesn't wait.
+func TestReplica_StoreMaintenancePausesAfterACheckpoint(t *testing.T) {
+	b := newBench(t, 1, small(10))
+	b.elect()
+	b.hold[0] = true
+	fill := func(name string) {
+		for k := range 10 {
+			b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "%s%d", name, k), Tag: name + fmt.Sprint(k)})
+			b.turnsWithout(JobCheckpoint, 0, 10)
+		}
+	}
+	for _, name := range []string{"a", "b"} { // the second in the rest after the first
+		fill(name)
+		require.True(t, b.holds(JobCheckpoint, 0), name)
+		b.turnsWithout(JobCheckpoint, 0, 300)
+		b.sms[0].chores = 1
+		b.runHeld(0, JobCheckpoint)
+		b.turnsWithout(JobCheckpoint, 0, 500)
+		require.False(t, b.holds(JobCheckpoint, 0), "it rests")
+	}
+	b.turnsWithout(JobCheckpoint, 0, 2000)
+	require.True(t, b.holds(JobCheckpoint, 0), "and goes on")
+}
+
+// Beside traffic the slices of a checkpoint make pauses as long as they are; not when
+// there is no space in memory, even if each slice makes a little.
+func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
+	for updates, pauses := range map[int]bool{10: true, 60: false} { // each case for itself: the order can't matter
+		b := newBench(t, 1, small(10))
+		b.elect()
+		b.hold[0], b.sms[0].parts = true, 3
+		for k := range updates {
+			b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
+			b.turnsWithout(JobCheckpoint, 0, 2)
+		}
+		b.turnsWithout(JobCheckpoint, 0, 40) // so long does the slice take
+		require.Equal(t, !pauses, b.status(0).Full, "%d updates", updates)
+		b.runHeld(0, JobCheckpoint)
+		b.flush(0)
+		require.Equal(t, pauses, !b.holds(JobCheckpoint, 0), "%d updates", updates)
+		b.turnsWithout(JobCheckpoint, 0, 200)
+		require.True(t, b.holds(JobCheckpoint, 0), "it goes on")
+	}
+}
+
+// A snapshot for a few entries would cost the peer its whole state.
+func TestReplica_AFeedIsRetriedWhenItsEntriesMovedDuringTheRead(t *testing.T) {
+	b := newBench(t, 3, small(1000))
+	m := b.elect()
+	b.write(m, 0, 30)
+	r := b.nodes[m]
+	feed := core.Feed{Envelope: core.Envelope{From: core.Seat(m), To: core.Seat((m + 1) % 3)}, From: 20, Through: 25}
+	read := r.log.NextRead(feed.From, feed.Through, feedBytes)
+	before := b.status(m).Log.Segments
+	install := r.log.NextInstall(10, nil)
+	install.Run()
+	require.NoError(t, r.log.FinishInstall(install))
+	b.until("the old segments are gone", func() bool { return b.status(m).Log.Segments < before })
+	read.Run()
+	r.feeder.runningReads++
+	r.finishFeed(b.now, feed, read)
+	require.Empty(t, r.output.Send, "no offer")
+	require.Len(t, r.output.Jobs, 1, "it is read again")
+	r.output.Jobs[0].run()
+	r.output.Jobs[0].finish(b.now)
+	require.Len(t, r.output.Send, 1)
+	require.IsType(t, &core.Entries{}, r.output.Send[0].Msg)
+	require.Equal(t, feed.From, r.output.Send[0].Msg.(*core.Entries).Entries[0].Instance)
+}
+
+// Changes wait for a checkpoint since they were made, whoever leads when their time has come.
+func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.write(m, 0, 1)
+	r := b.nodes[(m+1)%3]
+	b.until("a change", func() bool { return r.checkpointer.dirtySince != core.Never })
+	since := r.checkpointer.dirtySince
+	r.proposeFreeze(since.Add(DefaultCheckpointPeriod))
+	require.Equal(t, since, r.checkpointer.dirtySince)
+}
+
+func TestReplica_DropMasterIsAnsweredWhenTheNextMasterServes(t *testing.T) {
+	b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Preferred = 0b001 } })
+	b.until("the preferred node leads", func() bool { return b.master() == 0 })
+	b.pass(time.Second)
+	b.nodes[0].DropMaster(b.now, "drop")
+	b.until("the answer", func() bool { _, ok := b.answers["drop"]; return ok })
+	require.Positive(t, b.master(), "another node serves")
+	b.until("the preferred node is back", func() bool { return b.master() == 0 })
+}
+
+func TestReplica_TheMasterKnowsHowFarAllNodesAre(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.pass(time.Second)
+	gone, before := (m+1)%3, b.status(m).Commit
+	b.kill(gone)
+	b.write(m, 0, 5)
+	for k, heard := range b.status(m).Protocol.LastHeard {
+		require.Equal(t, map[bool]core.Instance{true: before, false: before + 5}[k == gone], heard.Instance, heard.Name)
+	}
+	require.Len(t, b.status(m).Protocol.LastHeard, 3)
+}
+
+func TestReplica_AShrinkIsAnsweredWhenTheStoreHasNoMoreToDo(t *testing.T) {
+	b := newBench(t, 1)
+	b.write(b.elect(), 0, 3)
+	began := b.now
+	b.nodes[0].Shrink("shrink")
+	b.until("the answer", func() bool { _, ok := b.answers["shrink"]; return ok })
+	require.Zero(t, b.sms[0].chores)
+	require.EqualValues(t, 4, b.status(0).Slices, "the checkpoint, and what the store had to move")
+	require.Less(t, b.now.Sub(began), time.Second, "without a rest")
+}

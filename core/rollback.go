@@ -1,0 +1,110 @@
+package core
+
+import (
+	"cmp"
+	"math"
+)
+
+// This file detects that a node's disk has been replaced by an older image of itself, for example
+// because a virtual machine was rolled back or a directory was restored from a backup. Such a disk
+// passes every checksum, but it has lost promises and votes that other nodes rely on. If the node
+// kept voting, a chosen value could be overwritten.
+//
+// A node cannot detect a rollback by itself. At startup it therefore asks every other voter for the
+// highest ballot and instance that it has acknowledged to that voter, and retries until it gets a
+// response. If its disk holds less than that, its member ID becomes void. The node then continues
+// to replicate without voting until the master assigns it a new ID (see admission.go).
+//
+// Delayed responses cannot cause a false alarm. Durable state never regresses, so an intact disk
+// holds everything that the node has ever acknowledged.
+
+// Acknowledged is the highest durable state that a node has reported to a peer: it has promised
+// ballot B and holds all instances up to and including Through.
+type Acknowledged struct {
+	B       Ballot
+	Through Instance
+}
+
+// recordAcknowledged records the ballot and instance that a peer has acknowledged as durable, so
+// that the peer can later detect a rollback of its disk.
+func (n *Node) recordAcknowledged(from Seat, b Ballot, through Instance) {
+	a := &n.learner.peers[from].acked
+	if a.B.Less(b) {
+		a.B = b
+	}
+	a.Through = max(a.Through, through)
+}
+
+// probeForRollback sends a Probe to each voter that has not yet responded to this process's
+// rollback check. No probes are needed once a rollback has been detected.
+func (n *Node) probeForRollback() {
+	for _, seat := range n.identity.otherVoters {
+		if !n.identity.probeReplies.Has(seat) && !n.forgotten() {
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+			n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
+		}
+	}
+}
+
+// checkForRollback compares this node's durable state with the acknowledgements that a peer has
+// recorded for it, and voids the member ID if state has been lost. The loss is logged immediately,
+// because peers keep these records only in memory and may no longer have them at the next start.
+//
+// The disk image may predate the member ID under which the acknowledgements were made. That newer
+// ID is voided too. Otherwise the node would resume voting under it after catching up.
+func (n *Node) checkForRollback(from Seat, m *Identity) {
+	if n.identity.member != 0 && m.ProcessID == n.cfg.ProcessID {
+		n.identity.probeReplies = n.identity.probeReplies.With(from)
+	}
+	id := cmp.Or(m.AckedBy, n.identity.member)
+	if id < n.identity.member || id <= n.acceptor.voidID {
+		return
+	}
+	// Entries lost to corruption are not evidence of a rollback. In that case the log still records
+	// either its former extent or the fact that the extent is unknown.
+	d := &n.acceptor.damage
+	held := d.extentUnknown || m.Acked.Through <= max(n.acceptor.last(), d.lastAccepted)
+	if !n.acceptor.promised.Less(m.Acked.B) && held {
+		return
+	}
+	if n.proposer.role >= RolePreCandidate {
+		n.stepDown()
+	}
+	n.acceptor.voidID = id
+	n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: id}})
+}
+
+// forgotten reports whether this node's member ID is void because its disk was rolled back.
+func (n *Node) forgotten() bool {
+	return n.identity.member != 0 && n.identity.member <= n.acceptor.voidID
+}
+
+// restoreVoidID restores the highest void member ID from the log. A RecordForgotten without an ID
+// refers to the ID that the genesis assigned to this node.
+func (n *Node) restoreVoidID(r Restored) {
+	n.acceptor.voidID = r.ForgottenID
+	if v := n.genesisVoter(r.Genesis); r.Forgotten && v != nil {
+		n.acceptor.voidID = max(n.acceptor.voidID, v.Member)
+	}
+}
+
+// everyID is the value of voidID that voids all member IDs. It marks a disk whose log may have
+// forked from the cluster's log.
+const everyID MemberID = math.MaxUint32
+
+// Forked reports whether this node's disk was rolled back to a time when the node was the only
+// voter, and the cluster has since moved to a later epoch. The node may have chosen entries on its
+// own that conflict with the cluster's log, so it cannot catch up. A forked node permanently stops
+// voting and ignores all messages, including requests for entries.
+func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
+
+// detectFork marks this node as forked if it is the only voter and receives a message from a later
+// epoch that it did not initiate. No change of voters can be chosen without the only voter, so the
+// node's disk must have been rolled back.
+func (n *Node) detectFork(env *Envelope) {
+	if env.Epoch > n.members.Epoch && n.matchesClusterAndDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changingVoters() {
+		n.stepDown()
+		n.acceptor.voidID = everyID
+		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: everyID}})
+	}
+}

@@ -1,0 +1,343 @@
+package tlog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+)
+
+// Retention specifies how much old log to keep beyond what the node itself needs, so that a lagging
+// peer can catch up without a snapshot. Each field is a minimum, and a segment is removed only if
+// all three remain satisfied.
+type Retention struct {
+	Bytes    int64  // on-disk size of the old segments
+	Entries  uint64 // number of accepted entries in the old segments
+	Segments int    // total number of segment files, including those still needed
+}
+
+// DefaultRetention is the retention policy used in production.
+var DefaultRetention = Retention{Bytes: 1 << 30}
+
+// MaintenanceKind identifies the type of work that a MaintenanceJob performs.
+type MaintenanceKind uint8
+
+// The kinds of maintenance job.
+const (
+	MaintenanceClear       MaintenanceKind = 1 + iota // deletes the temporary files of abandoned jobs
+	MaintenanceRemove                                 // removes the oldest segment
+	MaintenanceReserve                                // creates the reserve file
+	MaintenancePreallocate                            // preallocates the next segment
+	MaintenanceCompress                               // compresses a segment
+)
+
+var maintenanceNames = [...]string{"", "clear", "remove", "reserve", "ahead", "compress"}
+
+// String returns a one-word name for the kind.
+func (k MaintenanceKind) String() string { return maintenanceNames[k] }
+
+// MaintenanceReport describes the result of a MaintenanceJob.
+type MaintenanceReport struct {
+	Kind    MaintenanceKind
+	Segment uint64 // segment number, set for MaintenanceRemove and MaintenanceCompress
+	// Done and Total give the progress, in bytes, of the file being created or compressed. The file
+	// is complete when they are equal.
+	Done, Total int64
+	Freed       int64 // disk space reclaimed, in bytes
+}
+
+// String formats the report as a one-line log message.
+func (r MaintenanceReport) String() string {
+	if r.Segment != 0 {
+		return fmt.Sprintf("%v %03d: %d of %d bytes, freed %d", r.Kind, r.Segment, r.Done, r.Total, r.Freed)
+	}
+	return fmt.Sprintf("%v: %d of %d bytes, freed %d", r.Kind, r.Done, r.Total, r.Freed)
+}
+
+// MaintenanceJob is a bounded unit of background work. It may run on any goroutine, concurrently
+// with appends, syncs, installs and reads.
+type MaintenanceJob struct {
+	d    disk.Disk
+	dir  string
+	kind MaintenanceKind
+
+	manifest manifest     // set for MaintenanceRemove
+	number   uint64       // segment number, set for MaintenanceRemove
+	compress *compression // set for MaintenanceCompress
+	zeros    *zeroFile    // set for MaintenanceReserve and MaintenancePreallocate
+
+	done bool // this job completed the last step of its task
+	err  error
+	ran  bool
+}
+
+// maintenance holds the state of the Log's background work.
+type maintenance struct {
+	job         *MaintenanceJob // the job in flight, or nil
+	serial      uint64          // serial number of the last manifest written
+	compress    *compression
+	zeros       *zeroFile
+	removeTemps bool // temporary files must be deleted before any other work
+	broken      bool // an unrecoverable error has disabled maintenance
+	// needFree is the free space in bytes required before another file is created. It is raised
+	// when a job runs out of space.
+	needFree       uint64
+	uncompressible []uint64 // segments whose compression failed
+}
+
+// NextMaintenance returns the next background job, or nil if there is no work or a maintenance job
+// is already in flight.
+//
+// keep is the lowest instance that is still needed, for example by the older of the two checkpoints
+// that a restart may use or by a peer that is catching up. A segment is compressed or removed only
+// if all of its entries are below keep. Segments are removed one at a time, oldest first, as far as
+// retain allows. The active segment and segments that record damage which the node must remember
+// are never compressed or removed.
+func (l *Log) NextMaintenance(keep core.Instance, retain Retention) *MaintenanceJob {
+	u := &l.maintenance
+	if u.job != nil || u.broken || l.failed {
+		return nil
+	}
+	j := &MaintenanceJob{d: l.d, dir: l.opts.Dir}
+	switch {
+	case u.removeTemps:
+		j.kind = MaintenanceClear
+	case l.nextRemove(j, keep, retain):
+	case l.nextZeros(j):
+	case l.nextCompress(j, keep):
+	default:
+		return nil
+	}
+	u.job = j
+	return j
+}
+
+// nextRemove sets up j to remove the oldest segment. It returns false if the segment must be kept.
+func (l *Log) nextRemove(j *MaintenanceJob, keep core.Instance, retain Retention) bool {
+	if !l.segments[0].superseded && !l.removable(keep, retain) {
+		return false
+	}
+	s := &l.segments[0]
+	base := l.base
+	if !s.superseded {
+		base = max(base, s.max+1)
+	}
+	j.kind = MaintenanceRemove
+	j.number = s.number
+	j.manifest = manifest{incarnation: l.incarnation, serial: l.maintenance.serial + 1, oldest: l.segments[1].number, base: base}
+	return true
+}
+
+// removable reports whether the oldest segment is no longer needed and the retention policy allows
+// its removal.
+func (l *Log) removable(keep core.Instance, retain Retention) bool {
+	if len(l.segments) < 2 || !l.unneeded(0, keep) || len(l.segments)-1 < retain.Segments {
+		return false
+	}
+	bytes := int64(0)
+	entries := uint64(0)
+	for i := range l.segments[1:] {
+		if s := &l.segments[1+i]; s.max < keep {
+			bytes += min(s.end, s.bytes)
+			entries += s.entries
+		}
+	}
+	return bytes >= retain.Bytes && entries >= retain.Entries
+}
+
+// unneeded reports whether l.segments[i] may be removed or compressed. This requires that it is not
+// the active segment, that all of its entries are below keep, and that no damage notice requires
+// it. Its genesis, promise and setting are preserved in the newest segment header. A lost batch
+// also protects all earlier segments, because they may contain another lost batch.
+func (l *Log) unneeded(i int, keep core.Instance) bool {
+	s := &l.segments[i]
+	return s.max < keep && !l.damage.pins(s.number, l.headerHasForgotten) && i+1 < len(l.segments)
+}
+
+// Collapsible returns the number of old segments that can be removed while keeping all entries from
+// instance keep onward and at least leave segment files.
+func (l *Log) Collapsible(keep core.Instance, leave int) int {
+	live := 0
+	for i := range l.segments {
+		if !l.segments[i].superseded {
+			live++
+		}
+	}
+	n := 0
+	for i := range l.segments {
+		if l.segments[i].superseded {
+			continue
+		}
+		if live-n <= max(leave, 1) || !l.unneeded(i, keep) {
+			break
+		}
+		n++
+	}
+	return n
+}
+
+// nextCompress sets up j to compress the next chunk of a segment. It returns false if there is
+// nothing to compress.
+func (l *Log) nextCompress(j *MaintenanceJob, keep core.Instance) bool {
+	u := &l.maintenance
+	if !l.opts.Compress {
+		return false
+	}
+	if u.compress == nil {
+		for i := range l.segments {
+			s := &l.segments[i]
+			small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
+			if !s.tlx && !s.superseded && small && l.unneeded(i, keep) && !slices.Contains(u.uncompressible, s.number) && l.hasSpace(s.end) {
+				u.compress = &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), batchesOffset: s.batchesOffset}
+				break
+			}
+		}
+	}
+	if u.compress == nil {
+		return false
+	}
+	j.kind = MaintenanceCompress
+	j.compress = u.compress
+	return true
+}
+
+// hasSpace reports whether maintenance can write the given number of bytes and still leave space
+// for one segment.
+func (l *Log) hasSpace(bytes int64) bool {
+	free, err := l.d.Free()
+	return err == nil && free >= l.maintenance.needFree && free >= uint64(bytes+l.opts.TLogMaxSize)
+}
+
+// Run performs the job's I/O. It may be called on any goroutine.
+func (j *MaintenanceJob) Run() {
+	j.ran = true
+	switch j.kind {
+	case MaintenanceClear:
+		j.done = true
+		j.err = removeAll(j.d, j.dir, compressedTemp, reserveTemp, aheadTemp)
+	case MaintenanceRemove:
+		j.done = true
+		j.err = writeManifest(j.d, j.dir, &j.manifest)
+		if j.err == nil {
+			j.err = removeAll(j.d, j.dir, segmentName(j.number), compressedName(j.number))
+		}
+	case MaintenanceReserve, MaintenancePreallocate:
+		j.done, j.err = j.zeros.run(j.d, j.dir)
+	case MaintenanceCompress:
+		j.done, j.err = j.compress.run(j.d, j.dir)
+	default:
+		assertf("unknown maintenance kind %d", j.kind)
+	}
+}
+
+// removeAll removes the named files from dir, ignoring files that do not exist.
+func removeAll(d disk.Disk, dir string, names ...string) error {
+	for _, name := range names {
+		if err := d.Remove(join(dir, name)); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// FinishMaintenance completes a job that has run and reports its result. An error is not fatal to
+// the log, but the partial work is abandoned. After ErrNoSpace, the work is retried once more space
+// is available. After any other error, it is not retried until the log is reopened.
+func (l *Log) FinishMaintenance(j *MaintenanceJob) (done MaintenanceReport, err error) {
+	u := &l.maintenance
+	if u.job != j || !j.ran {
+		assertf("FinishMaintenance called with a job that is not in flight or has not run")
+	}
+	u.job = nil
+	done = MaintenanceReport{Kind: j.kind, Segment: j.number}
+	switch {
+	case j.err != nil:
+		return done, l.maintenanceFailed(j)
+	case j.kind == MaintenanceRemove:
+		l.finishRemove(&done, j)
+	case j.kind == MaintenanceCompress:
+		l.finishCompress(&done, j)
+	case j.kind == MaintenanceClear:
+		u.removeTemps = false
+	default:
+		done.Done = j.zeros.written
+		done.Total = j.zeros.size
+		if j.done {
+			l.finishZeros(j.kind)
+		}
+	}
+	return done, nil
+}
+
+// removing reports whether a job that removes the given segment is in flight.
+func (l *Log) removing(number uint64) bool {
+	j := l.maintenance.job
+	return j != nil && j.kind == MaintenanceRemove && j.number == number
+}
+
+// finishRemove updates the in-memory state after a job has removed the oldest segment.
+func (l *Log) finishRemove(done *MaintenanceReport, j *MaintenanceJob) {
+	s := l.segments[0]
+	if s.number != j.number {
+		assertf("segment %d was removed, but the oldest segment is %d", j.number, s.number)
+	}
+	done.Freed = s.bytes
+	u := &l.maintenance
+	u.serial = j.manifest.serial
+	if u.compress != nil && u.compress.number == s.number {
+		// The removed segment was partly compressed. Abandon the unfinished work and delete the
+		// temporary files.
+		u.compress = nil
+		u.zeros = nil
+		u.removeTemps = true
+	}
+	l.segments = slices.Clone(l.segments[1:])
+	if !s.superseded {
+		l.index.replace(s.number, nil)
+	}
+	l.raiseBase(j.manifest.base)
+}
+
+// finishCompress records the progress of a compression job, and marks the segment as compressed
+// after the last chunk.
+func (l *Log) finishCompress(done *MaintenanceReport, j *MaintenanceJob) {
+	c := j.compress
+	done.Segment = c.number
+	done.Total = c.rawBytes
+	done.Done = min(c.rawBytes, int64(len(c.rawHeader))+int64(len(c.blocks))*c.blockBytes)
+	if !j.done {
+		return
+	}
+	l.maintenance.compress = nil
+	if i := l.segmentIndex(c.number); i >= 0 {
+		s := &l.segments[i]
+		done.Freed = s.bytes - c.writeOffset
+		s.tlx = true
+		s.bytes = c.writeOffset
+	}
+}
+
+// maintenanceFailed abandons the work of a failed job and determines which maintenance may still
+// run. It returns the error to report.
+func (l *Log) maintenanceFailed(j *MaintenanceJob) error {
+	u := &l.maintenance
+	u.compress = nil
+	u.zeros = nil
+	switch {
+	case isNoSpace(j.err):
+		// The error can be ignored, because hasSpace prevents new files from being created while
+		// Free fails.
+		free, _ := l.d.Free()
+		u.removeTemps = j.kind != MaintenanceClear
+		u.needFree = free + uint64(l.opts.TLogMaxSize)
+		return fmt.Errorf("%w: maintenance job %q failed: %w", ErrNoSpace, j.kind, j.err)
+	case j.kind == MaintenanceCompress && !errors.As(j.err, new(syncError)):
+		u.uncompressible = append(u.uncompressible, j.compress.number)
+		u.removeTemps = true
+	default:
+		u.broken = true
+	}
+	return fmt.Errorf("tlog: maintenance job %q failed: %w", j.kind, j.err)
+}

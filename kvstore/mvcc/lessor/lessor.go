@@ -1,0 +1,179 @@
+package lessor
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Query types for Replica.Consult. The response to each is a LeaseStatus. The caller is responsible
+// for authorization.
+type (
+	// KeepAlive resets a lease to its full TTL.
+	KeepAlive struct{ ID int64 }
+	// TimeToLive requests the remaining lifetime of a lease.
+	TimeToLive struct{ ID int64 }
+)
+
+// LeaseStatus is the master's response to a KeepAlive or TimeToLive query.
+type LeaseStatus struct {
+	// Found is false if the lease has ended or was never granted. In that case, only Revision is
+	// set.
+	Found     bool
+	Lease     mvcc.Lease
+	Remaining time.Duration // minimum remaining lifetime, measured from when the query was sent
+	Revision  int64         // current revision of the key space
+}
+
+// Lessor implements core.LeaderTasks for one state machine. NoteLease and NoteState must be called
+// by the job that applies updates. All other methods must be called by the goroutine that owns the
+// state machine.
+type Lessor struct {
+	notes notes
+
+	ballot     core.Ballot
+	counters   mvcc.Counters
+	leases     leases
+	compaction compaction
+}
+
+// notes accumulates the changes that have been applied since the last call to Observe.
+type notes struct {
+	leases   btree.Map[int64, mvcc.Lease]
+	counters mvcc.Counters // zero if the key space has not changed
+	// sizeTarget is the revision at which to compact to bring the history within Retention.Bytes,
+	// or 0 if no such compaction is needed.
+	sizeTarget int64
+}
+
+// New returns a Lessor for an empty key space.
+func New(r Retention) *Lessor {
+	return &Lessor{leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
+}
+
+// NoteLease records that a lease was written. A zero Serial means that the lease was deleted.
+func (le *Lessor) NoteLease(l mvcc.Lease) { le.notes.leases.Set(l.ID, l) }
+
+// NoteState records the counters of the key space. It must be called after applying an instance
+// that modified the key space. It returns mvcc.ErrUnreadable if a read fails.
+func (le *Lessor) NoteState(r mvcc.Reader) (err error) {
+	n := &le.notes
+	maxBytes := le.compaction.Bytes
+	n.counters, err = mvcc.ReadCounters(r)
+	n.sizeTarget = 0
+	if err == nil && maxBytes > 0 && n.counters.HistoryBytes > maxBytes {
+		n.sizeTarget, err = mvcc.CompactionFor(r, maxBytes)
+	}
+	return err
+}
+
+// Load reinitializes the Lessor from r, for example after opening the store file or installing a
+// snapshot. The reader is nil if the MVCC store is not enabled. Load must not be called while
+// updates are being applied. It returns mvcc.ErrUnreadable if a read fails.
+func (le *Lessor) Load(r mvcc.Reader) error {
+	le.notes = notes{}
+	le.counters = mvcc.Counters{}
+	le.compaction.ages = nil
+	le.compaction.sizeTarget = 0
+	le.leases.reset()
+	if r == nil {
+		return nil
+	}
+	if err := mvcc.EachLease(r, func(l mvcc.Lease) bool { le.NoteLease(l); return true }); err != nil {
+		return err
+	}
+	return le.NoteState(r)
+}
+
+// Observe implements core.LeaderTasks.
+func (le *Lessor) Observe(now core.Time) {
+	if le.notes.counters.Revision == 0 {
+		return
+	}
+	// Reset all deadlines when a restore completes, because clients could not send keep-alives
+	// during the restore.
+	if le.counters.Restoring && !le.notes.counters.Restoring {
+		le.leases.restart(now, le.counters.Clock)
+	}
+	le.counters = le.notes.counters
+	le.notes.leases.Scan(func(_ int64, l mvcc.Lease) bool {
+		le.leases.observe(now, l)
+		return true
+	})
+	le.compaction.observe(now, le.counters, le.notes.sizeTarget)
+	le.notes = notes{}
+}
+
+// Counters returns the counters of the key space as of the last call to Observe. They are zero if
+// the MVCC store is not enabled.
+func (le *Lessor) Counters() mvcc.Counters { return le.counters }
+
+// Lead implements core.LeaderTasks.
+func (le *Lessor) Lead(now core.Time, b core.Ballot) {
+	if b != le.ballot {
+		le.ballot = b
+		// By now, every Expire update from an earlier ballot has either been applied or will be
+		// ignored.
+		clear(le.leases.expiring)
+	}
+	le.leases.restart(now, le.counters.Clock)
+}
+
+// Due implements core.LeaderTasks.
+func (le *Lessor) Due() core.Time {
+	// During a restore, every update would be rejected and immediately become due again.
+	if le.counters.Restoring {
+		return core.Never
+	}
+	return min(le.leases.due(), le.compaction.due())
+}
+
+// Updates implements core.LeaderTasks.
+func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
+	requests := le.leases.requests(now, le.counters.Clock)
+	if now >= le.compaction.due() {
+		requests = append(requests, mvcc.Compact{Revision: le.compaction.target(now)})
+	}
+	for _, r := range requests {
+		updates = append(updates, command.Encode(command.MVCCUpdate{Request: mvcc.Encode(r), Ballot: BallotBytes(le.ballot)}))
+	}
+	return updates
+}
+
+// Answer implements core.LeaderTasks. It panics if the query is neither a KeepAlive nor a
+// TimeToLive.
+func (le *Lessor) Answer(now core.Time, question any) (answer any, ready bool) {
+	q, keeps := question.(KeepAlive)
+	if !keeps {
+		q.ID = question.(TimeToLive).ID
+	}
+	status := LeaseStatus{Revision: le.counters.Revision}
+	if l, found := le.leases.find(q.ID); found {
+		if keeps && !le.leases.keepAlive(now, l) {
+			return nil, false
+		}
+		status.Found = true
+		status.Lease = l.Lease
+		status.Remaining = l.remaining(now)
+	}
+	return status, true
+}
+
+// BallotBytes encodes b for the Ballot field of command.MVCCUpdate. The encodings sort in ballot
+// order.
+func BallotBytes(b core.Ballot) string {
+	return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, b.Round), uint32(b.Member)))
+}
+
+// later returns now + d, or core.Never if the sum overflows.
+func later(now core.Time, d time.Duration) core.Time {
+	if sum := now.Add(d); sum >= now {
+		return sum
+	}
+	return core.Never
+}

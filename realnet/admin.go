@@ -1,0 +1,154 @@
+package realnet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+// This file implements admin requests. Each method that takes a done callback calls it once, with
+// nil on success or else with the error. The callback normally runs on the event loop goroutine and
+// must not block.
+
+// submitAdmin runs give on the event loop goroutine and calls done when the Replica responds to the
+// tag. If the request cannot be queued, it calls done immediately with the error.
+func (s *Server) submitAdmin(done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
+	s.submitAdminWithProgress(nil, done, give)
+}
+
+// submitAdminWithProgress is like submitAdmin but also calls step, if it is not nil, for each
+// progress report.
+func (s *Server) submitAdminWithProgress(step func(replica.Progress), done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
+	tag := func(a replica.Response) {
+		switch {
+		case a.Progress == nil:
+			done(a.Err)
+		case step != nil:
+			step(*a.Progress)
+		}
+	}
+	if err := s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, tag) }); err != nil {
+		done(err)
+	}
+}
+
+// HandOver transfers leadership to the named node, or to the most suitable node if to is empty.
+func (s *Server) HandOver(to string, done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) {
+		if !s.postpone(now, func() { s.HandOver(to, done) }) {
+			r.HandOver(now, to, tag)
+		}
+	})
+}
+
+// DropMaster makes this node transfer leadership, or step down if no other node takes over.
+func (s *Server) DropMaster(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) {
+		if !s.postpone(now, func() { s.DropMaster(done) }) {
+			r.DropMaster(now, tag)
+		}
+	})
+}
+
+// postpone schedules again to run once this node has been master for a full lease period. It
+// returns false if no delay is needed. Without the delay, repeated requests to give up leadership
+// could depose every master before it serves a client. It must be called on the event loop
+// goroutine.
+func (s *Server) postpone(now core.Time, again func()) bool {
+	since := s.loop.leadsSince(now)
+	left := since.Add(s.cfg.LeasePeriod).Sub(now)
+	if since == core.Never || left <= 0 {
+		return false
+	}
+	time.AfterFunc(left, again)
+	return true
+}
+
+// Waive exempts a datacentre from the locality rule or, if waived is false, removes the exemption.
+func (s *Server) Waive(datacentre string, waived bool, done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) })
+}
+
+// ChangeMembers starts or continues a membership change. If done receives a *replica.Pending, the
+// change is still in progress and the request must be repeated.
+func (s *Server) ChangeMembers(o core.MemberRequest, done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o, tag) })
+}
+
+// Welcome accepts connections from the given nodes as if the Config listed them as learners. This
+// allows a script to add a node to the configuration file and start it immediately. Nodes that the
+// Config already lists are ignored, and each call replaces the list from the previous call.
+func (s *Server) Welcome(nodes peer.Nodes) error {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n peer.Node) bool { return s.cfg.Nodes.Find(n.Name) != nil })
+	return s.mail.putTask(func(r *replica.Replica, now core.Time) {
+		for _, n := range nodes {
+			r.Meet(now, n.Name)
+		}
+		s.peers.SetNewcomers(nodes)
+		s.loop.setPeers(r.Peers())
+	})
+}
+
+// Checkpoint writes the applied state to the store file.
+func (s *Server) Checkpoint(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })
+}
+
+// Shrink writes a checkpoint and returns the unused space in the store file to the file system.
+func (s *Server) Shrink(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) })
+}
+
+// BeginMaintenance prevents this node from reclaiming leadership as a preferred node until end is
+// called.
+func (s *Server) BeginMaintenance() (end func()) {
+	if s.mail.putTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) }) != nil {
+		return func() {}
+	}
+	return func() { s.mail.putFollowUpTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
+}
+
+// Collapse writes two checkpoints and then removes all but the newest keep log files, except for
+// files that are still needed. The first call to step reports the total number of steps.
+func (s *Server) Collapse(keep int, step func(replica.Progress), done func(error)) {
+	s.submitAdminWithProgress(step, done, func(r *replica.Replica, _ core.Time, tag any) { r.Collapse(keep, tag) })
+}
+
+// prepareStop transfers leadership, if this node is the master, and writes a checkpoint.
+func (s *Server) prepareStop(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) })
+}
+
+// Await starts an admin request by calling give and returns its result. It returns early if ctx is
+// done or the server stops.
+func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
+	ended := make(chan error, 1)
+	give(func(err error) { ended <- err })
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.done:
+		return native.ErrStopped
+	}
+}
+
+// onLoop runs f on the event loop goroutine and waits until f returns or cancel is closed.
+func (s *Server) onLoop(cancel <-chan struct{}, f func()) error {
+	done := make(chan struct{})
+	if err := s.mail.putTask(func(*replica.Replica, core.Time) { f(); close(done) }); err != nil {
+		return err
+	}
+	select {
+	case <-done:
+		return nil
+	case <-cancel:
+		return native.ErrStopped
+	}
+}

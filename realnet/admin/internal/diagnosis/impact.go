@@ -1,0 +1,57 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// NextFailure returns one or two sentences that describe the impact of one more voter failing.
+func (c *Cluster) NextFailure() string {
+	voting := c.names(c.votes)
+	m := c.membership()
+	spare := len(voting) - m.Needed
+	switch {
+	case c.master() == nil:
+		return "Updates and consistent reads have already stopped. Running nodes still serve local reads."
+	case spare < 0:
+		return fmt.Sprintf("Unknown: a majority is %d of %d, but this node can confirm that only %d can vote.", m.Needed, m.Voters, len(voting))
+	case m.Voters == 1:
+		return "If " + voting[0] + " fails, nothing is served until it is back. If its disk fails, the data is lost unless there is a backup."
+	case spare == 0:
+		return "If " + listOr(voting) + " fails, updates and consistent reads stop."
+	}
+	if cost := c.indispensable(); cost != "" {
+		return cost
+	}
+	return fmt.Sprintf("%s can fail without data loss. If the master fails, clients wait about %s for a new one.", anyVoters(spare), Duration(c.LeasePeriod))
+}
+
+func anyVoters(n int) string {
+	if n == 1 {
+		return "Any one voter"
+	}
+	return fmt.Sprintf("Any %d voters", n)
+}
+
+// indispensable describes the voters whose failure would stop updates even though a majority would
+// remain. It returns "" if there are none.
+func (c *Cluster) indispensable() string {
+	if full := c.names(func(r *Report) bool { return c.votes(r) && !r.Witness }); len(full) == 1 {
+		return "If " + full[0] + " fails, updates and consistent reads stop: the other voters are witnesses."
+	}
+	if alone := c.names(c.aloneInDatacentre); len(alone) > 0 {
+		return "If " + listOr(alone) + " fails, updates wait until it is back or its datacentre is waived."
+	}
+	return ""
+}
+
+// aloneInDatacentre reports whether updates depend on a node under the locality rule, because it is
+// the only available voter in a datacentre that is not waived.
+func (c *Cluster) aloneInDatacentre(r *Report) bool {
+	if c.membership().Rule != core.RuleLocality.String() || !c.votes(r) || slices.Contains(c.masterHealth().Waived, r.Datacentre) {
+		return false
+	}
+	return len(c.names(func(o *Report) bool { return c.votes(o) && o.Datacentre == r.Datacentre })) == 1
+}

@@ -1,0 +1,102 @@
+// Package backend defines the interfaces between a node (package realnet) and its etcd API server
+// (package realnet/etcd). Both packages import backend and neither imports the other, so gRPC is
+// linked only into programs that connect the two.
+package backend
+
+import (
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+)
+
+// Start is a function that serves the etcd API on the listeners until the returned Port is closed.
+// If TLS is enabled, the listeners return connections of type *tlslistener.Conn.
+type Start func(cfg Config, node Node, listeners []net.Listener) Port
+
+// Port is a running etcd API server.
+type Port interface {
+	// Published notifies the Port that the Replica may have published new state. The event loop
+	// calls it after each Flush, so it must not block.
+	Published()
+	// Stats returns the Port's statistics. It is safe for concurrent use.
+	Stats() Stats
+	// Close closes the listeners, cancels all calls and waits for them to return.
+	Close()
+}
+
+// Stats holds the statistics of a Port. Counters are cumulative since the process started.
+type Stats struct {
+	Connections   int64         `json:"connections"` // open connections, including those from other nodes
+	Watchers      int           `json:"watchers"`
+	RequestBytes  int64         `json:"request_bytes"` // request memory in use beyond the per-connection allowance
+	ResponseBytes int64         `json:"answer_bytes"`  // response memory in use beyond the per-connection allowance
+	Evicted       uint64        `json:"evicted"`       // connections closed to reclaim memory
+	Methods       []MethodStats `json:"methods"`       // methods that have been called, sorted by name
+}
+
+// MethodStats holds the statistics of one gRPC method. A forwarded call is counted on the node to
+// which the client is connected.
+type MethodStats struct {
+	Name      string             `json:"name"` // for example "KV/Put", or "unknown" for unsupported methods
+	InFlight  int64              `json:"under_way"`
+	Ended     map[string]uint64  `json:"ended"` // completed calls by gRPC status code name
+	Durations *metrics.Histogram `json:"-"`     // nil for streaming methods
+}
+
+// Config holds the settings of a Port.
+type Config struct {
+	ClusterID   string
+	Name        string // name of this node
+	LeasePeriod time.Duration
+	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
+	// the default.
+	ProgressPeriod time.Duration
+	Encrypted      bool         // true if the port uses TLS
+	Dialer         certs.Dialer // connects to the etcd ports of other nodes
+	// Slots limits the number of connections. It is shared with the client port because both ports
+	// draw on the same file descriptor limit.
+	Slots  *guard.Admission
+	Limits guard.Limits // defaults must already be filled in
+	Log    *slog.Logger
+}
+
+// Node is the interface through which a Port accesses its node. Its methods are safe for concurrent
+// use.
+type Node interface {
+	// Ask calls give on the event loop goroutine, and calls done on the same goroutine when the
+	// Replica responds to the tag. Neither function may block. If the node is overloaded
+	// (replica.ErrBusy) or has stopped, Ask returns an error and calls neither function.
+	Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
+	// Admit validates an update. It returns an error if the update can never be executed.
+	Admit(update []byte) error
+	// Reads returns the ReadView that provides access to the published state.
+	Reads() *replica.ReadView
+	// Clock returns the current time on the clock that is used for leases.
+	Clock() core.Time
+	// Status returns the most recently published status, which may be a few milliseconds old.
+	Status() replica.Status
+	// StoreStats returns the most recently published statistics of the store.
+	StoreStats() *kvstore.Stats
+	// Policy returns the users and roles as of the last applied instance.
+	Policy() *auth.Policy
+	// PolicyPending reports whether Policy may be too stale to authorize a local read.
+	PolicyPending() bool
+	// EtcdMembers returns all voters and learners.
+	EtcdMembers() []Member
+}
+
+// Member describes a node of the cluster.
+type Member struct {
+	Name      string
+	Voter     bool
+	Messaging []string // host:port addresses of the messaging port
+	Etcd      []string // host:port addresses of the etcd port, if the node has one
+}
