@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# These count only on the command line. Their names are too common to take them from the environment.
+# These variables can be set only on the command line. Their names are too common to inherit from the environment.
 ARGS =
 CHECK =
 RUN =
@@ -37,7 +37,7 @@ test: ## Run the unit and integration tests, with the race detector where there 
 lint: ## Run gofmt, vet, staticcheck, exhaustive and the architecture checks
 	@.ci/step lint .ci/lint
 
-cover: ## Measure the statement coverage of core and kvstore; fails below 95 %
+cover: ## Measure the statement coverage of core and kvstore (fails below 95 %)
 	@.ci/cover
 
 fuzz: ## Run each fuzz target (FUZZTIME=3m)
@@ -48,7 +48,7 @@ fuzz: ## Run each fuzz target (FUZZTIME=3m)
 sim: ## Simulate clusters with new seeds for two minutes, or run another command (ARGS="replay ci:10")
 	@.ci/build arakoon-sim
 	@mkdir -p sim-out
-	@bin/arakoon-sim $(or $(ARGS),hunt --for 2m --jobs $(JOBS))
+	@bin/arakoon-sim $(or $(ARGS),fuzz --for 2m --jobs $(JOBS))
 
 explore: ## Check every reachable state of small clusters (SUITE=members: while a voter is replaced)
 	@.ci/step explore .ci/explore $(SUITE)
@@ -56,19 +56,19 @@ explore: ## Check every reachable state of small clusters (SUITE=members: while 
 mutants: ## Verify that the checks detect every injected bug (ARGS="--seek 1000" finds new seeds)
 	@.ci/step mutants .ci/mutants $(ARGS)
 
-tla: ## Check the TLA+ models; needs Java and Maven (ARGS="--tier all", "--traces 100", "--oracle")
+tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all", "--traces 100", "--oracle")
 	@go build -buildvcs=false -o bin/tlacheck ./cmd/internal/tlacheck
 	@bin/tlacheck $(ARGS)
 
 ##@ Real processes
 
-e2e: ## Run end-to-end tests (SUITE=faults RUN=regexp SHORT=1 ARGS=-seed=7; the default is all suites)
+e2e: ## Run end-to-end tests (all suites, or SUITE=faults RUN=regexp SHORT=1 ARGS=-seed=7)
 	@.ci/step e2e .ci/e2e $(ARGS)
 
-bench: ## Compare the speed with etcd and with an earlier build (RUN=regexp SHORT=1)
+bench: ## Compare performance with etcd and with an earlier version (RUN=regexp SHORT=1)
 	@.ci/step bench .ci/bench $(ARGS)
 
-# These reach the recipes through the environment, so that a regular expression needs no extra quotes.
+# These variables are passed through the environment, so that a regular expression needs no extra quoting.
 override RUN := $(value RUN)
 export SUITE RUN SHORT STATUS
 

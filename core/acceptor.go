@@ -275,7 +275,8 @@ func (n *Node) acceptValues(m *Accept) {
 		switch e := n.acceptor.entry(i); {
 		case i <= n.learner.commit || i > n.learner.commit+n.acceptWindow(v.Kind()):
 		case e != nil && e.ballot == m.B: // duplicate
-		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit): // skipped for now, the master will resend it
+		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit):
+			// too early to accept no-ops, the master will resend them
 		case e == nil && i > n.acceptor.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
 		case !waives && !n.withinByteLimit(i, v): // over the size limit, the master will resend it
@@ -288,7 +289,7 @@ func (n *Node) acceptValues(m *Accept) {
 
 // withinByteLimit reports whether accepting v for instance i keeps the undecided values within the
 // acceptor's size limit. That limit is 1.5 times the master's, because the acceptor may still hold
-// values from older ballots.
+// values from older ballots. The first undecided instance is exempt.
 //
 // acceptValues skips this check for an Accept that contains a waiver, because nothing can be chosen
 // during a datacentre outage until the waiver is accepted.
@@ -298,8 +299,9 @@ func (n *Node) withinByteLimit(i Instance, v Value) bool {
 
 func (n *Node) maxUndecidedBytes() int { return n.cfg.FlightBytes + n.cfg.FlightBytes/2 }
 
-// park buffers an entry that arrived before its predecessors. The entry is dropped if the buffer
-// already holds 2*alpha entries, or would exceed the size limit for undecided values.
+// park buffers an entry that arrived before its predecessors, replacing any buffered entry for the
+// same instance. A new entry is dropped if the buffer already holds 2*alpha entries, or if the
+// buffer is not empty and would exceed the size limit for undecided values.
 func (n *Node) park(e Entry) {
 	index := len(n.acceptor.parked)
 	bytes := len(e.Value)
@@ -321,7 +323,8 @@ func (n *Node) park(e Entry) {
 	n.acceptor.parked[index] = e
 }
 
-// unpark accepts the buffered out-of-order entries of ballot b whose predecessors have now arrived.
+// unpark removes the buffered out-of-order entries whose predecessors have now arrived. It accepts
+// those of ballot b that are still needed and fit within the size limit, and discards the others.
 func (n *Node) unpark(b Ballot) {
 	k := 0
 	for ; k < len(n.acceptor.parked); k++ {

@@ -42,7 +42,7 @@ func messages(envs []Envelope) (list []Message) {
 
 // Below the promise nothing is promised; to ask for the promised ballot again is too
 // late, to prepare it again is a repetition.
-func TestAcceptor_WhatItAnswersAroundItsPromise(t *testing.T) {
+func TestAcceptor_ResponsesToBallotsAroundItsPromise(t *testing.T) {
 	low, high := Ballot{b2.Round - 1, 3}, Ballot{b2.Round + 1, 3}
 	nack := func(b Ballot) Message { return &Nack{B: b, Reason: RefusedPromised, Promised: b2} }
 	for _, c := range []struct{ say, want Message }{

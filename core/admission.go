@@ -22,8 +22,9 @@ type applicant struct {
 	disk   Incarnation // incarnation of the sender, or zero if there is no report
 	seenAt Time
 	commit Instance // local commit index when the report arrived
-	// caughtUp reports whether the applicant had applied, to within alpha instances, everything
-	// that was committed at the time of its previous report.
+	// caughtUp reports whether the applicant was in this node's epoch and had applied, to within
+	// alpha instances, everything that was committed at the time of its previous report. If there
+	// is no recent previous report, the current commit index is used.
 	caughtUp bool
 }
 
@@ -33,15 +34,17 @@ type admissions struct {
 	due      bool // tickAdmissions should check for a change to propose
 	freezeAt Time // earliest time to propose another freeze point to obtain a digest
 	// freezes counts the freeze points proposed to obtain an applicant's digest. Each one doubles
-	// the wait before the next, because computing the digest of a large store is slow.
+	// the wait before the next, up to a limit, because computing the digest of a large store is
+	// slow.
 	freezes int
 	poll    poll
 }
 
 const maxFreezeBackoff = 5
 
-// mustReport reports whether this node should send periodic Reports, either because it has no vote
-// or because its address differs from the address in the membership.
+// mustReport reports whether this node should send periodic Reports, either because it needs a new
+// member ID in order to vote or because its address differs from the address in the membership. It
+// returns false if the node has not joined a cluster or Config.CatchUpOnly is set.
 func (n *Node) mustReport() bool {
 	if n.identity.genesis == nil || n.cfg.CatchUpOnly {
 		return false
@@ -105,9 +108,9 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	}
 }
 
-// onVoterReport handles a Report from a current voter and records its address. The voter may have
-// just entered this epoch and dropped earlier messages, so any outstanding Prepare, Heartbeat or
-// TimeoutNow is retransmitted immediately.
+// onVoterReport handles a Report from a current voter. A master records the voter's address. The
+// voter may have just entered this epoch and dropped earlier messages, so any outstanding Prepare,
+// Heartbeat or TimeoutNow is retransmitted immediately.
 func (n *Node) onVoterReport(from Seat, m *Report) {
 	if n.proposer.role == RoleMaster {
 		n.proposer.progress[from].address = m.Address
@@ -157,9 +160,10 @@ func (n *Node) hasApplicant(seat Seat) bool {
 	return !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.LeasePeriod) && n.differsFromVoter(seat, a)
 }
 
-// differsFromVoter reports whether the applicant a still lacks a vote, that is, whether its disk or
-// member ID differs from the voter with the same name. It returns false for a stale report that
-// predates the applicant's admission.
+// differsFromVoter reports whether the applicant a still lacks a vote. This is the case if there is
+// no voter with its name, if that voter has another disk, or if the applicant has lost the promises
+// of that voter's member ID. It returns false for a stale report that predates the applicant's
+// admission.
 func (n *Node) differsFromVoter(seat Seat, a *applicant) bool {
 	v := n.voter(seat)
 	return v == nil || v.Incarnation != a.disk || v.ID <= a.VoidID
@@ -254,8 +258,8 @@ func (n *Node) withAddresses() (m Membership, moved bool) {
 	return m, moved
 }
 
-// ownAddress returns the address that the given member has recently reported for itself, or "" if
-// there is none.
+// ownAddress returns the address that the given member has reported for itself, or "" if there is
+// no current report. For this node, it returns the address in the configuration file.
 func (n *Node) ownAddress(seat Seat) string {
 	switch p := &n.learner.peers[seat]; {
 	case seat == n.cfg.Self:
@@ -268,7 +272,7 @@ func (n *Node) ownAddress(seat Seat) string {
 }
 
 // awaitingVote returns the names of the nodes that are waiting to be admitted as voters. Voters
-// that have lost their disk come before the learner that is being promoted.
+// that have lost their disk or their promises come before the learner that is being promoted.
 func (n *Node) awaitingVote() (names []string) {
 	for _, v := range n.members.Voters {
 		if n.hasApplicant(n.SeatOf(v.Name)) {

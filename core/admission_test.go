@@ -285,7 +285,7 @@ func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
 	require.Equal(t, before, c.elect().node.Setting())
 }
 
-func TestReadmission_AVoterThatSpeaksWithoutGrantingIsNotLost(t *testing.T) {
+func TestReadmission_AVoterThatRespondsWithoutGrantingIsNotLost(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	c.cut = func(_, to Seat, m Message) bool { return c.hosts[to] == old && m.Kind() == KindHeartbeat }
@@ -349,7 +349,7 @@ func TestListed_NotAfterAnOperatorRemovedIt(t *testing.T) {
 	c.must(MemberOpAdd, "b", "")
 }
 
-func TestProgress_EndsWithTheSecondUnansweredHeartbeat(t *testing.T) {
+func TestProgress_EndsWithTheSecondUnacknowledgedHeartbeat(t *testing.T) {
 	for _, masterStays := range []bool{true, false} {
 		c := bootstrapped(t, "a b")
 		stays, goes := c.elect(), c.followers()[0]

@@ -87,12 +87,13 @@ func (n *Node) fillToBoundary() {
 	n.sendProposed(from, values)
 }
 
-// acceptsNoops reports whether this acceptor may accept no-ops from a master with the given commit
-// index.
+// acceptsNoops reports whether this acceptor may accept the no-ops that precede a change of voters
+// from a master with the given commit index.
 //
-// Under the locality rule, the acceptor must first catch up to that index or commit the first round
-// of no-ops. Otherwise it could become master, need an unavailable datacentre to choose the first
-// round again, and find that the second round has left no instance for a waiver.
+// Under the locality rule, the acceptor must first catch up to that index or commit the first of
+// the two rounds of no-ops (see fillToBoundary). Otherwise it could become master, need an
+// unavailable datacentre to choose the first round again, and find that the second round has left
+// no instance for a waiver.
 func (n *Node) acceptsNoops(commit Instance) bool {
 	return n.identity.genesis.Rule != RuleLocality || n.learner.commit >= commit || n.pastUpdates()
 }
@@ -148,9 +149,10 @@ func (n *Node) crossBoundary() {
 	}
 }
 
-// nextLeader returns the node that should campaign first after a change of voters. This is the
-// current master, unless it has been removed or was asked to transfer leadership. The next choice
-// is the ready voter with the longest log, and then any voter that is allowed to become master.
+// nextLeader returns the node that should campaign first after a change of voters. The current
+// master is chosen if it remains a voter, unless a leadership transfer is in progress and a
+// successor is ready. The next choice is the ready voter with the longest log, and then any voter
+// that is allowed to become master. If there is no such voter, the result is the current master.
 func (n *Node) nextLeader() Seat {
 	best := NoSeat
 	fallback := n.cfg.Self
@@ -177,9 +179,10 @@ func (n *Node) nextLeader() Seat {
 	}
 }
 
-// enterEpoch switches to the new set of voters and sends a Report to both the old and the new
-// voters. The Report prompts lagging nodes to fetch the last instances of the old epoch, and
-// prompts a candidate to resend any Prepare that this node dropped before the switch.
+// enterEpoch switches to the new set of voters. Unless a later epoch is already known, it sends a
+// Report to both the old and the new voters. The Report prompts lagging nodes to fetch the last
+// instances of the old epoch, and prompts a candidate to resend any Prepare that this node dropped
+// before the switch.
 func (n *Node) enterEpoch() {
 	old := n.members.Membership
 	oldSeats := n.identity.voters
@@ -240,8 +243,8 @@ func (n *Node) entering() bool {
 
 // noteEpoch starts catching up from the sender of a message if the sender is in a later epoch. The
 // sender does not have to be a known member, because all voters known to this node may have been
-// replaced. A master with a valid lease ignores the message, because its lease always ends before
-// the next epoch begins.
+// replaced. A master that is serving reads ignores the sender's epoch, because its lease always
+// ends before the next epoch begins.
 func (n *Node) noteEpoch(env *Envelope) {
 	if env.Epoch <= n.members.Epoch || !n.matchesClusterAndDisk(env) || n.now < n.LeaseEnd() {
 		return

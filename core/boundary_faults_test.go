@@ -12,7 +12,7 @@ func (c *cluster) lose(pick func(Message) bool) {
 	c.cut = func(_, _ Seat, m Message) bool { return pick(m) }
 }
 
-func TestBoundary_ASettingFromBehindItCanBeRead(t *testing.T) {
+func TestBoundary_ASettingFromAfterItCanBeRead(t *testing.T) {
 	c := bootstrapped(t, "a@x b@x c@y")
 	c.must(MemberOpRemove, "b", "")
 	m := c.elect()
@@ -69,7 +69,7 @@ func TestRollback_VotersOfANewEpochAreProbedToo(t *testing.T) {
 	}
 	c.lose(func(m Message) bool { return m.Kind() == KindEntries })
 	rollBack()
-	c.run(testLease) // all that it knows have answered
+	c.run(testLease) // all known peers have responded
 	c.lose(func(Message) bool { return false })
 	c.until("the reminder", 2*testLease, h.node.forgotten)
 }

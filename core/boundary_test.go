@@ -38,14 +38,14 @@ func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 
 // Messages and syncs take a millisecond each.
 func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
-	for _, founders := range []string{"a", "a b c", "a@x b@x c@y"} {
-		for _, verb := range []MemberOp{MemberOpAdd, MemberOpReplace} {
-			c := bootstrapped(t, founders)
+	for _, voters := range []string{"a", "a b c", "a@x b@x c@y"} {
+		for _, op := range []MemberOp{MemberOpAdd, MemberOpReplace} {
+			c := bootstrapped(t, voters)
 			c.boot("d", "a d")
-			c.untilChosen(memberRequestOf(verb, "d@z", c.elect().name()))
+			c.untilChosen(memberRequestOf(op, "d@z", c.elect().name()))
 			began := c.now
 			c.update()
-			require.Less(t, c.now.Sub(began), 40*time.Millisecond, "%s, verb %d", founders, verb)
+			require.Less(t, c.now.Sub(began), 40*time.Millisecond, "%s, op %d", voters, op)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
 }
 
 // Updates may have been proposed there before the change was chosen.
-func TestBoundary_TheWindowBehindAChangeNeedsEveryDatacentre(t *testing.T) {
+func TestBoundary_TheWindowAfterAChangeNeedsEveryDatacentre(t *testing.T) {
 	c := bootstrapped(t, "a@x b@y c@z")
 	f := c.followers()[0]
 	m := c.untilChosen(memberRequestOf(MemberOpRemove, f.name(), "")).node

@@ -36,7 +36,7 @@ func soloGenesis() *Genesis {
 
 func newSolo(t *testing.T, r Restored) *solo {
 	g := soloGenesis()
-	g.Version = OldestVersion // as its peers speak: there is none to raise
+	g.Version = OldestVersion // the version that its peers support, so there is no upgrade
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)
@@ -180,7 +180,7 @@ func TestAccept_TakesNothingFarBeyondTheCommitIndex(t *testing.T) {
 	require.Equal(t, Instance(2*DefaultAlpha), s.n.Last())
 }
 
-func TestAccept_AtOrBelowTheCommitIndexIsAnsweredChosen(t *testing.T) {
+func TestAccept_AtOrBelowTheCommitIndexGetsChosenInResponse(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 7}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 5, Values: []Value{val("x")}})
 	require.Equal(t, &Chosen{B: b1, Commit: 7}, sent[*Chosen](s.eff.Send))
@@ -297,7 +297,7 @@ func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	s.wait(testLease)
 	require.Equal(t, RoleFollower, s.n.Role())
 	s.hear(2, &PreVote{B: Ballot{50, 3}, From: 9})
-	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it answers as a node that holds no lease")
+	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "it responds as a node that holds no lease")
 	s.wait(testLease + testLease/4)
 	require.Equal(t, RolePreCandidate, s.n.Role())
 }
@@ -365,7 +365,7 @@ func TestLease_CountsFromTheRequestAndOfOneRound(t *testing.T) {
 	h := sent[*Heartbeat](s.eff.Send)
 	require.Equal(t, uint64(2), h.Round)
 	s.hear(1, &HeartbeatReply{B: b, Round: 1, Granted: true, Promised: b})
-	require.Equal(t, start.Add(testLease), s.n.LeaseEnd(), "round 1 left then, however late its answer")
+	require.Equal(t, start.Add(testLease), s.n.LeaseEnd(), "round 1 left then, however late its response")
 	s.hear(1, &HeartbeatReply{B: b, Round: 2, Promised: b})
 	require.Equal(t, start.Add(testLease), s.n.LeaseEnd(), "no grant, no lease")
 }
@@ -406,7 +406,7 @@ func TestAccept_WithoutValuesHasTheVoteRepeated(t *testing.T) {
 	require.Equal(t, &Accepted{B: b1, Through: 1}, sent[*Accepted](s.eff.SendAfterSync))
 }
 
-func TestIdentity_FramesOfAnotherIncarnationAreAnsweredAndIgnored(t *testing.T) {
+func TestIdentity_FramesOfAnotherIncarnationGetAResponseButNoEffect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	wiped := Envelope{From: 1, To: 0, Cluster: s.g.Cluster, FromInc: Incarnation{99}, ToInc: Incarnation{1},
 		Msg: &Prepare{B: b1, From: 1}}

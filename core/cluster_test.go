@@ -33,7 +33,7 @@ type cluster struct {
 type wire struct {
 	at  Time
 	seq int
-	env Envelope // From and To are places in hosts
+	env Envelope // From and To are indexes into hosts
 }
 
 // host is one node with its disk: everything durable, and what waits.
@@ -199,7 +199,8 @@ func (c *cluster) feed(h *host, f Feed) {
 	c.send(h, env)
 }
 
-// send puts a message on the wire through the real codec, if both ends speak what it needs.
+// send puts a message on the wire through the real codec, if both ends support its protocol
+// version.
 func (c *cluster) send(from *host, env Envelope) {
 	env.From, env.To = Seat(slices.Index(c.hosts, from)), c.route(from.node.NameOf(env.To), env.ToInc)
 	if env.To == NoSeat {
@@ -336,11 +337,11 @@ func (c *cluster) runUntil(end Time, done func() bool) {
 			return
 		}
 		c.now = max(c.now, next)
-		c.turn()
+		c.iterate()
 	}
 }
 
-func (c *cluster) turn() {
+func (c *cluster) iterate() {
 	if len(c.wires) > 0 && c.wires[0].at <= c.now {
 		w := c.wires[0]
 		c.wires = c.wires[1:]

@@ -13,8 +13,8 @@ const (
 	// DefaultAlpha is the default limit on how many instances beyond its commit index a master may
 	// propose updates.
 	DefaultAlpha = 16
-	// MinWindow and MaxWindow bound the pipeline window, which is the number of instances that a
-	// master allows in flight. The window adapts to the measured latency.
+	// MinWindow and MaxWindow bound the pipeline window, which is the number of instances in flight
+	// at which a master stops proposing client updates. The window adapts to the measured latency.
 	MinWindow = 2
 	MaxWindow = 8
 	// CommitNoticeDelay is how long a master waits to piggyback a new commit index on another
@@ -49,7 +49,8 @@ type Config struct {
 	// Delta is the value of Genesis.Delta if this node bootstraps the cluster.
 	Delta uint32
 	// FlightBytes limits the total size of the values that are proposed but not yet chosen. A
-	// single value may exceed the limit. Zero selects MaxFlightBytes.
+	// single value may exceed the limit, and so may a waiver together with the values queued before
+	// it. Zero selects MaxFlightBytes.
 	FlightBytes int
 	// Seed seeds the random jitter of timeouts. Safety does not depend on it.
 	Seed uint64
@@ -67,8 +68,8 @@ type Config struct {
 	// CatchUpOnly prevents this node from campaigning and from asking to become a voter. It is
 	// meant for a process that exits once it has caught up.
 	CatchUpOnly bool
-	// Preferred is the set of preferred masters. A preferred node takes over leadership once it has
-	// been caught up for StableFor, which defaults to two lease periods.
+	// Preferred is the set of preferred masters. A preferred node takes over from a master that is
+	// not preferred once it has been caught up for StableFor, which defaults to two lease periods.
 	Preferred SeatSet
 	StableFor time.Duration
 	// MaxVersion is the highest protocol version that this node supports. Zero selects Version.
@@ -85,7 +86,9 @@ type Rule uint8
 // The quorum rules. Config.Validate checks that the resulting quorums intersect.
 const (
 	RuleMajority Rule = iota
-	RuleLocality      // a majority that includes a voter from every datacentre
+	// RuleLocality requires a majority that includes a voter from every datacentre that is not
+	// waived.
+	RuleLocality
 )
 
 // String returns the name of the rule as written in the configuration file.

@@ -25,7 +25,7 @@ var rewrite = flag.Bool("rewrite", false, "regenerate the golden conversations (
 func TestConversations(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		play func(*cluster)
+		run  func(*cluster)
 	}{
 		{"first-boot", func(c *cluster) { c.elect(); c.run(20 * time.Millisecond) }},
 		{"a-write", func(c *cluster) {
@@ -98,7 +98,7 @@ func TestConversations(t *testing.T) {
 			cl := newCluster(t, 3)
 			var out strings.Builder
 			cl.transcript = &out
-			c.play(cl)
+			c.run(cl)
 			golden(t, c.name, out.String())
 		})
 	}

@@ -56,8 +56,8 @@ func (d *damage) onBarrier(barrier Ballot) {
 }
 
 // heal completes the recovery from log corruption once every instance that this node may have
-// accepted is committed. It appends a RecordHealed, so that the same corruption is not reported
-// again at the next start.
+// accepted is committed, including a new barrier if the extent of the loss is unknown. It appends a
+// RecordHealed, so that the same corruption is not reported again at the next start.
 func (n *Node) heal() {
 	d := &n.acceptor.damage
 	if !d.any() {

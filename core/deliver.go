@@ -114,8 +114,9 @@ func (n *Node) fromMember(env *Envelope) bool {
 
 // maySend reports whether the sender is allowed to send this kind of message. Voters in the current
 // epoch may send any message. Chosen entries are valid in every epoch, so entries and snapshot
-// offers are also accepted from other nodes in response to a Fetch. A master that was removed by
-// the last change of voters may still transfer leadership.
+// offers are also accepted from a voter in another epoch, and from any node in response to a Fetch.
+// A Release is likewise valid in every epoch. A master that was removed by the last change of
+// voters may still transfer leadership.
 func (n *Node) maySend(env *Envelope) bool {
 	switch env.Msg.(type) {
 	case *Entries, *SnapshotOffer:
@@ -154,9 +155,9 @@ func (n *Node) fromVoter(env *Envelope) bool {
 	return v != nil && v.Incarnation == env.FromInc && !env.FromInc.IsZero()
 }
 
-// expects maps each kind of response to the roles in which a node processes it. In any other role
-// the response is stale, and is dropped without being counted as a refusal. Message kinds that are
-// not listed are processed in every role.
+// expects lists the kinds of responses that a node processes only in certain roles. In any other
+// role the response is stale, and is dropped without being counted as a refusal. Message kinds that
+// are not listed reach their handlers in every role.
 var expects = map[MessageKind][]Role{
 	KindPreVoteGranted: {RolePreCandidate},
 	KindPromise:        {RoleCandidate},
@@ -282,9 +283,10 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 }
 
 // addressee returns the incarnation to which a message for the given peer is addressed. For a
-// voter, this is normally the incarnation in the membership. Otherwise it is the incarnation that
-// the peer last reported. Catch-up requests to a peer in a later epoch also use the reported
-// incarnation, because that peer's disk may have been replaced.
+// voter, this is normally the incarnation in the membership. If the membership has none, it is zero
+// for a Probe, and otherwise the incarnation that the peer last reported. An Identity also uses the
+// reported incarnation. So does a catch-up request to a peer in a later epoch, because that peer's
+// disk may have been replaced.
 func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	switch v := n.voter(to); {
 	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && isCatchUpRequest(msg):
@@ -320,7 +322,7 @@ func (n *Node) broadcast(msg Message) {
 }
 
 // noteMaster records the sender of a heartbeat that was addressed to an earlier incarnation of this
-// node, so that clients can still be redirected to the master.
+// node, so that a node that cannot vote can still redirect clients to the master.
 func (n *Node) noteMaster(env *Envelope) {
 	_, leads := env.Msg.(*Heartbeat)
 	if leads && n.sameCluster(env) && !n.votes() {

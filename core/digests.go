@@ -352,7 +352,8 @@ func (n *Node) agreedDigests() (out []Digest) {
 }
 
 // onAgreedDigests checks a non-voting node's digests against digests that a majority has confirmed.
-// Any mismatch means that this node has diverged.
+// A mismatch means that this node has diverged, unless a digest of the same kind has already been
+// verified at that instance or a later one.
 func (n *Node) onAgreedDigests(digests []Digest) {
 	for _, m := range digests {
 		switch own := n.keptDigest(m.Kind, m.Instance); {
@@ -382,13 +383,14 @@ func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 }
 
 // maxUnverifiedFreezes is the number of freeze points that a master proposes to resolve a digest
-// mismatch before it steps down.
+// mismatch before it steps down in favour of another eligible node.
 const maxUnverifiedFreezes = 6
 
 // tickUnverified periodically proposes a freeze point while the master has an unresolved digest
 // mismatch. Updates are blocked in that state, so no new digest would be computed otherwise. If the
-// mismatch persists, the master steps down. Followers compare digests only with the master, and
-// another master may be able to reach more of them.
+// mismatch persists, the master steps down, unless no other node is allowed to become master.
+// Followers compare digests only with the master, and another master may be able to reach more of
+// them.
 func (n *Node) tickUnverified() {
 	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
 		return

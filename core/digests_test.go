@@ -297,9 +297,9 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 func TestDivergence_AMasterThatDoesntHearAllLetsOthersCompare(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
-	deaf, third := m.cfg.Self, (m.cfg.Self+1)%3
-	c.cut = func(from, to Seat, _ Message) bool { return from == third && to == deaf }
-	c.astray(4, map[int]byte{int(deaf): 100})
+	isolated, third := m.cfg.Self, (m.cfg.Self+1)%3
+	c.cut = func(from, to Seat, _ Message) bool { return from == third && to == isolated }
+	c.astray(4, map[int]byte{int(isolated): 100})
 	for range 8 {
 		c.propose(m, "x")
 		c.run(10 * time.Millisecond)

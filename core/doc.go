@@ -11,11 +11,11 @@
 //
 // # The contract
 //
-// A [Node] changes only through [Node.Step]. Step performs no I/O, reads no clock, starts no
-// goroutines, never depends on map iteration order, and never blocks. Byte slices passed to Step
-// must not be modified afterwards. The returned [Effects] are valid until the next Step. Invalid
-// input from a peer is counted and ignored. A violation of the node's own invariants, which are
-// checked at the end of every Step, causes a panic.
+// Apart from the test support in explorer.go, a [Node] changes only through [Node.Step]. Step
+// performs no I/O, reads no clock, starts no goroutines, never depends on map iteration order, and
+// never blocks. Byte slices passed to Step must not be modified afterwards. The returned [Effects]
+// are valid until the next Step. Invalid input from a peer is counted and ignored. A violation of
+// the node's own invariants, which are checked at the end of every Step, causes a panic.
 //
 // The program that drives a Node is called its host. Package core/replica executes the Effects,
 // using the same code for both hosts: the simulator and the production server (package realnet).
@@ -30,15 +30,16 @@
 //   - A value is chosen once a quorum has durably accepted it in the same ballot.
 //   - The commit index is the end of the longest chosen prefix that this node holds. The applied
 //     index is the last instance that the state machine has executed.
-//   - The master is the proposer whose ballot a majority has promised. Its first new entry is a
-//     control entry called the barrier. The master serves reads while it holds a lease, and only
-//     after the barrier has been applied.
+//   - The master is the proposer whose ballot a majority has promised. Before any new update, it
+//     proposes a control entry called the barrier. The master serves reads while it holds a lease,
+//     and only after the barrier has been applied.
 //   - The genesis is the record that bootstraps the cluster. A node without a genesis is blank.
 //   - The set of voters changes through log entries. An epoch is the range of instances that one
 //     set of voters decides, and a boundary is the first instance of the next epoch. Every ballot
 //     belongs to a single epoch.
-//   - A freeze point is a control entry at which every node starts a checkpoint of its state
-//     machine.
+//   - A freeze point is an instance at which every node starts a checkpoint of its state machine,
+//     unless it is still writing the previous one. The master can propose a freeze point as a
+//     control entry, and the state machine adds others based on the volume of updates.
 //
 // The corresponding terms in Raft are:
 //

@@ -19,7 +19,8 @@ type (
 	// Applied reports that the state machine has executed all instances up to and including
 	// Through.
 	Applied struct{ Through Instance }
-	// DropMaster makes a master step down and refrain from campaigning for two lease periods.
+	// DropMaster makes a master step down. The node then refrains from campaigning for two lease
+	// periods, unless no other node is allowed to become master.
 	DropMaster struct{}
 	// BootstrapWithout is an admin request to bootstrap the cluster without waiting for the named
 	// voters.
@@ -139,7 +140,7 @@ type Effects struct {
 	Trace []Event
 }
 
-// Failure reports that a proposed request will not get a result from the state machine.
+// Failure reports that a Propose request will not get a result from the state machine.
 type Failure struct {
 	RequestID RequestID
 	Reason    FailureReason
@@ -209,7 +210,8 @@ type Proposed struct {
 }
 
 // Feed asks the host to send the chosen entries in the range [From, Through] to a peer in an
-// Entries message. If the range is large, the host may send only a prefix.
+// Entries message. If the range is large, the host may send only a prefix. It may also offer a
+// snapshot instead, for example if the entries are no longer in its log.
 type Feed struct {
 	// Envelope is already addressed. The host sets its Msg field to the *Entries message.
 	Envelope Envelope

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// election holds the state of this node's campaign to become master. A campaign starts with a
-// pre-vote, which has no durable effect, so that a slow or partially connected node cannot disrupt
-// a working master. Paxos phase 1 follows if a majority grants the pre-vote.
+// election holds the state of this node's campaign to become master. A campaign normally starts
+// with a pre-vote, which has no durable effect, so that a slow or partially connected node cannot
+// disrupt a working master. Paxos phase 1 follows if a majority grants the pre-vote.
 type election struct {
 	campaignAt   Time // election timeout, reset by every heartbeat
 	abstainUntil Time // earliest time to campaign after stepping down as master
@@ -21,8 +21,8 @@ type election struct {
 	// RefusedGrant. It doubles with every retry.
 	retryBackoff time.Duration
 	deadline     Time // when to abandon the campaign
-	// failedElections counts the ballots in which this node timed out, as candidate or as new
-	// master, since the commit index last advanced.
+	// failedElections counts the ballots in which this node timed out as candidate, or gave up as
+	// master before its barrier was chosen. It is reset when the commit index advances.
 	failedElections      int
 	retryInterval        time.Duration // interval between retransmissions of a PreVote or Prepare
 	highestRound         uint64        // highest ballot round reported by a peer
@@ -108,9 +108,10 @@ func (n *Node) followerWake() Time {
 	return min(n.campaignDueAt(), n.releaseWake())
 }
 
-// campaignDueAt returns the time at which an eligible follower starts a campaign. That is when its
-// election timeout, any lease it granted to another node, and any back-off after stepping down have
-// all expired.
+// campaignDueAt returns the time at which an eligible follower starts a campaign. The follower
+// waits for its election timeout, and for any lease grant or restart quarantine that protects
+// another node. It also waits for the back-off after stepping down, unless no other node is allowed
+// to become master.
 func (n *Node) campaignDueAt() Time {
 	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
 	if !n.onlyElectable() {
@@ -128,8 +129,9 @@ func (n *Node) CampaignsAt() Time {
 	return n.campaignDueAt()
 }
 
-// tickFollower starts a campaign once the election timeout has expired. A voter that cannot become
-// master polls its peers for newly chosen entries instead.
+// tickFollower starts a campaign once the election timeout has expired and mayCampaign allows it.
+// If votesWithoutCampaigning reports true, the node polls its peers for newly chosen entries
+// instead.
 func (n *Node) tickFollower() {
 	n.tickRelease()
 	switch {
@@ -142,9 +144,9 @@ func (n *Node) tickFollower() {
 	}
 }
 
-// votesWithoutCampaigning reports whether this node is a voter that cannot become master. This is
-// the case if it is a witness or is excluded by the configuration, lacks entries from earlier
-// epochs, or is temporarily unable to vote.
+// votesWithoutCampaigning reports whether this node is a voter of a fully bootstrapped cluster that
+// cannot become master for one of these reasons: it is a witness, is excluded by Config.Masters,
+// lacks entries from earlier epochs, or is temporarily unable to vote.
 func (n *Node) votesWithoutCampaigning() bool {
 	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
 }
@@ -303,8 +305,8 @@ func (n *Node) campaignWhenCaughtUp() {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onNack handles a rejection from an acceptor. Rejections only speed up recovery, and safety never
-// depends on receiving one.
+// onNack handles a rejection from an acceptor. Rejections are needed only for progress, and safety
+// never depends on receiving one.
 func (n *Node) onNack(from Seat, m *Nack) {
 	n.election.highestRound = max(n.election.highestRound, m.Promised.Round)
 	n.notePeerCommit(from, m.Commit)

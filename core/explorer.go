@@ -13,7 +13,8 @@ import (
 // visited. The server does not use it.
 
 // Clone returns an independent copy of the node for state-space exploration. Immutable data, such
-// as values, is shared with the original.
+// as values, is shared with the original. The Effects of the last Step and the refusal counters are
+// not copied.
 func (n *Node) Clone() *Node {
 	c := *n
 	c.identity.otherVoters = slices.Clone(n.identity.otherVoters)
@@ -104,8 +105,9 @@ func (n *Node) forgetMembers() {
 	}
 }
 
-// AppendState appends a canonical encoding of the protocol state to dst. Two nodes with equal
-// encodings behave identically, apart from their timers, which AppendTimers encodes.
+// AppendState appends a canonical encoding of the protocol state to dst. Nodes with equal encodings
+// are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
+// encoding omits the protocol versions, user functions and voting states observed from peers.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeState(&c)

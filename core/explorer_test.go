@@ -33,12 +33,12 @@ func TestState_RoundTripsAndCopiesAreIndependent(t *testing.T) {
 }
 
 // A node that was written and read back goes on exactly as before, also in the
-// middle of a hand-over: no field that matters is left out.
+// middle of a leadership transfer: no field that matters is left out.
 func TestState_WhatIsReadBackBehavesTheSame(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
 	c.run(100 * time.Millisecond)
-	c.cut = func(_, _ Seat, m Message) bool { return m.Kind() == KindPrepare } // so that hand-over notices are repeated
+	c.cut = func(_, _ Seat, m Message) bool { return m.Kind() == KindPrepare } // so that leadership transfer notices are repeated
 	c.propose(old, "a")
 	c.step(old, HandOver{To: NoSeat, RequestID: 9})
 	for range 60 {

@@ -72,8 +72,8 @@ func TestCheckCall_ANewMasterWaitsForASilentVoterForOneLeasePeriod(t *testing.T)
 	require.NoError(t, m.node.CheckCall("f"))
 }
 
-// Limit: user functions of a build
-func TestFunctions_AreBoundedInEnvelopesAndBuilds(t *testing.T) {
+// Limit: User functions in a binary
+func TestFunctions_AreBoundedInEnvelopesAndBinaries(t *testing.T) {
 	var names []string
 	for k := range MaxFunctions + 1 {
 		names = append(names, fmt.Sprint(k))

@@ -251,8 +251,9 @@ func (n *Node) dropGrant(b Ballot) {
 	n.trace(Event{Action: ActRelease, Ballot: b})
 }
 
-// onRelease handles a leadership transfer on an acceptor (spec: Drop). It drops the lease grant and
-// gives the successor a quarter of a lease period to take over before this node campaigns itself.
+// onRelease handles a leadership transfer on an acceptor (spec: Drop) by dropping the lease grant.
+// If this node was following the released ballot, it gives the successor a quarter of a lease
+// period to take over before it campaigns itself.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)
 	if m.B != n.acceptor.promised || n.proposer.role != RoleFollower {
@@ -264,9 +265,10 @@ func (n *Node) onRelease(from Seat, m *Release) {
 	n.campaignAfter(n.now, n.cfg.LeasePeriod/4+n.jitter())
 }
 
-// onTimeoutNow handles a leadership transfer on the successor. The successor skips the pre-vote,
-// because the master that it was following has just stepped down and there is no master to disrupt.
-// The message is stale if this node has since promised a higher ballot.
+// onTimeoutNow handles a leadership transfer on the successor. If the successor holds all chosen
+// entries, it campaigns without a pre-vote, because the master that it was following has just
+// stepped down and there is no master to disrupt. Otherwise it catches up first. The message is
+// stale if this node has since promised a higher ballot.
 func (n *Node) onTimeoutNow(from Seat, m *TimeoutNow) {
 	n.onRelease(from, &Release{B: m.B}) // the separate Release may have been delayed or lost
 	if m.B != n.acceptor.promised {

@@ -259,12 +259,12 @@ func TestHandOver_NeverTwoWhoServe(t *testing.T) {
 	seeds := 40
 	over := 0
 	for seed := range seeds {
-		over += playHandOvers(t, uint64(seed))
+		over += runHandOvers(t, uint64(seed))
 	}
 	require.Greater(t, over, 5*seeds, "hand-overs that came about")
 }
 
-func playHandOvers(t *testing.T, seed uint64) (over int) {
+func runHandOvers(t *testing.T, seed uint64) (over int) {
 	t.Helper()
 	dice := rand.New(rand.NewPCG(seed, 1))
 	defer func() {

@@ -21,7 +21,7 @@ func (s *solo) serve() *solo {
 	return s
 }
 
-// renew lets both peers answer the newest heartbeat.
+// renew lets both peers respond to the newest heartbeat.
 func (s *solo) renew() {
 	for _, seat := range []Seat{1, 2} {
 		s.hear(seat, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(),
@@ -115,7 +115,7 @@ func TestHandOver_IsGivenUpAfterHalfAPeriod(t *testing.T) {
 	require.Positive(t, s.n.FreeSlots())
 }
 
-// renewAs lets n1 answer without the entry in flight.
+// renewAs lets n1 respond without the entry in flight.
 func (s *solo) renewAs(fit bool) {
 	s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot(), Last: 1, Commit: 1, Ready: fit})
 }
@@ -171,7 +171,7 @@ func TestHandOver_ThatIsOvertakenSaysSo(t *testing.T) {
 	require.Contains(t, s.outcome(), "stopped leading")
 }
 
-// refused checks that the answer is a refusal with that reason.
+// refused checks that the response is a refusal with that reason.
 func (s *solo) refused(reason Refusal, why string) {
 	s.t.Helper()
 	no := sent[*Nack](s.eff.SendAfterSync)

@@ -122,13 +122,13 @@ func (n *Node) genesisVoter(g *Genesis) *Voter {
 
 // genesisSeats converts a set of peer table indexes into the Seat values that the genesis assigns
 // to the same nodes. Nodes that are not initial voters are omitted.
-func (n *Node) genesisSeats(seats SeatSet) (founders SeatSet) {
+func (n *Node) genesisSeats(seats SeatSet) (voters SeatSet) {
 	for _, v := range n.identity.genesis.Voters {
 		if seats.Has(n.SeatOf(v.Name)) {
-			founders = founders.With(v.Seat)
+			voters = voters.With(v.Seat)
 		}
 	}
-	return founders
+	return voters
 }
 
 // blank reports whether this node may take part in bootstrapping a new cluster. It may not if there
@@ -229,8 +229,9 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 		}
 		n.noteAdopted(m.Adopted)
 		checked := *m
-		// Only voters receive acknowledgements, so ignore the claim unless the sender is a voter or
-		// is in a later epoch. Also ignore it if its ballot is implausibly high.
+		// Acked states what this node has acknowledged to the sender. Only voters receive
+		// acknowledgements, so ignore Acked unless the sender is a voter or is in a later epoch.
+		// Also ignore it if its ballot is implausibly high.
 		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) {
 			checked.Acked = Acknowledged{}
 		}

@@ -24,7 +24,7 @@ func inBallot(b Ballot) []Message {
 
 // One message in a ballot near the end of all would take every later one away.
 //
-// Limit: rounds by which a ballot may exceed the one that a node has promised
+// Limit: Ballot increase over a node's promised ballot
 func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 	for _, round := range []uint64{b2.Round + MaxLeap + 1, 1 << 63, math.MaxUint64} {
 		for _, m := range inBallot(Ballot{round, 2}) {
@@ -85,7 +85,7 @@ func TestLeap_AfterTheLastRoundNobodyCampaigns(t *testing.T) {
 // A grant can't be taken back: one for an hour would leave the cluster without a master for
 // an hour.
 //
-// Limit: a master's lease period
+// Limit: Lease period requested by a master
 func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.unmoved("lease period out of range", s.from(1, &Heartbeat{B: b1, Round: 1, Period: MaxPeriods*testLease + 1}))

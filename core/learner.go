@@ -41,7 +41,7 @@ type peer struct {
 	vote         peerVote // used only for status reporting
 
 	voter       *Member     // nil if the peer is not a voter in the current epoch
-	voterSeenAt Time        // time of the last message from the voter's own disk
+	voterSeenAt Time        // time of the last message from the incarnation that holds the vote
 	applicant   applicant   // latest Report from a non-voting node with this name
 	epoch       Instance    // the peer's epoch, recorded only if later than the local one
 	fetchedFrom Incarnation // incarnation to which the last Fetch was addressed
@@ -154,10 +154,11 @@ func (n *Node) fetchNow(from Seat, commit Instance) {
 	n.notePeerCommit(from, commit)
 }
 
-// tickLearner retries with the next peer when a Fetch has timed out. It cycles through all peers,
-// because the peer that is known to be ahead may be unreachable, and others may have the entries
-// without having reported it. A node in RoleLearner receives no heartbeats, so it polls
-// continuously.
+// tickLearner retries with the next peer when a Fetch has timed out. It cycles through all voters
+// and all nodes in later epochs, because the peer that is known to be ahead may be unreachable, and
+// others may have the entries without having reported it. A node in RoleLearner receives no
+// heartbeats, so it polls continuously. A node that has lost its state machine requests a snapshot
+// instead of entries.
 func (n *Node) tickLearner() {
 	if n.learner.fetchDeadline == Never || n.now < n.learner.fetchDeadline {
 		return

@@ -27,9 +27,9 @@ func TestFetch_AnUnreachablePeerIsNotAskedForever(t *testing.T) {
 	require.Equal(t, RoleMaster, m.node.Role())
 }
 
-// A node that may campaign asks, and is told what is chosen; a witness that no master speaks to
+// A node that may campaign asks, and is told what is chosen; a witness that no master contacts
 // asks for it all the same.
-func TestFetch_AWitnessThatNobodySpeaksToAsksInTurn(t *testing.T) {
+func TestFetch_AWitnessThatNoMasterContactsAsksEachPeer(t *testing.T) {
 	c := newClusterOf(t, RuleMajority, []SeatConfig{{Name: "n0"}, {Name: "n1"}, {Name: "n2", Witness: true}})
 	m, witness := c.elect(), c.hosts[2]
 	c.cut = func(from, to Seat, _ Message) bool { return from == m.cfg.Self && to == 2 }

@@ -31,7 +31,7 @@ func TestCatchUp_TakesWhatFollowsTheCommitIndex(t *testing.T) {
 	}
 }
 
-// A peer that doesn't answer is not asked again before the others; that its heartbeats go
+// A peer that does not respond is not asked again before the others; that its heartbeats go
 // on arriving changes nothing.
 func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
@@ -49,9 +49,9 @@ func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 	require.Equal(t, Seat(1), asked())
 	for k, want := range []Seat{2, 1, 2} {
 		beat(uint64(k) + 2)
-		require.Equal(t, NoSeat, asked(), "an answer is awaited")
+		require.Equal(t, NoSeat, asked(), "a response is awaited")
 		s.wait(minFetchTimeout<<k - time.Millisecond)
-		require.Equal(t, NoSeat, asked(), "an answer is awaited longer each time")
+		require.Equal(t, NoSeat, asked(), "a response is awaited longer each time")
 		s.wait(time.Millisecond)
 		require.Equal(t, want, asked())
 	}
@@ -59,7 +59,7 @@ func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 
 // Who is asked, by whom, and for what: entries are given to any disk of this cluster
 // that asks this very disk.
-func TestFetch_IsAnsweredToThisClusterOnly(t *testing.T) {
+func TestFetch_IsServedToThisClusterOnly(t *testing.T) {
 	for what, c := range map[string]struct { // every case stands alone
 		spoil func(*Envelope)
 		fed   bool
@@ -182,7 +182,7 @@ func TestCatchUp_RaisesAVotersPromise(t *testing.T) {
 
 // What waited behind the gap that catch-up filled is accepted, and voted for when the
 // master sends it again.
-func TestCatchUp_WhatIsParkedBehindItIsAccepted(t *testing.T) {
+func TestCatchUp_EntriesParkedAfterItAreAccepted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 3, Values: []Value{val("3"), val("4")}})
 	s.hear(1, &Entries{Commit: 2, Entries: []Entry{{1, b1, val("1")}, {2, b1, val("2")}}})
@@ -224,9 +224,9 @@ func TestFetch_OnlyVotersAreAsked(t *testing.T) {
 	require.NotContains(t, asked, Seat(3))
 }
 
-// What was asked for may come by itself, in an Accept that is sent again; the next answer
-// is judged by its own time, not by the hours in between.
-func TestFetch_TheTimeoutLearnsFromAnswersOnly(t *testing.T) {
+// What was asked for may come by itself, in an Accept that is sent again; the next response
+// is measured by its own round trip, not by the hours in between.
+func TestFetch_TheTimeoutLearnsFromResponsesOnly(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
 	beat := func(commit Instance) {

@@ -50,7 +50,7 @@ func margin(period time.Duration) time.Duration {
 }
 
 // startQuarantine starts the restart quarantine, during which this node promises ballots only to
-// the owner of its durable promise.
+// the owner of its durable promise. A node that has never granted a lease needs no quarantine.
 //
 // Lease grants are not persisted, so a grant made before the restart may still be in effect.
 // Without the quarantine, this node could help to elect a new master while the old one still serves
@@ -70,9 +70,10 @@ func (l *lease) quarantined(now Time, m MemberID) bool {
 	return now < l.quarantineEnd && m != l.quarantineBallot.Member
 }
 
-// endQuarantine ends the restart quarantine early if it protects the owner of the released ballot
-// b, in b or a lower ballot. That node has permanently left those ballots, so any lease granted to
-// it before the restart is void.
+// endQuarantine ends the restart quarantine early when a master has released ballot b, provided
+// that the ballot promised before the restart belongs to the same node and is no higher than b.
+// That node has permanently left both ballots, so any lease granted to it before the restart is
+// void.
 func (l *lease) endQuarantine(b Ballot) {
 	if b.Member == l.quarantineBallot.Member && !b.Less(l.quarantineBallot) {
 		l.quarantineEnd = 0

@@ -8,9 +8,9 @@ import (
 // locality holds the quorum rule for updates. A quorum is a majority of the voters that, under
 // RuleLocality, also includes a voter from every datacentre that is not waived.
 //
-// Agreement depends only on the majority. The datacentre requirement ensures that every
-// acknowledged update can be recovered from any single datacentre. See "Locality and waivers" in
-// DESIGN.md.
+// Agreement depends only on the majority. The datacentre requirement ensures that an acknowledged
+// update can be recovered from any single datacentre that was not waived at the time. See "Locality
+// and waivers" in DESIGN.md.
 type locality struct {
 	setting Setting // result of applying the control entries up to the commit index
 	quorum  Quorum  // quorum for updates under the current setting
@@ -70,7 +70,8 @@ func (n *Node) updateQuorum() {
 }
 
 // quorum returns the quorum that is required to choose the oldest in-flight instance. If that
-// instance waives or restores a datacentre, the new rule already applies to it.
+// instance waives or restores a datacentre, the new rule already applies to it. The last instances
+// before a change of voters need only a simple majority (see pastUpdates).
 //
 // A waiver in a later instance takes effect as soon as a majority has durably accepted it in this
 // ballot. Waiting for it to commit would deadlock, because instances commit in order and the
@@ -212,8 +213,8 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)):
-		// During a change of voters the entry might be chosen by a simple majority, without a vote
-		// from the datacentre.
+		// The last instances before a change of voters are chosen by a simple majority, so an entry
+		// that restores a datacentre could be chosen without a vote from that datacentre.
 		return votersChanging
 	default:
 		return done
@@ -262,9 +263,10 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 	return i
 }
 
-// mayProposeBacklog reports whether the first value in the backlog may be proposed now. The value
-// must fit within the window and the size limit, unless the backlog contains a waiver, which may be
-// needed to unblock the window.
+// mayProposeBacklog reports whether the first value in the backlog may be proposed now. Its
+// instance must not exceed proposable. The value must also stay within the limits of alpha
+// instances and Config.FlightBytes in flight, unless the backlog contains a waiver, which may be
+// needed to unblock the values in flight.
 func (n *Node) mayProposeBacklog() bool {
 	if n.nextInstance() > n.proposable() {
 		return false

@@ -95,8 +95,8 @@ func newSites(t *testing.T, seed uint64, layout string) *sites {
 	return s
 }
 
-// turnOf does one random thing.
-func (s *sites) turnOf() {
+// randomStep does one random thing.
+func (s *sites) randomStep() {
 	k := int(s.rng.below(uint64(len(s.hosts))))
 	dc := s.names[s.rng.below(uint64(len(s.names)))]
 	h := s.hosts[k]
@@ -168,7 +168,7 @@ func TestLocality_WhatIsChosenIsOnADiskInEveryDatacentre(t *testing.T) {
 	for seed := range uint64(60) {
 		s := newSites(t, seed, []string{"aab", "abc", "aabbc", "aabb"}[seed%4])
 		for range 120 {
-			s.turnOf()
+			s.randomStep()
 		}
 		s.heal()
 		proven, excused = proven+s.proven, excused+s.excused

@@ -168,7 +168,7 @@ func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 	s.step(Waive{Datacentre: "b", RequestID: 7})
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 11, Commit: 9})
-	require.Empty(t, s.n.Awaited(), "b may be about to answer")
+	require.Empty(t, s.n.Awaited(), "b may be about to respond")
 	s.wait(testLease / 4)
 	require.Equal(t, []string{"b"}, s.n.Awaited())
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 8})
@@ -181,7 +181,7 @@ func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 
 // However much waits to be proposed again, a waiver finds a slot: without it
 // nothing before it could be chosen.
-func TestWaive_FitsBehindAFullWindow(t *testing.T) {
+func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	var entries []Entry
 	for i := Instance(1); i <= 2*DefaultAlpha; i++ {
 		entries = append(entries, Entry{i, b1, val("x")})
@@ -208,7 +208,7 @@ func TestWaive_FitsBehindAFullWindow(t *testing.T) {
 }
 
 // Without the waiver nothing of what waits before it is ever chosen, however large that is.
-func TestWaive_FitsBehindAllBytesThatMayBeUndecided(t *testing.T) {
+func TestWaive_FitsAfterAllBytesThatMayBeUndecided(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{})
 	s.n.cfg.FlightBytes = 1000
 	s.lead(Entry{1, b1, long(900)}, Entry{2, b1, long(800)}, Entry{3, b1, waiveB})

@@ -12,10 +12,10 @@ import (
 
 // MemberRequest is an operator's request to change the membership.
 //
-// A change can outlast the master that starts it, so every request gets an immediate Outcome. While
-// that has ReasonPending, the caller repeats the request to the current master. Success of a change
-// of voters means that the new voters have chosen an entry, so a removed node can safely be shut
-// down.
+// A change can outlast the master that starts it, so every request gets an immediate Outcome. As
+// long as the Outcome has ReasonPending, the caller repeats the request to the current master.
+// Success of a change of voters means that the new voters have chosen an entry, so a removed node
+// can safely be shut down.
 type MemberRequest struct {
 	Op MemberOp
 	// Node identifies the node by name. The datacentre, witness flag and address are used only if
@@ -55,8 +55,8 @@ type poll struct {
 }
 
 // maxRequestedBytes is the maximum encoded size of the membership after adding a node or changing
-// an address. It is lower than MaxMembershipBytes so that the change that replaces a lost disk
-// always fits.
+// an address. It is lower than MaxMembershipBytes to leave space for a change that replaces a lost
+// disk.
 const maxRequestedBytes = MaxMembershipBytes - 700
 
 var reasonTooLong = fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses: remove a member with arakoon member remove",
@@ -253,8 +253,8 @@ func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome 
 	}
 }
 
-// responsiveVoters returns the master itself and the voters that have granted a heartbeat sent at
-// or after since, and whose logs reach to within alpha instances of holding.
+// responsiveVoters returns the master itself and every voter that has granted a heartbeat sent at
+// or after the time since, and whose log ends at most alpha instances before the instance holding.
 func (n *Node) responsiveVoters(since Time, holding Instance) SeatSet {
 	seats := SeatSet(0).With(n.cfg.Self)
 	for _, seat := range n.identity.otherVoters {
@@ -293,8 +293,9 @@ func (n *Node) whyUnviable(c Change, up SeatSet) string {
 }
 
 // whyUnviableNow is like whyUnviable, but if the change removes the current master, it also
-// requires another node that is ready to take over. That node must have reported its readiness,
-// because its own configuration file may prevent it from becoming master.
+// requires another node that can take over. This is either the added voter, if mayLead accepts it,
+// or a voter in up that has reported its readiness. The report is needed because the voter's own
+// configuration file may prevent it from becoming master.
 func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
 	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
 	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
@@ -335,7 +336,8 @@ func (n *Node) mayLead(v Member) bool {
 // Scripts written for the original Arakoon add a node by listing it in every configuration file and
 // restarting the nodes. The master treats this as an implicit MemberOpAdd request. It does so once
 // the new node has caught up, and both that node and all voters have reported the same list of
-// configured voters as the master's.
+// configured voters as the master's. Initial voters and recently removed nodes are never added back
+// in this way.
 
 // peerConfig records the hash of the voter list in a peer's configuration file (see voterHash).
 type peerConfig struct {
@@ -383,7 +385,8 @@ func (n *Node) configsAgree(seats SeatSet) bool {
 }
 
 // proposeListed proposes adding the configured node s as a learner that is marked for promotion,
-// and reports whether it did. It applies the same checks as an explicit MemberOpAdd request.
+// and reports whether it did. It applies the checks of an explicit MemberOpAdd request, but uses
+// the heartbeat responses of the last half lease period instead of starting a fresh round.
 func (n *Node) proposeListed(s SeatConfig) bool {
 	m := n.members.Membership
 	added := Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}

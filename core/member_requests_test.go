@@ -101,14 +101,14 @@ func TestMembers_AWaiverEndsWithItsDatacentre(t *testing.T) {
 func TestMembers_MoreNamesThanSeats(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	for k := range 2 * MaxSeats {
-		c.step(c.elect(), AddPeer{fmt.Sprint("stranger", k)})
+		c.step(c.elect(), AddPeer{fmt.Sprint("unlisted", k)})
 	}
 	c.boot("d", "a d")
 	c.must(MemberOpAdd, "d", "")
 	c.update()
 }
 
-// Limit: members
+// Limit: Cluster members
 func TestMemberRequest_RefusedIfInvalid(t *testing.T) {
 	c := bootstrapped(t, "a")
 	c.refuses(MemberRequest{Op: MemberOpAdd}, "needs an operation and a node name")

@@ -203,9 +203,10 @@ func (m Membership) String() string {
 // MembersValue returns a control entry that replaces the membership defined at instance base with
 // m.
 //
-// The entry has no effect if a different membership is in force when it is chosen. A new master may
-// propose again entries from several earlier ballots, whose masters were unaware of each other's
-// changes. Without this check, one of those changes could undo or overlap another.
+// The entry has no effect if, when it is chosen, a different membership is in force or a change of
+// voters is pending. A new master may propose again entries from several earlier ballots, whose
+// masters were unaware of each other's changes. Without this check, one of those changes could undo
+// or overlap another.
 //
 // In the encoding, each string is a u16 length followed by the bytes:
 //

@@ -62,8 +62,9 @@ type (
 	// Probe requests the recipient's Identity. ProcessID distinguishes the sending process from
 	// earlier processes on the same disk.
 	//
-	// Nodes that do not yet share a membership exchange only Probe, Identity, Report, ReportReply,
-	// Fetch, Entries and the snapshot messages.
+	// From a sender that is not one of its voters, a node processes only Probe, Identity, Report,
+	// ReportReply, Fetch, Entries and the snapshot messages. The exception is a voter that has just
+	// been removed, which may still send Release and TimeoutNow.
 	Probe struct{ ProcessID uint64 }
 
 	// Identity describes the sender's cluster membership. Blank is set if the sender is available
@@ -71,9 +72,10 @@ type (
 	// sender that belongs to a cluster includes the Genesis and the set of initial voters that are
 	// known to have stored it.
 	//
-	// In response to a Probe, Identity echoes the ProcessID and reports the highest ballot and
-	// instance that the probing node has acknowledged to the sender. This lets the probing node
-	// detect that its disk was rolled back (see rollback.go).
+	// In response to a Probe, Identity echoes the ProcessID. If the recipient is a voter that sent
+	// a Probe or is in an earlier epoch, Acked holds the highest ballot and instance that it has
+	// acknowledged to the sender. This lets the recipient detect that its disk was rolled back (see
+	// rollback.go).
 	Identity struct {
 		Blank     bool
 		Voters    uint64
@@ -120,7 +122,8 @@ type (
 		B      Ballot
 		Commit Instance
 	}
-	// Nack rejects a PreVote, Prepare, Accept or Heartbeat in ballot B.
+	// Nack rejects a PreVote, Prepare, Accept or Heartbeat in ballot B. If B is zero, the Nack only
+	// announces that the sender has lost or regained the ability to vote (see votes.go).
 	Nack struct {
 		B        Ballot
 		Reason   Refusal
@@ -154,7 +157,7 @@ type (
 
 	// Heartbeat requests a lease of length Period and carries the master's commit index. Round is
 	// the sequence number of the heartbeat and is unrelated to B.Round. First and Last are the
-	// first and last instances proposed in ballot B. Digests contains the newest digests of the
+	// first and last instances proposed in ballot B. Digests contains recent digests of the
 	// master's state machine, each with the voters that are known to agree with it.
 	Heartbeat struct {
 		B       Ballot
@@ -168,8 +171,9 @@ type (
 	// HeartbeatReply is the response to a Heartbeat. If Granted is set, the sender is bound to
 	// honour the lease.
 	//
-	// Last is the last instance that the sender has accepted in ballot B, possibly not yet durably.
-	// Last and Commit are only hints for retransmission and do not count as votes.
+	// Last is the end of the unbroken run of uncommitted entries that the sender has accepted in
+	// ballot B, possibly not yet durably. Last and Commit report the sender's progress and do not
+	// count as votes.
 	//
 	// Ready reports that the sender could take over as master. WantsToLead reports that the sender
 	// is also a preferred master and has been ready for long enough. Lags reports that the sender
@@ -243,9 +247,10 @@ type (
 		Begin    bool
 		After    []byte
 	}
-	// SnapshotChunk is the response to a SnapshotFetch. Every chunk carries the Manifest, which
-	// describes the snapshot and is not interpreted by this package. If Gone is set, the sender
-	// does not have the requested snapshot, and the recipient should request the newest one.
+	// SnapshotChunk is the response to a SnapshotFetch. If Gone is set, the sender cannot supply
+	// the requested snapshot, and the recipient should request the newest one or try another peer.
+	// Otherwise the chunk carries the Manifest, which describes the snapshot and is not interpreted
+	// by this package.
 	//
 	// After is a checksum of the key in the request. The key itself is not echoed, because a chunk
 	// with a second long key might not fit in a frame.
@@ -265,7 +270,7 @@ type Refusal uint8
 
 // The reasons for which an acceptor rejects a ballot.
 const (
-	RefusedPromised   Refusal = 1 + iota // the acceptor has promised a higher ballot
+	RefusedPromised   Refusal = 1 + iota // the acceptor has already promised this or a higher ballot
 	RefusedGrant                         // a lease granted to another node has not expired
 	RefusedQuarantine                    // a lease granted before a restart may not have expired
 	RefusedNotVoter                      // the node is not a voter of this cluster

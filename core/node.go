@@ -9,8 +9,9 @@ import (
 // Node is the protocol state of one cluster member. It combines the Paxos roles of acceptor,
 // proposer and learner.
 //
-// A Node is deterministic. It changes only through Step, performs no I/O, reads no clock, and
-// derives its random numbers from Config.Seed. It is not safe for concurrent use.
+// A Node is deterministic. It performs no I/O, reads no clock, and derives its random numbers from
+// Config.Seed. Outside tests and the state-space explorer, it changes only through Step. It is not
+// safe for concurrent use.
 type Node struct {
 	cfg Config
 	rng rng

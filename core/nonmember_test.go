@@ -19,7 +19,7 @@ func TestNonMember_CannotBootstrapAnEmptyDisk(t *testing.T) {
 	}
 }
 
-// A chunk is an answer: a node that this very disk didn't ask can't have one.
+// A chunk is a response: a node that this very disk didn't ask can't have one.
 func TestNonMember_CannotSupplyASnapshot(t *testing.T) {
 	s := newSolo(t, Restored{})
 	env := s.from(1, &SnapshotChunk{Instance: 9, Begin: true, Done: true})

@@ -100,8 +100,8 @@ func (n *Node) decline(temporary bool) {
 }
 
 // onMaintenance prevents a preferred master from asking for leadership during maintenance. If the
-// node was made to step down temporarily, it asks as soon as the maintenance ends. It skips the
-// usual stability period, because it did not lose leadership through a fault.
+// node was made to step down temporarily and is ready to lead, it asks as soon as the maintenance
+// ends. It skips the usual stability period, because it did not lose leadership through a fault.
 func (n *Node) onMaintenance(running bool) {
 	n.election.inMaintenance = running
 	r := &n.election.readiness

@@ -9,14 +9,14 @@ import (
 
 // Which nodes may lead, and which are preferred, on a single node; see claims_test.go.
 
-// preferred is n0 as a preferred follower of n1, whose heartbeats it answers.
+// preferred is n0 as a preferred follower of n1, whose heartbeats it responds to.
 func preferred(t *testing.T) *solo {
 	s := granted(t)
 	s.n.cfg.Preferred = 0b001
 	return s
 }
 
-// beat lets n1's next heartbeat come after d; true if the answer wishes to lead.
+// beat lets n1's next heartbeat come after d; it reports whether the response asks to lead.
 func (s *solo) beat(d time.Duration, commit Instance) bool {
 	s.t.Helper()
 	s.now = s.now.Add(d)
@@ -82,7 +82,7 @@ func TestWantsToLead_OnlyIfPreferred(t *testing.T) {
 	}
 }
 
-// wish is n1's answer to the newest heartbeat of n0, the master.
+// wish is n1's response to the newest heartbeat of n0, the master.
 func (s *solo) wish() {
 	b := s.n.Ballot()
 	s.hear(1, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: s.n.Last(),
@@ -104,7 +104,7 @@ func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 			s.n.cfg.Preferred = c.preferred
 			s.wish()
 			require.Equal(t, c.granted, sent[*TimeoutNow](s.eff.Send) != nil)
-			require.Empty(t, s.eff.Outcomes, "nobody asked for an answer")
+			require.Empty(t, s.eff.Outcomes, "nobody asked for a response")
 		})
 	}
 }

@@ -13,8 +13,8 @@ type proposer struct {
 	first    Instance   // first instance proposed in this ballot
 	barrier  Instance   // instance of this ballot's barrier, which precedes new updates and reads
 	inFlight []proposal // inFlight[k] is the proposal for instance commit+1+k
-	// backlog contains the values that remain to be proposed after the election: the entries
-	// recovered from promises, followed by the barrier.
+	// backlog contains the values that the master has queued but not yet proposed. After an
+	// election, these are the entries recovered from promises, then any waivers, then the barrier.
 	backlog []Entry
 	pace    pace
 	// commitNoticeAt is when the commit index is sent in a separate message, unless another message

@@ -33,7 +33,7 @@ func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
 }
 
 // Its clients wait for the next ballot's barrier, or for one lease period.
-func TestMaster_ThatLeavesForAHigherBallotAnswersItsClientsInTime(t *testing.T) {
+func TestMaster_ThatLeavesForAHigherBallotRespondsToItsClientsInTime(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
 	require.Equal(t, []Proposed{{7, s.n.Ballot(), 2}}, s.eff.Proposed)
@@ -79,7 +79,7 @@ func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *t
 }
 
 // What a snapshot covers is applied by nobody here.
-func TestMaster_WhoseStateBecomesASnapshotAnswersTheClientsThatItLeft(t *testing.T) {
+func TestMaster_WhoseStateBecomesASnapshotRespondsToPendingClients(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
 	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 900})
@@ -131,7 +131,7 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 	}
 }
 
-// What left after the heartbeat is still on its way when the answer comes.
+// What left after the heartbeat is still on its way when the response comes.
 func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	b := s.n.Ballot()
@@ -178,7 +178,7 @@ func TestRebuild_ACandidateGivesUp(t *testing.T) {
 	require.Equal(t, RoleFollower, s.n.Role())
 }
 
-// A master that steps down answers every client at once: the outcome is unknown.
+// A master that steps down responds to every client at once: the outcome is unknown.
 func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})

@@ -236,10 +236,10 @@ func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {
 	require.False(t, c.hosts[2].node.Voter())
 }
 
-func TestLateBlankAnswers_DoNotMakeASecondHistory(t *testing.T) {
+func TestLateBlankResponses_DoNotMakeASecondHistory(t *testing.T) {
 	c := newCluster(t, 3)
 	c.elect()
-	// The first voter is wiped; answers to its earlier process arrive again.
+	// The first voter is wiped; responses to its earlier process arrive again.
 	c.crash(0)
 	c.wipe(0)
 	c.restart(0)
@@ -255,17 +255,17 @@ func TestLateBlankAnswers_DoNotMakeASecondHistory(t *testing.T) {
 }
 
 // A peer that is about to adopt a genesis has none yet, and is not blank either:
-// taken for blank, it would help the wiped first voter to found a second history.
+// taken for blank, it would help the wiped first voter to bootstrap a second history.
 func TestFirstBoot_AnAdoptingNodeIsNotBlank(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.hosts[0]
-	answer := func(from Seat, blank bool) {
+	respond := func(from Seat, blank bool) {
 		m := &Identity{Blank: blank, Voters: first.node.voterHash()}
 		c.step(first, Deliver{Envelope{From: from, FromInc: c.hosts[from].cfg.Incarnation, ToInc: first.cfg.Incarnation, Msg: m}})
 	}
-	answer(1, false)
-	answer(2, true)
+	respond(1, false)
+	respond(2, true)
 	require.Nil(t, first.node.identity.pending)
-	answer(1, true)
+	respond(1, true)
 	require.NotNil(t, first.node.identity.pending)
 }

@@ -119,7 +119,7 @@ func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 }
 
 // A key may be as long as an update: a node that fetches a snapshot names the last one it has.
-func TestEnvelope_ASnapshotGoesOnBehindAKeyOfAnyLength(t *testing.T) {
+func TestEnvelope_ASnapshotResumesAfterAKeyOfAnyLength(t *testing.T) {
 	env := Envelope{Msg: &SnapshotFetch{Instance: 7, After: make([]byte, MaxValueBytes-100)}}
 	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 	require.NoError(t, err)
@@ -135,8 +135,8 @@ func TestVerdict_HasTheNamesOfTheStatus(t *testing.T) {
 // have done the same without this node.
 func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	for _, c := range []struct {
-		without []string
-		founded bool
+		without      []string
+		bootstrapped bool
 	}{{[]string{"n1", "n2"}, false}, {[]string{"n2"}, true}} {
 		cfg := soloConfig()
 		cfg.NewCluster, cfg.Alpha = Incarnation{7}, DefaultAlpha
@@ -144,7 +144,7 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 		require.NoError(t, err)
 		n.Step(2000, BootstrapWithout{Names: c.without})
 		n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, ToInc: Incarnation{1}, Msg: &Identity{Blank: true, Voters: n.voterHash()}}})
-		require.Equal(t, c.founded, n.identity.genesis != nil || n.identity.pending != nil, "%v", c.without)
+		require.Equal(t, c.bootstrapped, n.identity.genesis != nil || n.identity.pending != nil, "%v", c.without)
 	}
 }
 
@@ -164,7 +164,7 @@ func TestGenesis_ANodeOfAnExistingClusterCreatesNone(t *testing.T) {
 	n := hear(&Identity{Blank: true, Voters: (&Node{cfg: cfg}).voterHash()})
 	require.Nil(t, n.identity.pending, "it bootstrapped a cluster")
 	eff := n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, Msg: &Probe{}}})
-	require.False(t, sent[*Identity](eff.SendAfterSync).Blank, "others could found one with it")
+	require.False(t, sent[*Identity](eff.SendAfterSync).Blank, "others could bootstrap one with it")
 
 	other := soloGenesis()
 	other.Cluster = Incarnation{66}

@@ -47,8 +47,9 @@ func (n *Node) probeForRollback() {
 }
 
 // checkForRollback compares this node's durable state with the acknowledgements that a peer has
-// recorded for it, and voids the member ID if state has been lost. The loss is logged immediately,
-// because peers keep these records only in memory and may no longer have them at the next start.
+// recorded for it, and voids the member ID if state has been lost. The loss is recorded in the TLog
+// immediately, because peers keep the acknowledgements only in memory and may no longer have them
+// at the next start.
 //
 // The disk image may predate the member ID under which the acknowledgements were made. That newer
 // ID is voided too. Otherwise the node would resume voting under it after catching up.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A node that starts asks what it acknowledged, until everybody has answered.
+// A node that starts asks what it acknowledged, until everybody has responded.
 func TestRollback_StartupProbesUntilPeersRespond(t *testing.T) {
 	n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 	require.NoError(t, err)
@@ -25,7 +25,7 @@ func TestRollback_StartupProbesUntilPeersRespond(t *testing.T) {
 	}
 	require.Equal(t, SeatSet(0b110), asked())
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID + 1})
-	require.Equal(t, SeatSet(0b110), asked(), "an answer to an earlier process is none")
+	require.Equal(t, SeatSet(0b110), asked(), "a response to an earlier process is none")
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID})
 	require.Equal(t, SeatSet(0b100), asked())
 	s.hear(2, &Identity{Genesis: s.g, Adopted: 0b111, ProcessID: n.cfg.ProcessID})
@@ -86,7 +86,7 @@ func TestRollback_PeersRecordAcknowledgements(t *testing.T) {
 	require.Equal(t, Acknowledged{b, 2}, told())
 }
 
-// A follower is rolled back behind what it voted for: it hears of it at its start, and knows
+// A follower is rolled back to before its votes: it hears of it at its start, and knows
 // it for good, though later nobody else does.
 func TestRollback_ADiskThatIsRolledBack(t *testing.T) {
 	c := newCluster(t, 3)

@@ -140,8 +140,10 @@ func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
 	return ranks
 }
 
-// Differences describes each way in which the configuration file disagrees with the cluster's
-// quorum rule and membership. The cluster's values always take precedence.
+// Differences describes how the configuration file disagrees with the cluster's quorum rule and
+// voters. Quorums always follow the cluster's values. However, a node counts as a witness if either
+// source marks it as one, and the master copies a node's own configured address into the
+// membership.
 func (n *Node) Differences() (out []string) {
 	g := n.identity.genesis
 	if g == nil {

@@ -16,7 +16,8 @@ type Setting struct {
 	Version  byte     // cluster protocol version, or 0 if unchanged since bootstrap
 	Since    Instance // instance at which Version took effect
 	// Provisional is the subset of Waived that the master waived automatically because the
-	// datacentre's disks were lost. Such a waiver ends when the datacentre gets a new voter.
+	// datacentre's disks were lost. Such a waiver ends when the datacentre gets a new voter or one
+	// of the lost disks returns.
 	Provisional []string
 	Members     Membership // zero if the membership is unchanged since bootstrap
 }
@@ -40,8 +41,8 @@ type Waiver struct {
 const MaxDatacentreBytes = 60
 
 // The current versions of the Setting and Waiver encodings. A Setting is written in the lowest
-// version that can represent it. Future versions must start with the same fields as version 2, so
-// that an older binary can report which protocol version is required.
+// version that can represent it. Future Setting encodings must start with the same fields as
+// version 2, so that an older binary can report which protocol version is required.
 const (
 	settingVersion = 3
 	waiverVersion  = 2 // version 1 contained a complete setting
@@ -51,7 +52,8 @@ const (
 func (s Setting) Has(datacentre string) bool { return slices.Contains(s.Waived, datacentre) }
 
 // WithWaiver returns the setting that results from applying the waiver w, chosen at instance i. It
-// returns s unchanged if s already includes instance i.
+// returns s unchanged if s already includes instance i. A provisional w does not affect a
+// datacentre that an operator has waived.
 func (s Setting) WithWaiver(i Instance, w Waiver) Setting {
 	if i <= s.Instance {
 		return s

@@ -29,7 +29,7 @@ const mbit = 1_000_000 / 8
 
 // A cluster that does well with values which take three quarters of a lease period must
 // also survive its master when its followers hold one and don't know that it is chosen.
-func TestSlowLink_AMasterDiesBehindALargeValue(t *testing.T) {
+func TestSlowLink_AMasterDiesAfterALargeValue(t *testing.T) {
 	for _, back := range []bool{false, true} { // whether the old master comes back
 		c := newCluster(t, 3)
 		c.link(100 * mbit)
@@ -55,8 +55,8 @@ func TestSlowLink_AMasterDiesBehindALargeValue(t *testing.T) {
 	}
 }
 
-// A node that asks again before the answer can be there gets it several times, and the next one
-// behind all of these: 200 updates of 100 kB took minutes, and most of the line.
+// A node that asks again before the response can be there gets it several times, and the next one
+// after all of these: 200 updates of 100 kB took minutes, and most of the line.
 func TestSlowLink_CatchUpTakesAsLongAsTheBytes(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()

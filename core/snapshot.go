@@ -61,8 +61,8 @@ func (n *Node) onRebuild() {
 }
 
 // onInstalled records that the state machine has been durably replaced by a snapshot taken after
-// instance in.Through (spec: InstallSnapshot). Accepted entries above that instance are kept,
-// because they may be part of a quorum that has chosen a value.
+// instance in.Through (spec: Install). Accepted entries above that instance are kept, because they
+// may be part of a quorum that has chosen a value.
 func (n *Node) onInstalled(in Installed) {
 	if n.proposer.role >= RolePreCandidate {
 		assertf("snapshot installed while the node has role %v", n.proposer.role)

@@ -48,7 +48,7 @@ func TestSnapshot_WhileOneIsInstalledNothingIsFetchedAndNobodyCampaigns(t *testi
 }
 
 // A node that was stopped for long takes the offer that waited and campaigns, all in
-// one Step; its host begins to install before anybody has answered.
+// one Step; its host begins to install before anybody has responded.
 func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.now = s.now.Add(time.Minute)
@@ -63,7 +63,7 @@ func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 	require.Equal(t, Instance(50), s.n.Commit())
 }
 
-func TestSnapshot_ALearnerAsksOnBehindIt(t *testing.T) {
+func TestSnapshot_ALearnerFetchesTheEntriesAfterIt(t *testing.T) {
 	cfg, g := soloConfig(), soloGenesis()
 	cfg.Incarnation = Incarnation{9} // no first voter's
 	n, err := New(cfg, Restored{Genesis: g, Adopted: 0b111}, 1000)
@@ -100,7 +100,7 @@ func TestSnapshot_OwnEntriesAboveItStay(t *testing.T) {
 	require.Equal(t, []Entry{{5, b1, val("e")}}, sent[*Promise](s.eff.SendAfterSync).Entries)
 }
 
-func TestSnapshot_WhatWasParkedBehindItIsAccepted(t *testing.T) {
+func TestSnapshot_EntriesParkedAfterItAreAccepted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 9, Values: []Value{val("i")}})
 	require.Zero(t, s.n.Last())

@@ -7,9 +7,9 @@ import "errors"
 // to import only this package.
 //
 // Admit and Free may be called from any goroutine. Apply runs in a background job, one call at a
-// time, and may run concurrently with the jobs that run a Slice or an Import. All other methods are
-// called by the goroutine that owns the Replica, subject to the restrictions documented on each
-// method.
+// time, and may run concurrently with the jobs that run a Slice, an Export or an Import. The apply
+// job also calls Full and View between calls to Apply. All other calls are made by the goroutine
+// that owns the Replica, subject to the restrictions documented on each method.
 type StateMachine interface {
 	// Owner returns the incarnation of the log directory to which the state is bound, or zero if it
 	// is not bound.
@@ -17,7 +17,8 @@ type StateMachine interface {
 	// Keep allows a subsequent Bind to take over state that is bound to a different log directory,
 	// and ensures that a restart recovers the newest checkpoint. cluster is the cluster incarnation
 	// of the new log, or zero if that log has not joined a cluster. Keep returns an error if the
-	// state is a backup, or belongs to a different or unknown cluster.
+	// state is a backup, belongs to a different cluster, or is not empty and does not record its
+	// cluster.
 	Keep(cluster Incarnation) error
 	// Bind binds the state to the log directory with the given incarnation. It returns an error if
 	// the state is bound to a different directory, unless Keep was called first. Bind is called
@@ -27,8 +28,9 @@ type StateMachine interface {
 	// rejects such updates but still accepts deletes.
 	Grows(update []byte) bool
 	// Admit returns an error if an update must not enter the log. It checks the update against
-	// fixed limits and does not read the state. An admitted update must never cause a node to stop
-	// when it is applied. Admit is safe for concurrent use.
+	// fixed limits and the local user functions, and does not read the state. An admitted update
+	// must never cause a node to stop when it is applied, unless that node lacks a user function
+	// that the update calls. Admit is safe for concurrent use.
 	Admit(update []byte) error
 	// Functions returns the names of the user functions that the state machine can execute. The
 	// result never changes.
@@ -76,9 +78,9 @@ type StateMachine interface {
 	// log's disk. It is safe for concurrent use.
 	Free() (uint64, error)
 	// NextSlice returns the next unit of background work, which either checkpoints the immutable
-	// memtable or maintains the store file. It returns nil if there is no work. A new checkpoint is
-	// started only if log is true, which indicates that the memtable's entries are durable in the
-	// log.
+	// memtable or maintains the store file. It returns nil if there is no work. A checkpoint of the
+	// immutable memtable is started only if log is true, which indicates that the memtable's
+	// entries are durable in the log.
 	//
 	// At most one Slice is outstanding at a time. After running it, the caller passes it to
 	// FinishSlice. Both methods may be called during Apply, because they move data without changing
@@ -130,19 +132,20 @@ type LeaderTasks interface {
 	// Observe processes the changes that have been applied or installed from a snapshot since the
 	// previous call. It must not be called during Apply.
 	Observe(now Time)
-	// Lead is called when this node has acquired the master lease in ballot b and Observe has
-	// processed its barrier. The methods below are called only while the node holds that lease.
+	// Lead is called when this node has acquired or regained the master lease in ballot b and
+	// Observe has processed its barrier. The methods below are called only while the node holds
+	// that lease.
 	Lead(now Time, b Ballot)
 	// Due returns the time at which Updates should next be called. It returns Never if there is no
-	// work before the next call to Observe or Answer.
+	// work before the next call to Observe or Query.
 	Due() Time
 	// Updates returns a batch of at most MaxLeaderTaskBytes for the master to propose. The batch
 	// may be lost, or may be chosen under a later master. It is empty if this call's bounded amount
 	// of work produced no updates.
 	Updates(now Time) [][]byte
-	// Answer handles a query from the host. If ready is false, the query is retried after each call
+	// Query handles a query from the host. If ready is false, the query is retried after each call
 	// to Observe.
-	Answer(now Time, question any) (answer any, ready bool)
+	Query(now Time, query any) (result any, ready bool)
 }
 
 // MaxLeaderTaskBytes is the maximum size of a batch returned by LeaderTasks.Updates.

@@ -84,10 +84,13 @@ func (n *Node) MasterUntil() Time {
 	}
 }
 
-// ProgressUntil returns the time until which updates can be expected to commit, or 0 if they
-// cannot. On the master, this requires that a majority has responded to one of the last two
-// heartbeats. On other nodes, it requires that one of those heartbeats has arrived. The lease is a
-// poor indicator, because it remains valid for a full period after all other voters have failed.
+// ProgressUntil returns the time until which updates can be expected to commit. On the master, this
+// requires that a majority has responded to one of the last two heartbeats. On other nodes, it
+// requires that one of those heartbeats has arrived. The lease is a poor indicator, because it
+// remains valid for a full period after all other voters have failed.
+//
+// The result may be in the past. It is 0 if no master is known, or if this node is a master that is
+// not serving reads or has too few voters left that are able to vote.
 func (n *Node) ProgressUntil() Time {
 	if n.Master() == NoSeat || n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft())) {
 		return 0
@@ -96,8 +99,9 @@ func (n *Node) ProgressUntil() Time {
 }
 
 // LastKnown returns the last committed instance that the given node is known to hold, or 0 if that
-// is unknown. The master has this information for all nodes, whereas other nodes usually have it
-// only for the master.
+// is unknown. For a peer that has no vote, it is normally the applied index from the peer's last
+// Report. The master has this information for all nodes, whereas other nodes usually have it only
+// for the master.
 func (n *Node) LastKnown(seat Seat) Instance {
 	switch p := &n.learner.peers[seat]; {
 	case seat == n.cfg.Self:

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// This file implements the conditions under which a master leaves its ballot (tla/TLogLive.tla): a
-// peer has a higher commit index, a voter has promised a higher ballot, the master makes no
-// progress, its followers cannot catch up, or an operator asks it to step down.
+// This file implements the main conditions under which a master leaves its ballot
+// (tla/TLogLive.tla): a peer has a higher commit index, a voter has promised a higher ballot, the
+// master makes no progress, its followers cannot catch up, or an operator asks it to step down.
+// Further conditions are in handover.go, boundary.go, digests.go, snapshot.go and rollback.go.
 
 // ballotBump holds the state of a master that has learned of a higher promise and is waiting before
 // it campaigns in a higher ballot.
@@ -83,9 +84,10 @@ func (n *Node) bumpBallot() {
 	}
 }
 
-// stepDownAndBackOff steps down and prevents this node from campaigning for two lease periods.
-// Without the back-off, the unexpired grants to this node would lock out healthy peers, and a
-// master that makes no progress could be re-elected forever.
+// stepDownAndBackOff steps down and prevents this node from campaigning for two lease periods,
+// unless no other node is allowed to become master. Without the back-off, the unexpired grants to
+// this node would lock out healthy peers, and a master that makes no progress could be re-elected
+// forever.
 func (n *Node) stepDownAndBackOff() {
 	if n.proposer.role == RoleMaster && n.learner.commit < n.proposer.barrier {
 		// The recovered values were not chosen in time, so allow a longer timeout in the next

@@ -59,7 +59,8 @@ var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Acce
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch"}
 
-// String returns the name that the action has in the specification.
+// String returns the name of the action as it appears in traces. tla/README.md maps these names to
+// the actions of the specification.
 func (a Action) String() string { return actionNames[a] }
 
 // Role is a node's current role in the protocol.

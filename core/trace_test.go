@@ -24,7 +24,7 @@ func TestRestartTellsWhatItFound(t *testing.T) {
 	require.Equal(t, Instance(6), events[2].Instance)
 }
 
-// Parked entries are accepted because of a snapshot, and so behind it: a trace that
+// Parked entries are accepted because of a snapshot, and so after it: a trace that
 // told them first would show a vote beyond a gap.
 func TestTraceTellsTheSnapshotBeforeWhatItLetsIn(t *testing.T) {
 	s := newSolo(t, Restored{})

@@ -21,8 +21,8 @@ type Value []byte
 const (
 	// KindBatch is a batch of client updates that was proposed at cluster version 1.
 	KindBatch byte = 1
-	// KindBarrier is the first new entry that a master proposes after its election. The payload is
-	// the master's ballot: round u64, member u32.
+	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
+	// master's ballot: round u64, member u32.
 	KindBarrier byte = 2
 	// KindCheckpoint is a freeze point, at which every node starts a checkpoint. The payload is a
 	// u64 serial number that only serves to distinguish freeze points.
@@ -50,12 +50,14 @@ var noop = Value{KindNoop}
 
 // Limits on the size of values.
 const (
-	MaxBatchUpdates = 4096    // maximum number of updates in a batch
-	MaxBatchBytes   = 4 << 20 // maximum size of a batch with more than one update
-	MaxValueBytes   = 48 << 20
+	MaxBatchUpdates = 4096 // maximum number of updates in a batch
+	// MaxBatchBytes limits the total size of the updates in a batch that has more than one update.
+	MaxBatchBytes = 4 << 20
+	MaxValueBytes = 48 << 20
 	// MaxFlightBytes limits the total size of the values that are proposed but not yet chosen,
-	// unless there is only one such value. After a failover, these values must fit in one Promise
-	// message, and the new master must be able to propose them again within a lease period.
+	// unless there is only one such value or a waiver is waiting. After a failover, these values
+	// must fit in one Promise message, and the new master must be able to propose them again within
+	// a lease period.
 	MaxFlightBytes = 9 << 20
 )
 
@@ -80,7 +82,7 @@ func EncodeBatch(updates [][]byte) Value {
 }
 
 // BarrierValue returns the barrier for ballot b. A new master must commit this control entry before
-// it serves any request.
+// it serves reads or proposes new updates.
 func BarrierValue(b Ballot) Value {
 	v := make([]byte, 0, 13)
 	v = append(v, KindBarrier)

@@ -120,8 +120,9 @@ func (n *Node) noteVersion(env *Envelope) {
 
 // raiseVersion proposes raising the cluster's protocol version to the highest version that all
 // nodes support. The master must have received a message from every voter within the last lease
-// period, possibly from a replacement disk that cannot vote yet. Any other node that was in contact
-// during that period, such as a learner, also limits the version.
+// period, possibly from a replacement disk that cannot vote yet. Voters that have been absent since
+// the bootstrap are exempt. Any other node that was in contact during that period, such as a
+// learner, also limits the version.
 func (n *Node) raiseVersion() {
 	current, _ := n.Version()
 	if n.cfg.maxVersion() <= current || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {

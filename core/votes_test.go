@@ -114,7 +114,7 @@ func TestAccept_WhatIsParkedIsForgottenWithItsBallot(t *testing.T) {
 	require.Equal(t, &Accepted{B: b2, Through: 1}, sent[*Accepted](s.eff.SendAfterSync))
 }
 
-func TestHeartbeat_AnswersWhatIsHeldInItsBallot(t *testing.T) {
+func TestHeartbeat_ReplyReportsEntriesHeldInItsBallot(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease},
 		Entries: []Entry{{1, b1, val("x")}, {2, b1, val("y")}}})
 	s.wait(2 * testLease)

@@ -67,7 +67,7 @@ func spend(name string, bytes int) command.Update {
 	return command.UserFunction{Name: name, Arg: some(strconv.Itoa(bytes))}
 }
 
-// Limit: what the user functions of one update read and write
+// Limit: Data read and written by the user functions of one update
 func TestCall_TheBoundIsExact(t *testing.T) { eachKind(t, testCall_TheBoundIsExact) }
 
 func testCall_TheBoundIsExact(t *testing.T, create func(Options) *Store) {

@@ -123,7 +123,7 @@ func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	require.Equal(t, large.Chain(), little.Chain())
 }
 
-// TestCheckpointEntry_IsAFreezePoint follows the master's order.
+// TestCheckpointEntry_IsAFreezePoint follows the master's checkpoint request.
 func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 100, CheckpointBytes: 10000})
 	applySets(s, "a")
@@ -146,7 +146,7 @@ func TestCheckpointEntry_IsAFreezePoint(t *testing.T) {
 	require.Equal(t, contentSum(keys, sum, nil), marks[1].Sum)
 	require.Equal(t, sum, s.Stats().Content)
 	applyValue(s, core.Value{core.KindCheckpoint, 1})
-	require.Zero(t, s.Immutable(), "what can't be read is no order")
+	require.Zero(t, s.Immutable(), "an unreadable entry is not a checkpoint request")
 }
 
 // TestFull_ThrottlesUpdatesDuringACheckpoint writes while the immutable memtable is never written.
@@ -457,7 +457,7 @@ func readDamaged(t *testing.T, d *simdisk.Mem, opts Options, keys []string) (ref
 			require.Equal(t, a.Code, v.Query(command.Range{First: command.Open(), Last: command.Open(), Max: -1}).Code)
 			require.Equal(t, a.Code, v.Query(command.RevRangeEntries{High: command.Including(key), Low: command.Open(), Max: 1}).Code)
 		default:
-			require.Failf(t, "wrong answer", "%q: %v", key, a)
+			require.Failf(t, "wrong result", "%q: %v", key, a)
 		}
 	}
 	whole := v.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {

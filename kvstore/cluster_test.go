@@ -14,30 +14,31 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// testCluster is a host for stores with their replicas. Messages take one turn, jobs run at once.
+// testCluster is a host for stores with their replicas. Messages take one iteration, jobs run at
+// once.
 type testCluster struct {
-	t       *testing.T
-	now     core.Time
-	nodes   []*testNode
-	mail    []core.Envelope
-	answers map[any]replica.Response
+	t         *testing.T
+	now       core.Time
+	nodes     []*testNode
+	mail      []core.Envelope
+	responses map[any]replica.Response
 }
 
 type testNode struct {
 	*replica.Replica
 	store  *Store
 	disk   *simdisk.Mem
-	paused bool // it takes no turns, and its messages are lost
+	paused bool // it runs no iterations, and its messages are lost
 	cutOff bool // its messages are lost
 }
 
 const (
-	turnLength      = 20 * time.Millisecond
+	iterationLength = 20 * time.Millisecond
 	testLeasePeriod = 2 * time.Second
 )
 
-func newTestCluster(t *testing.T, size int, speaks byte, o Options) *testCluster {
-	c := &testCluster{t: t, now: 1, answers: map[any]replica.Response{}}
+func newTestCluster(t *testing.T, size int, maxVersion byte, o Options) *testCluster {
+	c := &testCluster{t: t, now: 1, responses: map[any]replica.Response{}}
 	var seats []core.SeatConfig
 	for k := range size {
 		seats = append(seats, core.SeatConfig{Name: fmt.Sprintf("n%d", k)})
@@ -45,7 +46,7 @@ func newTestCluster(t *testing.T, size int, speaks byte, o Options) *testCluster
 	for k := range size {
 		random := rand.NewChaCha8([32]byte{byte(k)})
 		cfg := replica.Config{Dir: "tlog", Rand: func(p []byte) { _, _ = random.Read(p) }, Core: core.Config{
-			ClusterID: "test", Seats: seats, Self: core.Seat(k), LeasePeriod: testLeasePeriod, Seed: uint64(k), MaxVersion: speaks}}
+			ClusterID: "test", Seats: seats, Self: core.Seat(k), LeasePeriod: testLeasePeriod, Seed: uint64(k), MaxVersion: maxVersion}}
 		n := &testNode{disk: simdisk.NewMem(0)}
 		o.Disk, o.Path = n.disk, "node.db"
 		var err error
@@ -60,8 +61,8 @@ func newTestCluster(t *testing.T, size int, speaks byte, o Options) *testCluster
 
 func (c *testCluster) clock() core.Time { return c.now }
 
-func (c *testCluster) turn() {
-	c.now = c.now.Add(turnLength)
+func (c *testCluster) iterate() {
+	c.now = c.now.Add(iterationLength)
 	mail := c.mail
 	c.mail = nil
 	for _, env := range mail {
@@ -85,7 +86,7 @@ func (c *testCluster) flush(n *testNode) bool {
 		c.mail = append(c.mail, out.Send...)
 	}
 	for _, a := range out.Responses {
-		c.answers[a.Tag] = a
+		c.responses[a.Tag] = a
 	}
 	for _, j := range out.Jobs {
 		j.Run()
@@ -96,13 +97,13 @@ func (c *testCluster) flush(n *testNode) bool {
 
 func (c *testCluster) pass(d time.Duration) {
 	for end := c.now.Add(d); c.now < end; {
-		c.turn()
+		c.iterate()
 	}
 }
 
 func (c *testCluster) until(what string, done func() bool) {
 	c.t.Helper()
-	for end := c.now.Add(5 * time.Minute); !done(); c.turn() {
+	for end := c.now.Add(5 * time.Minute); !done(); c.iterate() {
 		require.Less(c.t, c.now, end, "%s did not happen in five simulated minutes", what)
 	}
 }
@@ -121,11 +122,11 @@ func (c *testCluster) master() (master *testNode) {
 }
 
 func (c *testCluster) await(tag any) replica.Response {
-	c.until("an answer", func() bool { _, done := c.answers[tag]; return done })
-	return c.answers[tag]
+	c.until("a response", func() bool { _, done := c.responses[tag]; return done })
+	return c.responses[tag]
 }
 
-// submit returns what the master answers to an update.
+// submit returns the master's response to an update.
 func (c *testCluster) submit(u command.Update) replica.Response {
 	tag := new(int)
 	c.master().Submit(replica.Request{Update: command.Encode(u), Tag: tag})

@@ -232,13 +232,13 @@ func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 	}
 }
 
-// A query that passes many entries says so, also if none of them is in its answer.
+// A query that passes many entries says so, also if none of them is in its result.
 func TestQueryWithin_ReportsLongWalks(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
-	apply(s, [][]byte{command.Encode(keysOf(10*LongWalk, setKey))})
+	apply(s, [][]byte{command.Encode(keysOf(10*LongScanEntries, setKey))})
 	s.Freeze()
 	settle(s)
-	apply(s, [][]byte{command.Encode(keysOf(10*LongWalk, deleteKey))})
+	apply(s, [][]byte{command.Encode(keysOf(10*LongScanEntries, deleteKey))})
 	all := command.Open()
 	for _, q := range []command.Query{command.Range{First: all, Last: all, Max: 1}, command.RangeEntries{First: all, Last: all, Max: 1},
 		command.RevRangeEntries{High: all, Low: all, Max: 1}, command.PrefixKeys{Prefix: "k", Max: 1}} {
@@ -247,6 +247,6 @@ func TestQueryWithin_ReportsLongWalks(t *testing.T) {
 			told++
 			return true
 		})
-		require.GreaterOrEqual(t, told, 9, "how often %T says that it passes %d deleted keys", q, 10*LongWalk)
+		require.GreaterOrEqual(t, told, 9, "how often %T says that it passes %d deleted keys", q, 10*LongScanEntries)
 	}
 }

@@ -20,8 +20,8 @@ type cursor struct {
 	current int
 	// knownEmpty, if not nil, caches ranges without live keys. Ascending scans use and extend it.
 	knownEmpty *emptyRanges
-	// reserve, if not nil, is called with Passing after every LongWalk skipped entries. The scan
-	// ends if it returns false.
+	// reserve, if not nil, is called with ReserveLongScan after every LongScanEntries skipped
+	// entries. The scan ends if it returns false.
 	reserve func(bytes int) bool
 }
 
@@ -132,18 +132,18 @@ func (c *cursor) skipInvisible() {
 			c.skipInvisibleCached()
 			return
 		}
-		if passed%LongWalk == LongWalk-1 && c.reserve != nil && !c.reserve(Passing) {
+		if passed%LongScanEntries == LongScanEntries-1 && c.reserve != nil && !c.reserve(ReserveLongScan) {
 			c.skipTo(tree.Bound{}) // exhaust all inputs to end the scan
 		}
 	}
 }
 
 // A long-running query reports its progress to the reserve callback of View.QueryWithin. After
-// skipping LongWalk deleted entries, or before looking up more than LongWalk entries, it calls
-// reserve with Passing instead of a size in bytes.
+// skipping LongScanEntries deleted entries, or before looking up more than LongScanEntries entries, it calls
+// reserve with ReserveLongScan instead of a size in bytes.
 const (
-	LongWalk = 1000
-	Passing  = -1
+	LongScanEntries = 1000
+	ReserveLongScan = -1
 )
 
 // skipsBeforeCaching is the number of deleted entries that a scan skips one by one before it starts

@@ -33,7 +33,7 @@ func (c *testCluster) revise(request mvcc.Request) mvcc.Result {
 
 func (n *testNode) ask(question any) (tag any) {
 	tag = new(int)
-	n.Consult(question, tag)
+	n.QueryLeader(question, tag)
 	return tag
 }
 
@@ -148,7 +148,7 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
 	c.consult(lessor.KeepAlive{ID: 1})
-	clear(c.answers)
+	clear(c.responses)
 	old := c.master()
 	last := old.Reads().Freshness().Last
 	c.until("an Expire", func() bool { return old.Reads().Freshness().Last > last })
@@ -159,7 +159,7 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 		}
 		return c.counters().Leases == 0
 	})
-	for _, a := range c.answers {
+	for _, a := range c.responses {
 		status, _ := a.Result.(lessor.LeaseStatus)
 		require.False(t, status.Found)
 	}
@@ -167,7 +167,7 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 
 // V5 and V6. Clients ask any node, at intervals near the length of their leases, while nodes are cut off and paused.
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
-	answered, ended := 0, 0
+	renewals, ended := 0, 0
 	for seed := range uint64(6) {
 		rng, c := rand.New(rand.NewPCG(seed, 9)), newMVCCCluster(t, lessor.Retention{})
 		holders := make([]holder, 12)
@@ -176,7 +176,7 @@ func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 			for i := range holders {
 				holders[i].act(c, rng, int64(i+1))
 			}
-			c.turn()
+			c.iterate()
 			for i := range holders {
 				holders[i].check(c, int64(i+1), fmt.Sprint("seed ", seed))
 			}
@@ -186,11 +186,11 @@ func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 		}
 		require.Less(t, c.lastsFor(c.now), holderTTL+5*testLeasePeriod, "seed %d", seed)
 		for _, h := range holders {
-			answered += h.answered
+			renewals += h.renewals
 		}
 		ended += int(c.counters().Grants)
 	}
-	require.Greater(t, answered, 200)
+	require.Greater(t, renewals, 200)
 	require.Greater(t, ended, 200)
 }
 
@@ -213,7 +213,7 @@ type holder struct {
 	sentAt, nextAt core.Time
 	serial         int64     // of the lease that it was promised
 	promised       core.Time // until when
-	answered       int
+	renewals       int
 }
 
 func (h *holder) act(c *testCluster, rng *rand.Rand, id int64) {
@@ -231,7 +231,7 @@ func (h *holder) act(c *testCluster, rng *rand.Rand, id int64) {
 }
 
 func (h *holder) check(c *testCluster, id int64, run string) {
-	if a, done := c.answers[h.tag]; done {
+	if a, done := c.responses[h.tag]; done {
 		h.tag = nil
 		h.hear(a)
 	}
@@ -251,7 +251,7 @@ func (h *holder) hear(a replica.Response) {
 	switch r := a.Result.(type) {
 	case lessor.LeaseStatus:
 		h.serial, h.promised = r.Lease.Serial, h.sentAt.Add(r.Remaining)
-		h.answered++
+		h.renewals++
 	case mvcc.Result:
 		if r.Refusal == 0 {
 			h.serial, h.promised = r.Leases[0].Serial, h.sentAt.Add(holderTTL)
@@ -263,7 +263,7 @@ func (h *holder) hear(a replica.Response) {
 
 // V9.
 //
-// Limit: leases that end in one update
+// Limit: etcd leases expired by one update
 func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 	const leases, keysEach = 3000, 2
 	c := newMVCCCluster(t, lessor.Retention{})
@@ -298,7 +298,7 @@ func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
 	c.pass(time.Minute)
 	applied := c.master().store.Applied()
 	c.pass(time.Minute)
-	require.Equal(t, applied, c.master().store.Applied(), "a cluster at rest writes nothing")
+	require.Equal(t, applied, c.master().store.Applied(), "an idle cluster writes nothing")
 }
 
 func TestCompaction_ByBytesOrNever(t *testing.T) {

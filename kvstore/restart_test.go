@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// randomLog is a log of batches, now and then a freeze point that the master
-// ordered, a barrier, a waiver, and rubbish.
+// randomLog is a log of batches, now and then a freeze point that the master requested, a barrier,
+// a waiver, and rubbish.
 func randomLog(rng *rand.Rand, length int) []core.Value {
 	var log []core.Value
 	key := func() string { return fmt.Sprintf("%c%c%d", "ab"[rng.IntN(2)], "xyz"[rng.IntN(3)], rng.IntN(9)) }
@@ -96,14 +96,14 @@ func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[c
 // disturbed applies a log while the node crashes and loses power at any operation
 // on the disk, and comes back from its newest checkpoint.
 type disturbed struct {
-	t     *testing.T
-	rng   *rand.Rand
-	disk  *simdisk.Mem
-	store *Store
-	log   []core.Value
-	miles []milestone
-	marks map[core.Digest]bool // of content: instance and sum
-	lives int
+	t        *testing.T
+	rng      *rand.Rand
+	disk     *simdisk.Mem
+	store    *Store
+	log      []core.Value
+	miles    []milestone
+	marks    map[core.Digest]bool // of content: instance and sum
+	restarts int
 }
 
 func (d *disturbed) open() {
@@ -128,7 +128,7 @@ func (d *disturbed) open() {
 }
 
 func (d *disturbed) crash() {
-	d.lives++
+	d.restarts++
 	d.disk.FailAfter(-1)
 	if d.rng.IntN(2) == 0 {
 		d.disk.Crash()
@@ -137,7 +137,7 @@ func (d *disturbed) crash() {
 			return simdisk.Fate{Kind: []simdisk.FateKind{simdisk.Lost, simdisk.Kept}[d.rng.IntN(2)]}
 		})
 	}
-	if d.lives < 40 {
+	if d.restarts < 40 {
 		d.disk.FailAfter(d.rng.IntN(20))
 	}
 }
@@ -190,7 +190,7 @@ func (d *disturbed) step() bool {
 // and replays the log from where it finds itself. After each instance it has the
 // chain, results, counters, setting, contents and digests of a node that always ran.
 func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
-	lives := 0
+	restarts := 0
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
@@ -207,7 +207,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 					d.open()
 				}
 			}
-			lives += d.lives
+			restarts += d.restarts
 			d.disk.FailAfter(-1)
 			settle(d.store)
 			require.NoError(t, d.store.Close())
@@ -216,10 +216,10 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 			require.True(t, report.Clean(), "%+v", report.Findings)
 		})
 	}
-	require.Greater(t, lives, 300, "crashes")
+	require.Greater(t, restarts, 300, "crashes")
 }
 
-// TestCleanStop_LeavesNothingToReplay freezes by order of the host. That is no
+// TestCleanStop_LeavesNothingToReplay freezes at the host's request. That is no
 // freeze point: it changes no counter, and no digest.
 func TestCleanStop_LeavesNothingToReplay(t *testing.T) {
 	d := simdisk.NewMem(0)

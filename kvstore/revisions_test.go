@@ -96,7 +96,7 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	s.lessor.Observe(1)
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
-		status, _ := s.lessor.Answer(1, lessor.TimeToLive{ID: int64(i + 1)})
+		status, _ := s.lessor.Query(1, lessor.TimeToLive{ID: int64(i + 1)})
 		require.Equal(t, m.leases[i], status.(lessor.LeaseStatus).Lease)
 	}
 	require.NoError(t, r.Err())
@@ -175,7 +175,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 	require.EqualValues(t, 5, command.NeedsVersion(command.UpdateAs{User: "u", Update: enableRevisions}))
 }
 
-func TestAdmit_LetsNoClientSpeakForTheMaster(t *testing.T) {
+func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
 		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Grant{Clock: 1}),
@@ -223,7 +223,7 @@ func TestMVCC_ObeysTheRolesOnPrefixes(t *testing.T) {
 	}
 }
 
-// An Expire that only its master had accepted may be chosen behind the barriers of later ones.
+// An Expire that only its master had accepted may be chosen after the barriers of later ones.
 func TestMVCC_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	s := New(Options{})
 	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Grant{ID: 1})))
@@ -241,7 +241,7 @@ func TestMVCC_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	require.ErrorIs(t, err, mvcc.ErrLeaseNotFound)
 }
 
-// Limit: what the updates of etcd's clients in one batch write, and return
+// Limit: Data written and returned by the etcd updates in one instance
 func TestMVCC_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 	s := New(Options{})
 	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Put{Key: "k", Value: make([]byte, mvcc.MaxValueBytes)})))

@@ -170,8 +170,8 @@ func TestSequence_WhatStepsSee(t *testing.T) {
 		after    string
 	}{
 		{"an earlier DeletePrefix shows", seq(prefix, keys(), command.Assert{Key: "d1"}), command.CodeOK, ""},
-		{"also behind an overwrite", seq(set("d1", "x"), prefix, keys()), command.CodeOK, "d1=x"},
-		{"also behind a delete", seq(del("d1"), prefix, keys(), keys()), command.CodeOK, ""},
+		{"also after an overwrite", seq(set("d1", "x"), prefix, keys()), command.CodeOK, "d1=x"},
+		{"also after a delete", seq(del("d1"), prefix, keys(), keys()), command.CodeOK, ""},
 		{"an overwrite keeps its key", seq(set("d1", "x"), keys("d1", "d2")), command.CodeOK, "d1=x d2=b"},
 		{"a key set again later", seq(del("d1"), set("d1", "x"), keys("d1", "d2")), command.CodeOK, "d1=x d2=b"},
 		{"a new key doesn't show", seq(set("d3", "x"), keys("d1", "d2", "d3")), command.CodeAssertionFailed, "d1=a d2=b"},

@@ -34,8 +34,8 @@ func addUsers(t *testing.T, s *Store) {
 		command.AddUser{Name: "alice"}, command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleWrite, Prefix: "a"}}))
 }
 
-// lockedStore returns a store whose checkpoint, at a freeze point, has as many users as fit.
-func lockedStore(t *testing.T, d *simdisk.Mem) *Store {
+// storeWithUsers returns a store whose checkpoint, at a freeze point, has as many users as fit.
+func storeWithUsers(t *testing.T, d *simdisk.Mem) *Store {
 	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	addUsers(t, s)
 	for i := 0; applyAs(s, "root", command.AddUser{Name: fmt.Sprintf("%0128d", i)}) == command.CodeOK; i++ {
@@ -64,7 +64,7 @@ func TestUsers_AViewKeepsItsPolicy(t *testing.T) {
 
 func TestUsers_ACheckpointHasThoseOfItsInstance(t *testing.T) {
 	d := simdisk.NewMem(0)
-	s := lockedStore(t, d)
+	s := storeWithUsers(t, d)
 	applyAs(s, "root", command.RemoveUser{Name: "alice"})
 	want := s.Policy()
 	require.True(t, s.Freeze())
@@ -87,7 +87,7 @@ func copyOf(t *testing.T, from *Store, manifest []byte, d *simdisk.Mem) *Store {
 }
 
 func TestUsers_AreInASnapshotAndItsDigest(t *testing.T) {
-	from := lockedStore(t, simdisk.NewMem(0))
+	from := storeWithUsers(t, simdisk.NewMem(0))
 	manifest := from.Export().Manifest()
 	require.Less(t, len(manifest)+tree.MaxState, 64<<10, "it fits a chunk, whatever the meta is")
 	to := copyOf(t, from, manifest, simdisk.NewMem(0))
@@ -98,7 +98,7 @@ func TestUsers_AreInASnapshotAndItsDigest(t *testing.T) {
 }
 
 func TestCopy_ABackupLeavesNoHashInTheFile(t *testing.T) {
-	from, d := lockedStore(t, simdisk.NewMem(0)), simdisk.NewMem(0)
+	from, d := storeWithUsers(t, simdisk.NewMem(0)), simdisk.NewMem(0)
 	require.NoError(t, Copy{Disk: d, Path: "node.db"}.Build(from.Export()))
 	to, err := Open(Options{Disk: d, Path: "node.db"})
 	require.NoError(t, err)
@@ -157,7 +157,7 @@ func TestUsers_AgreeWithModel(t *testing.T) {
 			v := view(store)
 			for _, q := range append(rapid.SliceOfN(anyQuery, 4, 4).Draw(t, "queries"), command.ListUsers{}) {
 				q = command.QueryAs{User: user, Query: q}
-				if got, want := v.Query(q), twin.Query(q); !model.AnswerAgrees(got, want) {
+				if got, want := v.Query(q), twin.Query(q); !model.QueryResultAgrees(got, want) {
 					t.Fatalf("%#v: store %v, model %v", q, got, want)
 				}
 			}

@@ -61,8 +61,8 @@ func (v *View) Chain() Chain { return v.chain }
 func (v *View) KeyCount() (int, error) { return v.keyCount(func(int) bool { return true }) }
 
 func (v *View) keyCount(reserve func(int) bool) (int, error) {
-	if v.memtable.unresolved > LongWalk {
-		reserve(Passing)
+	if v.memtable.unresolved > LongScanEntries {
+		reserve(ReserveLongScan)
 	}
 	below, err := v.base.keyCount()
 	if err != nil {

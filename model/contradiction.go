@@ -6,14 +6,16 @@ import (
 	"sort"
 )
 
-// Contradiction narrows a Violation down to two operations. later has the first answer that no order
-// explains. earlier had ended before later was called, and that is the obstacle: if the two overlapped,
-// there would be an order. earlier is nil if the answer fits nowhere in the past.
+// Contradiction narrows a Violation down to two operations. The operation later has the first
+// response that no order can explain. The operation earlier returned before later was called, and
+// this constraint causes the violation: the history would be linearizable if the two overlapped.
+// earlier is nil if the response was not valid at any earlier time either.
 func (r Report) Contradiction() (earlier *Op, later Op) {
 	ended := known(r.Failed)
 	slices.SortStableFunc(ended, func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
 	unknown := slices.DeleteFunc(slices.Clone(r.Failed), func(op Op) bool { return !op.Unknown })
-	// Both searches are monotonic: more answers, or a later call, only take orders away.
+	// Binary search is valid in both cases, because adding responses or delaying a call can only
+	// reduce the set of valid orders.
 	last := sort.Search(len(ended)-1, func(k int) bool { return r.violated(asOf(ended, unknown, k)) })
 	later = ended[last]
 	ops := asOf(ended, unknown, last)
@@ -27,7 +29,8 @@ func (r Report) Contradiction() (earlier *Op, later Op) {
 	return &ended[k-1], later
 }
 
-// asOf returns the history as it was known when ended[last] returned, with that operation at index last.
+// asOf returns the history as it was known when ended[last] returned. That operation is at index
+// last of the result.
 func asOf(ended, unknown []Op, last int) []Op {
 	ops := slices.Clone(ended[:last+1])
 	for _, op := range slices.Concat(ended[last+1:], unknown) {

@@ -13,7 +13,7 @@ func TestContradiction(t *testing.T) {
 		return Op{Call: call, Return: call + 1, Update: command.Set{Key: "k", Value: []byte(value)}}
 	}
 	read := func(call int64, value string) Op {
-		return Op{Call: call, Return: call + 1, Query: command.Get{Key: "k"}, Answer: command.QueryResult{Value: []byte(value)}}
+		return Op{Call: call, Return: call + 1, Query: command.Get{Key: "k"}, Response: command.QueryResult{Value: []byte(value)}}
 	}
 	stale := []Op{write(0, "a"), read(10, "a"), write(20, "b"), read(30, "b"), write(40, "c"), read(50, "a"), read(60, "c")}
 	earlier, later := Check(stale, 0).Contradiction()

@@ -1,35 +1,41 @@
-// Package model says what clients may see: the sequential model of the store,
-// and the judge of concurrent histories against it.
+// Package model defines the behaviour that clients may observe. It provides a sequential reference
+// model of the key-value store, and a linearizability checker for concurrent histories.
 //
 // # The model
 //
-// A [Model] is a sorted list of keys and values; each command is spelt out as
-// plainly as possible. It shares package command with the store and nothing
-// else, so that a mistake in the store is not repeated here. That holds for users
-// and roles too: the model has the rules of package auth a second time.
+// A [Model] is a sorted list of keys and values, and implements each command as simply as possible.
+// It shares only package command with the real store, so that a bug in the store is not reproduced
+// here. For the same reason, it reimplements the rules for users and roles from package auth.
 //
 // # Histories
 //
-// A history is a list of [Op]: what a client asked, when it asked and when it had
-// the answer, on one clock for all clients. [Check] looks for an order of all
-// operations that respects real time and in which the model gives the same
-// answers: linearizability, by porcupine.
+// A history is a list of [Op] values. Each records a client's request, its response, and the times
+// of call and return, measured on one clock for all clients. [Check] uses Porcupine to search for a
+// linearization: an order of all operations that respects real time and in which the model produces
+// the same responses.
 //
-//   - An update whose outcome is unknown may have happened at any time after its
-//     call, also after the end of the history, or never.
-//   - A request that was certainly not executed ("not the master") is left out.
-//   - A query without an answer is left out.
-//   - A check that ran out of time is not a pass: it has its own verdict.
+//   - An update with an unknown outcome may take effect at any time after its call, even after the
+//     end of the history, or never.
+//   - A request that was certainly not executed, for example because the node was not the master,
+//     is ignored.
+//   - A query without a response is ignored.
+//   - A search that exceeds its step limit does not pass. Its verdict is [Undecided].
 //
-// The search takes exponential time in the worst case, so a history is cut into
-// components that have no key in common (package command's Footprint), which are
-// judged one by one: most of them are one key. Commands that look at all keys
-// join everything, and so do changes of users.
-// Where the instances of the operations are known ([Checker.Follow]),
-// [Checker.Judge] lets the search try their order first.
+// The search takes exponential time in the worst case. A history is therefore partitioned into
+// components that share no keys (see Footprint in package command), and each component is checked
+// separately. Most components contain a single key. A command that accesses all keys, or that
+// changes users, merges the components into one.
 //
-// The revised key space has a model of its own, package revisions.
+// If the log instance of each operation is known, [Checker.CheckLogOrder] checks the history in a
+// single pass, and [Checker.CheckWithLog] makes the search try the log order first.
 //
-// Reading order: model.go, update.go, query.go; with users: store.go, users.go,
-// allowed.go; then history.go, partition.go, linear.go, contradiction.go; follow.go, along.go.
+// The MVCC store has its own model in package revisions.
+//
+// # Reading order
+//
+//	model.go, update.go, query.go           the model
+//	store.go, users.go, permissions.go      users and access control
+//	history.go, partition.go, linear.go     the linearizability search
+//	contradiction.go                        explanation of a violation
+//	logorder.go, guided.go                  checks that use the order of the log
 package model

@@ -11,58 +11,58 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Op is one operation of a history: either Update with Result, or Query with
-// Answer. Call and Return are readings of one clock, in any unit; an operation
-// that returns at the instant at which another is called overlaps it.
+// Op is one operation of a history. It contains either an Update and its Result, or a Query and its
+// Response. Call and Return are readings of a single clock, in any unit. An operation that returns
+// at the instant at which another is called is considered concurrent with it.
 type Op struct {
 	Client int
 	Call   int64
-	Return int64 // without meaning if Unknown
+	Return int64 // ignored if Unknown is set
 
-	Update command.Update
-	Result command.Result
-	Query  command.Query
-	Answer command.QueryResult
+	Update   command.Update
+	Result   command.Result
+	Query    command.Query
+	Response command.QueryResult
 
-	// Unknown says that the client never learnt what became of it.
+	// Unknown is set if the client never learned the outcome of the operation.
 	Unknown bool
-	// Refused says that the client was told that nothing happened: it is no part of
-	// the history.
+	// Refused is set if the server reported that the request was not executed. The checker ignores
+	// such operations.
 	Refused bool
-	// Weak says that the client did not ask for the newest state: the answer may be
-	// that of any instance.
+	// Weak is set for a query that allowed stale data. Its response may reflect the state after any
+	// instance.
 	Weak bool
-	// Instance in which the update was executed, or after which the state was that
-	// the query saw. Check has no use for it, Follow has.
+	// Instance is the log instance in which the update was executed, or whose resulting state the
+	// query observed. It is used by CheckLogOrder and ignored by Check.
 	Instance core.Instance
 
-	point point // in the order that Follow went; see Judge
+	position logPosition // set by CheckWithLog to guide the search
 }
 
-// String shows the operation to people.
+// String returns the client, time interval, request and outcome of the operation.
 func (o Op) String() string {
 	return fmt.Sprintf("client %d [%d, %s] %s", o.Client, o.Call, o.end(), o.text())
 }
 
 func (o Op) text() string {
-	var asked, got any = o.Update, o.Result
+	var request, got any = o.Update, o.Result
 	if o.Query != nil {
-		asked = o.Query
-		got = o.Answer
+		request = o.Query
+		got = o.Response
 	}
 	if o.Unknown {
 		got = "?"
 	}
-	return fmt.Sprintf("%s -> %v", Words(asked), got)
+	return fmt.Sprintf("%s -> %v", Format(request), got)
 }
 
-// Words prints an update or a query for people.
-func Words(asked any) string {
-	switch c := asked.(type) {
+// Format returns a human-readable form of an update or a query.
+func Format(request any) string {
+	switch c := request.(type) {
 	case command.UpdateAs:
-		return c.User + ": " + Words(c.Update)
+		return c.User + ": " + Format(c.Update)
 	case command.QueryAs:
-		return c.User + ": " + Words(c.Query)
+		return c.User + ": " + Format(c.Query)
 	default:
 		return strings.TrimPrefix(fmt.Sprintf("%T%+q", c, c), "command.")
 	}
@@ -75,35 +75,35 @@ func (o Op) end() string {
 	return fmt.Sprint(o.Return)
 }
 
-// Verdict is the judgement of a history.
+// Verdict is the outcome of checking a history.
 type Verdict uint8
 
-// The verdicts. Only the first one is good.
+// The possible verdicts. Only Linearizable means that the check passed.
 const (
 	Linearizable Verdict = 1 + iota
-	Violation            // no order of the operations explains the answers
-	Undecided            // the search was given up after Checker.Steps
+	Violation            // no order of the operations explains the responses
+	Undecided            // the search exceeded Checker.Steps
 )
 
 var verdictNames = [...]string{"no verdict", "linearizable", "violation", "undecided"}
 
 func (v Verdict) String() string { return verdictNames[v] }
 
-// Report is what a check found.
+// Report is the result of a linearizability check.
 type Report struct {
 	Verdict Verdict
-	// Components is into how many parts the history was cut, Operations how many
-	// operations were judged.
+	// Components is the number of independent partitions of the history. Operations is the number
+	// of operations subject to the check.
 	Components, Operations int
-	// Failed is the part of the history that was not found linearizable.
+	// Failed is the partition that could not be linearized, or nil if the check passed.
 	Failed []Op
 
 	checker Checker
-	tried   []Op // of Failed, last
+	tried   []Op // the subset of Failed used in the last search
 }
 
-// Err returns nil for a linearizable history, else a description with the
-// operations that contradict each other.
+// Err returns nil if the history is linearizable. Otherwise it returns an error that lists the
+// first 50 operations of the failed partition.
 func (r Report) Err() error {
 	if r.Verdict == Linearizable {
 		return nil
@@ -117,13 +117,12 @@ func (r Report) Err() error {
 		}
 		text.WriteString("\n  " + op.String())
 	}
-	return fmt.Errorf("history: %v in a part of %d operations:%s", r.Verdict, len(r.Failed), text.String())
+	return fmt.Errorf("history: verdict %q for a partition of %d operations:%s", r.Verdict, len(r.Failed), text.String())
 }
 
-// Visualize writes a web page that shows the failed part and how far it could be
-// explained. It writes nothing for a linearizable history. It searches once more:
-// to note on the way how far each operation can be explained is what makes a long
-// search slow.
+// Visualize writes an HTML page that shows the failed partition and its longest partial
+// linearizations. It writes nothing if the history is linearizable. Visualize repeats the search,
+// because recording partial linearizations is too slow to do during the normal check.
 func (r Report) Visualize(w io.Writer) error {
 	if r.Verdict == Linearizable {
 		return nil
@@ -133,27 +132,30 @@ func (r Report) Visualize(w io.Writer) error {
 	return porcupine.Visualize(r.checker.porcupine(), info, w)
 }
 
-// Checker judges histories that begin with an empty store.
+// Checker checks the linearizability of histories that start from an empty store.
 type Checker struct {
-	Functions command.Functions // as the store has them
-	// Steps bounds one search, in operations that it tries to place; a part of the
-	// history takes up to four searches. Steps and not seconds: a busy machine must give
-	// the same verdict. Zero: as many as it takes.
+	Functions command.Functions // the same user functions as in the store under test
+	// Steps limits the number of operations that one search may try to apply. Zero means no limit.
+	// Each partition of a history takes up to four searches. The limit counts steps rather than
+	// time so that the verdict does not depend on machine load.
 	Steps int
 }
 
-// Check judges a history of a store without user functions; steps is Checker.Steps.
+// Check checks the linearizability of a history that calls no user functions. The steps argument
+// limits the search as described for [Checker.Steps].
 func Check(history []Op, steps int) Report {
 	return Checker{Steps: steps}.Check(history)
 }
 
-// Check judges a history. It stops at the first part that is not linearizable.
+// Check checks the linearizability of a history, stopping at the first partition that fails. It
+// panics if an operation does not contain exactly one of Update and Query, or if it returned before
+// it was called.
 func (c Checker) Check(history []Op) Report {
-	ops := judged(history)
+	ops := checkableOps(history)
 	parts := partition(ops)
 	r := Report{Verdict: Linearizable, Components: len(parts), Operations: len(ops), checker: c}
 	for _, part := range parts {
-		c.judge(part, &r)
+		c.checkPartition(part, &r)
 		if r.Verdict != Linearizable {
 			r.Failed = part
 			return r
@@ -162,16 +164,16 @@ func (c Checker) Check(history []Op) Report {
 	return r
 }
 
-// judged leaves out what says nothing about the order: queries without an answer, or
-// of any state, and what was refused.
-func judged(history []Op) []Op {
+// checkableOps removes the operations that do not constrain the order: refused requests, weak
+// queries, and queries without a response.
+func checkableOps(history []Op) []Op {
 	ops := make([]Op, 0, len(history))
 	for _, op := range history {
 		if (op.Update == nil) == (op.Query == nil) {
-			panic(fmt.Sprintf("model: %+v is neither an update nor a query, or both", op))
+			panic(fmt.Sprintf("model: operation %+v must contain exactly one of Update and Query", op))
 		}
 		if !op.Unknown && op.Return < op.Call {
-			panic(fmt.Sprintf("model: %v returned before its call", op))
+			panic(fmt.Sprintf("model: operation %v returned before it was called", op))
 		}
 		if !op.Refused && (op.Query == nil || !op.Unknown && !op.Weak) {
 			ops = append(ops, op)

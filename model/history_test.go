@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-const patience = 10_000_000 // steps
+const stepLimit = 10_000_000 // steps
 
 func set(client int, call, end int64, key, value string) Op {
 	return Op{Client: client, Call: call, Return: end, Update: command.Set{Key: key, Value: []byte(value)}}
@@ -25,9 +25,9 @@ func lost(op Op) Op {
 func get(client int, call, end int64, key, value string) Op {
 	op := Op{Client: client, Call: call, Return: end, Query: command.Get{Key: key}}
 	if value == "" {
-		op.Answer = command.Refused(command.CodeNotFound, command.NotFoundText)
+		op.Response = command.Refused(command.CodeNotFound, command.NotFoundText)
 	} else {
-		op.Answer.Value = []byte(value)
+		op.Response.Value = []byte(value)
 	}
 	return op
 }
@@ -48,7 +48,7 @@ func update(client int, call, end int64, u command.Update, r command.Result) Op 
 }
 
 func ask(client int, call, end int64, q command.Query, a command.QueryResult) Op {
-	return Op{Client: client, Call: call, Return: end, Query: q, Answer: a}
+	return Op{Client: client, Call: call, Return: end, Query: q, Response: a}
 }
 
 func TestCheck(t *testing.T) {
@@ -158,7 +158,7 @@ func TestCheck(t *testing.T) {
 		}, Violation},
 	}
 	for _, c := range cases {
-		r := Check(c.history, patience)
+		r := Check(c.history, stepLimit)
 		require.Equal(t, c.want.String(), r.Verdict.String(), c.name)
 		require.Equal(t, c.want == Linearizable, r.Err() == nil, c.name)
 	}
@@ -167,7 +167,7 @@ func TestCheck(t *testing.T) {
 func TestReport_ShowsTheFailedPartOnly(t *testing.T) {
 	r := Check([]Op{
 		set(1, 0, 1, "good", "1"), set(1, 2, 3, "bad", "1"), get(2, 4, 5, "bad", ""), get(2, 6, 7, "good", "1"),
-	}, patience)
+	}, stepLimit)
 	require.Equal(t, 2, r.Components)
 	require.Equal(t, 4, r.Operations)
 	require.Len(t, r.Failed, 2)
@@ -177,7 +177,7 @@ func TestReport_ShowsTheFailedPartOnly(t *testing.T) {
 	require.NoError(t, r.Visualize(&page))
 	require.Contains(t, page.String(), "<html")
 	page.Reset()
-	require.NoError(t, Check(nil, patience).Visualize(&page))
+	require.NoError(t, Check(nil, stepLimit).Visualize(&page))
 	require.Empty(t, page.String())
 }
 
@@ -207,7 +207,7 @@ func TestCheck_ManyUnknownUpdates(t *testing.T) {
 		now += 5
 	}
 	history = append(history, get(0, now, now+1, "k", "lostv"))
-	r := Check(history, patience)
+	r := Check(history, stepLimit)
 	require.NoError(t, r.Err())
 }
 
@@ -223,7 +223,7 @@ func TestCheck_ManyUnknownDeletes(t *testing.T) {
 		all.Keys, values = append(all.Keys, key), append(values, []byte("v"))
 	}
 	history = append(history, ask(0, 3, 4, all, command.QueryResult{Values: values}))
-	require.NoError(t, Check(history, patience).Err())
+	require.NoError(t, Check(history, stepLimit).Err())
 }
 
 func TestCheck_RefusesNonsense(t *testing.T) {

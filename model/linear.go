@@ -10,22 +10,21 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// judge looks for an order of the operations of one part and puts what it found
-// into r.
+// checkPartition searches for a linearization of one partition and stores the verdict in r.
 //
-// Updates of unknown outcome are what makes the search long: each may come
-// anywhere, so it tries their subsets. But whatever is linearizable without some
-// of them is linearizable with them (they come last, unseen). So it tries first
-// without any, then with those of which something was seen; only a history that
-// passes neither needs them all.
-func (c Checker) judge(part []Op, r *Report) {
-	if c.along(part) {
+// Updates with an unknown outcome make the search slow, because each may take effect at any point
+// and the search has to try their subsets. However, a history that is linearizable without some of
+// these updates is also linearizable with them, since they can be placed at the end. After the log
+// order, the search therefore tries the history without any such updates, then with those whose
+// effects may have been observed, and only then with all of them.
+func (c Checker) checkPartition(part []Op, r *Report) {
+	if c.linearizableInLogOrder(part) {
 		r.Verdict = Linearizable
 		return
 	}
 	for i, ops := range [][]Op{known(part), plausible(part), part} {
 		if i > 0 && len(ops) == len(r.tried) {
-			continue // the same again
+			continue // same operations as in the previous attempt
 		}
 		r.tried = ops
 		r.Verdict = c.search(operations(ops))
@@ -35,8 +34,9 @@ func (c Checker) judge(part []Op, r *Report) {
 	}
 }
 
-// bounded returns the model for one search, and what says that its steps are used up:
-// from then on no operation fits anywhere, so the search soon ends.
+// bounded returns a Porcupine model for one search, and a function that reports whether the step
+// limit has been exceeded. Once it has, the model rejects every operation, so the search ends
+// quickly.
 func (c Checker) bounded() (m porcupine.Model, spent func() bool) {
 	m = c.porcupine()
 	steps := 0
@@ -52,7 +52,7 @@ func (c Checker) bounded() (m porcupine.Model, spent func() bool) {
 	return m, spent
 }
 
-// search looks for an order of operations.
+// search runs Porcupine on ops, subject to the step limit.
 func (c Checker) search(ops []porcupine.Operation) Verdict {
 	m, spent := c.bounded()
 	switch found := porcupine.CheckOperations(m, ops); {
@@ -70,8 +70,9 @@ func known(part []Op) []Op {
 	return slices.DeleteFunc(slices.Clone(part), func(op Op) bool { return op.Unknown })
 }
 
-// plausible returns known and those others that wrote a value which somebody saw,
-// or that did something other than writing values.
+// plausible returns the operations with a known outcome, plus the updates with an unknown outcome
+// that either wrote a value that a client observed or may have done something other than write
+// values.
 func plausible(part []Op) []Op {
 	seen := map[string]bool{}
 	for _, op := range part {
@@ -83,25 +84,25 @@ func plausible(part []Op) []Op {
 	})
 }
 
-// observe adds the values in the outcome of op to seen.
+// observe adds the values that op returned to the set seen.
 func observe(seen map[string]bool, op Op) {
 	if op.Result.Option.Some {
 		seen[string(op.Result.Option.Bytes)] = true
 	}
-	seen[string(op.Answer.Value)] = true
-	for _, v := range op.Answer.Values {
+	seen[string(op.Response.Value)] = true
+	for _, v := range op.Response.Values {
 		seen[string(v)] = true
 	}
-	for _, o := range op.Answer.Options {
+	for _, o := range op.Response.Options {
 		seen[string(o.Bytes)] = true
 	}
-	for _, e := range op.Answer.Entries {
+	for _, e := range op.Response.Entries {
 		seen[string(e.Value)] = true
 	}
 }
 
-// written returns the values that an update may write, and whether writing
-// values is all it may do.
+// written returns the values that an update may write. The result blind is true if writing these
+// values is the only possible effect of the update.
 func written(u command.Update) (values []string, blind bool) {
 	switch u := u.(type) {
 	case command.Set:
@@ -127,8 +128,8 @@ func written(u command.Update) (values []string, blind bool) {
 	}
 }
 
-// operations gives porcupine's form. An update of unknown outcome returns after
-// everything else.
+// operations converts ops to Porcupine operations. An update with an unknown outcome is given a
+// return time after all other operations.
 func operations(ops []Op) []porcupine.Operation {
 	var last int64
 	for _, op := range ops {
@@ -145,7 +146,7 @@ func operations(ops []Op) []porcupine.Operation {
 	return out
 }
 
-// node is a state with its hash, as porcupine holds it.
+// node is the state type passed to Porcupine: a store and its precomputed hash.
 type node struct {
 	store store
 	hash  uint64
@@ -177,10 +178,11 @@ func (c Checker) porcupine() porcupine.Model {
 	}
 }
 
-// step reports whether op may happen in s with the outcome it had.
+// step reports whether op can produce its recorded outcome in state s, and returns the resulting
+// state.
 func (c Checker) step(s *node, op Op) (bool, any) {
 	if op.Query != nil {
-		return AnswerAgrees(op.Answer, s.store.query(op.Query)), s
+		return QueryResultAgrees(op.Response, s.store.query(op.Query)), s
 	}
 	next, result := s.store.apply(c.Functions, op.Update)
 	if !op.Unknown && !ResultAgrees(op.Update, op.Result, result) {

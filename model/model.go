@@ -7,32 +7,34 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Model is the sequential store.
+// Model is a sequential reference implementation of the key-value store. It is not safe for
+// concurrent use.
 type Model struct {
 	store     store
 	functions command.Functions
 }
 
-// New returns an empty model with these user functions.
+// New returns an empty model that supports the given user functions.
 func New(functions command.Functions) *Model { return &Model{functions: functions} }
 
-// Apply executes an update. Compare its result with ResultAgrees.
+// Apply executes an update and returns its result. Use [ResultAgrees] to compare it with the result
+// from a real store.
 func (m *Model) Apply(u command.Update) command.Result {
 	var r command.Result
 	m.store, r = m.store.apply(m.functions, u)
 	return r
 }
 
-// Query answers a query.
+// Query executes a query and returns its result. Use [QueryResultAgrees] to compare it with the
+// result from a real store.
 func (m *Model) Query(q command.Query) command.QueryResult { return m.store.query(q) }
 
-// Entries returns the whole content, ascending.
+// Entries returns all key-value pairs in ascending key order.
 func (m *Model) Entries() []command.Entry { return entries(m.store.content) }
 
-// pair is a key with its value.
 type pair struct{ key, value string }
 
-// state is the content, ascending by key. It is never changed in place.
+// state is an immutable list of key-value pairs in ascending key order.
 type state []pair
 
 func (s state) find(key string) (int, bool) {
@@ -46,7 +48,7 @@ func (s state) get(key string) command.Option {
 	return command.None
 }
 
-// with returns the content with key set to value, or without it.
+// with returns a copy of s in which key is set to value, or is deleted if value is None.
 func (s state) with(key string, value command.Option) state {
 	i, found := s.find(key)
 	next := append(state{}, s[:i]...)
@@ -59,7 +61,7 @@ func (s state) with(key string, value command.Option) state {
 	return append(next, s[i:]...)
 }
 
-// only returns the part of the content for whose keys keep is true.
+// only returns the pairs whose keys satisfy keep.
 func (s state) only(keep func(key string) bool) state {
 	var part state
 	for _, p := range s {

@@ -182,6 +182,6 @@ func TestChecker_UsesFunctions(t *testing.T) {
 		update(1, 2, 3, swap, command.Result{Option: some("1")}),
 		get(1, 4, 5, "s", "2"),
 	}
-	require.NoError(t, Checker{Functions: testFunctions(), Steps: patience}.Check(history).Err())
-	require.Error(t, Check(history, patience).Err(), "without the function")
+	require.NoError(t, Checker{Functions: testFunctions(), Steps: stepLimit}.Check(history).Err())
+	require.Error(t, Check(history, stepLimit).Err(), "without the function")
 }

@@ -6,16 +6,16 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// partition cuts a history into parts that have no key in common; a history is
-// linearizable if and only if each of its parts is. The parts, and the operations
-// in them, keep the order of the history.
+// partition splits a history into partitions that have no key in common. A history is linearizable
+// if and only if each of its partitions is. Both the partitions and the operations within them keep
+// the order of the history.
 func partition(ops []Op) [][]Op {
 	prints := make([]command.Footprint, len(ops))
 	var keys []string
 	for i, op := range ops {
 		prints[i] = footprint(op)
 		if (prints[i].All || prints[i].Users) && op.Update != nil {
-			return [][]Op{ops} // it may write keys that nobody names, or change what all may do
+			return [][]Op{ops} // the update may write any key or change permissions
 		}
 		keys = append(keys, prints[i].Keys...)
 	}
@@ -34,12 +34,13 @@ func footprint(op Op) command.Footprint {
 	return command.Keys(op.Update)
 }
 
-// groups joins keys that some operation looks at together. Keys that nobody names
-// are always absent, so a range is joined only with the named keys in it.
+// groups is a union-find structure that merges keys accessed by the same operation. A key that no
+// operation mentions explicitly is always absent, so a range is merged only with the mentioned keys
+// that it covers.
 type groups struct {
-	keys   []string // ascending
-	parent []int    // per key; a root is its own parent
-	ofOp   []int    // per operation one of its keys, -1 if it has none
+	keys   []string // in ascending order
+	parent []int    // parent index of each key, where a root is its own parent
+	ofOp   []int    // index of one key of each operation, or -1 if it has no keys
 }
 
 func newGroups(keys []string) *groups {
@@ -50,7 +51,8 @@ func newGroups(keys []string) *groups {
 	return g
 }
 
-// join puts everything that operation op looks at into one group.
+// join merges all keys in footprint f into one group. It must be called once for each operation, in
+// order.
 func (g *groups) join(op int, f command.Footprint) {
 	first := -1
 	add := func(key int) {
@@ -81,11 +83,10 @@ func (g *groups) root(i int) int {
 
 func (g *groups) union(i, j int) { g.parent[g.root(j)] = g.root(i) }
 
-// split sorts the operations into their groups. One without keys is a part of its
-// own.
+// split returns the operations of each group. An operation without keys forms its own partition.
 func (g *groups) split(ops []Op) [][]Op {
 	var parts [][]Op
-	index := map[int]int{} // root -> part
+	index := map[int]int{} // maps a group's root to its index in parts
 	for i, op := range ops {
 		part := len(parts)
 		if g.ofOp[i] >= 0 {

@@ -88,9 +88,9 @@ func randomHistory(t *rapid.T, broken bool) []Op {
 		}
 		switch {
 		case op.Query != nil && broken:
-			op.Answer = query(old, op.Query)
+			op.Response = query(old, op.Query)
 		case op.Query != nil:
-			op.Answer = m.Query(op.Query)
+			op.Response = m.Query(op.Query)
 		case op.Unknown && rapid.Bool().Draw(t, "dropped"):
 		default:
 			op.Result = m.Apply(op.Update)
@@ -105,7 +105,7 @@ func randomHistory(t *rapid.T, broken bool) []Op {
 
 func TestCheck_CorrectHistoriesPass(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := Check(randomHistory(t, false), patience).Err(); err != nil {
+		if err := Check(randomHistory(t, false), stepLimit).Err(); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -125,8 +125,8 @@ func TestCheck_CutDecidesTheSame(t *testing.T) {
 			}
 			return op.Unknown && unknown > 3
 		})
-		c := Checker{Steps: patience}
-		whole := judgeWhole(c, judged(history))
+		c := Checker{Steps: stepLimit}
+		whole := judgeWhole(c, checkableOps(history))
 		if got := c.Check(history).Verdict; got != whole {
 			t.Fatalf("cut: %v, whole: %v", got, whole)
 		}

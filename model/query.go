@@ -66,8 +66,8 @@ func multiGet(s state, keys []string) command.QueryResult {
 	return a
 }
 
-// between returns what lies within the bounds. An open lower bound without its
-// flag leaves the empty key out; an open upper bound leaves nothing out.
+// between returns the pairs whose keys lie within the bounds. An unset lower bound excludes the
+// empty key unless it is marked Inclusive. An unset upper bound excludes nothing.
 func between(s state, first, last command.Bound) state {
 	return s.only(func(key string) bool {
 		switch {
@@ -86,7 +86,7 @@ func between(s state, first, last command.Bound) state {
 	})
 }
 
-// lowest returns the first limit pairs, all if limit < 0.
+// lowest returns the first limit pairs, or all pairs if limit is negative.
 func lowest(s state, limit int) state {
 	if limit >= 0 && limit < len(s) {
 		return s[:limit]
@@ -94,7 +94,7 @@ func lowest(s state, limit int) state {
 	return s
 }
 
-// highest returns the last limit pairs, all if limit < 0, from the last one on.
+// highest returns the last limit pairs in descending order, or all pairs if limit is negative.
 func highest(s state, limit int) state {
 	down := slices.Clone(s)
 	slices.Reverse(down)

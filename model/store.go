@@ -6,20 +6,21 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// store is all that commands see: the content and the users. It is never changed in place.
+// store is the immutable state that commands operate on. It consists of the key-value pairs and the
+// users.
 type store struct {
 	content state
 	users
 }
 
-// tables returns all that a store consists of.
 func (s store) tables() [3]state { return [3]state{s.content, s.tokens, s.roles} }
 
 func (s store) equal(t store) bool {
 	return slices.Equal(s.content, t.content) && slices.Equal(s.tokens, t.tokens) && slices.Equal(s.roles, t.roles)
 }
 
-// apply executes a top-level update, if its caller may ask for it.
+// apply checks the caller's permissions and executes a top-level update. It returns the new store
+// and the result.
 func (s store) apply(functions command.Functions, u command.Update) (store, command.Result) {
 	caller, u := command.Caller(u)
 	var r command.Result
@@ -34,21 +35,22 @@ func (s store) apply(functions command.Functions, u command.Update) (store, comm
 	return s, r
 }
 
-// query answers a query, if its caller may ask for it.
+// query checks the caller's permissions and executes a query.
 func (s store) query(q command.Query) command.QueryResult {
 	caller, q := command.QueryCaller(q)
 	switch _, lists := q.(command.ListUsers); {
 	case !s.allows(caller, q):
 		return command.QueryResult{Code: command.CodeDenied}
 	case lists:
-		return command.QueryResult{Value: command.EncodeUsers(s.seenBy(caller))}
+		return command.QueryResult{Value: command.EncodeUsers(s.visibleTo(caller))}
 	default:
 		return query(s.content, q)
 	}
 }
 
-// ResultAgrees reports whether got is the result of u for which the model gives want. The model
-// has no words for a denial or for a change of users that fails: of those the code counts.
+// ResultAgrees reports whether got, the actual result of u, matches the model's result want. The
+// model produces no error messages for denied requests or for changes to users, so in these cases
+// the message is not compared.
 func ResultAgrees(u command.Update, got, want command.Result) bool {
 	_, u = command.Caller(u)
 	if _, isChange := u.(command.UserChange); isChange || got.Code == command.CodeDenied {
@@ -57,8 +59,8 @@ func ResultAgrees(u command.Update, got, want command.Result) bool {
 	return got.Equal(want)
 }
 
-// AnswerAgrees is ResultAgrees for a query.
-func AnswerAgrees(got, want command.QueryResult) bool {
+// QueryResultAgrees is like [ResultAgrees], but compares the results of a query.
+func QueryResultAgrees(got, want command.QueryResult) bool {
 	if got.Code == command.CodeDenied {
 		got.Message = want.Message
 	}

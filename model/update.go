@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// apply executes a top-level update and returns the next state, which is s if
-// the update failed.
+// apply executes a top-level update and returns the new state and the result. If the update fails,
+// it returns s unchanged.
 func apply(s state, functions command.Functions, u command.Update) (state, command.Result) {
 	t := &transaction{base: s, writes: map[string]command.Option{}, functions: functions}
 	r := t.execute(u)
@@ -21,15 +21,15 @@ func apply(s state, functions command.Functions, u command.Update) (state, comma
 	return t.content(), r
 }
 
-// transaction is one top-level update under way, in two layers: the base, from
-// which DeletePrefix removes at once, and the writes of single keys (none:
-// deleted) above it, which come into the base at the end. DeletePrefix and
-// AssertRange look at the base only.
+// transaction holds the state of a top-level update during its execution, in two layers.
+// DeletePrefix removes keys from base immediately. Writes to single keys are buffered in writes,
+// where None marks a deletion, and are merged into base at the end. DeletePrefix and AssertRange
+// see only base.
 type transaction struct {
 	base      state
 	writes    map[string]command.Option
 	functions command.Functions
-	callBytes int // what its calls have read and written
+	callBytes int // bytes read and written by user functions so far
 }
 
 func (t *transaction) content() state {
@@ -51,7 +51,9 @@ func (t *transaction) execute(u command.Update) command.Result {
 	switch u := u.(type) {
 	case command.Set:
 		t.writes[u.Key] = command.Some(u.Value)
-	case command.Confirm: // an equal value is not written, so DeletePrefix finds it
+	case command.Confirm:
+		// Confirm does not rewrite an equal value, so a later DeletePrefix in the same transaction
+		// still removes the key.
 		if wanted := command.Some(u.Value); !same(t.get(u.Key), wanted) {
 			t.writes[u.Key] = wanted
 		}
@@ -87,14 +89,17 @@ func (t *transaction) execute(u command.Update) command.Result {
 		}
 	case command.UserFunction:
 		return t.call(u)
-	case command.Nop, command.EnableFeature, command.MVCCUpdate: // the revised key space is package revisions
+	case command.Nop, command.EnableFeature, command.MVCCUpdate:
+		// These updates do not affect the native key space. Package revisions models the MVCC
+		// store.
 	default:
 		panic(fmt.Sprintf("model: unknown update %T", u))
 	}
 	return command.Result{}
 }
 
-// same is the model's own: of what it shares with the store it can't find the faults.
+// same reports whether two optional values are equal. The model has its own implementation because
+// it cannot detect bugs in code that it shares with the store.
 func same(a, b command.Option) bool {
 	return a.Some == b.Some && string(a.Bytes) == string(b.Bytes)
 }
@@ -138,7 +143,8 @@ func (t *transaction) call(u command.UserFunction) (r command.Result) {
 	return command.Result{Option: clone(value)}
 }
 
-// panicText is an error's or a string's text, else the type of what was thrown.
+// panicText returns the text of a panic value that is an error or a string. For any other value it
+// returns a description of the type.
 func panicText(p any) string {
 	if err, ok := p.(error); ok {
 		return fmt.Sprint(err)
@@ -152,11 +158,12 @@ func panicText(p any) string {
 // functionTx implements command.Tx.
 type functionTx struct{ t *transaction }
 
-// count counts one access, and ends a function that has done too much.
+// count charges one access to the transaction's byte budget, and aborts the user function with a
+// panic if the budget is exceeded.
 func (f functionTx) count(key string, value []byte) {
 	f.t.callBytes += command.CallAccessBytes + len(key) + len(value)
 	if f.t.callBytes > command.MaxCallBytes {
-		panic("too much")
+		panic("user function exceeded command.MaxCallBytes")
 	}
 }
 
@@ -187,7 +194,7 @@ func (f functionTx) Range(first, last command.Bound, limit int) []command.Entry 
 	return found
 }
 
-// clone keeps a function from changing what the store holds.
+// clone copies a value so that a user function cannot modify the store's data.
 func clone(o command.Option) command.Option {
 	if !o.Some {
 		return command.None

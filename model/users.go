@@ -7,13 +7,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// users are the users of a store, in two tables. The model has no limit on their size.
+// users holds the user accounts and their roles. Unlike the real store, the model does not limit
+// their size.
 type users struct {
-	tokens state // per name the hash of its token; empty: it has none
-	roles  state // per grantKey the role, as one byte
+	tokens state // maps a user name to its token hash, which is empty if there is no token
+	roles  state // maps a grantKey to a role, encoded as one byte
 }
 
-// grantKey is unambiguous, since no user has a zero byte in its name.
+// grantKey returns the key of a user's grant on a prefix. The key is unambiguous because user names
+// cannot contain a zero byte.
 func grantKey(name, prefix string) string { return name + "\x00" + prefix }
 
 func (us users) exists(name string) bool { return us.tokens.get(name).Some }
@@ -28,14 +30,15 @@ func (us users) grantsOf(name string) []command.Grant {
 	return grants
 }
 
-// may reports whether a user has the role on all keys that begin with start.
-func (us users) may(name string, role command.Role, start string) bool {
+// hasRole reports whether the user has at least the given role on all keys with the prefix start.
+func (us users) hasRole(name string, role command.Role, start string) bool {
 	return slices.ContainsFunc(us.grantsOf(name), func(g command.Grant) bool {
 		return g.Role >= role && strings.HasPrefix(start, g.Prefix)
 	})
 }
 
-// change executes a change that the caller is allowed to ask for.
+// change applies a change to the users, which the caller must already be authorized to make. It
+// rejects a change that would leave no user with the admin role on all keys.
 func (us users) change(caller string, c command.UserChange) (users, command.Code) {
 	if _, adds := c.(command.AddUser); !adds && !us.exists(c.Subject()) {
 		return us, command.CodeNotFound
@@ -44,13 +47,14 @@ func (us users) change(caller string, c command.UserChange) (users, command.Code
 	if code != command.CodeOK {
 		return us, code
 	}
-	if !slices.ContainsFunc(next.tokens.keys(), func(name string) bool { return next.may(name, command.RoleAdmin, "") }) {
+	if !slices.ContainsFunc(next.tokens.keys(), func(name string) bool { return next.hasRole(name, command.RoleAdmin, "") }) {
 		return us, command.CodeBadInput
 	}
 	return next, command.CodeOK
 }
 
-// changed returns the users after a change; they have no meaning unless the code is CodeOK.
+// changed returns the users after applying c. The result is valid only if the returned code is
+// CodeOK.
 func (us users) changed(caller string, c command.UserChange) (users, command.Code) {
 	switch c := c.(type) {
 	case command.AddUser:
@@ -70,11 +74,11 @@ func (us users) changed(caller string, c command.UserChange) (users, command.Cod
 		us.tokens = us.tokens.with(c.User, command.Some(c.Hash))
 		return us, unless(len(c.Hash) == 0 || len(c.Hash) == 32 && !taken && c.User != command.Anonymous, command.CodeBadInput)
 	default:
-		panic("model: unknown change of users")
+		panic("model: unknown type of user change")
 	}
 }
 
-// unless returns the code of a failure, or CodeOK if all is good.
+// unless returns CodeOK if good is true, and failure otherwise.
 func unless(good bool, failure command.Code) command.Code {
 	if good {
 		return command.CodeOK
@@ -102,13 +106,13 @@ func (us users) granted(name string, g command.Grant) (users, command.Code) {
 	return us, unless(known && len(g.Prefix) <= 1024, command.CodeBadInput)
 }
 
-// seenBy answers ListUsers.
-func (us users) seenBy(caller string) []command.User {
+// visibleTo returns the users and grants that a ListUsers query shows to caller.
+func (us users) visibleTo(caller string) []command.User {
 	var list []command.User
 	for _, p := range us.tokens {
-		whole := p.key == caller || us.may(caller, command.RoleAdmin, "")
+		whole := p.key == caller || us.hasRole(caller, command.RoleAdmin, "")
 		grants := slices.DeleteFunc(us.grantsOf(p.key), func(g command.Grant) bool {
-			return !whole && !us.may(caller, command.RoleAdmin, g.Prefix)
+			return !whole && !us.hasRole(caller, command.RoleAdmin, g.Prefix)
 		})
 		if whole || len(grants) > 0 {
 			list = append(list, command.User{Name: p.key, Grants: grants, HasToken: whole && p.value != ""})

@@ -21,7 +21,7 @@ func TestCheck_ADenialHasItsPlaceInTheOrder(t *testing.T) {
 		{15, absent, Linearizable}, {15, denied, Linearizable},
 		{25, absent, Violation}, {25, denied, Linearizable},
 	} {
-		read := Op{Client: 1, Call: c.call, Return: c.call + 1, Query: command.Get{Key: "k"}, Answer: c.answer}
+		read := Op{Client: 1, Call: c.call, Return: c.call + 1, Query: command.Get{Key: "k"}, Response: c.answer}
 		require.Equal(t, c.want, Check([]Op{first, read}, 0).Verdict, "%v", read)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// post sends a request to the admin port. The body comes back behind the code of the reason.
+// post sends a request to the admin port. The body comes back after the code of the reason.
 func post(t *testing.T, s *Server, cluster, path string) (code int, body string) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodPost, "http://"+s.AdminAddr().String()+path, http.NoBody)

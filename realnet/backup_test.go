@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Limit: backups under way on a node
+// Limit: Concurrent backups per node
 func TestBackups_TakeTurns(t *testing.T) {
 	b := newBackups(simdisk.NewMem(1 << 40))
 	for range maxBackups {
@@ -29,7 +29,7 @@ func TestBackups_TakeTurns(t *testing.T) {
 	require.NoError(t, <-next)
 }
 
-// Limit: room that all backups leave free
+// Limit: Disk space that backups leave free
 func TestBackups_LeaveFreeSpaceTogether(t *testing.T) {
 	d := simdisk.NewMem(1 << 40)
 	b := newBackups(d)
@@ -49,7 +49,7 @@ func TestBackups_LeaveFreeSpaceTogether(t *testing.T) {
 	require.NoError(t, b.checkSpace(30<<20), "all are gone: the reserve is computed again")
 }
 
-// Limit: what a client takes of its backup while another one waits
+// Limit: Minimum download rate of a backup while another backup is waiting
 func TestBackups_ASlowClientHoldsUpNobody(t *testing.T) {
 	b := newBackups(simdisk.NewMem(1 << 40))
 	began := time.Now().Add(-2 * backupGrace)

@@ -38,7 +38,7 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 	}
 }
 
-// Limit: disk of a node
+// Limit: Disk size
 func TestSegment_ADiskThatIsTooSmallIsRefused(t *testing.T) {
 	_, err := (&Config{}).segmentSize(sized{size: minDisk - 1})
 	require.ErrorIs(t, err, disk.ErrFull)

@@ -34,9 +34,9 @@ func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 	return func() backend.Stats { return s.etcd.Stats() }
 }
 
-// Ask implements backend.Node.
-func (s *Server) Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error {
-	return s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, done) })
+// CallReplica implements backend.Node.
+func (s *Server) CallReplica(call func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error {
+	return s.mail.putTask(func(r *replica.Replica, now core.Time) { call(r, now, done) })
 }
 
 // StoreStats implements backend.Node.

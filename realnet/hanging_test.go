@@ -86,7 +86,7 @@ func (f stallingFile) Sync() error {
 
 // The master's disk hangs: the others carry on, and every place where one looks says why that
 // is dangerous, while it lasts.
-func TestHanging_ADiskThatDoesNotAnswerIsSeen(t *testing.T) {
+func TestHanging_AnUnresponsiveDiskIsReported(t *testing.T) {
 	var gates [3]sync.RWMutex
 	tr := newTrio(t, 3, func(i int, c *Config) {
 		d, err := osdisk.New(c.Home)

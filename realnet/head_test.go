@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Limit: disk space for `head.db`
+// Limit: Disk space for `head.db`
 func TestHead_IsSkippedWhenTheDiskLacksSpace(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.HeadDir, c.TLogMaxSize = t.TempDir(), 1<<20 })
 	tr.write(0, 10)

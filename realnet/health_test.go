@@ -49,7 +49,7 @@ func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
 	}
 }
 
-// A node that has no place for clients is not well, however well its state is.
+// A node that has no connection slot for clients is unhealthy, even if its state is healthy.
 func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.AdminListener = nettest.Listen(t, "127.0.0.1:0")
@@ -138,9 +138,9 @@ func TestMetrics_CountWhatHappened(t *testing.T) {
 	require.Equal(t, strings.Count(body, "# TYPE"), strings.Count(body, "# HELP"))
 }
 
-// A read-only node refuses updates with Arakoon's code, and answers every read
+// A read-only node refuses updates with Arakoon's code, and serves every read
 // from what it has, also where it is no master.
-func TestReadOnly_RefusesUpdatesAndAnswersEveryRead(t *testing.T) {
+func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)
 	tr.converged(1)
@@ -162,7 +162,7 @@ func TestReadOnly_RefusesUpdatesAndAnswersEveryRead(t *testing.T) {
 		refused := p.Receive(wire.OpSet).Err
 		require.NotNil(t, refused)
 		require.Equal(t, command.Error{Code: command.CodeReadOnly, Message: tr.nodes[i].Name}, *refused)
-		require.Empty(t, p.ReadToEnd(), "the answer closes the connection")
+		require.Empty(t, p.ReadToEnd(), "the response closes the connection")
 	}
 }
 

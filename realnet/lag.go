@@ -38,7 +38,7 @@ type startupTarget struct {
 func (g *startupTarget) reached(st *replica.Status) bool {
 	if !g.fixed {
 		g.fixed = st.Master != ""
-		g.instance = max(st.HeardCommit, st.ReplayThrough)
+		g.instance = max(st.HighestKnownCommit, st.ReplayThrough)
 	}
 	return st.Applied >= g.instance
 }
@@ -50,7 +50,7 @@ func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 	}
 	if !p.known {
 		p.known = true
-		p.target = st.HeardCommit
+		p.target = st.HighestKnownCommit
 		p.since = now
 	}
 	took := now.Sub(p.since)
@@ -59,6 +59,6 @@ func (p *lagTracker) observe(now core.Time, st *replica.Status) {
 		return
 	}
 	p.behind = p.behind && took > caughtUpWithin
-	p.target = st.HeardCommit
+	p.target = st.HighestKnownCommit
 	p.since = now
 }

@@ -17,7 +17,7 @@ func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	now := core.Time(0)
 	look := func(master string, heard, applied core.Instance) bool {
 		now = now.Add(100 * time.Millisecond)
-		p.observe(now, &replica.Status{Master: master, HeardCommit: heard, Applied: applied})
+		p.observe(now, &replica.Status{Master: master, HighestKnownCommit: heard, Applied: applied})
 		return p.behind
 	}
 	require.True(t, look("", 20, 20), "nobody tells it how far the others are")
@@ -39,6 +39,6 @@ func TestStartupTarget_IsTheFirstMastersCommitIndex(t *testing.T) {
 	var g startupTarget
 	require.False(t, g.reached(&replica.Status{Applied: 3, ReplayThrough: 5}), "it replays")
 	require.True(t, g.reached(&replica.Status{Applied: 5, ReplayThrough: 5}), "alone it has to go by what it has")
-	require.False(t, g.reached(&replica.Status{Applied: 5, HeardCommit: 90, Master: "n1"}))
-	require.True(t, g.reached(&replica.Status{Applied: 90, HeardCommit: 95, Master: "n1"}), "a busy cluster is always a little ahead")
+	require.False(t, g.reached(&replica.Status{Applied: 5, HighestKnownCommit: 90, Master: "n1"}))
+	require.True(t, g.reached(&replica.Status{Applied: 90, HighestKnownCommit: 95, Master: "n1"}), "a busy cluster is always a little ahead")
 }

@@ -195,7 +195,7 @@ func (l *loop) setPeers(seats []core.Peer) {
 func (l *loop) meet(name string) <-chan struct{} {
 	done := make(chan struct{})
 	err := l.mail.putTask(func(r *replica.Replica, now core.Time) {
-		if r.Meet(now, name) != core.NoSeat {
+		if r.AddPeer(now, name) != core.NoSeat {
 			l.setPeers(r.Peers())
 		}
 		close(done)

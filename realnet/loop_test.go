@@ -26,7 +26,7 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 	require.NoError(t, err)
 	mail := newMailbox(cfg.Limits)
 	l := newLoop(r, mail, startWorkers(mail.putFinished), now, slog.New(slog.DiscardHandler))
-	l.send = func([]core.Envelope) { t.Error("a node alone has nobody to speak to") }
+	l.send = func([]core.Envelope) { t.Error("a single node has no peer to send to") }
 	l.respond = func([]replica.Response) {}
 	t.Cleanup(func() {
 		l.workers.stop()
@@ -41,10 +41,10 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 // granted from the time before the stop.
 func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 	var l *loop
-	turns, waiting := 0, 0
+	iterations, waiting := 0, 0
 	l = loneLoop(t, func() core.Time {
 		if l != nil {
-			turns++
+			iterations++
 			l.mail.mu.Lock()
 			waiting += len(l.mail.in.tasks)
 			l.mail.mu.Unlock()
@@ -58,7 +58,7 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 		l.mail.stop()
 	}))
 	require.NoError(t, l.run())
-	require.Equal(t, 1, turns, "one sample per drain")
+	require.Equal(t, 1, iterations, "one sample per drain")
 	require.Zero(t, waiting, "the clock was read while an input still waited")
 	require.Greater(t, sampled, put)
 }

@@ -21,21 +21,21 @@ func callsOf(n, size int) []*native.Call {
 	return cs
 }
 
-// awake reports whether the loop was woken, without taking the wake-up.
-func awake(m *mailbox) bool { return len(m.wake) == 1 }
+// wakeUpPending reports whether the loop was woken, without taking the wake-up.
+func wakeUpPending(m *mailbox) bool { return len(m.wake) == 1 }
 
 func TestMailbox_OneWakeUpPerDrain(t *testing.T) {
 	m := newMailbox(guard.Limits{MailboxCalls: 100, MailboxBytes: 1000})
-	require.False(t, awake(m))
+	require.False(t, wakeUpPending(m))
 	require.NoError(t, m.putCalls(callsOf(2, 10)))
 	require.True(t, m.putMessages("n1", make([]core.Envelope, 3), 10))
 	require.NoError(t, m.putTask(func(*replica.Replica, core.Time) {}))
 	m.putFinished(nil)
-	require.True(t, awake(m))
+	require.True(t, wakeUpPending(m))
 
 	var in inputs
 	m.drain(&in)
-	require.False(t, awake(m), "the wake-up outlived the drain")
+	require.False(t, wakeUpPending(m), "the wake-up outlived the drain")
 	require.Len(t, in.calls, 2)
 	require.Len(t, in.messages, 3)
 	require.Len(t, in.tasks, 1)
@@ -45,7 +45,7 @@ func TestMailbox_OneWakeUpPerDrain(t *testing.T) {
 	m.drain(&in)
 	require.Empty(t, in.calls)
 	require.NoError(t, m.putCalls(callsOf(1, 10)))
-	require.True(t, awake(m), "no wake-up after an idle drain")
+	require.True(t, wakeUpPending(m), "no wake-up after an idle drain")
 }
 
 func TestMailbox_CallsAreTakenAllOrNone(t *testing.T) {

@@ -48,7 +48,7 @@ func oldClient(t *testing.T, address string, paths certs.Paths, suite uint16) er
 	require.NoError(t, err)
 	cfg := files.ClientConfig(certs.Protocol{MinVersion: tls.VersionTLS10, Suites: []uint16{suite}}, true)
 	cfg.MaxVersion = tls.VersionTLS10
-	conn, err := certs.Dialer{TLS: cfg}.Dial(patient(t), "", address)
+	conn, err := certs.Dialer{TLS: cfg}.Dial(testContext(t), "", address)
 	if err != nil {
 		return err
 	}

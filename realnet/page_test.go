@@ -30,7 +30,7 @@ func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 
 func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // no page needs an identity for its own sake
-	root, ctx := l.withAdminUser(), patient(t)
+	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
 	require.NoError(t, root.AddUser(ctx, "alice"))
 	require.NoError(t, root.GrantRole(ctx, "alice", client.Grant{Role: read, Prefix: "p/"}))
@@ -48,7 +48,7 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	check(nil, request{path: "/keys", token: token}, http.StatusOK, `href="/keys?prefix=p%2f"`)
 	check(nil, request{path: "/keys?prefix=q/", token: token}, http.StatusForbidden, "alice lacks the role read")
 	check(nil, request{path: "/keys?prefix=p/&start=q", token: token}, http.StatusOK, "No keys")
-	check(l.tlsOf("stranger"), request{path: "/keys"}, http.StatusForbidden, "stranger is not a known user")
+	check(l.tlsOf("outsider"), request{path: "/keys"}, http.StatusForbidden, "outsider is not a known user")
 	check(foreignTLS(t, l, "root"), request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
 	check(nil, request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
 	check(l.tlsOf("root"), request{path: "/keys", host: "evil.example"}, http.StatusForbidden, "cross-site request")
@@ -62,7 +62,7 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 // The ports are those of arakoon dev.
 func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
 	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin, c.TLS.ValidateService = false, true })
-	ctx, port := patient(t), l.servers[0].AdminAddr()
+	ctx, port := testContext(t), l.servers[0].AdminAddr()
 	require.NoError(t, l.as("alice").Set(ctx, "k", []byte("secret")))
 	code, page := nettest.HTTPGet(t, port, "/keys")
 	require.Equal(t, http.StatusForbidden, code)
@@ -85,7 +85,7 @@ func TestKeys_ArePagedAndEscaped(t *testing.T) {
 	for i := range count {
 		s.Set(fmt.Sprintf("%s%03d", prefix, i), []byte("<i>\x00"))
 	}
-	require.NoError(t, tr.client.Apply(patient(t), s))
+	require.NoError(t, tr.client.Apply(testContext(t), s))
 	var all strings.Builder
 	for next := []string{"", "/keys?prefix=%3Ci%3E%26%FF"}; next != nil; {
 		code, page := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), html.UnescapeString(next[1]))

@@ -24,8 +24,8 @@ import (
 // briefLease keeps readmission short. Its tests hold however often a busy machine changes the master.
 const briefLease = 500 * time.Millisecond
 
-// foundedTrio is a cluster of n whose log has the addresses.
-func foundedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
+// bootstrappedTrio is a cluster of n whose log has the addresses.
+func bootstrappedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 	tr := newTrio(t, n, func(i int, c *Config) {
 		if c.LeasePeriod = briefLease; edit != nil {
 			edit(i, c)
@@ -106,7 +106,7 @@ func (tr *trio) linked(i int, name string, port int) {
 }
 
 func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testing.T) {
-	tr := foundedTrio(t, 2, nil)
+	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 1) // its seats are nobody else's
 	tr.voteSays(added, "n1 does not recognize a as a member. Next, if this node is new to the cluster: arakoon member add a")
 	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
@@ -126,7 +126,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 }
 
 func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
-	tr := foundedTrio(t, 2, nil)
+	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 0)
 	tr.insist(core.MemberOpAdd, added, "")
 	tr.voteSays(added, "")
@@ -141,12 +141,12 @@ func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 }
 
 func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {
-	tr := foundedTrio(t, 3, nil)
+	tr := bootstrappedTrio(t, 3, nil)
 	tr.stop(0)
 	a := tr.machine("a", nil, 2)
 	tr.insist(core.MemberOpReplace, a, "n1")
 	tr.stop(1)
-	b := tr.machine("b", nil, a) // it knows no founder
+	b := tr.machine("b", nil, a) // it knows none of the original voters
 	tr.insist(core.MemberOpReplace, b, "n2")
 	tr.stop(2)
 	tr.stop(a)
@@ -156,7 +156,7 @@ func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {
 }
 
 func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T) {
-	tr := foundedTrio(t, 3, nil)
+	tr := bootstrappedTrio(t, 3, nil)
 	twin := tr.machine("n2", nil, 0, 1)
 	tr.voteSays(twin, "is connected to another process called n2")
 	tr.logged("a peer refused this node's connection", "two processes claim to be n2")
@@ -182,7 +182,7 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 }
 
 func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
-	tr := foundedTrio(t, 2, nil) // there is no master until it is found
+	tr := bootstrappedTrio(t, 2, nil) // there is no master until it is found
 	tr.stop(1)
 	moved := tr.machine("n1", func(c *Config) { c.Home = tr.configs[1].Home }, 0)
 	stays := func(s *Server) bool {
@@ -218,7 +218,7 @@ func forward(l net.Listener, port int) (stop func()) {
 func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
 	proxy := nettest.Listen(t, "127.0.0.1:0")
 	var stop func()
-	tr := foundedTrio(t, 2, func(i int, c *Config) {
+	tr := bootstrappedTrio(t, 2, func(i int, c *Config) {
 		if i == 0 {
 			stop = forward(proxy, c.Nodes[1].MessagingPort)
 			c.Nodes = []peer.Node{c.Nodes[0], {Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(proxy)}}
@@ -232,9 +232,9 @@ func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
 	tr.linked(0, "n1", nettest.PortOf(proxy))
 }
 
-// Limit: names that a node knows
+// Limit: Node names in a node's peer table
 func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
-	tr := foundedTrio(t, 2, nil)
+	tr := bootstrappedTrio(t, 2, nil)
 	s := tr.servers[0]
 	var met []*peer.Peer
 	for i := range 2 * core.MaxSeats {
@@ -249,7 +249,7 @@ func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 
 // A client that tries nothing again is served by a master that the new voters have yet to elect.
 func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
-	tr := foundedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
+	tr := bootstrappedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
 	s := tr.servers[tr.master()]
 	var held []core.Envelope
 	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Time) { f() })) }
@@ -264,7 +264,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 			}
 		}
 	})
-	nettest.Eventually(t, "the master stands again", func() bool {
+	nettest.Eventually(t, "the master campaigns again", func() bool {
 		_ = s.mail.putTask(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Response) {})
 		})

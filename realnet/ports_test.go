@@ -34,7 +34,7 @@ func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 	require.Equal(t, 1, strings.Count(text.String(), "port is in use, retrying"), "one line: %s", text.String())
 }
 
-// Limit: time for a port that is taken to become free
+// Limit: Time to wait for a port that is in use
 func TestPorts_TheErrorNamesTheProcessThatHasThePort(t *testing.T) {
 	taken := nettest.Listen(t, "127.0.0.1:0")
 	defer func() { require.NoError(t, taken.Close()) }()

@@ -83,11 +83,11 @@ func (p *protection) wrap(ls *listeners) {
 		return
 	}
 	t := &p.cfg.TLS
-	turns := tlslistener.NewCPUSemaphore()
+	cpu := tlslistener.NewCPUSemaphore()
 	wrap := func(sockets []net.Listener, c tlslistener.Config) {
 		c.Node = p.cfg.Name
 		c.Files = p.files
-		c.CPU = turns
+		c.CPU = cpu
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
 		c.Optional = t.Optional && !c.AllowPlaintext

@@ -33,7 +33,7 @@ func (s *Server) watchProtection() {
 			l.noteCertificate(p.certificate.Load())
 		}
 		// Wait until the node has caught up, because unapplied entries may create users.
-		if st := s.Status(); st.Master != "" && st.Applied >= st.HeardCommit {
+		if st := s.Status(); st.Master != "" && st.Applied >= st.HighestKnownCommit {
 			l.noteUsers(s.Policy().Open(), p.withoutUsers())
 		}
 		select {

@@ -35,7 +35,7 @@ func TestMemory_CacheAndBoundsFitTheLimit(t *testing.T) {
 	}
 }
 
-// Limit: memory of a node
+// Limit: Available memory
 func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 	cfg := Config{Log: slog.New(slog.DiscardHandler)}
 	_, err := cfg.fitMemory(minMemory-1, "/sys/fs/cgroup/memory.max")

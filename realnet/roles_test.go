@@ -26,14 +26,14 @@ const (
 )
 
 // A request touches the keys under two prefixes, which may be the same: p/ is the one that roles are on.
-var places = []struct{ name, first, last string }{{"inside", "p/", "p/"}, {"outside", "q/", "q/"}, {"both", "p/", "q/"}}
+var keyRanges = []struct{ name, first, last string }{{"inside", "p/", "p/"}, {"outside", "q/", "q/"}, {"both", "p/", "q/"}}
 
 // operation is a row of the table of roles.
 type operation struct {
-	name    string
-	needs   command.Role
-	places  int // how many of places it has; 0: it is about all keys
-	request func(first, last string) (wire.Op, []byte)
+	name      string
+	needs     command.Role
+	keyRanges int // number of keyRanges that apply, or 0 if it affects all keys
+	request   func(first, last string) (wire.Op, []byte)
 }
 
 func updating(u command.Update) (wire.Op, []byte) { return wire.UpdateOp(u), wire.AppendUpdate(nil, u) }
@@ -121,7 +121,7 @@ var callers = []struct {
 	name  string
 	grant command.Grant
 }{
-	{"", command.Grant{}}, {"stranger", command.Grant{}}, {"idle", command.Grant{}},
+	{"", command.Grant{}}, {"outsider", command.Grant{}}, {"idle", command.Grant{}},
 	{"reader", command.Grant{Role: read, Prefix: "p/"}}, {"writer", command.Grant{Role: write, Prefix: "p/"}}, {"owner", command.Grant{Role: rule, Prefix: "p/"}},
 	{"auditor", command.Grant{Role: read}}, {"editor", command.Grant{Role: write}}, {"chief", command.Grant{Role: rule}},
 }
@@ -130,7 +130,7 @@ func withCallers(t *testing.T) *securedCluster {
 	l := newSecuredCluster(t, 1, func(c *Config) {
 		c.Functions = command.Functions{"nothing": func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }}
 	})
-	root, ctx := l.withAdminUser(), patient(t)
+	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.AddUser(ctx, "guest"))
 	for _, c := range callers[2:] {
 		require.NoError(t, root.AddUser(ctx, c.name))
@@ -164,7 +164,7 @@ func (s *rawSession) close() {
 
 func (s *rawSession) send(t *testing.T, request []byte) {
 	if s.conn == nil {
-		conn, err := s.dialer.Dial(patient(t), "n0", s.l.servers[0].ClientAddrs()[0].String())
+		conn, err := s.dialer.Dial(testContext(t), "n0", s.l.servers[0].ClientAddrs()[0].String())
 		require.NoError(t, err)
 		s.conn, s.reader, request = conn, bufio.NewReader(conn), append(wire.AppendPrologue(nil, "ricky"), request...)
 	}
@@ -193,12 +193,12 @@ func TestRoles_Table(t *testing.T) {
 	for _, c := range callers {
 		session, name := l.rawAs(c.name), cmp.Or(c.name, command.Anonymous)
 		for _, v := range operations {
-			for _, p := range places[:max(v.places, 1)] {
-				place, inside := p.name, p.name == "inside"
-				if v.places == 0 {
-					place, inside = "all keys", false
+			for _, p := range keyRanges[:max(v.keyRanges, 1)] {
+				keyRange, inside := p.name, p.name == "inside"
+				if v.keyRanges == 0 {
+					keyRange, inside = "all keys", false
 				}
-				t.Run(fmt.Sprintf("%s/%s/%s", v.name, name, place), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s/%s/%s", v.name, name, keyRange), func(t *testing.T) {
 					before := l.servers[0].Reads().Applied()
 					op, request := v.request(p.first, p.last)
 					refusal := session.ask(t, op, request).Err
@@ -218,7 +218,7 @@ func TestRoles_Table(t *testing.T) {
 
 func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
 	l := newSecuredCluster(t, 1, nil)
-	alice, ctx := l.as("alice"), patient(t)
+	alice, ctx := l.as("alice"), testContext(t)
 	require.NoError(t, alice.Set(ctx, "p/k", nil), "a cluster without users is open")
 	require.ErrorContains(t, alice.AddUser(ctx, "bob"), "first user")
 	asNode, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath("n0"), l.ca.KeyPath("n0"))
@@ -271,7 +271,7 @@ func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
 func TestRoles_AForeignCertificateIsAnonymous(t *testing.T) {
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
-	err := l.clientWith(foreignTLS(t, l, "root")).Set(patient(t), "k", nil)
+	err := l.clientWith(foreignTLS(t, l, "root")).Set(testContext(t), "k", nil)
 	require.ErrorIs(t, err, client.ErrDenied)
 	require.ErrorContains(t, err, `anonymous is not a known user and lacks the role write on "k"; the client certificate was ignored: TLS: the certificate is signed by an untrusted CA`)
 }

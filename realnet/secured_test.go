@@ -14,7 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// securedCluster is a cluster whose ports speak TLS. Clients need no certificate unless a test says so.
+// securedCluster is a cluster whose ports use TLS. Clients need no certificate unless a test says
+// so.
 type securedCluster struct {
 	*trio
 	ca *authority.Authority
@@ -71,11 +72,11 @@ func (l *securedCluster) as(user string) *client.Client { return l.clientWith(l.
 // withAdminUser makes root the first user, and returns its client.
 func (l *securedCluster) withAdminUser() *client.Client {
 	root := l.as("root")
-	require.NoError(l.t, root.AddUser(patient(l.t), "root"))
+	require.NoError(l.t, root.AddUser(testContext(l.t), "root"))
 	return root
 }
 
-func patient(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	t.Cleanup(cancel)
 	return ctx

@@ -171,7 +171,7 @@ func TestServer_NoQuorumNoService(t *testing.T) {
 	require.False(t, ok, "a read was served without a lease")
 }
 
-// Limit: orders to let another node lead
+// Limit: Leadership transfer requests
 func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	m := tr.master()

@@ -13,7 +13,7 @@ import (
 )
 
 // Masters stop cleanly under load, one after the other: every update has a known outcome.
-func TestStop_LosesNoAnswer(t *testing.T) {
+func TestStop_LosesNoResponse(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.master()
 	ctx, cancel := context.WithTimeout(context.Background(), 8*nettest.Timeout) // an update that is cut off has an unknown outcome
@@ -27,7 +27,7 @@ func TestStop_LosesNoAnswer(t *testing.T) {
 			for errs[w] == nil && !over.Load() {
 				errs[w] = c.Set(ctx, "k", []byte("v"))
 			}
-			_ = c.Close() // every answer has been read
+			_ = c.Close() // every response has been read
 		})
 	}
 	for range 8 {

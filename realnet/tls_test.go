@@ -59,17 +59,17 @@ func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
 		{foreignTLS(t, l, "alice"), certs.OwnUnknownCA, certs.UnknownCA},
 		{misled, certs.WrongName, certs.OwnRefused},
 	} {
-		err := l.clientWith(c.tls).Set(patient(t), "k", nil)
+		err := l.clientWith(c.tls).Set(testContext(t), "k", nil)
 		require.ErrorIs(t, err, client.ErrTLS)
 		require.ErrorContains(t, err, c.client.String())
 		l.logged("refused a connection: " + c.node.String())
 	}
-	require.NoError(t, l.as("alice").Set(patient(t), "k", nil))
+	require.NoError(t, l.as("alice").Set(testContext(t), "k", nil))
 }
 
-// hello speaks to n0's messaging port as n1, and returns the version that it is welcomed with.
+// hello connects to n0's messaging port as n1, and returns the version that it is welcomed with.
 func (l *securedCluster) hello(cfg *tls.Config) (version byte) {
-	conn, err := certs.Dialer{TLS: cfg}.Dial(patient(l.t), "n0", l.servers[0].PeerAddrs()[0].String())
+	conn, err := certs.Dialer{TLS: cfg}.Dial(testContext(l.t), "n0", l.servers[0].PeerAddrs()[0].String())
 	require.NoError(l.t, err)
 	defer func() { _ = conn.Close() }()
 	_, _ = conn.Write(handshake.AppendHello(nil, handshake.Hello{Oldest: core.Version, Newest: core.Version, Cluster: "ricky", From: "n1", To: "n0"}))
@@ -79,9 +79,9 @@ func (l *securedCluster) hello(cfg *tls.Config) (version byte) {
 	return version
 }
 
-func TestTLS_OnlyItsOwnCertificateSpeaksForANode(t *testing.T) {
+func TestTLS_OnlyItsOwnCertificateAuthenticatesANode(t *testing.T) {
 	l := newSecuredCluster(t, 3, nil)
-	require.NoError(t, l.as("alice").Set(patient(t), "k", nil))
+	require.NoError(t, l.as("alice").Set(testContext(t), "k", nil))
 	node := func(name string) *tls.Config {
 		cfg, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath(name), l.ca.KeyPath(name))
 		require.NoError(t, err)
@@ -175,7 +175,7 @@ func TestAdminPort_WithUsers(t *testing.T) {
 	l := newSecuredCluster(t, 1, nil)
 	code, _ := l.https(t, nil, request{path: "/statusz"})
 	require.Equal(t, http.StatusOK, code, "the client port is open to unauthenticated clients too")
-	root, ctx := l.withAdminUser(), patient(t)
+	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.AddUser(ctx, "monitor"))
 	old, err := root.NewToken(ctx, "monitor")
 	require.NoError(t, err)
@@ -186,7 +186,7 @@ func TestAdminPort_WithUsers(t *testing.T) {
 	for _, c := range []struct {
 		certificate *tls.Config
 		token       string
-		page, order int
+		page, admin int
 	}{
 		{nil, "", http.StatusUnauthorized, http.StatusUnauthorized},
 		{nil, old, http.StatusUnauthorized, http.StatusUnauthorized},
@@ -199,7 +199,7 @@ func TestAdminPort_WithUsers(t *testing.T) {
 		code, _ := l.https(t, c.certificate, request{path: "/metrics", token: c.token})
 		require.Equal(t, c.page, code)
 		code, body := l.https(t, c.certificate, request{path: adminRequestPath, token: c.token})
-		require.Equal(t, c.order, code, body)
+		require.Equal(t, c.admin, code, body)
 		require.True(t, code != http.StatusForbidden || strings.Contains(body, "lacks the role admin on all keys"), body)
 	}
 	l.logged(`order="hand over" user=monitor`)

@@ -28,12 +28,12 @@ type follower struct {
 
 func follow(t *testing.T, c *client.Client, prefix string, from client.ResumeToken) *follower {
 	f := &follower{t: t}
-	f.pull, f.stop = iter.Pull2(c.Watch(patient(t), prefix, from))
+	f.pull, f.stop = iter.Pull2(c.Watch(testContext(t), prefix, from))
 	t.Cleanup(f.stop)
 	return f
 }
 
-// next describes the next batch that is more than a place, or the error in its stead.
+// next describes the next batch that is more than a resume token, or the error in its stead.
 func (f *follower) next() string {
 	for {
 		b, err, _ := f.pull()
@@ -54,9 +54,9 @@ func (f *follower) next() string {
 	}
 }
 
-// Limit: prefix of a watch
+// Limit: Length of a watched prefix
 func TestWatch_TellsContentThenEffects(t *testing.T) {
-	tr, ctx := newTrio(t, 1, nil), patient(t)
+	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	c := tr.client
 	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
 	f := follow(t, c, "p/", client.ResumeToken{})
@@ -72,7 +72,7 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 	require.Equal(t, map[string][]byte{"p/b": large}, f.Entries)
 	idle, err, _ := f.pull()
 	require.NoError(t, err)
-	require.Empty(t, idle.Changes, "a place comes though nothing changes")
+	require.Empty(t, idle.Changes, "a resume token comes though nothing changes")
 
 	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", follow(t, c, "p/", start).next())
 	require.Equal(t, "reset, set p/b xxxxxxxx", follow(t, c, "p/", client.ResumeToken{Cluster: [16]byte{1}, Instance: 1 << 40}).next())
@@ -81,7 +81,7 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 }
 
 func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
-	tr, ctx := newTrio(t, 3, nil), patient(t)
+	tr, ctx := newTrio(t, 3, nil), testContext(t)
 	f := follow(t, tr.client, "key", client.ResumeToken{})
 	require.Equal(t, "reset", f.next())
 	watchers := func(i int) int { return tr.servers[i].native.WatchStats().Watchers }
@@ -103,7 +103,7 @@ func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
 
 func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
 	l := newSecuredCluster(t, 1, nil)
-	root, alice, ctx := l.withAdminUser(), l.as("alice"), patient(t)
+	root, alice, ctx := l.withAdminUser(), l.as("alice"), testContext(t)
 	grant := client.Grant{Role: read, Prefix: "p/"}
 	require.NoError(t, root.AddUser(ctx, "alice"))
 	require.NoError(t, root.GrantRole(ctx, "alice", grant))
@@ -120,7 +120,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
 	})
-	ctx, stats := patient(t), tr.servers[0].native.WatchStats
+	ctx, stats := testContext(t), tr.servers[0].native.WatchStats
 	stuck, prompt := follow(t, tr.client, "", client.ResumeToken{}), follow(t, tr.client, "", client.ResumeToken{})
 	require.Equal(t, "reset", stuck.next())
 	require.Equal(t, "reset", prompt.next())
@@ -136,7 +136,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 }
 
 func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
-	tr, ctx := newTrio(t, 1, nil), patient(t)
+	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 	nettest.Eventually(t, "a watcher that is behind", func() bool {
 		require.NoError(t, tr.client.Set(ctx, "key", make([]byte, 256<<10)))
@@ -150,7 +150,7 @@ func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
 	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 }
 
-// Limit: watchers
+// Limit: Watchers per node
 func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.Connections, c.Limits.Watchers = 1, 3
@@ -172,9 +172,9 @@ func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 	require.Equal(t, 3, s.native.WatchStats().Watchers)
 }
 
-// Limit: watchers on the admin port
+// Limit: Watchers on the admin port
 func TestWatch_AsJSONLinesOnTheAdminPort(t *testing.T) {
-	tr, ctx := newTrio(t, 1, withAdmin(t)), patient(t)
+	tr, ctx := newTrio(t, 1, withAdmin(t)), testContext(t)
 	long := strings.Repeat("€\n", 30_000)
 	require.NoError(t, tr.client.Set(ctx, "p/\xff", []byte(long)))
 	get := func(query string) *http.Response {

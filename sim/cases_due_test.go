@@ -29,7 +29,7 @@ func secondLook(news func(*replica.Output)) func(bool) *oracle.Violation {
 	}
 }
 
-// Cases of bounded-backlog: what a turn sends after one input.
+// Cases of bounded-backlog: what an event loop iteration sends after one input.
 var sameCases = []oracle.Case{
 	{Flaw: "a refusal goes out again and again", Run: said(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
 	{Flaw: "so does a question", Run: said(&core.PreVote{From: 7}, &core.PreVote{From: 8})},

@@ -97,7 +97,7 @@ var digestCases = []oracle.Case{
 	}},
 }
 
-// coverCases play a cluster that collapses its log as far as it can, and take away
+// coverCases run a cluster that collapses its log as far as it can, and take away
 // what a power loss may not take.
 var coverCases = []oracle.Case{
 	{Flaw: "the store is gone, and the log begins behind it", Run: func(flawed bool) *oracle.Violation {

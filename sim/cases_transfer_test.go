@@ -114,7 +114,7 @@ var transferCases = []oracle.Case{
 	}},
 }
 
-// asksLongSilent judges a question to n1 for a piece that has been awaited for ten lease periods.
+// asksLongSilent checks a question to n1 for a piece that has been awaited for ten lease periods.
 func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()

@@ -72,10 +72,10 @@ func put(call, end int64, i core.Instance, key string) model.Op {
 }
 
 func look(call, end int64, i core.Instance, key string, found bool) model.Op {
-	return model.Op{Call: call, Return: end, Query: command.Exists{Key: key}, Answer: command.QueryResult{Found: found}, Instance: i}
+	return model.Op{Call: call, Return: end, Query: command.Exists{Key: key}, Response: command.QueryResult{Found: found}, Instance: i}
 }
 
-// judged asks both judges, with a set of "a" chosen at 1 and one of "b" at 2.
+// judged runs both checkers, with a set of "a" chosen at 1 and one of "b" at 2.
 func checked(ops ...model.Op) *oracle.Violation {
 	return cluster.CheckHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true)
 }
@@ -142,7 +142,7 @@ var checkersAgreeCases = []oracle.Case{
 		return checked(put(0, 4, oracle.Pick(flawed, core.Instance(1), 2), "b"))
 	}},
 	{Flaw: "the instances explain what no search does", Run: func(flawed bool) *oracle.Violation {
-		return cluster.CheckVerdictsAgree(nil, oracle.Pick(flawed, errUnforeseen, nil)) // no history does that to sound judges
+		return cluster.CheckVerdictsAgree(nil, oracle.Pick(flawed, errUnforeseen, nil)) // no history does that to correct checkers
 	}},
 }
 
@@ -309,7 +309,7 @@ var refusalCases = []oracle.Case{
 		s := NewStage(StageOptions(3))
 		m := s.Boot()
 		m.Waiting = []*cluster.Request{{Op: workload.Operation{Update: command.Nop{}}}}
-		if m.IsMaster, s.Now = false, s.Now+s.Lease(20); flawed { // it came after the last turn, and the next one hasn't looked
+		if m.IsMaster, s.Now = false, s.Now+s.Lease(20); flawed { // it came after the last iteration, and the next one hasn't looked
 			m.Replica.Submit(replica.Request{Update: command.Encode(command.Nop{})})
 		}
 		return m.CheckRejectsPromptly(m.Clk.At(s.Now))

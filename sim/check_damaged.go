@@ -7,14 +7,16 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Check exact-recovery for a disk that lost durable bytes: what the log gives back is what is
-// durable, or it says that something is gone, or it refuses, loudly. Never less in
-// silence: damage is not a torn tail, and what is gone is not empty.
+// This file implements the check exact-recovery for disks that have lost durable data. Recovery
+// must return the durable state, report which entries are missing, or fail with an error. It must
+// never silently return less, for example by mistaking corruption for a torn write at the end of
+// the log, or a missing file for an empty log.
 
-// checkDamagedImage judges what a power loss of a hurt node would leave now.
+// checkDamagedImage checks what node n would recover from d, an image of its damaged disk.
 func checkDamagedImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	if n.LostWriteUndetectable() {
-		n.NextRecoveryCheck = 0 // nothing could notice yet; the next sync may show it
+		// Recovery cannot detect the lost write yet. Check again after the next sync.
+		n.NextRecoveryCheck = 0
 		return nil
 	}
 	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.W.Truth.Cache))
@@ -27,27 +29,28 @@ func checkDamagedImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		return checkRefusal(n, err)
 	}
 	if opened.CheckpointAhead && n.Exemption == cluster.NotExempt {
-		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, and its durable log ends before that", n.Seat, checkpoint)
+		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
 	if opened.CheckpointAhead {
-		return nil // it would be refused
+		return nil // the node would refuse to start
 	}
 	if len(opened.Restored.Unknown) == 0 {
 		return n.Ledger.CheckRecovery(&opened.Restored, n.W.Truth.Ghost)
 	}
 	if n.Exemption == cluster.NotExempt {
-		return oracle.Violated("exact-recovery", "after a power loss n%d would never vote again, since its log has lost %v; its checkpoint covers that, so it should vote", n.Seat, opened.Restored.Unknown)
+		return oracle.Violated("exact-recovery", "after a power loss n%d would never vote again because its log has lost %v, although its checkpoint covers the lost entries", n.Seat, opened.Restored.Unknown)
 	}
 	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.W.Truth.Ghost)
 }
 
-// refusal judges that a damaged disk is refused.
+// checkRefusal checks the error with which a node refuses to start on a damaged disk. The damage
+// must justify the refusal, and the error must include a diagnosis.
 func checkRefusal(n *cluster.Node, err error) *oracle.Violation {
 	if n.Exemption == cluster.NotExempt {
-		return oracle.Violated("exact-recovery", "after a power loss n%d would refuse to start, though its disk has all it needs: %v", n.Seat, err)
+		return oracle.Violated("exact-recovery", "after a power loss n%d would refuse to start, although its disk holds all the data needed to recover: %v", n.Seat, err)
 	}
 	if lacks := cluster.MissingDiagnosis(err); lacks != "" {
-		return oracle.Violated("answer-in-time", "after a power loss n%d would refuse to start, and should say %s. It says: %v", n.Seat, lacks, err)
+		return oracle.Violated("answer-in-time", "after a power loss n%d would refuse to start with an error that does not name %s: %v", n.Seat, lacks, err)
 	}
 	return nil
 }

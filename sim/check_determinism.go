@@ -5,8 +5,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Repeats is check deterministic: two runs of one seed with the same options are the same,
-// event by event. It returns nil, or how they differ.
+// CheckDeterministic implements the check "deterministic": two runs with the same seed and options
+// must be identical, event by event. It returns nil if they are, and otherwise a failure that
+// describes the difference. It panics if a and b have different seeds or options.
 func CheckDeterministic(a, b *cluster.Result) *cluster.Failure {
 	v := sameRun(a, b)
 	if v == nil {
@@ -15,7 +16,7 @@ func CheckDeterministic(a, b *cluster.Result) *cluster.Failure {
 	f := &cluster.Failure{Check: v.Check, At: min(a.Virtual, b.Virtual), Text: v.Text, Instances: v.Instances}
 	for _, own := range []*cluster.Failure{a.Failure, b.Failure} {
 		if own != nil {
-			f.Text += "; one of them failed: " + own.String()
+			f.Text += ". One of the runs failed: " + own.String()
 		}
 	}
 	return f
@@ -24,13 +25,13 @@ func CheckDeterministic(a, b *cluster.Result) *cluster.Failure {
 func sameRun(a, b *cluster.Result) *oracle.Violation {
 	switch {
 	case a.Seed != b.Seed || a.Options != b.Options:
-		panic("sim: two runs that are not of one seed and one set of options")
+		panic("sim: cannot compare runs with different seeds or options")
 	case a.Hash != b.Hash:
-		return oracle.Violated("deterministic", "the run had hash %016x after %d events, and the second time %016x after %d", a.Hash, a.Stats.Events, b.Hash, b.Stats.Events)
+		return oracle.Violated("deterministic", "the first run had hash %016x after %d events, but the second had hash %016x after %d events", a.Hash, a.Stats.Events, b.Hash, b.Stats.Events)
 	case a.Stats != b.Stats || a.Faults != b.Faults || a.Virtual != b.Virtual:
-		return oracle.Violated("deterministic", "both times the events are the same, and their counters differ")
+		return oracle.Violated("deterministic", "both runs had the same events, but their counters differ")
 	case (a.Failure == nil) != (b.Failure == nil):
-		return oracle.Violated("deterministic", "both times the events are the same, and the verdicts differ")
+		return oracle.Violated("deterministic", "both runs had the same events, but only one of them failed")
 	default:
 		return nil
 	}

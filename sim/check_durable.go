@@ -5,11 +5,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Check chosen-entry-kept: a vote for what was chosen never goes. Every chosen instance that a log ever
-// held durably is there still, in the segments that count, or under both checkpoints of
-// the store, whichever a start finds; so the quorum that chose it stays. It is read from
-// the durable bytes, without the log's own reader. Nodes whose disk was hurt are the
-// budget's, which counts them as it does the injections.
+// checkChosenKept implements the check chosen-entry-kept. Once a node has durably stored a chosen
+// entry, the entry must remain in its log until both checkpoints of the store cover it. Otherwise
+// the quorum that chose the value could shrink unnoticed.
+//
+// The check parses the durable bytes itself instead of using package tlog. It skips nodes with
+// damaged disks, because the fault budget accounts for their losses.
 func checkChosenKept(n *cluster.Node) *oracle.Violation {
 	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed {
 		return nil
@@ -19,7 +20,7 @@ func checkChosenKept(n *cluster.Node) *oracle.Violation {
 	cover := n.CheckpointCover()
 	for i := cover + 1; i <= min(g.Prefix, n.Ledger.Last); i++ {
 		if !log[i] && n.Ledger.HeldChosen(i, g) {
-			return oracle.Violated("chosen-entry-kept", "n%d accepted instance %d, which is chosen, and its disk holds it no more; its checkpoints cover instances through %d only", n.Seat, i, cover)
+			return oracle.Violated("chosen-entry-kept", "n%d accepted chosen instance %d, but its log no longer holds the entry and its checkpoints only cover instances through %d", n.Seat, i, cover)
 		}
 	}
 	return nil

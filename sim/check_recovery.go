@@ -16,20 +16,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// recoveryCheckInterval returns after how many syncs of its log the node is due again.
+// recoveryCheckInterval returns the number of log syncs until the node's next recovery check. The
+// interval grows with disk usage, because the cost of the check does.
 func recoveryCheckInterval(n *cluster.Node) uint32 {
 	return uint32(max(cluster.RecoveryEvery, n.Disk.Used()/cluster.SyncedBytes))
 }
 
-// Recovers judges what a power loss of the node would leave now.
+// CheckRecovery implements the check exact-recovery. It simulates a power loss on a copy of the
+// node's disk and verifies that the store and the log recover exactly the durable state. It returns
+// nil if they do.
 func CheckRecovery(n *cluster.Node) *oracle.Violation {
 	if n.LateSyncError || n.Tap.Failed {
-		return nil // what is durable is not known
+		return nil // the durable state is unknown after an I/O error
 	}
 	return checkImage(n, n.DurableImage())
 }
 
-// checkImage judges what a process would find on an image of the node's disk.
+// checkImage checks the state that node n would recover from the disk image d.
 func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	if n.Damaged {
 		return checkDamagedImage(n, d)
@@ -41,13 +44,13 @@ func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	checkpoint := store.Checkpoint
 	opened, err := openImage(n, d, store.Store)
 	if err != nil {
-		return oracle.Violated("exact-recovery", "after a power loss now n%d should open its log, and could not: %v", n.Seat, err)
+		return oracle.Violated("exact-recovery", "after a power loss n%d could not open its log: %v", n.Seat, err)
 	}
 	if opened.CheckpointAhead {
-		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, and its durable log ends before that", n.Seat, checkpoint)
+		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
 	if opened.Base > checkpoint+1 && opened.Restored.Commit > checkpoint && !n.Diverged {
-		return oracle.Violated("no-log-gap", "after a power loss now n%d's log would begin behind instance %d, and its checkpoint end at instance %d: what lies between is lost", n.Seat, opened.Base, checkpoint)
+		return oracle.Violated("no-log-gap", "after a power loss n%d's log would begin after instance %d and its checkpoint would end at instance %d, so the instances in between would be lost", n.Seat, opened.Base, checkpoint)
 	}
 	if v := checkStoredSettings(n, store, opened); v != nil {
 		return v
@@ -55,12 +58,12 @@ func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	return n.Ledger.CheckRecovery(&opened.Restored, n.W.Truth.Ghost)
 }
 
-// fullOpenEvery is of how many images one has its log opened as a process does, which
-// writes its newest segment anew. The others are only read: what a start writes, real
-// starts write as well.
+// fullOpenEvery specifies that one disk image in this many is opened with tlog.Open, which rewrites
+// the newest segment. The other images are only read, which is cheaper. Simulated restarts exercise
+// the rewrite anyway.
 const fullOpenEvery = 8
 
-// openImage returns what a start would find in the log on an image of the node's disk.
+// openImage returns the log state that node n would recover from the disk image d.
 func openImage(n *cluster.Node, d *simdisk.Mem, store core.StateMachine) (*tlog.Opened, error) {
 	o := imageOptions(n, store)
 	n.Images++
@@ -77,7 +80,7 @@ func openImage(n *cluster.Node, d *simdisk.Mem, store core.StateMachine) (*tlog.
 	return opened, verifyLog(d)
 }
 
-// imageOptions are those with which the log on an image of the node's disk is opened.
+// imageOptions returns the options for opening the log on an image of the node's disk.
 func imageOptions(n *cluster.Node, store core.StateMachine) tlog.Options {
 	rng := choice.NamedStream(n.W.Seed, "recovery check")
 	o := tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: rng.Fill}
@@ -85,17 +88,18 @@ func imageOptions(n *cluster.Node, store core.StateMachine) tlog.Options {
 	return o
 }
 
-// sound wants each checksum of a log right, and that its segments say the same of each
-// other: what only damage would ever read, too.
+// verifyLog verifies every checksum in the log and that its segments are consistent with each
+// other. This includes data that recovery would only read after corruption.
 func verifyLog(d *simdisk.Mem) error {
 	report, err := tlog.Verify(io.Discard, d, cluster.LogDir)
 	if err == nil && len(report.Damage) > 0 {
-		err = fmt.Errorf("what its start leaves isn't in order: %s", strings.Join(report.Damage, "; "))
+		err = fmt.Errorf("the log is inconsistent after recovery: %s", strings.Join(report.Damage, "; "))
 	}
 	return err
 }
 
-// checkStoredSettings judges what checkpoint and log say about members, waivers and the version.
+// checkStoredSettings verifies that the membership, the waivers and the cluster version recorded in
+// the checkpoint and in the log match the chosen entries.
 func checkStoredSettings(n *cluster.Node, store *cluster.VerifiedStore, opened *tlog.Opened) *oracle.Violation {
 	if n.Diverged {
 		return nil
@@ -107,7 +111,8 @@ func checkStoredSettings(n *cluster.Node, store *cluster.VerifiedStore, opened *
 	return g.CheckStoredSetting(fmt.Sprintf("n%d", n.Seat), opened.Restored.Setting, opened.Restored.Commit)
 }
 
-// checkStore checks every page of a store file and what it holds, once per content.
+// checkStore verifies every page of the store file on d and compares the contents with the
+// reference state machine. The result is cached until the file changes.
 func checkStore(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	version := d.Version(cluster.StorePath)
 	if j := &n.Verified; j.Known && j.Version == version && j.Diverged == n.Diverged {
@@ -116,12 +121,12 @@ func checkStore(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	n.Verified.Known = false
 	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.W.Truth.Cache))
 	if err != nil {
-		return oracle.Violated("exact-recovery", "after a power loss now n%d should open its store, and could not: %v", n.Seat, err)
+		return oracle.Violated("exact-recovery", "after a power loss n%d could not open its store: %v", n.Seat, err)
 	}
 	if store.Stats().Tree.Pages > 0 {
 		report, err := tree.Check(d, cluster.StorePath, nil)
 		if err != nil || !report.Clean() {
-			return oracle.Violated("exact-recovery", "after a power loss now n%d's store is damaged: %v %v", n.Seat, err, report.Findings)
+			return oracle.Violated("exact-recovery", "after a power loss n%d's store is damaged: %v %v", n.Seat, err, report.Findings)
 		}
 	}
 	if !n.Diverged {

@@ -7,24 +7,28 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Check exact-recovery, asked ahead: what if something on this disk were damaged now? Few runs damage
-// disks, and few of the starts after that meet the damage. This asks on a copy of the disk,
-// each time that exact-recovery looks at one, so each run tells how a start would take it.
+// This file extends the check exact-recovery with hypothetical damage. Few runs corrupt a disk, and
+// few of the subsequent restarts read the corrupt data. To test recovery from corruption in every
+// run, each recovery check may also corrupt a copy of the disk and verify how a restart would
+// handle it.
 
-// WhatIfFaults are the classes of damage that are asked about, the first one mostly: it leaves
-// the most to be told wrong from right.
+// WhatIfFaults lists the kinds of damage that the exact-recovery check applies to copies of a disk.
+// The first, a flipped bit, is chosen most often because it is the hardest to distinguish from
+// valid data.
 var WhatIfFaults = []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultTruncateFile, config.FaultFileLost, config.FaultUnreadable}
 
-// whatIfStartEvery is of how many starts one is asked about: what a start leaves has its own weak
-// places, the first batch of a segment among them.
+// whatIfStartEvery specifies that one process start in this many is followed by a check with
+// hypothetical damage. The files that a start writes have their own weak spots, such as the first
+// batch of a segment.
 const whatIfStartEvery = 4
 
-// whatIf judges what a start would make of damage.
+// whatIf may corrupt a copy of the node's disk at a random position, and then checks recovery from
+// that copy.
 func whatIf(n *cluster.Node) *oracle.Violation {
 	n.WhatIfChecks++
 	id := choice.Identity{A: n.Id(), N: n.WhatIfChecks, B: 1}
 	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed {
-		return nil // there is damage, or what is durable isn't known
+		return nil // the disk is already damaged, or its durable state is unknown
 	}
 	if n.W.Choose(id, choice.DecideCorrupt, choice.Always(1)) == 0 {
 		return nil
@@ -43,14 +47,15 @@ func whatIf(n *cluster.Node) *oracle.Violation {
 	return whatIfMisread(n, id, class, &at, bit)
 }
 
-// checkStartAfterDamage judges what a start would make of damaged bytes.
+// checkStartAfterDamage applies the given damage to a copy of the node's disk and checks recovery
+// from that copy. The node is marked as damaged only for the duration of the check.
 func checkStartAfterDamage(n *cluster.Node, class config.Fault, at *cluster.Corruption, bit func() byte) *oracle.Violation {
 	h := n.AssessImpact(at)
 	d := n.DurableImage()
 	if h.Undetectable || cluster.Corruptors[class].Apply(d, at, bit) != nil {
 		return nil
 	}
-	was := n.Exemption // an excused node stays so
+	was := n.Exemption // restored below, so that an exempt node stays exempt
 	n.Damaged = true
 	n.Ledger.Damaged = true
 	n.Exemption = h.Exemption

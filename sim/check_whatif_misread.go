@@ -14,11 +14,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Check exact-recovery, asked ahead once more: what if one read of such a start is wrong? It may
-// fall on what is damaged, or on the second look at it. The start ends with an error, or what
-// it gives and what it leaves are as without that; never is less there in silence.
+// This file extends the check exact-recovery with hypothetical read errors. During recovery from a
+// damaged disk, one read returns wrong data. That read may be of the damaged region, or a retry of
+// it. Recovery must either fail with an error, or return and leave behind the same state as without
+// the bad read. It must never silently recover less.
 
-// whatIfMisread asks that of a damaged log, or of a whole one.
+// whatIfMisread corrupts a copy of the node's log and recovers from it with and without one bad
+// read. It reports a violation if the recovered states differ.
 func whatIfMisread(n *cluster.Node, id choice.Identity, class config.Fault, at *cluster.Corruption, bit func() byte) *oracle.Violation {
 	w := n.W
 	id.M = 2
@@ -32,19 +34,20 @@ func whatIfMisread(n *cluster.Node, id choice.Identity, class config.Fault, at *
 	}
 	want, reads, err := recoverWithMisread(n, d.Clone(), 0, 0)
 	if err != nil {
-		return nil // after has judged it
+		return nil // checkStartAfterDamage has already checked this error
 	}
 	which := 1 + w.Choose(id, choice.DecideCorruptOffset, choice.Always(cluster.OffsetSteps-1))*reads/cluster.OffsetSteps
 	got, _, err := recoverWithMisread(n, d, which, cluster.Misreadings[kind].Shift)
 	if err != nil || reflect.DeepEqual(trimExtraEntries(n, got, want), want) {
 		return nil
 	}
-	return oracle.Violated("exact-recovery", "after %v at offset %d of %s, a start of n%d recovers %s and the next one %s; if read %d gives %s, it is %s and %s",
+	return oracle.Violated("exact-recovery", "after %v at offset %d of %s, two consecutive starts of n%d recover %s and %s, but if read %d returns %s, they recover %s and %s",
 		class, at.Off, at.Path, n.Seat, summarize(&want[0]), summarize(&want[1]), which, cluster.Misreadings[kind].Word, summarize(&got[0]), summarize(&got[1]))
 }
 
-// trimExtraEntries leaves out what a start gives above the first damaged entry, if that is right:
-// the wrong read may have found the same value elsewhere.
+// trimExtraEntries removes from got the entries that were recovered beyond the first damaged entry,
+// provided that they are correct. A misdirected read may have found a valid copy of the damaged
+// value elsewhere in the log.
 func trimExtraEntries(n *cluster.Node, got, want [2]core.Restored) [2]core.Restored {
 	same := func(a, b core.Entry) bool { return a.Instance == b.Instance && a.Ballot == b.Ballot }
 	for k := range got {
@@ -57,13 +60,14 @@ func trimExtraEntries(n *cluster.Node, got, want [2]core.Restored) [2]core.Resto
 	return got
 }
 
-// summarize says in a few words what a log gave back.
+// summarize describes a recovered log state for error messages.
 func summarize(r *core.Restored) string {
 	return fmt.Sprintf("(promise %v, commit index %d, %d entries above, damage %v)", r.Promised, r.Commit, len(r.Entries), r.Unknown)
 }
 
-// recoverWithMisread returns what a start gives whose read-th read is wrong, and what the next
-// one does; and how many reads the first one took.
+// recoverWithMisread opens the log on d twice. During the first recovery, the read with the given
+// number returns wrong data as specified by shift. It returns both recovered states and the number
+// of reads in the first recovery.
 func recoverWithMisread(n *cluster.Node, d *simdisk.Mem, read int, shift int64) (given [2]core.Restored, reads int, err error) {
 	before := d.Counters().Reads
 	d.Misread(read, shift)

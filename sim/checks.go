@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
 )
 
-// checks judge a world: each method hears of one kind of thing that happens, and lets all checks
-// that it concerns look.
+// checks implements cluster.Observer. Each method is called for one kind of event in the simulated
+// cluster and runs all the checks that apply to that event.
 type checks struct {
 	w *cluster.World
 	*cluster.Truth
@@ -32,12 +32,12 @@ func (c *checks) Checkpointed(*cluster.Node) {}
 // LeaseRead implements cluster.Observer.
 func (c *checks) LeaseRead(*cluster.Node, core.Instance) {}
 
-// Restarted tells that a process has recovered what its disk holds.
+// Restarted checks the state that a new process has recovered from its disk.
 func (c *checks) Restarted(n *cluster.Node) {
 	n.RecheckDivergence()
 	c.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
-	returned := n.Unopened && n.Ledger.Genesis != nil // a disk that the spec has not followed
+	returned := n.Unopened && n.Ledger.Genesis != nil // the spec checker has not tracked this disk
 	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
 	c.checkRecovered(n, "its disk")
 	c.Synced(n)
@@ -47,10 +47,13 @@ func (c *checks) Restarted(n *cluster.Node) {
 	}
 }
 
-// Synced takes in what has become durable on a node's disk.
+// Synced records the data that has become durable on a node's disk, and periodically runs the
+// recovery checks.
 func (c *checks) Synced(n *cluster.Node) {
 	c.w.Report(n.Scan())
-	if syncs := n.JobN[replica.JobSync]; syncs >= n.NextRecoveryCheck && c.w.Failure == nil { // a durable state that is wrong already tells nothing more
+	// Skip the recovery checks once the run has failed, because the durable state may already be
+	// wrong.
+	if syncs := n.JobN[replica.JobSync]; syncs >= n.NextRecoveryCheck && c.w.Failure == nil {
 		n.NextRecoveryCheck = syncs + recoveryCheckInterval(n)
 		c.w.Report(CheckRecovery(n))
 		c.w.Report(whatIf(n))
@@ -58,7 +61,7 @@ func (c *checks) Synced(n *cluster.Node) {
 	}
 }
 
-// Sent judges a message that leaves.
+// Sent checks a message at the moment it is sent.
 func (c *checks) Sent(env *core.Envelope) {
 	c.w.Coverage.Sent(env)
 	c.w.Report(c.Sends.Sent(env))
@@ -68,7 +71,9 @@ func (c *checks) Sent(env *core.Envelope) {
 	c.w.Report(c.Commits.Sent(env))
 	c.w.Report(c.HandOvers.Sent(env))
 	if c.w.Opts.Rule != core.RuleLocality.String() && !c.w.Nodes[env.From].Damaged {
-		// A waiver must get through, whatever it takes; and damage may take a commit index.
+		// The size limit does not apply under the locality rule, where a waiver must be delivered
+		// regardless of size. It also does not apply to a node with a damaged disk, which may have
+		// lost its commit index.
 		c.w.Report(rules.CheckMessageSize(env, c.w.Opts.FlightBytes()))
 	}
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
@@ -78,7 +83,7 @@ func (c *checks) Sent(env *core.Envelope) {
 	}
 }
 
-// Applied judges one instance that a state machine executed.
+// Applied checks an instance that a node's state machine has executed.
 func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [32]byte) {
 	if n.Diverged {
 		return
@@ -89,14 +94,15 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	c.w.Report(same)
 }
 
-// Counted judges where a node is on its way to the next freeze point.
+// Counted checks a node's progress toward the next freeze point.
 func (c *checks) Counted(n *cluster.Node, i core.Instance, dirty bool) {
 	if !n.Diverged {
 		c.w.Report(c.Applies.CheckFreezePoint(n.Seat, i, dirty))
 	}
 }
 
-// recovered judges a state that a node has not applied instance by instance.
+// checkRecovered checks a state that a node has loaded from its disk or from a snapshot, instead of
+// applying it instance by instance.
 func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	c.Applies.Recovered(n.Seat, n.Machine.Applied())
 	if n.Diverged {
@@ -107,65 +113,69 @@ func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	defer v.Release()
 	if n.Exemption != cluster.NotExempt {
 		if _, _, err := c.Reference.Scan(v); err != nil {
-			return // damaged pages: what is read of them is an error
+			return // corrupt pages are expected to cause read errors
 		}
 	}
 	c.w.Report(c.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
 }
 
-// checkSetting judges the members and waivers that a process acts on.
+// checkSetting verifies that the membership and the waivers that a process uses match the chosen
+// entries.
 func (c *checks) checkSetting(n *cluster.Node, when string) {
 	s := n.Replica.Status(n.Clk.At(c.w.Now))
 	c.w.Report(c.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
 }
 
-// Answered judges that a client hears of a success that rests on instance i.
+// Answered checks a successful response to a client. The response depends on instance i, which must
+// be chosen.
 func (c *checks) Answered(n *cluster.Node, i core.Instance) {
 	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
 	c.Serving.Responded(i)
 	c.w.Report(c.Locality.Acknowledged(n.Seat, i))
 }
 
-// Acknowledged judges that a client hears of its update, done at instance i.
+// Acknowledged checks the acknowledgement of an update that was executed at instance i.
 func (c *checks) Acknowledged(n *cluster.Node, i core.Instance) {
 	c.Answered(n, i)
 	c.w.Report(oracle.CheckChosenInOwnBallot(c.Ghost, n.Seat, n.Ledger.MemberAt(i), i))
 }
 
-// Served judges that a client reads a view as the state after instance i.
+// Served checks a consistent read. The view v must be the state after instance i.
 func (c *checks) Served(n *cluster.Node, v *kvstore.View, i core.Instance) {
 	c.Serving.Responded(i)
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
 }
 
-// ServedLocal judges that a client reads a view which may be an old one.
+// ServedLocal checks a read that is allowed to be stale. The view v must be the state after
+// instance i, which must be chosen and no older than the node's previous local read.
 func (c *checks) ServedLocal(n *cluster.Node, v *kvstore.View, i core.Instance) {
 	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
 	c.w.Report(cluster.CheckMonotonicRead(n.Seat, &n.LastLocal, i))
 }
 
-// Marked judges a digest that a node's store tells.
+// Marked checks a state digest that a node's store has computed.
 func (c *checks) Marked(n *cluster.Node, m core.Digest) {
 	if !n.Diverged {
 		c.w.Report(c.Digests.Check(n.Seat, m))
 	}
 }
 
-// Sliced judges how long a node works on its store.
+// Sliced checks that a node does not spend too many jobs on store maintenance.
 func (c *checks) Sliced(n *cluster.Node) {
 	newest, _ := n.Machine.Checkpoints()
 	c.w.Report(n.StoreMaintenance.CheckSlice(n.Seat, newest, int(n.Machine.Stats().Tree.FileBytes/cluster.PageSize)))
 }
 
-// Changed judges what a job has made of a node's disk.
+// Changed runs the no-log-gap check if the job r may have removed data from the node's disk.
 func (c *checks) Changed(n *cluster.Node, r *cluster.RunningJob) {
 	if needsGapCheck(n, r.Job.Kind, r.N) && c.w.Failure == nil {
 		c.w.Report(checkNoGap(n))
 	}
 }
 
-// Overdue looks for clients that are left waiting, and for what has grown too large.
+// Overdue checks all nodes for overdue responses, exceeded resource bounds, and an applied index
+// above the commit index.
 func (c *checks) Overdue() {
 	for _, n := range c.w.Nodes {
 		c.w.Report(n.CheckOverdue())
@@ -174,7 +184,8 @@ func (c *checks) Overdue() {
 	}
 }
 
-// Traced takes in a spec action that a node took, with its state after it.
+// Traced checks a spec action that a node has taken. The event includes the node's state after the
+// action.
 func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
 	w.HashWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.ValueHash ^ uint64(e.Commit)<<32)
@@ -186,7 +197,9 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w.Coverage.Traced(n, e)
 	switch e.Action {
 	case core.ActStart:
-		if n.Exemption == cluster.NotExempt { // a node that can't read its disk starts, campaigns and stops until it is repaired
+		// Campaigns of an exempt node are not counted. A node that cannot read its disk starts,
+		// campaigns and stops repeatedly until it is repaired.
+		if n.Exemption == cluster.NotExempt {
 			w.Live.Campaigns++
 		}
 		w.Net.ReplayStaleResponses(n.Seat)
@@ -212,20 +225,21 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 			n.DivergedBelow = e.Instance
 		}
 		n.Diverged = false
-		n.Installed = e.Instance > 0 // above a snapshot of nothing the log goes on as it is
+		n.Installed = e.Instance > 0 // an empty snapshot leaves the log unchanged
 		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)
 		w.Report(rules.CheckLogReleased(n.Seat, n.Replica.Status(n.Clk.At(w.Now))))
-		n.ResetFetches() // its log begins anew, above the snapshot
+		n.ResetFetches() // the log starts again after the snapshot
 		c.checkRecovered(n, "its snapshot")
-	default: // the rest is told by what it leads to
+	default: // other actions are checked through their effects
 	}
 	if w.Tracing() {
 		w.Line(trace.Action, n.Id(), "%v b=%v i=%d promised=%v commit=%d %v", e.Action, e.Ballot, e.Instance, e.Promised, e.Commit, e.Role)
 	}
 }
 
-// exclusive reports what rests on the declared bound of clocks, or counts it where
-// they are beyond: a control that one-lease-holder sees what it must.
+// reportClockDependent reports a violation of a property that relies on the declared bound on clock
+// drift. If the run deliberately exceeds that bound, the violation is only counted. Such runs are a
+// negative control, which shows that one-lease-holder detects overlapping leases.
 func (c *checks) reportClockDependent(v *oracle.Violation) {
 	if v != nil && c.w.Opts.Drift {
 		c.w.Stats.Overlaps++
@@ -234,7 +248,8 @@ func (c *checks) reportClockDependent(v *oracle.Violation) {
 	c.w.Report(v)
 }
 
-// AfterEvent looks at all nodes at one true instant.
+// AfterEvent checks the leases of all nodes at the current simulated time, and lets the watchers
+// and MVCC clients act.
 func (c *checks) AfterEvent() {
 	var serving core.SeatSet
 	for _, n := range c.w.Nodes {
@@ -258,5 +273,5 @@ func (c *checks) AfterEvent() {
 	c.mvcc.Act()
 }
 
-// Ended reports what the watchers have found.
+// Ended reports the violation that the watchers have found, if any.
 func (c *checks) Ended() { c.w.Report(c.watchers.Violation) }

@@ -1,55 +1,59 @@
-// Package sim is the second host of core/replica: a whole cluster in one process, with seeded
-// networks, disks, clocks, crashes and clients, and checks that look after every event. What it
-// drives is production code, from the message codec down to the bytes of the log.
+// Package sim is a deterministic simulator that runs a whole cluster in one process. Networks,
+// disks, clocks, crashes and clients are simulated from a seed, and invariants are checked after
+// every event. The simulator is a host of core/replica, like the production server, so it runs
+// production code from the message codec down to the on-disk format of the log.
 //
-// # A run
+// # Runs
 //
-// A run is determined by its seed and its options ([config.Options]); most seeds draw their own.
-// [cluster.World] holds true time, an event queue with a total order, and everything that exists. The
-// same seed gives the same run: the trace hash over all events says so. Every random choice is
-// a choice point with a stable ID (package choice).
+// A run is determined by its seed and its options ([config.Options]). By default the options are
+// also derived from the seed. A [cluster.World] holds the simulated time (true time, as opposed to
+// the drifting clocks of the nodes), a totally ordered event queue, and all nodes and clients. The
+// same seed always produces the same run, which a hash over all events verifies. Every random
+// choice has a stable ID (see package choice).
 //
-// A run has two parts: the faulty one, and the liveness phase. In that all faults have ended, and
-// the cluster must commit something new and come to one state.
+// A run has two phases. In the fault phase, faults are injected. In the liveness phase, all faults
+// have ended, and the cluster must commit a new update and converge to one state.
 //
-// # The packages
+// # Packages
 //
-//	trace      the events that a run reports
-//	choice     every random choice, and how long things take
-//	config     options, the classes of faults, and what a seed draws of them
-//	simnet     links, connections and partitions
-//	workload   what clients ask for
-//	oracle     what the disks of all nodes say together; checks that never look into a node
-//	rules      what one process may do
-//	cluster    nodes and clients
-//	fault      what strikes them for a while
-//	watchers   clients that follow a prefix
+//	trace        events that a run reports
+//	choice       random choices and distributions of delays
+//	config       options, fault classes, and their derivation from a seed
+//	simnet       links, connections and partitions
+//	workload     operations that clients request
+//	oracle       checks that use only disk contents and messages, never a node's memory
+//	rules        limits on the behaviour of a single process
+//	cluster      nodes and clients
+//	fault        injection of faults that last for a period
+//	watchers     clients that watch a key prefix
 //	mvccclients  clients of the MVCC store
-//	sim        checks that look into a node, and [Run], which puts all of these together
-//	replay     a run in a file; the smallest run that fails in the same way
-//	timeline   what a person wants to see of a run
-//	page       the same as a web page
-//	scenario   situations told step by step
-//	spectrace  runs as steps of the TLA+ specs
-//	simtest    a host of its own: an application's tests against a simulated cluster
-//	cli        the command arakoon-sim
+//	sim          checks that inspect a node, and [Run], which combines the packages above
+//	replay       saved schedules, and shrinking of failing runs
+//	timeline     recording of a run for display
+//	page         rendering of a timeline as a web page
+//	scenario     scripted scenarios
+//	spectrace    export of runs as steps of the TLA+ specifications
+//	simtest      a separate host that runs an application's tests against a simulated cluster
+//	cli          the arakoon-sim command
 //
-// Each imports only those above it. All except sim, spectrace, simtest and cli are in sim/internal.
-// The simulated disk is core/disk/simdisk.
+// Each package imports only packages listed above it. All except sim, spectrace, simtest and cli
+// are in sim/internal. The simulated disk is core/disk/simdisk.
 //
-// # A trace
+// # Trace format
 //
 //	0.691804 n2 recv <- n1 Accept b=1.3 first=1 commit=6 from=7 values=2
-//	|        |  |          message, with its fields
-//	|        |  what happens: send, lose, cut, recv; a spec action; a job; …
-//	|        the node ("--": the world)
+//	|        |  |          message and its fields
+//	|        |  event: send, lose, cut, recv, a spec action, a job, ...
+//	|        node ("--" if the event concerns no single node)
 //	true time in seconds
 //
-// # The checks
+// # Checks
 //
-// registry.go lists them, with the file of each (arakoon-sim checks). Tests show of each that it
-// fires on a hand-made flaw, and stays silent without it (cases_*_test.go).
-// cluster.Observer is what a world tells them, checks.go what they do with it.
+// registry.go lists all checks and the file that implements each. The command "arakoon-sim checks"
+// prints the same list. The tests in cases_*_test.go show that each check fails on a handwritten
+// flawed history and passes without the flaw. A world reports its events through
+// [cluster.Observer], and checks.go dispatches them to the checks.
 //
-// A [Stage] is a cluster without chance, to which a test or a scenario brings the faults.
+// A [Stage] is a cluster without random faults, in which a test or a scenario injects the faults
+// itself.
 package sim

@@ -53,7 +53,7 @@ func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
 	require.Empty(t, s.Problem)
 }
 
-// A node that restarts faster than it recovers, and one whose turns take long, come
+// A node that restarts faster than it recovers, and one whose event loop is slow, come
 // back when that is over.
 func TestSlowAndRestartingNodesComeBack(t *testing.T) {
 	s := NewStage(StageOptions(3))

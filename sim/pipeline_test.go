@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Clients with several requests under way on a connection get theirs into one instance;
+// Clients with several requests in flight on a connection get theirs into one instance;
 // and where little may wait, processes refuse, and whatever came behind that.
 func TestPipelines_ComeTogetherAndAreRefusedTogether(t *testing.T) {
 	var marks cluster.MarkCounts

@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
 )
 
-// New makes a world at true time 0, with every node about to start for the first
-// time and the faults of its options to come.
+// New returns a world at time 0 in which the first start of every node, the clients and the faults
+// specified by opts are scheduled. The decider d makes all random choices.
 func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	w := NewWorld(seed, opts, d)
 	w.Checks.(*checks).watchers.Draw()
@@ -18,17 +18,17 @@ func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return w
 }
 
-// NewWorld makes one in which nothing has begun.
+// NewWorld returns a world with all checks installed but no events scheduled.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
 		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w), mvcc: mvccclients.New(w)}
 	})
 }
 
-// Run runs a seed with its own options.
+// Run runs a simulation with the options derived from seed.
 func Run(seed uint64) cluster.Result { return RunWith(seed, config.Swarm(seed)) }
 
-// RunWith runs a seed with other options.
+// RunWith runs a simulation with the given seed and options.
 func RunWith(seed uint64, opts config.Options) cluster.Result {
 	return New(seed, opts, choice.NewRandom(seed)).Run()
 }

@@ -12,9 +12,9 @@ import (
 // A thread that reads stops between the pair and the clock, and its process goes on: it
 // hands mastership over, and the next master answers updates. The read shows the older
 // state all the same, before the end of the lease that the pair was published with: it
-// was under way when that state was the newest one.
+// was in flight when that state was the newest one.
 func TestAReaderStopsAloneWhileItsMasterHandsOver(t *testing.T) {
-	const half = 5 // choice of the law of faults: about half a lease period
+	const half = 5 // index in the distribution of fault durations: about half a lease period
 	s := NewStage(StageOptions(3))
 	m := s.Boot()
 	s.Wait(5)

@@ -178,7 +178,7 @@ func TestSlotFaultsStrikeEveryNode(t *testing.T) {
 }
 
 // A client that doesn't reach a node hears so, and goes on to another; an answer
-// that is under way then gets lost.
+// that is in flight then gets lost.
 func TestClientsSeeOnlySomeNodes(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
 	fault.CutClients(w.World, w.Nodes[0], int64(w.Opts.Lease))

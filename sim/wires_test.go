@@ -17,7 +17,7 @@ func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
 }
 
 // wires is a world in which nothing happens but what goes over its links: its nodes
-// are up, and never take a turn.
+// are up, and never run their event loop.
 type wires struct{ *cluster.World }
 
 func newWires(d choice.Decider, change func(*config.Options)) *wires {
@@ -33,7 +33,7 @@ func newWires(d choice.Decider, change func(*config.Options)) *wires {
 	return w
 }
 
-const hop = int64(300 * time.Microsecond) // the constant law
+const hop = int64(300 * time.Microsecond) // the constant delay distribution
 
 // say sends a message from n0 to n1 that carries a number.
 func (w *wires) say(number int) { w.sayMessage(&core.Chosen{Commit: core.Instance(number)}) }
@@ -43,7 +43,7 @@ func (w *wires) sayMessage(msg core.Message) {
 	w.Net.Flush(0)
 }
 
-// until lets what is under way arrive, and time pass.
+// until lets what is in flight arrive, and time pass.
 func (w *wires) until(t int64) {
 	for at, any := w.Next(); any && at <= t; at, any = w.Next() {
 		e, _ := w.Pop()

@@ -1,24 +1,21 @@
 ------------------------------- MODULE TLogCore -------------------------------
-(***************************************************************************)
-(* TLogPaxos, moved as the shipped core moves.  The protocol is the same;  *)
-(* what is added is what a trace of the code needs and the smaller spec    *)
-(* leaves out:                                                             *)
-(*                                                                         *)
-(*  - the disk has one batch in flight: a batch is handed over, more is    *)
-(*    written behind it, and a sync makes durable what the batch holds and *)
-(*    no more.  A crash may keep it or lose it;                            *)
-(*  - a restart comes back at any commit index whose entries its disk      *)
-(*    holds with the values that were chosen, and waits the quarantine     *)
-(*    only if it ever granted a lease;                                     *)
-(*  - catch-up goes entry by entry, and by snapshots of any age;           *)
-(*  - a ballot is taken up at any word of its master (Follow);             *)
-(*  - a master or candidate leaves its ballot by itself (GiveUp), and says *)
-(*    so (HandOver), which ends the grants given in that ballot (Drop);    *)
-(*  - lease rounds overlap: each has a timer of its own, and the answer    *)
-(*    to one waits for the disk where it would claim what is not durable.  *)
-(*                                                                         *)
-(* Moves says which of these a bounded model may use.                      *)
-(***************************************************************************)
+(*************************************************************************************************)
+(* TLogPaxos at the granularity of the Go implementation (package core). The protocol is the     *)
+(* same. This module adds the details that are needed to validate traces of the code:            *)
+(*                                                                                               *)
+(* - The disk has one batch in flight. A batch is submitted, later writes queue up after it, and *)
+(*   a sync makes exactly that batch durable. A crash may keep or lose the batch.                *)
+(* - A node may restart at any commit index up to which its disk contains the chosen values. It  *)
+(*   observes the restart quarantine only if it has ever granted a lease.                        *)
+(* - Catch-up proceeds one entry at a time, or by installing a snapshot of any age.              *)
+(* - A node adopts a ballot on any message from that ballot's master (Follow).                   *)
+(* - A master or candidate may leave its ballot voluntarily (GiveUp) and announce this           *)
+(*   (HandOver), which ends the grants given in that ballot (Drop).                              *)
+(* - Lease rounds overlap, and each has its own timer. A grant response waits for the fsync if   *)
+(*   it depends on state that is not yet durable.                                                *)
+(*                                                                                               *)
+(* The constant Moves selects the optional actions that a bounded model may use.                 *)
+(*************************************************************************************************)
 EXTENDS TLogPaxos
 
 CONSTANT Moves
@@ -26,13 +23,13 @@ CONSTANT Moves
 Can(x) == x \in Moves
 
 VARIABLES
-  hand,   \* per node the batch in flight: what it makes durable when synced
-  gout,   \* lease answers that wait for the disk
-  lng,    \* has it ever granted?  (the code keeps the longest period)
-  dlng,   \* ... on its disk
-  rnds,   \* at a master: {<<ballot, round, what is left>>}
-  rel,    \* ballots whose master said that it has left them
-  known   \* {<<i, b, v>>}: what some node held and knew to be chosen
+  hand,   \* the batch in flight on each node, which the next sync makes durable
+  gout,   \* lease grant responses that are waiting for the fsync
+  lng,    \* whether the node has ever granted a lease (the code stores the longest period)
+  dlng,   \* durable copy of lng
+  rnds,   \* the master's open lease rounds: {<<ballot, round, remaining time>>}
+  rel,    \* ballots that their owners have released
+  known   \* entries that some node has held and known to be chosen: {<<i, b, v>>}
 
 cvars == <<hand, gout, lng, dlng, rnds, rel, known>>
 allvars == <<vars, cvars>>
@@ -50,7 +47,8 @@ CInit ==
 
 DiskLng(n) == IF Split(n) THEN dlng[n] ELSE lng[n]
 
-(* what n holds and knows to be chosen, once its commit index is c *)
+(* Holds(n, c) is the set of chosen entries in the log of n in the next state, given commit *)
+(* index c.                                                                                 *)
 Holds(n, c) ==
   {<<i, log'[n][i].b, log'[n][i].v>> : i \in (snap'[n] + 1)..c}
 
@@ -59,11 +57,12 @@ Knows(n) == known' = known \cup Holds(n, com'[n])
 Quiet == UNCHANGED cvars
 
 ------------------------------------------------------------------------------
-(* Moves that TLogPaxos has, and that stay as they are *)
+(* Actions taken over from TLogPaxos *)
 
 CStart(n, b) == StartElection(n, b) /\ Quiet
 
-(* Behind: who holds more than the candidate does not promise. *)
+(* An acceptor whose commit index is above the candidate's does not promise. The code responds *)
+(* with a Behind message instead.                                                              *)
 CPromise(a, m) ==
   /\ com[a] <= m[2]
   /\ Promise(a, m) /\ Quiet
@@ -77,9 +76,9 @@ CLearn(a, m) == /\ LearnCommit(a, m) /\ Knows(a)
                 /\ UNCHANGED <<hand, gout, lng, dlng, rnds, rel>>
 
 ------------------------------------------------------------------------------
-(* The disk *)
+(* Disk actions *)
 
-(* All that was written so far goes into one batch; one is in flight. *)
+(* HandOut submits all writes so far to the disk as one batch. At most one batch is in flight. *)
 HandOut(n) ==
   /\ Split(n)
   /\ ~hand[n].on
@@ -91,7 +90,8 @@ HandOut(n) ==
   /\ UNCHANGED <<mem, dpro, dlog, mst, lse, p1a, p1b, p2a, p2b, cmt, lreq,
                  lack, hist, lng, dlng, rnds, rel, known>>
 
-(* What waited for that batch leaves; what was written behind it waits on. *)
+(* Synced makes the batch in flight durable and sends the replies that were waiting for it. *)
+(* Replies that depend on later writes continue to wait.                                    *)
 Synced(n) ==
   /\ hand[n].on
   /\ LET h    == hand[n]
@@ -107,10 +107,10 @@ Synced(n) ==
   /\ UNCHANGED <<mem, out, mst, lse, p2a, cmt, lreq, hist, gout, lng, rnds,
                  rel, known>>
 
-(* A crash and the restart after it, which comes back at commit index c: no *)
-(* higher than what it knew, and only over entries that its disk holds with *)
-(* the very values that it knew to be chosen.  A batch in flight that       *)
-(* survived is one that was synced just before.                             *)
+(* Node a crashes and restarts with commit index c. The index is at most the previous commit     *)
+(* index, and covers only entries for which the disk contains the value that the node knew to be *)
+(* chosen. A batch in flight that survives the crash is modelled as a sync just before the       *)
+(* crash.                                                                                        *)
 Restart(a, c) ==
   /\ a \in Crasher
   /\ ncr < MaxCrash
@@ -135,12 +135,12 @@ Restart(a, c) ==
                  seen, nsn, dlng, rel, known>>
 
 ------------------------------------------------------------------------------
-(* Taking up a ballot, and leaving one *)
+(* Adopting and leaving a ballot *)
 
-(* Somebody leads or led in these. *)
+(* Led is the set of ballots in which a master has proposed a value or requested a lease. *)
 Led == {m[1] : m \in p2a} \cup {m[1] : m \in lreq}
 
-(* No reply leaves: what is claimed later waits for its own sync. *)
+(* Node a adopts ballot b without sending a reply. Any later reply waits for its own sync. *)
 Follow(a, b) ==
   /\ b > pro[a]
   /\ a # Owner(b)
@@ -151,8 +151,8 @@ Follow(a, b) ==
                  hist>>
   /\ Quiet
 
-(* For good: a ballot is never taken up again by its owner. With its lease  *)
-(* the grant to itself is void.                                             *)
+(* Node n leaves its ballot permanently and never uses it again. Its lease ends, and so does its *)
+(* grant to itself.                                                                              *)
 GiveUp(n) ==
   /\ ph[n] # "f"
   /\ StepDown(n)
@@ -162,7 +162,7 @@ GiveUp(n) ==
   /\ UNCHANGED <<mem, disk, p1a, p1b, p2a, p2b, cmt, lreq, lack, hist,
                  hand, gout, lng, dlng, rel, known>>
 
-(* The owner of b says that it has left b: never while it leads in it. *)
+(* The owner of b announces that it has left b. It must not do so while it still leads in b. *)
 HandOver(n, b) ==
   /\ Owner(b) = n
   /\ b <= pro[n]
@@ -170,8 +170,8 @@ HandOver(n, b) ==
   /\ rel' = rel \cup {b}
   /\ UNCHANGED <<vars, hand, gout, lng, dlng, rnds, known>>
 
-(* A grant ends if the owner of its ballot has left that one or a later one *)
-(* of its own; any other stays, for it may be the successor's.              *)
+(* Releasing ballot b ends a grant to b or to an earlier ballot of the same owner. Any other *)
+(* grant remains, because it may belong to the successor.                                    *)
 Ended(a, b) ==
   /\ grant[a].b # 0
   /\ \/ Owner(grant[a].b) = Owner(b) /\ grant[a].b <= b
@@ -188,15 +188,15 @@ Drop(a, b) ==
 ------------------------------------------------------------------------------
 (* Catch-up and snapshots *)
 
-(* The next entry, as some node holds it: the log entry of a higher ballot  *)
-(* stays, for it holds the same value.                                      *)
+(* Node a copies the next chosen entry from another node. If its own entry has the same or a *)
+(* higher ballot, that entry is kept, because it contains the same value.                    *)
 Take(a, e) ==
   LET i == e[1] IN
   /\ e \in known
   /\ i = com[a] + 1
   /\ ph[a] # "m"
   /\ e[2] <= pro[a] \/ a \notin Voter
-  /\ log[a][i].b >= e[2] => log[a][i].v = e[3] \* the code refuses it else
+  /\ log[a][i].b >= e[2] => log[a][i].v = e[3] \* otherwise the code rejects the entry
   /\ log' = [log EXCEPT ![a][i] =
        IF @.b >= e[2] THEN @ ELSE [b |-> e[2], v |-> e[3]]]
   /\ com' = [com EXCEPT ![a] = i]
@@ -209,8 +209,8 @@ Folded(l, k, w) ==
   [i \in Inst |-> IF i <= k THEN [b |-> 0, v |-> w[i]]
                   ELSE IF Has("install-cuts-tail") THEN Empty ELSE l[i]]
 
-(* A snapshot of what was chosen through k is durable before it counts; own *)
-(* entries above it stay.                                                   *)
+(* Node a installs a snapshot of the chosen instances up to k. The snapshot is durable before it *)
+(* takes effect. The node keeps its own entries above k.                                         *)
 Install(a, k) ==
   /\ ph[a] = "f"
   /\ k > snap[a]
@@ -225,8 +225,8 @@ Install(a, k) ==
   /\ UNCHANGED <<pro, dpro, out, mst, lse, p1a, p1b, p2a, p2b, cmt, lreq,
                  lack, hist, gout, lng, dlng, rnds, rel, known>>
 
-(* A checkpoint through k, and the log below it goes: k is committed and    *)
-(* the own log is durable through it.                                       *)
+(* Node a takes a checkpoint at instance k and discards its log up to k. Instance k must be *)
+(* committed, and the node's log must be durable up to k.                                   *)
 Checkpoint(a, k) ==
   /\ nsn < MaxSnap
   /\ k > snap[a] /\ k <= com[a]
@@ -250,7 +250,8 @@ Grant(a, b) ==
   /\ grant' = [grant EXCEPT ![a] = [b |-> b, rem |-> LeaseA - Drift]]
   /\ lng' = [lng EXCEPT ![a] = TRUE]
 
-(* The answer leaves at once only if a restart would find whom to honour. *)
+(* A grant response is sent immediately only if a restarted node could determine from its disk *)
+(* whose lease to honour.                                                                      *)
 Answer(a, m) ==
   IF Claimable(a, m[2]) \/ ~Split(a) \/ Has("grant-not-durable")
   THEN lack' = lack \cup {m} /\ UNCHANGED gout
@@ -282,7 +283,8 @@ LeaseYes(a, m) ==
   /\ UNCHANGED <<mem, disk, mst, lease, lrem, lrnd, p1a, p1b, p2a, p2b, cmt,
                  lreq, hist, hand, dlng, rnds, rel, known>>
 
-(* A majority answered one and the same round: its timer is the lease. *)
+(* Once a majority has granted the same round, the remaining time of that round becomes the *)
+(* lease.                                                                                   *)
 HoldRound(n, r) ==
   /\ ph[n] = "m"
   /\ \E q \in QL : \A a \in q : <<a, mb[n], r>> \in lack
@@ -292,7 +294,7 @@ HoldRound(n, r) ==
                  lreq, lack, hist>>
   /\ Quiet
 
-(* k units of time pass at once. *)
+(* TickBy(k) advances time by k units in one step. *)
 TickBy(k) ==
   LET dec(x) == IF x > k THEN x - k ELSE 0 IN
   /\ lease' = [n \in Node |-> dec(lease[n])]
@@ -338,20 +340,22 @@ CNext ==
 
 CSpec == CInit /\ [][CNext]_allvars
 
-(* A vote or a promise that was sent, and what a batch in flight holds. *)
+(* The promise in the batch in flight lies between the durable promise and the promise in *)
+(* memory.                                                                                *)
 HandIsPast ==
   \A n \in Node : hand[n].on => hand[n].pro <= pro[n] /\ dpro[n] <= hand[n].pro
 
-(* A lease is honoured by a majority, for at least as long as it lasts. *)
+(* A majority honours every lease for at least as long as the lease lasts. *)
 Honoured ==
   \A n \in Node : lease[n] > 0 =>
     \E q \in QL : \A a \in q :
       grant[a].b # 0 /\ Owner(grant[a].b) = n /\ grant[a].rem >= lease[n]
 
-(* What passes from node to node as chosen is chosen. *)
+(* Every entry that nodes exchange during catch-up contains the chosen value. *)
 KnownChosen == \A e \in known : e[3] \in ChosenAt(e[1])
 
-(* Witnesses: a model must reach them. *)
+(* Reachability checks. TLC must find a violation of each of these in the corresponding COWIT *)
+(* model.                                                                                     *)
 NeverTaken     == \A n \in Node : com[n] > 0 => \E m \in p2b : m[1] = n
 NeverDropped   == \A n \in Node : lease[n] > 0 /\ mb[n] = 2 => 1 \notin rel
 NeverFollowed  == \A n \in Node :

@@ -1,20 +1,20 @@
 ----------------------------- MODULE TLogCoreTrace -----------------------------
-(***************************************************************************)
-(* Trace validation: is what the shipped core did a behaviour of TLogCore? *)
-(*                                                                         *)
-(* The trace is a sequence of records, one per action, in the true order   *)
-(* over all nodes.  Each line names its action and every choice the spec   *)
-(* leaves open, so a line has at most one successor and TLC walks one      *)
-(* path.  When a line has none, TLC reports a deadlock in the state before *)
-(* it: l is the number of the line that did not fit.                       *)
-(*                                                                         *)
-(* A "Reset" line starts a new run, so one TLC start checks a whole batch. *)
-(***************************************************************************)
+(*************************************************************************************************)
+(* Trace validation: checks that a recorded run of package core is a behaviour of TLogCore.      *)
+(*                                                                                               *)
+(* The trace is a sequence of records, one per action, in the order in which the actions         *)
+(* occurred across all nodes. Each line names its action and resolves every nondeterministic     *)
+(* choice, so it has at most one successor state and TLC follows a single path. If a line has no *)
+(* successor, TLC reports a deadlock in the preceding state, and l is the number of the rejected *)
+(* line.                                                                                         *)
+(*                                                                                               *)
+(* A "Reset" line starts a new run, so one invocation of TLC can check many runs.                *)
+(*************************************************************************************************)
 EXTENDS TLogCore, TLogCoreTraceData, TLC
 
 VARIABLES
-  l,      \* the next line
-  shown   \* the newest state that a read under a lease has shown
+  l,      \* number of the next line
+  shown   \* highest instance that a read under a lease has observed
 
 tvars == <<allvars, l, shown>>
 
@@ -39,8 +39,9 @@ Reset ==
   /\ lng' = [n \in Node |-> FALSE] /\ dlng' = [n \in Node |-> FALSE]
   /\ rnds' = [n \in Node |-> {}] /\ rel' = {} /\ known' = {}
 
-(* what the line says of the node after the action; a ballot is left inside *)
-(* the step that promises the next one, so GiveUp tells that one's promise  *)
+(* Post compares the node's state after the action with the state recorded in the line. The   *)
+(* promise is not compared for GiveUp: the code leaves a ballot within the step that promises *)
+(* the next one, so the line already reports the new promise.                                 *)
 Post ==
   /\ pro'[e.n] = e.pro \/ e.a = "GiveUp"
   /\ com'[e.n] = e.com
@@ -59,7 +60,7 @@ Elected ==
   /\ e.bar = com[e.n] + Len(e.vals)
   /\ \A k \in DOMAIN e.vals : log'[e.n][com[e.n] + k].v = e.vals[k]
 
-(* A request that comes twice, or is answered again, changes nothing. *)
+(* Granting a lease request for a second time does not change the state. *)
 Granted ==
   /\ <<e.b, e.r>> \in lreq
   /\ \/ LeaseYes(e.n, <<e.b, e.r>>)
@@ -75,8 +76,8 @@ Released ==
   /\ e.b \in rel
   /\ IF Ended(e.n, e.b) THEN Drop(e.n, e.b) ELSE Stay
 
-(* The state shown is one that this node knows to be chosen, and none older *)
-(* than any shown before.                                                   *)
+(* A read must observe an instance that this node knows to be chosen, and that is no older than *)
+(* any instance observed by an earlier read.                                                    *)
 Shows ==
   /\ CanRead(e.n)
   /\ e.i <= com[e.n]

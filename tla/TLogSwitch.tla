@@ -1,24 +1,23 @@
 ------------------------------ MODULE TLogSwitch ------------------------------
-(***************************************************************************)
-(* TLogReconfig with one more rule: a ballot belongs to one configuration. *)
-(* Its master proposes only at instances of the configuration that elected *)
-(* it.  At the first instance of the next one it leaves the ballot, and    *)
-(* the new voters elect, the same node or another.  So no set of votes,    *)
-(* promises or grants is ever counted by two configurations: nobody has to *)
-(* fetch the promises of nodes that join, and a lease ends where its       *)
-(* configuration does.                                                     *)
-(*                                                                         *)
-(* Every step here is a step of TLogReconfig, which allows more.  Crash,   *)
-(* fsync, collapse and clocks are left out, as there.                      *)
-(***************************************************************************)
+(*************************************************************************************************)
+(* TLogReconfig with one additional rule: every ballot belongs to one configuration. A master    *)
+(* proposes only at instances of the configuration that elected it. At the first instance of the *)
+(* next configuration it leaves its ballot, and the new voters elect a master, which may be the  *)
+(* same node. No set of votes, promises or grants is therefore counted by two configurations. A  *)
+(* master never has to collect promises from nodes that join, and a lease ends with its          *)
+(* configuration.                                                                                *)
+(*                                                                                               *)
+(* Every step of this module is also a step of TLogReconfig, which allows more behaviours. As in *)
+(* that module, crashes, fsync, collapse and clocks are omitted.                                 *)
+(*************************************************************************************************)
 EXTENDS Integers, FiniteSets, TLogQuorums
 
 CONSTANTS Node,
           Stander,     \* nodes that may be elected
           MaxBallot, MaxInst,
-          Alpha,       \* a change chosen at j is in force from j + Alpha on
-          InitConf,    \* the first configuration (its voters)
-          NewConfs,    \* configurations a change may ask for
+          Alpha,       \* a change chosen at instance j takes effect at j + Alpha
+          InitConf,    \* voters of the initial configuration
+          NewConfs,    \* configurations that a change may propose
           MaxChange, UseLease, Bug
 
 Ballot == 1..MaxBallot
@@ -44,8 +43,8 @@ Init ==
   /\ seen = 0 /\ nch = 0
 
 ------------------------------------------------------------------------------
-(* The instance at which the configuration in force at i began to rule, and *)
-(* its voters.                                                              *)
+(* Since(n, i) is the instance of the entry that defines the configuration in force at instance *)
+(* i, or 0 for the initial configuration. Conf(n, i) is the set of its voters.                  *)
 Last(l, upto) == LET J == {j \in Inst : j <= upto /\ l[j].v.c # {}}
                  IN IF J = {} THEN 0 ELSE MaxOf(J)
 Since(n, i) == Last(log[n], i - Alpha)
@@ -72,7 +71,8 @@ Promise(a, m) ==
   /\ p1b' = p1b \cup {<<a, b, com[a], Suffix(a, m[2])>>}
   /\ UNCHANGED <<log, com, p1a, p2a, p2b, granted, over, seen, nch>>
 
-(* The configuration that elects ballot b, as its owner knows it. *)
+(* Elects(n, b) identifies the configuration that elects ballot b, according to the log of its *)
+(* owner n.                                                                                    *)
 Elects(n, b) == LET m == CHOOSE x \in p1a : x[1] = b IN Since(n, m[2] + 1)
 
 Mine(n, i) == Since(n, i) = Elects(n, mb[n]) \/ Has("ballot-goes-on")
@@ -135,7 +135,7 @@ CatchUp(a, s) ==
   /\ UNCHANGED <<pro, p1a, p1b, p2a, p2b, granted, over, seen, nch>>
 
 ------------------------------------------------------------------------------
-(* Leases, with time as an assumption *)
+(* Leases. Timing is assumed rather than modelled. *)
 
 Grant(a, b) ==
   /\ UseLease /\ pro[a] = b /\ mb[Owner(b)] = b /\ b \notin over
@@ -153,8 +153,8 @@ Release(a) ==
   /\ granted' = [granted EXCEPT ![a] = 0]
   /\ UNCHANGED <<pro, log, com, mb, p1a, p1b, p2a, p2b, over, seen, nch>>
 
-(* The lease ends where the configuration does: with the commit of its last *)
-(* instance, before anybody else hears of that.                             *)
+(* A lease ends with its configuration. The master stops serving reads when it commits the last *)
+(* instance of the configuration, before any other node learns of that commit.                  *)
 CanRead(n) ==
   LET b == mb[n]  i == com[n] + 1 IN
   /\ UseLease /\ b # 0 /\ b \notin over /\ i <= MaxInst
@@ -203,7 +203,7 @@ SameConf ==
 
 LinearRead == \A n \in Node : CanRead(n) => com[n] >= seen
 
-(* Witness: the new voters choose something by themselves. *)
+(* Reachability check. TLC must find a violation, in which the new voters have chosen a value. *)
 NeverSwitched ==
   \A n \in Node : com[n] < MaxInst \/ Since(n, MaxInst) = 0
 ==============================================================================

@@ -27,15 +27,15 @@ jobs:
           java-version: "17"
       - run: make ci
         env:
-          HUNT_FLAGS: --junit sim-out/junit.xml --json sim-out/hunt.json
+          SIM_FLAGS: --junit sim-out/junit.xml --json sim-out/fuzz.json
       - if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: hunt
+          name: sim-fuzz
           path: sim-out
           if-no-files-found: ignore
 
-  # All short models of the specs: for a change they are checked only if it touches them.
+  # Checks all short TLA+ models. The ci job checks them only if a change modifies them.
   specs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
@@ -67,8 +67,8 @@ jobs:
         env:
           ARAKOON_E2E_NO_SKIP: "1"
 
-  # A fleet: each of its jobs runs the seeds that are its index modulo 8, from a
-  # fresh start of its own, so no two of them ever run the same seed.
+  # Runs the simulator in 8 shards. Each shard starts at a new random seed and runs only the seeds
+  # that equal its index modulo 8, so two shards never run the same seed.
   soak:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
@@ -84,8 +84,8 @@ jobs:
           go-version-file: go.mod
       - run: go build -o bin/arakoon-sim ./cmd/arakoon-sim && mkdir -p sim-out
       - run: >
-          bin/arakoon-sim hunt --profile soak --for 1h --jobs 2 --shard ${{ matrix.shard }}/8
-          --junit sim-out/junit.xml --json sim-out/hunt.json
+          bin/arakoon-sim fuzz --profile soak --for 1h --jobs 2 --shard ${{ matrix.shard }}/8
+          --junit sim-out/junit.xml --json sim-out/fuzz.json
       - if: always()
         uses: actions/upload-artifact@v4
         with:

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// leaving takes out all answers that may leave.
+// leaving takes out all responses that may leave.
 func leaving(p *Pipeline[string]) (all []string, over bool) {
 	for {
 		r, last, ok := p.Next()
@@ -43,7 +43,7 @@ func TestPipeline_ReadsAndUpdatesWaitForEachOther(t *testing.T) {
 	require.True(t, p.MayBegin(false))
 	require.False(t, p.MayBegin(true))
 	p.Settle(u, false)
-	require.False(t, p.MayBegin(true), "its answer has not left")
+	require.False(t, p.MayBegin(true), "its response has not left")
 	leaving(&p)
 	p.Begin("read", true)
 	require.False(t, p.MayBegin(false))
@@ -65,7 +65,7 @@ func TestPipeline_NothingIsExecutedAfterARefusal(t *testing.T) {
 	require.False(t, p.MayBegin(false))
 }
 
-// Whatever happens, the answers that leave are the requests in their order, through the
+// Whatever happens, the responses that leave are the requests in their order, through the
 // first that was refused.
 func TestPipeline_Random(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -87,7 +87,7 @@ func TestPipeline_Random(t *testing.T) {
 			}
 			for r, last, ok := p.Next(); ok; r, last, ok = p.Next() {
 				if int(r) != len(left) {
-					t.Fatalf("the answer to %d leaves, %d have left", r, len(left))
+					t.Fatalf("the response to %d leaves, %d have left", r, len(left))
 				}
 				left = append(left, r)
 				if last != (refused && p.Void(r+1) && !p.Void(r)) {

@@ -44,7 +44,7 @@ func TestAnUnreadableSectorIsRepairedByAFullWrite(t *testing.T) {
 	}
 	err := read(f, disk.SectorSize-1, 2)
 	require.ErrorIs(t, err, disk.ErrIO)
-	require.ErrorContains(t, err, "f at offset 512", "a person must find the place")
+	require.ErrorContains(t, err, "f at offset 512", "a person must find the position")
 	require.NoError(t, read(f, 0, disk.SectorSize))
 	require.NoError(t, read(f, 2*disk.SectorSize, 9))
 	g, err := m.Clone().Open("f")

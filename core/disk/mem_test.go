@@ -135,7 +135,7 @@ func TestTornSector(t *testing.T) {
 	}
 }
 
-func TestNothingLandsBehindATornWriteOfItsSector(t *testing.T) {
+func TestNothingLandsAfterATornWriteOfItsSector(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "....")
@@ -182,7 +182,7 @@ func TestNamesKeepTheirOrder(t *testing.T) {
 	require.Empty(t, m.Pending(), "what no name leads to is forgotten")
 }
 
-func TestWritesBehindALostShrinkingDontLand(t *testing.T) {
+func TestWritesAfterALostShrinkingDontLand(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "abc")

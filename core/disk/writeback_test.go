@@ -116,7 +116,7 @@ func TestEvictionShowsWhatIsDurable(t *testing.T) {
 	require.Zero(t, m.Evict(func(simdisk.Op) bool { return true }))
 }
 
-func TestEvictionBehindTheDurableEndShowsZeros(t *testing.T) {
+func TestEvictionBeyondTheDurableEndShowsZeros(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "abc")

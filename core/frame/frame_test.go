@@ -49,7 +49,7 @@ func TestFrame_GoldenBytes(t *testing.T) {
 }
 
 // Nobody is elected any more where a promise is too long to be sent: the longest value,
-// and all that an acceptor takes behind it.
+// and all that an acceptor takes after it.
 func TestFrame_TakesTheLongestPromise(t *testing.T) {
 	entries := []core.Entry{{Value: make(core.Value, core.MaxValueBytes)}, {Value: make(core.Value, core.MaxFlightBytes*3/2)}}
 	entries = append(entries, make([]core.Entry, 4*core.DefaultAlpha)...)

@@ -122,9 +122,10 @@ func (r *Replica) Maintenance(now core.Time, begins bool) {
 	r.step(now, core.Maintenance{Running: r.admin.maintenance > 0})
 }
 
-// Collapse truncates the log to leave files, but keeps any entries that are still needed. It writes
-// two checkpoints and then removes the files one at a time, reporting each of these steps in a
-// Response with Progress set. A request that arrives during a collapse joins that collapse.
+// Collapse removes the oldest log segments until at most leave segment files remain, but keeps any
+// entries that are still needed. It first brings both checkpoints up to date and then removes the
+// files one at a time, reporting each step in a Response with Progress set. A request that arrives
+// during a collapse joins that collapse.
 func (r *Replica) Collapse(leave int, tag any) {
 	if leave < 1 {
 		r.respond(Response{Tag: tag, Err: fmt.Errorf("cannot collapse the log to %d files: at least 1 file must be kept", leave)})

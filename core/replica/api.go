@@ -7,8 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Result is the state machine's result for one update. It is opaque to the Replica and is
-// interpreted only by the state machine and the host.
+// Result is the state machine's result for one update or one call to QueryLeader. It is interpreted
+// only by the state machine and the host. The host must pass the result of an update to
+// core.ReleaseResult after use. The Replica releases the results that it does not deliver.
 type Result = any
 
 // View is an immutable, reference-counted snapshot of the state machine that supports concurrent
@@ -19,8 +20,9 @@ type View = core.View
 // contract.
 type StateMachine = core.StateMachine
 
-// These errors are returned in Response.Err and should be tested with errors.Is. A response may
-// also contain a *core.CallRefusedError, which means that the update was not executed.
+// These errors are returned in Response.Err and should be tested with errors.Is. The response to an
+// update may instead contain Request.Err or a *core.CallRefusedError, both of which mean that the
+// update was not executed. Admin requests have their own errors, such as *Pending and *Refused.
 var (
 	// ErrNotMaster is returned if this node is not the master. The request was not executed and can
 	// be sent to another node.
@@ -46,7 +48,7 @@ var (
 	ErrNoView = errors.New("this node cannot serve reads because it has no valid state")
 )
 
-// Response reports the outcome of a request. Unless Err is set, responses to Submit and Consult
+// Response reports the outcome of a request. Unless Err is set, responses to Submit and QueryLeader
 // contain a Result, and responses to Read and ReadLocal contain a View, which the receiver must
 // release. Responses to admin requests report only Err and Progress.
 type Response struct {
@@ -56,8 +58,8 @@ type Response struct {
 	// Progress is set in the intermediate responses to a long-running request. It is nil in the
 	// final response.
 	Progress *Progress
-	// Instance is the instance in which the update was applied or, for a read, the last instance
-	// included in View.
+	// Instance is the instance in which the update was applied. For a read or a QueryLeader
+	// request, it is the last applied instance that the response reflects.
 	Instance core.Instance
 	Err      error
 }
@@ -65,8 +67,8 @@ type Response struct {
 // Progress reports that a long-running request has completed Step out of Steps steps.
 type Progress struct{ Step, Steps int }
 
-// Output lists the actions that the host must perform after a Flush. The host must handle the
-// fields in the order in which they are declared.
+// Output lists the actions that the host must perform after a Flush. The host must check Fatal
+// first, and then handle the other fields in the order in which they are declared.
 type Output struct {
 	// Version is the cluster's protocol version, which has been in effect since instance Since. The
 	// host must stop exchanging messages with peers that support only older versions.
@@ -85,7 +87,7 @@ type Output struct {
 	// Wake is the latest time at which the host must call Flush again.
 	Wake core.Time
 	// Fatal is set after an unrecoverable error, such as a failed fsync or corrupt state. The host
-	// must ignore the rest of this Output, stop sending messages and exit.
+	// must not send the messages or responses in this Output, and must exit.
 	Fatal error
 }
 
@@ -100,7 +102,7 @@ const (
 	JobApply                      // applies consecutive chosen instances
 	JobRead                       // reads log entries to apply or to send to a peer
 	JobCheckpoint                 // writes a checkpoint slice or compacts the store file
-	JobMaintenance                // compresses, removes or preallocates log segments
+	JobMaintenance                // maintains the log's files or checks free disk space
 	JobExport                     // reads a snapshot chunk for a peer
 	JobImport                     // imports a snapshot chunk or installs the snapshot
 	jobKinds

@@ -23,7 +23,7 @@ func (b *bench) runBeside(k int) {
 		}
 	}
 	b.jobs[k] = rest
-	b.turn()
+	b.iterate()
 	for _, j := range applied {
 		b.nodes[k].Finish(b.now, j)
 	}
@@ -37,7 +37,7 @@ func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) 
 	m := b.elect()
 	f := (m + 1) % 3
 	b.hold[f], b.sms[f].chores = true, 1<<30
-	b.turnsWithout(jobKinds, f, int((maxCooldown+time.Second)/time.Millisecond))
+	b.iterateWithout(jobKinds, f, int((maxCooldown+time.Second)/time.Millisecond))
 	for k := range 11 { // the last one tells that the one before is chosen
 		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
 		for range 5 {
@@ -66,7 +66,7 @@ func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) 
 			if view, _, ok := r.Reads().Local(); ok {
 				view.Release()
 			}
-			b.turnsWithout(JobApply, f, 1)
+			b.iterateWithout(JobApply, f, 1)
 		}
 		if r.verdict == core.VerdictNone {
 			b.runHeld(f, JobApply)
@@ -74,7 +74,7 @@ func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) 
 	}
 	require.True(t, b.holds(JobApply, f))
 	b.runHeld(f, JobApply)
-	b.turn()
+	b.iterate()
 	_, _, ok := r.Reads().Local()
 	require.False(t, ok, "verdict %v", r.verdict)
 }

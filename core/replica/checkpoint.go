@@ -19,7 +19,8 @@ const maxPause = 50 * time.Millisecond
 // After a checkpoint, compaction of the store file is suspended for cooldownFactor times the
 // duration of the checkpoint, up to maxCooldown. Under load the next checkpoint follows soon and
 // reuses the free pages that compaction would have truncated. After startup, compaction is
-// suspended for maxCooldown because the previous load may resume.
+// suspended for maxCooldown because the previous load may resume. Low disk space or a Shrink
+// request ends the suspension early.
 const (
 	cooldownFactor = 4
 	maxCooldown    = time.Minute
@@ -45,11 +46,14 @@ type checkpointer struct {
 	cooldownUntil core.Time // store file compaction is suspended until this time
 	mayHaveWork   bool      // true if the state machine may have another slice to run
 	// dirtySince is the time since which changes have been waiting for a freeze point, or
-	// core.Never if there are no such changes.
+	// core.Never if there are no such changes. Each attempt to propose a freeze point resets it to
+	// the current time.
 	dirtySince core.Time
-	written    bool          // true once this process has completed a checkpoint
-	newest     core.Instance // instance of the newest known checkpoint
-	slices     uint64
+	// written is true once this process has completed a checkpoint or installed a snapshot. It is
+	// cleared when the state machine has to be rebuilt.
+	written bool
+	newest  core.Instance // instance of the newest known checkpoint
+	slices  uint64
 }
 
 func (c *checkpointer) init(sm StateMachine, now core.Time) {
@@ -98,8 +102,7 @@ func (r *Replica) endShrinks(checkpoints int) {
 	})
 }
 
-// endCooldown allows compaction of the store file to start immediately. It is called when the disk
-// space is needed.
+// endCooldown allows compaction of the store file to start immediately.
 func (c *checkpointer) endCooldown(now core.Time) {
 	if c.nextSliceAt == c.cooldownUntil {
 		c.nextSliceAt = now

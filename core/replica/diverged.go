@@ -8,8 +8,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// checkVerdict acts on the result of comparing state digests with peers. A node whose state has
-// diverged stops serving reads, keeps its store file for later analysis, and fetches a snapshot.
+// checkVerdict acts on the result of comparing state digests with peers. Any mismatch that leaves
+// this node's state unconfirmed stops it from serving reads. If its state is known to have
+// diverged, the node also keeps its store file for later analysis and fetches a snapshot.
 func (r *Replica) checkVerdict() {
 	v := r.node.Verdict()
 	if v == r.verdict {

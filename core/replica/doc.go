@@ -13,7 +13,7 @@
 //	JobApply        apply chosen instances, create a view    publish, Applied, responses
 //	JobRead         read old entries to apply or to send     apply them, or send Entries
 //	JobCheckpoint   write a slice of the immutable state     more log may become removable
-//	JobMaintenance  compress or remove part of the log       start the next maintenance job
+//	JobMaintenance  compress, remove or create log files     start the next maintenance job
 //	JobExport       read a snapshot chunk for a peer         send SnapshotChunk
 //	JobImport       import a chunk, or install the file      request the next chunk, or Installed
 //
@@ -42,7 +42,10 @@
 // point, the immutable state is written as a checkpoint, in slices separated by pauses. A restart
 // may find only the older of the two most recent checkpoints, so the log is retained from that
 // checkpoint onward. The log is also retained for peers that are being fed (sent chosen entries so
-// that they can catch up), and for the configured retention.
+// that they can catch up), for snapshots that are being sent, and for the configured retention.
+//
+// A node also freezes its state on its own, without a freeze point, for a shutdown, at an
+// operator's request, or when disk space is short.
 //
 // # Snapshots
 //

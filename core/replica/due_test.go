@@ -11,7 +11,7 @@ import (
 
 // What a flush leaves undone waits for whatever comes next (check no-work-left of the simulator).
 
-func TestExports_RequestsForAMissingSnapshotAreAnsweredAtOnce(t *testing.T) {
+func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[0]
 	for _, from := range []core.Seat{1, 2} {
@@ -30,7 +30,7 @@ func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	r.admin.handOvers = append(r.admin.handOvers, h)
 	r.tick(b.now)
 	require.Equal(t, core.Never, r.stopping.successorDeadline)
-	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })
+	b.until("stopped", func() bool { _, ok := b.responses["stop"]; return ok })
 }
 
 // A snapshot that takes the place of a wrong store may be older than what readers saw of that.
@@ -54,7 +54,7 @@ func (oldImport) Abort()                  {}
 func TestReplica_AResetContinuesAfterAnAbandonedInstall(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
-	b.until("at rest", r.idle)
+	b.until("idle", r.idle)
 	r.installer.phase, r.installer.incoming, r.resetLabel = installQuiescing, oldImport{}, "diverged-1"
 	r.tick(b.now)
 	require.True(t, r.rebuilding)

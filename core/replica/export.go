@@ -91,8 +91,8 @@ func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
 }
 
 // closeIdlest closes the least recently used export, so that a peer requesting a newer snapshot
-// does not have to wait for abandoned exports to expire. It returns false if all exports are still
-// in use.
+// does not have to wait for abandoned exports to expire. It closes nothing and returns false if
+// every export has been requested within the last chunkWait.
 func (r *Replica) closeIdlest(now core.Time) bool {
 	idlest := slices.MinFunc(r.exports, func(a, b *openExport) int { return cmp.Compare(a.lastUsedAt, b.lastUsedAt) })
 	if now < idlest.lastUsedAt.Add(chunkWait) {
@@ -136,7 +136,8 @@ func (r *Replica) reply(env core.Envelope, msg core.Message) {
 
 // offerSnapshot offers the newest checkpoint to a peer whose missing entries are unavailable or too
 // slow to replay. It also stops retaining the log for that peer, which needs no entries until it
-// has installed the snapshot.
+// has installed the snapshot. It does nothing if the checkpoint ends before the first requested
+// entry.
 func (r *Replica) offerSnapshot(feed core.Feed) {
 	newest, _ := r.sm.Checkpoints()
 	if newest < feed.From {

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A snapshot is in place and the log is to begin above it, when the log's sync under
-// way fails: the process ends with that error, and begins nothing more.
+// A snapshot is in place and the log is to begin above it, when the log's sync in flight fails: the
+// process ends with that error, and begins nothing more.
 func TestReplica_AFailedSyncStartsNoInstallOfTheLog(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -37,7 +37,7 @@ func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T
 	b.write(m, 0, 3)
 	r, failed := b.nodes[m], b.now
 	r.stopWithError(b.now, errors.New("a damaged page"))
-	b.turn()
+	b.iterate()
 	b.until("it has handed over", func() bool { return r.node.Role() != core.RoleMaster })
 	b.nodes[m] = nil
 	require.NotEqual(t, m, b.elect())

@@ -10,6 +10,7 @@ import (
 
 // feedBytes limits the size of the log entries sent to a peer in one message. maxFeedReads limits
 // the number of concurrent log reads for peers, so that catch-up cannot starve other work.
+// maxQueuedFeeds limits the number of requests that may wait for such a read.
 const (
 	feedBytes      = 1 << 20
 	maxFeedReads   = 2

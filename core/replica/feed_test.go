@@ -36,7 +36,7 @@ func TestReplica_OffersItsCheckpointForEntriesThatItsLogLacks(t *testing.T) {
 	}
 }
 
-// A peer without an answer asks again: while the log is read slowly, the same question waits once.
+// A peer without a response asks again: while the log is read slowly, the same question waits once.
 func TestReplica_ARepeatedFetchIsQueuedOnce(t *testing.T) {
 	var f feeder
 	for _, c := range []struct {

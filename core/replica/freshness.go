@@ -15,16 +15,16 @@ type Freshness struct {
 	// Commit is the commit index. While this node holds the lease, no node has applied a higher
 	// instance.
 	Commit core.Instance
-	// Last is the last accepted instance. If this node is the master, no higher instance has been
-	// chosen.
+	// Last is the last accepted instance. While this node holds the lease, no higher instance has
+	// been chosen.
 	Last core.Instance
 	// Until is the time at which the published state becomes stale. It advances when the node
 	// receives a message from a master and applies the entries chosen up to that point. It is 0
 	// while the state is not readable.
 	Until core.Time
-	// Doubts counts the digest mismatches that have made the state suspect. If it increases, data
-	// read earlier may have been wrong.
-	Doubts      uint64
+	// Mismatches counts the digest mismatches that have made the state suspect. If it increases,
+	// data read earlier may have been wrong.
+	Mismatches  uint64
 	LeasePeriod time.Duration
 }
 
@@ -64,7 +64,7 @@ func (f *freshness) observe(n *core.Node, applied core.Instance) {
 // other nodes to reconnect.
 func (r *Replica) publishFreshness() {
 	r.freshness.observe(r.node, r.applier.applied)
-	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Doubts: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
+	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Mismatches: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
 	if until := r.freshness.until; until > 0 && r.readable() {
 		f.Until = max(until, until.Add(f.LeasePeriod/2))
 	}

@@ -36,7 +36,8 @@ func (r *Replica) HandOver(now core.Time, to string, tag any) {
 		onDone: func(_ core.Time, err error) { r.respond(Response{Tag: tag, Err: err}) }})
 }
 
-// Master returns the peer index of the current master, or core.NoSeat if no master is known.
+// Master returns the peer index of the current master, or core.NoSeat if no master is known. A
+// master whose lease has expired does not report itself.
 func (r *Replica) Master() core.Seat { return r.node.Master() }
 
 // drop is a DropMaster request that is waiting for the next master to start serving.

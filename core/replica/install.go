@@ -29,8 +29,8 @@ const (
 // On disk, it writes a temporary file, verifies, syncs and renames the file, syncs the directory,
 // and starts a new log segment. Old segments may be removed only after all of these steps.
 //
-// Imported chunks are kept when a source fails. The transfer resumes from the next source if that
-// source has a snapshot of the same instance.
+// Imported chunks are kept when a source stops responding. The transfer resumes from the next
+// source if that source has a snapshot of the same instance.
 type installer struct {
 	phase    installPhase
 	source   core.Seat     // peer from which chunks are requested
@@ -80,7 +80,8 @@ func (in *installer) check() {
 	}
 }
 
-// onInstall starts fetching a snapshot from the source selected by the Node.
+// onInstall starts fetching a snapshot from the source selected by the Node, unless an install is
+// already in progress or the node is shutting down.
 func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
 	if in.phase != installIdle || in.busy || r.stopping.begun {
@@ -165,17 +166,19 @@ func (r *Replica) leaderlessDue() core.Time {
 	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
 }
 
-// sourceTooLossy reports whether at least half of the time spent on the current source was lost to
-// timeouts. Such a link eventually delivers every chunk, but another peer may have a better link.
-// The tolerated delay doubles with each round of sources, because all links may be equally bad.
+// sourceTooLossy reports whether the time lost to timeouts with the current source has reached a
+// tolerated delay and is at least half of the time spent on that source. Such a link eventually
+// delivers every chunk, but another peer may have a better link. The tolerated delay doubles with
+// each round of sources, because all links may be equally bad.
 func (r *Replica) sourceTooLossy(now core.Time) bool {
 	in := &r.installer
 	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
 	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
 }
 
-// onSnapshotChunk starts importing a chunk if it matches the outstanding request. Other chunks are
-// ignored.
+// onSnapshotChunk starts importing a chunk if it matches the outstanding request, and ignores stale
+// chunks. If the source no longer has the snapshot, onSnapshotChunk discards the import and
+// requests the source's newest snapshot. If that has already been tried, it abandons the source.
 func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	in := &r.installer
 	m := env.Msg.(*core.SnapshotChunk)
@@ -217,7 +220,8 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 		r.abandonInstall(now, "the peer's snapshot is not newer than the local state")
 		return false
 	}
-	// This can happen if the discarded local store had a newer checkpoint than the peer has.
+	// The snapshot may end before the local log begins if the discarded local store had a newer
+	// checkpoint than the peer has. The log could not continue from such a snapshot.
 	if m.Instance+1 < r.log.Stats().Base {
 		r.abandonInstall(now, "the peer's snapshot ends before the start of the local log")
 		return false
@@ -297,7 +301,7 @@ func (r *Replica) onChunkTimeout(now core.Time) {
 }
 
 // startInstall starts the job that verifies the complete snapshot and durably replaces the store
-// file with it.
+// file with it. If the node has meanwhile caught up from the log, it discards the snapshot instead.
 func (r *Replica) startInstall(now core.Time) {
 	in := &r.installer
 	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {

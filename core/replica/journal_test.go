@@ -345,8 +345,8 @@ func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 
 type noLeaderTasks struct{}
 
-func (noLeaderTasks) Observe(core.Time)                 {}
-func (noLeaderTasks) Lead(core.Time, core.Ballot)       {}
-func (noLeaderTasks) Due() core.Time                    { return core.Never }
-func (noLeaderTasks) Updates(core.Time) [][]byte        { return nil }
-func (noLeaderTasks) Answer(core.Time, any) (any, bool) { return nil, true }
+func (noLeaderTasks) Observe(core.Time)                {}
+func (noLeaderTasks) Lead(core.Time, core.Ballot)      {}
+func (noLeaderTasks) Due() core.Time                   { return core.Never }
+func (noLeaderTasks) Updates(core.Time) [][]byte       { return nil }
+func (noLeaderTasks) Query(core.Time, any) (any, bool) { return nil, true }

@@ -52,7 +52,7 @@ func (s *stores) mount(k int, log *simdisk.Mem) (old *simdisk.Mem) {
 
 func (s *stores) pass(milliseconds int) {
 	for range milliseconds {
-		s.turn()
+		s.iterate()
 	}
 }
 
@@ -107,7 +107,7 @@ func TestKeep_MountsThatWereMissingComeBack(t *testing.T) {
 		}
 		s.pass(2000)
 		for k := range logs {
-			require.NotEqual(t, core.VoteCounts, s.nodes[k].node.Vote(), "%+v: another cluster was founded", c)
+			require.NotEqual(t, core.VoteCounts, s.nodes[k].node.Vote(), "%+v: another cluster was bootstrapped", c)
 			s.nodes[k].sm.Freeze() // as a clean stop does: now the store names the new log
 			s.nodes[k].noteApplied(s.now)
 		}

@@ -19,17 +19,18 @@ type leaderTasks struct {
 	asked int
 }
 
-// leaderQuery is a Consult request that is waiting for the read lease or for an update proposed by
-// the leader tasks.
+// leaderQuery is a QueryLeader request that is waiting for the read lease or for an update proposed
+// by the leader tasks.
 type leaderQuery struct {
 	query, tag any
 	since      core.Time // time of the first Flush after arrival, or 0 until then
 }
 
-// Consult submits a query to the state machine's leader tasks. The master evaluates the query while
-// it holds the read lease and returns the result in Response.Result. After ErrNotMaster, ErrBusy or
-// ErrNoView, the query can safely be retried on any node.
-func (r *Replica) Consult(query, tag any) {
+// QueryLeader submits a query to the state machine's leader tasks. The master evaluates the query
+// while it holds the read lease and returns the result in Response.Result. After ErrNotMaster,
+// ErrBusy or ErrNoView, the query can safely be retried on any node. A read-only node responds with
+// ErrReadOnly.
+func (r *Replica) QueryLeader(query, tag any) {
 	switch {
 	case r.cfg.ReadOnly:
 		r.respond(Response{Tag: tag, Err: ErrReadOnly})
@@ -123,7 +124,7 @@ func (r *Replica) serveQueries(now core.Time) {
 		r.failQueries(ErrNoView)
 	case d.leading:
 		waiting := slices.DeleteFunc(d.queries[d.asked:], func(q leaderQuery) bool {
-			result, ready := d.Answer(now, q.query)
+			result, ready := d.Query(now, q.query)
 			if ready {
 				r.respond(Response{Tag: q.tag, Result: result, Instance: r.applier.applied})
 			}

@@ -14,14 +14,14 @@ func fill[T any](t *testing.T, limit int, queue *[]T) {
 	t.Cleanup(func() { *queue = nil })
 }
 
-// answerOf returns what the node answers at once to a request.
-func (b *bench) answerOf(k int, tag any) error {
+// responseTo returns the node's immediate response to a request.
+func (b *bench) responseTo(k int, tag any) error {
 	for _, a := range b.nodes[k].output.Responses {
 		if a.Tag == tag {
 			return a.Err
 		}
 	}
-	b.t.Fatalf("no answer to %v", tag)
+	b.t.Fatalf("no response to %v", tag)
 	return nil
 }
 
@@ -33,22 +33,22 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	r := b.nodes[m]
 	fill(t, MaxWaitingReads, &r.leaseReads)
 	r.Read("read")
-	require.ErrorIs(t, b.answerOf(m, "read"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "read"), ErrBusy)
 	fill(t, MaxWaitingReads, &r.localReads)
 	r.ReadLocal("local")
-	require.ErrorIs(t, b.answerOf(m, "local"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "local"), ErrBusy)
 	fill(t, MaxQueuedUpdates, &r.queue.requests)
 	r.Submit(Request{Update: []byte("v"), Tag: "update"})
-	require.ErrorIs(t, b.answerOf(m, "update"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "update"), ErrBusy)
 	require.Len(t, r.queue.requests, MaxQueuedUpdates)
 
 	r.queue = queue{bytes: MaxQueuedBytes}
 	r.Submit(Request{Update: []byte("v"), Tag: "large"})
-	require.ErrorIs(t, b.answerOf(m, "large"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "large"), ErrBusy)
 	r.queue.bytes = 0
 }
 
-// What is smaller than a refused update, and comes behind it, does not overtake it:
+// What is smaller than a refused update, and comes after it, does not overtake it:
 // a client that hears of the refusal sends both elsewhere.
 func TestReplica_NothingOvertakesARefusal(t *testing.T) {
 	b := newBench(t, 1)
@@ -56,9 +56,9 @@ func TestReplica_NothingOvertakesARefusal(t *testing.T) {
 	r := b.nodes[m]
 	r.cfg.Limits.Bytes = 10
 	r.Submit(Request{Update: make([]byte, 11), Tag: "large"})
-	r.Submit(Request{Update: []byte("v"), Tag: "behind it"})
-	require.ErrorIs(t, b.answerOf(m, "large"), ErrBusy)
-	require.ErrorIs(t, b.answerOf(m, "behind it"), ErrBusy)
+	r.Submit(Request{Update: []byte("v"), Tag: "after it"})
+	require.ErrorIs(t, b.responseTo(m, "large"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "after it"), ErrBusy)
 	require.Empty(t, r.queue.requests)
 	r.Flush(b.now)
 	r.Submit(Request{Update: []byte("v"), Tag: "later"})
@@ -71,7 +71,7 @@ func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
 	r := b.nodes[m]
 	version, _ := r.node.Version()
 	r.Submit(Request{Update: []byte("v"), Tag: "newer", NeedsVersion: version + 1})
-	require.ErrorIs(t, b.answerOf(m, "newer"), ErrOldVersion)
+	require.ErrorIs(t, b.responseTo(m, "newer"), ErrOldVersion)
 	require.Empty(t, r.queue.requests)
 	r.Submit(Request{Update: []byte("v"), NeedsVersion: version})
 	require.Len(t, r.queue.requests, 1)
@@ -87,12 +87,12 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	r.failLateQueue(b.now)
 	due := b.now.Add(r.cfg.Core.LeasePeriod)
 	require.LessOrEqual(t, r.nextWake(), due)
-	r.Submit(Request{Update: []byte("v"), Tag: "behind it"})
+	r.Submit(Request{Update: []byte("v"), Tag: "after it"})
 	r.failLateQueue(due.Add(-1))
 	require.Empty(t, r.output.Responses)
 	r.failLateQueue(due)
-	require.ErrorIs(t, b.answerOf(m, "update"), ErrBusy)
-	require.ErrorIs(t, b.answerOf(m, "behind it"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "update"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "after it"), ErrBusy)
 	require.Equal(t, core.Never, r.queueDue())
 	r.memoryFull = false
 }
@@ -111,8 +111,8 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	r.failLateReads(due.Add(-1))
 	require.Empty(t, r.output.Responses)
 	r.failLateReads(due)
-	require.ErrorIs(t, b.answerOf(m, "first"), ErrBusy)
-	require.ErrorIs(t, b.answerOf(m, "second"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "first"), ErrBusy)
+	require.ErrorIs(t, b.responseTo(m, "second"), ErrBusy)
 	require.Equal(t, core.Never, r.readsDue())
 }
 
@@ -128,7 +128,7 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	r.Read("read")
 	r.ReadLocal("local")
 	for _, tag := range []any{"waits", "waits too", "read", "local"} {
-		require.ErrorIs(t, b.answerOf(m, tag), ErrNoView, "%v", tag)
+		require.ErrorIs(t, b.responseTo(m, tag), ErrNoView, "%v", tag)
 	}
 	require.Empty(t, r.leaseReads)
 	require.Empty(t, r.localReads)
@@ -139,19 +139,19 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	require.Contains(t, r.waitingFor(), "waiting for a snapshot")
 }
 
-// A stop is answered once, and a second request needn't wait for it.
-func TestReplica_ASecondStopIsAnsweredAtOnce(t *testing.T) {
+// A stop gets one response, and a second request needn't wait for it.
+func TestReplica_ASecondStopCompletesAtOnce(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	k := (m + 1) % 3
 	b.nodes[k].rebuilding = true // no state to write
 	b.nodes[k].Stop(b.now, "first")
-	require.NoError(t, b.answerOf(k, "first"))
+	require.NoError(t, b.responseTo(k, "first"))
 	b.nodes[k].Stop(b.now, "second")
-	require.NoError(t, b.answerOf(k, "second"))
+	require.NoError(t, b.responseTo(k, "second"))
 }
 
-// A stop that waits for its checkpoint is answered when the state to be written is thrown away.
+// A stop that waits for its checkpoint completes when the state to be written is thrown away.
 func TestReplica_AStopDoesntWaitForAStateThatIsGone(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -159,7 +159,7 @@ func TestReplica_AStopDoesntWaitForAStateThatIsGone(t *testing.T) {
 	b.write(m, 0, 20)
 	b.nodes[k].Stop(b.now, "stop")
 	b.nodes[k].rebuild(b.now)
-	b.until("an answer", func() bool { _, ok := b.answers["stop"]; return ok })
+	b.until("a response", func() bool { _, ok := b.responses["stop"]; return ok })
 }
 
 func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
@@ -171,7 +171,7 @@ func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	b.nodes[m].Submit(Request{Update: []byte("v"), Tag: "tag"})
-	b.until("an answer", func() bool { _, ok := b.answers["tag"]; return ok })
+	b.until("a response", func() bool { _, ok := b.responses["tag"]; return ok })
 	r := b.nodes[m].Reads()
 	require.Equal(t, b.nodes[m].applier.applied, r.Applied())
 }
@@ -226,7 +226,7 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 }
 
 // A new master may have a long backlog before what its clients ask for.
-func TestReplica_AProposedUpdateIsAnsweredInTime(t *testing.T) {
+func TestReplica_AProposedUpdateGetsAResponseInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	require.Equal(t, core.Never, r.proposalsDue())
 	r.proposals.lastID = 2

@@ -42,8 +42,8 @@ func (u *logMaintenance) noteFeed(seat core.Seat, i core.Instance, now core.Time
 }
 
 // restartNeedsFrom returns the first instance that a restart may have to replay, from either of the
-// two checkpoints. Until this process has written a checkpoint, it returns 0, which retains the
-// entire log.
+// two checkpoints. Until this process has written a checkpoint or installed a snapshot, it returns
+// 0, which retains the entire log.
 func (r *Replica) restartNeedsFrom() core.Instance {
 	if !r.checkpointer.written {
 		return 0
@@ -104,7 +104,8 @@ func (r *Replica) startMaintenance(now core.Time) {
 	if r.collapseIsRemoving() && r.log.Collapsible(r.logNeededFrom(now), r.admin.collapse.leave) == 0 {
 		r.finishCollapse()
 	}
-	// Compute both arguments only now, because finishing a collapse changes them.
+	// Call logNeededFrom and retention after finishCollapse, because both depend on whether a
+	// collapse is running.
 	j := r.log.NextMaintenance(r.logNeededFrom(now), r.retention())
 	if j == nil {
 		r.finishCollapse()
@@ -114,8 +115,9 @@ func (r *Replica) startMaintenance(now core.Time) {
 	r.startJob(JobMaintenance, j.Run, func(now core.Time) { r.finishMaintenance(now, j) })
 }
 
-// retention returns how much log to keep before logNeededFrom. A running collapse or a shortage of
-// disk space overrides the configured value.
+// retention returns how much log to keep in addition to the entries that are still needed. A
+// collapse that is removing segments, or a shortage of space on the log's disk, overrides the
+// configured value.
 func (r *Replica) retention() tlog.Retention {
 	if r.collapseIsRemoving() {
 		return tlog.Retention{Segments: r.admin.collapse.leave}

@@ -33,7 +33,7 @@ func (b *bench) write(m, from, count int) {
 
 func (b *bench) pass(d time.Duration) {
 	for end := b.now.Add(d); b.now < end; {
-		b.turn()
+		b.iterate()
 	}
 }
 
@@ -156,7 +156,7 @@ func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
 	b.elect()
 	in := &b.nodes[0].installer
 	in.incoming = &journalImport{j: b.sms[0], want: kept{At: b.nodes[0].applier.applied + 1}}
-	b.turn()
+	b.iterate()
 	require.NotNil(t, in.incoming, "another source may have the rest")
 	b.write(0, 0, 1)
 	require.Nil(t, in.incoming)
@@ -171,12 +171,12 @@ func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
 	before := b.status(0).Log.Segments
 	require.Greater(t, before, 5)
 	b.nodes[0].Collapse(2, "collapse")
-	b.until("collapsed", func() bool { _, ok := b.answers["collapse"]; return ok })
-	require.NoError(t, b.answers["collapse"].Err)
+	b.until("collapsed", func() bool { _, ok := b.responses["collapse"]; return ok })
+	require.NoError(t, b.responses["collapse"].Err)
 	require.Equal(t, 1+2+before-2, b.progress["collapse"])
 	require.Equal(t, 2, b.status(0).Log.Segments)
 	b.nodes[0].Collapse(0, "none")
-	b.until("refused", func() bool { return b.answers["none"].Err != nil })
+	b.until("refused", func() bool { return b.responses["none"].Err != nil })
 }
 
 // However often it is requested meanwhile, the log is collapsed once, to what leaves least; each
@@ -198,10 +198,10 @@ func TestReplica_ConcurrentCollapseRequestsRunOnce(t *testing.T) {
 	}
 	b.until("removing", func() bool { return b.progress["at once 0"] > 3 })
 	request("late", 2)
-	b.until("collapsed", func() bool { _, ok := b.answers["late"]; return ok })
+	b.until("collapsed", func() bool { _, ok := b.responses["late"]; return ok })
 	for name, n := range steps {
-		require.Contains(t, b.answers, name)
-		require.NoError(t, b.answers[name].Err, name)
+		require.Contains(t, b.responses, name)
+		require.NoError(t, b.responses[name].Err, name)
 		require.Equal(t, n, b.progress[name], name)
 	}
 	require.Equal(t, 2, b.status(0).Log.Segments, "of %d", segments)
@@ -213,7 +213,7 @@ func TestReplica_StopLeavesNothingToReplay(t *testing.T) {
 	m := b.elect()
 	b.write(m, 0, 20)
 	b.nodes[m].Stop(b.now, "stop")
-	b.until("stopped", func() bool { _, ok := b.answers["stop"]; return ok })
+	b.until("stopped", func() bool { _, ok := b.responses["stop"]; return ok })
 	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 	require.NotEmpty(t, b.status(m).Master, "it has heard from its successor")
 	applied := b.status(m).Applied
@@ -230,22 +230,22 @@ func TestReplica_ALateCheckpointHoldsApplyBack(t *testing.T) {
 	b.hold[0] = true
 	for k := range 60 {
 		b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
-		b.turnsWithout(JobCheckpoint, 0, 10)
+		b.iterateWithout(JobCheckpoint, 0, 10)
 	}
 	st := b.status(0)
 	require.True(t, st.Full)
 	require.Len(t, b.sms[0].Updates, 30, "one table is frozen, the other is full")
-	b.turnsWithout(JobCheckpoint, 0, 3000)
+	b.iterateWithout(JobCheckpoint, 0, 3000)
 	for k := range 60 { // nobody waits for a checkpoint for longer than a lease period
-		require.Contains(t, b.answers, k)
-		require.Equal(t, k >= 30, b.answers[k].Err != nil, "%d: %v", k, b.answers[k].Err)
+		require.Contains(t, b.responses, k)
+		require.Equal(t, k >= 30, b.responses[k].Err != nil, "%d: %v", k, b.responses[k].Err)
 	}
 	b.hold[0] = false
 	b.until("free memory", func() bool { return !b.status(0).Full })
 	require.NoError(t, b.submit(0, "more").Err)
 }
 
-// What was proposed before it was known that there is no space is answered in time as
+// What was proposed before it was known that there is no space gets a response in time as
 // well, though nobody can say how it ends: it is chosen, and applied later.
 func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T) {
 	b := newBench(t, 1, small(10))
@@ -254,17 +254,17 @@ func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T)
 	submit := func(k int) { b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k}) }
 	for k := range 29 {
 		submit(k)
-		b.turnsWithout(JobCheckpoint, 0, 10)
+		b.iterateWithout(JobCheckpoint, 0, 10)
 	}
 	for _, k := range []int{29, 30} { // both in flight before the one that fills the table is applied
 		submit(k)
-		b.turn()
+		b.iterate()
 	}
-	b.turnsWithout(JobCheckpoint, 0, 1000)
-	require.Contains(t, b.answers, 29)
-	require.NotContains(t, b.answers, 30, "it may have space yet")
-	b.turnsWithout(JobCheckpoint, 0, 2000)
-	require.ErrorIs(t, b.answers[30].Err, ErrOutcomeUnknown)
+	b.iterateWithout(JobCheckpoint, 0, 1000)
+	require.Contains(t, b.responses, 29)
+	require.NotContains(t, b.responses, 30, "it may have space yet")
+	b.iterateWithout(JobCheckpoint, 0, 2000)
+	require.ErrorIs(t, b.responses[30].Err, ErrOutcomeUnknown)
 	require.Len(t, b.sms[0].Updates, 30)
 	b.hold[0] = false
 	b.until("free memory", func() bool { return len(b.sms[0].Updates) == 31 })
@@ -295,7 +295,7 @@ func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
 	for range 2 {
 		b.nodes[other].Collapse(1, b.now)
 		tag := b.now
-		b.until("collapsed", func() bool { _, ok := b.answers[tag]; return ok })
+		b.until("collapsed", func() bool { _, ok := b.responses[tag]; return ok })
 	}
 	st := b.status(other)
 	require.Equal(t, st.Checkpoint, st.OlderCheckpoint)
@@ -303,8 +303,8 @@ func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
 	b.kill(other)
 	b.open(other) // alone, so it applies nothing
 	b.nodes[other].Collapse(1, "again")
-	b.until("an answer", func() bool { _, ok := b.answers["again"]; return ok })
-	require.NoError(t, b.answers["again"].Err)
+	b.until("a response", func() bool { _, ok := b.responses["again"]; return ok })
+	require.NoError(t, b.responses["again"].Err)
 }
 
 // Under load the disk is looked at while something is applied.
@@ -316,7 +316,7 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	b.nodes[0].Submit(Request{Update: []byte("x"), Tag: "x"})
 	b.hold[0] = true
 	for k := 0; !b.nodes[0].applier.busy && k < 100; k++ { // let the sync go, and hold the apply
-		b.turn()
+		b.iterate()
 		b.runHeld(0, JobSync)
 	}
 	require.True(t, b.nodes[0].applier.busy)
@@ -328,9 +328,9 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	b.hold[0] = false
 	b.nodes[0].Submit(Request{Update: []byte("grows"), Tag: "grows"})
 	b.nodes[0].Submit(Request{Update: []byte("-key"), Tag: "shrinks"})
-	b.until("both answered", func() bool { return len(b.answers) >= 6 })
-	require.ErrorIs(t, b.answers["grows"].Err, ErrDiskFull)
-	require.NoError(t, b.answers["shrinks"].Err)
+	b.until("both responses", func() bool { return len(b.responses) >= 6 })
+	require.ErrorIs(t, b.responses["grows"].Err, ErrDiskFull)
+	require.NoError(t, b.responses["shrinks"].Err)
 }
 
 // Log and store may have disks of their own: each is held against what comes to it.
@@ -411,14 +411,14 @@ func TestReplica_AHandOverIsTriedUntilSomebodyIsReady(t *testing.T) {
 	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
 	b.nodes[m].HandOver(b.now, "", "over")
 	b.pass(200 * time.Millisecond)
-	require.NotContains(t, b.answers, "over", "nobody is heard of, yet")
+	require.NotContains(t, b.responses, "over", "nobody is heard of, yet")
 	b.open(1 - m)
-	b.until("handed over", func() bool { _, ok := b.answers["over"]; return ok })
-	require.NoError(t, b.answers["over"].Err)
+	b.until("handed over", func() bool { _, ok := b.responses["over"]; return ok })
+	require.NoError(t, b.responses["over"].Err)
 	require.Equal(t, 1-m, b.elect())
 	b.nodes[m].HandOver(b.now, "nobody", "wrong")
 	b.nodes[m].HandOver(b.now, "", "follower")
-	b.until("refused", func() bool { return b.answers["wrong"].Err != nil && b.answers["follower"].Err != nil })
+	b.until("refused", func() bool { return b.responses["wrong"].Err != nil && b.responses["follower"].Err != nil })
 }
 
 func TestReplica_HandsOverToTheNamedNode(t *testing.T) {
@@ -429,10 +429,10 @@ func TestReplica_HandsOverToTheNamedNode(t *testing.T) {
 			continue
 		}
 		b.nodes[m].HandOver(b.now, fmt.Sprintf("n%d", to), to)
-		b.until("an answer", func() bool { _, ok := b.answers[to]; return ok })
-		require.NoError(t, b.answers[to].Err)
+		b.until("a response", func() bool { _, ok := b.responses[to]; return ok })
+		require.NoError(t, b.responses[to].Err)
 		require.Equal(t, to, b.elect())
-		delete(b.answers, to)
+		delete(b.responses, to)
 	}
 }
 
@@ -443,9 +443,9 @@ func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
 	b.pass(b.nodes[m].handOverTimeout() + 100*time.Millisecond)
 	b.nodes[m].HandOver(b.now, "", "over")
 	b.nodes[m].DropMaster(b.now, "drop")
-	b.until("both ended", func() bool { return len(b.answers) == 2 })
-	require.Error(t, b.answers["over"].Err)
-	require.NoError(t, b.answers["drop"].Err)
+	b.until("both ended", func() bool { return len(b.responses) == 2 })
+	require.Error(t, b.responses["over"].Err)
+	require.NoError(t, b.responses["drop"].Err)
 	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 }
 
@@ -455,11 +455,11 @@ func TestReplica_QueuedUpdatesFailWhenTheMasterStepsDown(t *testing.T) {
 	b.hold[1-m] = true
 	for k := range core.DefaultAlpha + 1 {
 		b.nodes[m].Submit(Request{Update: []byte("u"), Tag: k})
-		b.turn()
+		b.iterate()
 	}
 	b.nodes[m].DropMaster(b.now, "drop")
-	b.until("it steps down", func() bool { _, ok := b.answers["drop"]; return ok })
-	require.ErrorIs(t, b.answers[core.DefaultAlpha].Err, ErrNotMaster, "in the same turn: the next may be far")
+	b.until("it steps down", func() bool { _, ok := b.responses["drop"]; return ok })
+	require.ErrorIs(t, b.responses[core.DefaultAlpha].Err, ErrNotMaster, "in the same iteration: the next may be far")
 }
 
 func TestReplica_AFollowersLateCheckpointHoldsItsApplyBackOnly(t *testing.T) {
@@ -469,9 +469,9 @@ func TestReplica_AFollowersLateCheckpointHoldsItsApplyBackOnly(t *testing.T) {
 	b.hold[late] = true
 	for k := range 60 {
 		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
-		b.turnsWithout(JobCheckpoint, late, 10)
+		b.iterateWithout(JobCheckpoint, late, 10)
 	}
-	require.Len(t, b.answers, 60)
+	require.Len(t, b.responses, 60)
 	require.Len(t, b.sms[late].Updates, 30)
 	require.Greater(t, b.status(late).Commit, b.status(late).Applied+20)
 	b.hold[late] = false
@@ -487,19 +487,19 @@ func TestReplica_StoreMaintenancePausesAfterACheckpoint(t *testing.T) {
 	fill := func(name string) {
 		for k := range 10 {
 			b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "%s%d", name, k), Tag: name + fmt.Sprint(k)})
-			b.turnsWithout(JobCheckpoint, 0, 10)
+			b.iterateWithout(JobCheckpoint, 0, 10)
 		}
 	}
 	for _, name := range []string{"a", "b"} { // the second in the rest after the first
 		fill(name)
 		require.True(t, b.holds(JobCheckpoint, 0), name)
-		b.turnsWithout(JobCheckpoint, 0, 300)
+		b.iterateWithout(JobCheckpoint, 0, 300)
 		b.sms[0].chores = 1
 		b.runHeld(0, JobCheckpoint)
-		b.turnsWithout(JobCheckpoint, 0, 500)
+		b.iterateWithout(JobCheckpoint, 0, 500)
 		require.False(t, b.holds(JobCheckpoint, 0), "it rests")
 	}
-	b.turnsWithout(JobCheckpoint, 0, 2000)
+	b.iterateWithout(JobCheckpoint, 0, 2000)
 	require.True(t, b.holds(JobCheckpoint, 0), "and goes on")
 }
 
@@ -512,14 +512,14 @@ func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
 		b.hold[0], b.sms[0].parts = true, 3
 		for k := range updates {
 			b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
-			b.turnsWithout(JobCheckpoint, 0, 2)
+			b.iterateWithout(JobCheckpoint, 0, 2)
 		}
-		b.turnsWithout(JobCheckpoint, 0, 40) // so long does the slice take
+		b.iterateWithout(JobCheckpoint, 0, 40) // so long does the slice take
 		require.Equal(t, !pauses, b.status(0).Full, "%d updates", updates)
 		b.runHeld(0, JobCheckpoint)
 		b.flush(0)
 		require.Equal(t, pauses, !b.holds(JobCheckpoint, 0), "%d updates", updates)
-		b.turnsWithout(JobCheckpoint, 0, 200)
+		b.iterateWithout(JobCheckpoint, 0, 200)
 		require.True(t, b.holds(JobCheckpoint, 0), "it goes on")
 	}
 }
@@ -561,12 +561,12 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	require.Equal(t, since, r.checkpointer.dirtySince)
 }
 
-func TestReplica_DropMasterIsAnsweredWhenTheNextMasterServes(t *testing.T) {
+func TestReplica_DropMasterCompletesWhenTheNextMasterServes(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Preferred = 0b001 } })
 	b.until("the preferred node leads", func() bool { return b.master() == 0 })
 	b.pass(time.Second)
 	b.nodes[0].DropMaster(b.now, "drop")
-	b.until("the answer", func() bool { _, ok := b.answers["drop"]; return ok })
+	b.until("the response", func() bool { _, ok := b.responses["drop"]; return ok })
 	require.Positive(t, b.master(), "another node serves")
 	b.until("the preferred node is back", func() bool { return b.master() == 0 })
 }
@@ -578,18 +578,18 @@ func TestReplica_TheMasterKnowsHowFarAllNodesAre(t *testing.T) {
 	gone, before := (m+1)%3, b.status(m).Commit
 	b.kill(gone)
 	b.write(m, 0, 5)
-	for k, heard := range b.status(m).Protocol.LastHeard {
+	for k, heard := range b.status(m).Protocol.LastKnown {
 		require.Equal(t, map[bool]core.Instance{true: before, false: before + 5}[k == gone], heard.Instance, heard.Name)
 	}
-	require.Len(t, b.status(m).Protocol.LastHeard, 3)
+	require.Len(t, b.status(m).Protocol.LastKnown, 3)
 }
 
-func TestReplica_AShrinkIsAnsweredWhenTheStoreHasNoMoreToDo(t *testing.T) {
+func TestReplica_AShrinkCompletesWhenTheStoreHasNoMoreToDo(t *testing.T) {
 	b := newBench(t, 1)
 	b.write(b.elect(), 0, 3)
 	began := b.now
 	b.nodes[0].Shrink("shrink")
-	b.until("the answer", func() bool { _, ok := b.answers["shrink"]; return ok })
+	b.until("the response", func() bool { _, ok := b.responses["shrink"]; return ok })
 	require.Zero(t, b.sms[0].chores)
 	require.EqualValues(t, 4, b.status(0).Slices, "the checkpoint, and what the store had to move")
 	require.Less(t, b.now.Sub(began), time.Second, "without a rest")

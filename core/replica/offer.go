@@ -35,7 +35,8 @@ func (o *offer) continuedBy(feed core.Feed) bool {
 }
 
 // snapshotIsFaster reports whether a peer would catch up faster by installing the newest checkpoint
-// than by replaying the log. next holds the first of the entries that the peer requested.
+// than by replaying the log. It returns false if the peer was already offered a snapshot during
+// this catch-up. next holds the first few of the entries that the peer requested.
 func (r *Replica) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := r.sm.Checkpoints()
 	if len(next) == 0 || feed.From > newest || feed.Through < newest || r.feeder.offers[feed.Envelope.To].continuedBy(feed) {

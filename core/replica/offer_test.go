@@ -78,7 +78,7 @@ func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {
 	require.True(t, offered(2, 1, 2), "another disk")
 	snapshot := b.status(m).Checkpoint
 	b.write(m, 100, 100)
-	require.False(t, offered(2, snapshot+1, snapshot+5), "behind the snapshot the log follows, however long it has become")
+	require.False(t, offered(2, snapshot+1, snapshot+5), "after the snapshot the log follows, however long it has become")
 	require.False(t, offered(2, snapshot+6, snapshot+10))
 	require.True(t, offered(2, snapshot+20, snapshot+21), "it has taken part since, and fallen behind again")
 	end := b.status(m).Commit + 1

@@ -18,28 +18,29 @@ import (
 type Config struct {
 	Core           core.Config
 	Dir            string // TLog directory, relative to the root of the Disk
-	TLogMaxSize    int64  // maximum segment size in bytes (default 64 MiB)
-	TLogMaxEntries int    // maximum entries per segment, or 0 for no limit
+	TLogMaxSize    int64  // size in bytes at which a new segment starts (default 64 MiB)
+	TLogMaxEntries int    // entries after which a new segment starts, or 0 for no limit
 	Preallocate    int64  // segment preallocation step in bytes, or 0 to disable
 	LogCacheBytes  int64  // size of the cache of recent entries (default 64 MiB)
 	BatchBytes     int    // approximate size limit of one log write (default 8 MiB)
 	Compress       bool   // whether to compress older segments
 	Reserve        int64  // bytes reserved for the log in case the disk fills up
-	// ReadOnly makes the Replica reject all client updates with ErrReadOnly.
+	// ReadOnly makes the Replica reject all client updates and QueryLeader requests with
+	// ErrReadOnly. It also disables the state machine's leader tasks.
 	ReadOnly bool
 	// Retention specifies how much log to keep in addition to the entries needed for a restart, so
 	// that a peer that was offline can catch up without a snapshot.
 	Retention tlog.Retention
 	// FeedHold is how long log entries are retained for a lagging peer after it was last sent
-	// entries. At most feedHoldBytes beyond Retention are kept for this purpose. The default is one
-	// minute.
+	// entries. They are not retained while disk space is low or the log exceeds Retention.Bytes by
+	// more than feedHoldBytes. The default is one minute.
 	FeedHold time.Duration
 	// ChunkBytes is the approximate size of a snapshot chunk. The default is 1 MiB.
 	ChunkBytes int
 	// MinSkippedBytes is the minimum amount of log replay that a snapshot must save before it is
 	// offered to a peer that could also catch up from the log. The default is 32 MiB.
 	MinSkippedBytes int64
-	// CheckpointPeriod is the maximum time that a change waits before the master triggers a
+	// CheckpointPeriod is how long a change may wait before the master tries to trigger a
 	// checkpoint. The default is DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
 	Limits           Limits
@@ -49,14 +50,17 @@ type Config struct {
 	Trace func(now core.Time, e core.Event)
 }
 
-// These are the default values of the Config fields.
+// These are the default values of the Config fields. Open does not apply DefaultRetentionBytes, so
+// the host must set Config.Retention itself.
 const (
 	DefaultTLogMaxSize      = tlog.DefaultTLogMaxSize
 	DefaultCheckpointPeriod = 30 * time.Second
 	DefaultRetentionBytes   = 1 << 30
 )
 
-// Limits bounds the queues of a Replica. Requests that exceed a limit fail with ErrBusy.
+// Limits bounds the queues of a Replica. A request that would exceed Updates, Bytes or Reads fails
+// with ErrBusy. While Log is exceeded, the node proposes no updates and drops entries from its
+// peers.
 type Limits struct {
 	Updates int // number of queued updates (default MaxQueuedUpdates)
 	Bytes   int // total size of queued updates (default MaxQueuedBytes)
@@ -69,8 +73,9 @@ const (
 	MaxQueuedUpdates = 64 << 10
 	MaxQueuedBytes   = 256 << 20
 	MaxWaitingReads  = 64 << 10
-	// MaxUnwrittenBytes is much higher than the limit on undecided values. It is the only bound on
-	// the memory used by entries that the other nodes choose while this node's disk is lagging.
+	// MaxUnwrittenBytes is much higher than core.Config.FlightBytes, the limit on values that are
+	// not yet chosen. It is the only bound on the memory used by entries that the other nodes
+	// choose while this node's disk is lagging.
 	MaxUnwrittenBytes = 256 << 20
 )
 
@@ -135,7 +140,9 @@ func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 		tlog.ErrForeign, sm.Owner())
 }
 
-// ErrConfiguration is returned by Open if the configuration is invalid or does not match the log.
+// ErrConfiguration is wrapped by the error that Open returns if Config.Core is invalid or does not
+// match the recovered state. A log that belongs to another node or cluster causes tlog.ErrForeign
+// instead.
 var ErrConfiguration = errors.New("the log does not match the configuration")
 
 // restore builds the Replica and its node from the recovered log and the state machine.

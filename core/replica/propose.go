@@ -188,9 +188,9 @@ func (r *Replica) queueDue() core.Time {
 }
 
 // failLateProposals fails proposals that are older than one and a half lease periods with
-// ErrOutcomeUnknown. Such proposals have been chosen, because the master would otherwise have
-// stepped down. However, a new master whose memory is full applies its backlog slowly, and without
-// this timeout clients would have to wait for the entire backlog.
+// ErrOutcomeUnknown. Such proposals have usually been chosen, because a master steps down if a
+// proposal stalls. However, a new master whose memory is full applies its backlog slowly, and
+// without this timeout clients would have to wait for the entire backlog.
 func (r *Replica) failLateProposals(now core.Time) {
 	for now >= r.proposalsDue() {
 		r.failProposal(r.proposals.remove(r.proposals.oldest().RequestID), ErrOutcomeUnknown)

@@ -14,7 +14,7 @@ import (
 //
 // Both the production server and the simulator drive a Replica with this loop:
 //
-//	for each pending input: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.Consult | r.Finish | r.HandOver …
+//	for each pending input: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.QueryLeader | r.Finish | r.HandOver …
 //	then:                   out := r.Flush(now), and handle the fields of out in order
 //
 // The host must read the clock for each now argument after the corresponding inputs have arrived.
@@ -75,8 +75,9 @@ type Replica struct {
 	// none is scheduled.
 	syncMarkerAt core.Time
 
-	// congestedSince is the time at which this master's backlog of unwritten log data exceeded its
-	// limit, or core.Never if the backlog is within the limit.
+	// congestedSince is the time since which this master's backlog of unwritten log data has
+	// exceeded its limit, or core.Never if this node is not a congested master. It restarts after
+	// each leadership transfer that the congestion triggers.
 	congestedSince core.Time
 
 	// output accumulates the result of the next Flush, and spareOutput is the result of the
@@ -291,7 +292,7 @@ func (r *Replica) quiescing() bool {
 	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing || r.resetLabel != ""
 }
 
-// idle reports whether no running job is using the state machine or modifying the log files.
+// idle reports whether no job is running, other than log reads for peers and free space checks.
 func (r *Replica) idle() bool {
 	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.maintenance.busy && !r.installer.busy
 }
@@ -300,9 +301,9 @@ func (r *Replica) idle() bool {
 // the host has no outstanding job, the Replica is stuck.
 func (r *Replica) AwaitsJob() bool { return !r.idle() || r.feeder.runningReads > 0 || r.space.busy }
 
-// Meet returns the peer index of a node that has connected. It allocates a new index if the name
-// appears in neither the configuration nor the log, and returns core.NoSeat if the name is invalid.
-func (r *Replica) Meet(now core.Time, name string) core.Seat {
+// AddPeer returns the peer index of a node that has connected. It assigns an index if the name is
+// not in the peer table yet, and returns core.NoSeat if the name is invalid.
+func (r *Replica) AddPeer(now core.Time, name string) core.Seat {
 	r.step(now, core.AddPeer{Name: name})
 	return r.node.SeatOf(name)
 }

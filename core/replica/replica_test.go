@@ -16,16 +16,16 @@ import (
 // bench is a host without faults: messages take a millisecond, jobs
 // run at once. The faults are package sim's business.
 type bench struct {
-	t       *testing.T
-	now     core.Time
-	disks   []*simdisk.Mem
-	nodes   []*Replica
-	sms     []*journal
-	wakes   []core.Time
-	mail    []core.Envelope
-	answers map[any]Response
-	jobs    [][]*Job // held back per node while hold is set
-	hold    []bool
+	t         *testing.T
+	now       core.Time
+	disks     []*simdisk.Mem
+	nodes     []*Replica
+	sms       []*journal
+	wakes     []core.Time
+	mail      []core.Envelope
+	responses map[any]Response
+	jobs      [][]*Job // held back per node while hold is set
+	hold      []bool
 	// progress counts the steps of long requests.
 	progress  map[any]int
 	configure func(k int, c *Config)
@@ -33,7 +33,7 @@ type bench struct {
 }
 
 func newBench(t *testing.T, size int, options ...func(*bench)) *bench {
-	b := &bench{t: t, now: 1, answers: map[any]Response{}, progress: map[any]int{}, configure: func(int, *Config) {}}
+	b := &bench{t: t, now: 1, responses: map[any]Response{}, progress: map[any]int{}, configure: func(int, *Config) {}}
 	for _, o := range options {
 		o(b)
 	}
@@ -74,8 +74,8 @@ func (b *bench) kill(k int) {
 	b.disks[k].Crash()
 }
 
-// turn lets a millisecond pass.
-func (b *bench) turn() {
+// iterate lets a millisecond pass.
+func (b *bench) iterate() {
 	b.now = b.now.Add(time.Millisecond)
 	mail := b.mail
 	b.mail = nil
@@ -98,15 +98,15 @@ func (b *bench) flush(k int) {
 	for {
 		out := r.Flush(b.now)
 		require.NoError(b.t, out.Fatal)
-		require.True(b.t, r.node.AcceptsRequests() || len(r.queue.requests)+len(r.leaseReads) == 0, "who doesn't lead answers at once: the next turn may be far")
+		require.True(b.t, r.node.AcceptsRequests() || len(r.queue.requests)+len(r.leaseReads) == 0, "a node that is not master must respond at once, because the next iteration may be much later")
 		b.mail = append(b.mail, out.Send...)
 		for _, a := range out.Responses {
 			if a.Progress != nil {
 				b.progress[a.Tag]++
 				continue
 			}
-			require.NotContains(b.t, b.answers, a.Tag, "answered twice")
-			b.answers[a.Tag] = a
+			require.NotContains(b.t, b.responses, a.Tag, "two responses")
+			b.responses[a.Tag] = a
 		}
 		b.jobs[k] = append(b.jobs[k], out.Jobs...)
 		if len(b.jobs[k]) == 0 || b.hold[k] {
@@ -135,11 +135,11 @@ func (b *bench) runHeld(k int, kind JobKind) {
 	}
 }
 
-// turnsWithout lets n milliseconds pass in which a node that holds its jobs runs all
+// iterateWithout lets n milliseconds pass in which a node that holds its jobs runs all
 // but those of one kind.
-func (b *bench) turnsWithout(not JobKind, k, n int) {
+func (b *bench) iterateWithout(not JobKind, k, n int) {
 	for range n {
-		b.turn()
+		b.iterate()
 		for kind := range jobKinds {
 			if kind != not {
 				b.runHeld(k, kind)
@@ -159,7 +159,7 @@ func (b *bench) until(query string, done func() bool) {
 		if done() {
 			return
 		}
-		b.turn()
+		b.iterate()
 	}
 	for _, r := range b.nodes {
 		if r != nil {
@@ -187,8 +187,8 @@ func (b *bench) elect() int {
 
 func (b *bench) submit(k int, update string) Response {
 	b.nodes[k].Submit(Request{Update: []byte(update), Tag: update})
-	b.until("an answer to "+update, func() bool { _, ok := b.answers[update]; return ok })
-	return b.answers[update]
+	b.until("a response to "+update, func() bool { _, ok := b.responses[update]; return ok })
+	return b.responses[update]
 }
 
 func TestReplica_WritesSurviveTheMastersDeathAndEverybodysRestart(t *testing.T) {
@@ -239,7 +239,7 @@ func TestReplica_ManyUpdatesShareAnInstance(t *testing.T) {
 	for k := range 1000 {
 		b.nodes[m].Submit(Request{Update: []byte{1}, Tag: k})
 	}
-	b.until("all answered", func() bool { return len(b.answers) == 1000 })
+	b.until("all responses", func() bool { return len(b.responses) == 1000 })
 	require.Equal(t, before+1, b.nodes[m].Status(b.now).Commit)
 }
 
@@ -248,9 +248,9 @@ func TestReplica_NotMasterAndBadUpdatesAreToldAtOnce(t *testing.T) {
 	m := b.elect()
 	require.ErrorIs(t, b.submit((m+1)%3, "x").Err, ErrNotMaster)
 	b.nodes[m].Submit(Request{Tag: "empty", Err: b.nodes[m].Admit(nil)})
-	b.until("refused", func() bool { return b.answers["empty"].Err != nil })
+	b.until("refused", func() bool { return b.responses["empty"].Err != nil })
 	b.nodes[(m+1)%3].Read("read")
-	b.until("read refused", func() bool { return b.answers["read"].Err != nil })
+	b.until("read refused", func() bool { return b.responses["read"].Err != nil })
 }
 
 func TestReplica_FollowersVoteWaitsForItsSyncHeartbeatsDoNot(t *testing.T) {
@@ -262,15 +262,15 @@ func TestReplica_FollowersVoteWaitsForItsSyncHeartbeatsDoNot(t *testing.T) {
 	}
 	b.nodes[m].Submit(Request{Update: []byte("x"), Tag: "x"})
 	for range 1500 {
-		b.turn()
+		b.iterate()
 	}
-	require.NotContains(t, b.answers, "x")
+	require.NotContains(t, b.responses, "x")
 	require.Equal(t, m, b.master(), "the lease goes on")
 	for k := range b.nodes {
 		b.hold[k] = false
 	}
-	b.until("answered", func() bool { _, ok := b.answers["x"]; return ok })
-	require.NoError(t, b.answers["x"].Err)
+	b.until("a response", func() bool { _, ok := b.responses["x"]; return ok })
+	require.NoError(t, b.responses["x"].Err)
 }
 
 func TestReplica_DropMasterFailsWaitersAndAnotherLeads(t *testing.T) {
@@ -280,13 +280,13 @@ func TestReplica_DropMasterFailsWaitersAndAnotherLeads(t *testing.T) {
 		b.hold[k] = true
 	}
 	b.nodes[m].Submit(Request{Update: []byte("x"), Tag: "x"})
-	b.turn()
+	b.iterate()
 	b.nodes[m].Submit(Request{Update: []byte("y"), Tag: "y"})
 	b.nodes[m].DropMaster(b.now, "drop")
-	b.until("the master steps down: nobody can take over", func() bool { _, ok := b.answers["drop"]; return ok })
-	require.NoError(t, b.answers["drop"].Err)
-	require.ErrorIs(t, b.answers["x"].Err, ErrOutcomeUnknown)
-	require.ErrorIs(t, b.answers["y"].Err, ErrNotMaster)
+	b.until("the master steps down: nobody can take over", func() bool { _, ok := b.responses["drop"]; return ok })
+	require.NoError(t, b.responses["drop"].Err)
+	require.ErrorIs(t, b.responses["x"].Err, ErrOutcomeUnknown)
+	require.ErrorIs(t, b.responses["y"].Err, ErrNotMaster)
 	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 	for k := range b.nodes {
 		b.hold[k] = false
@@ -302,9 +302,9 @@ func TestReplica_AnAbsentNodeCatchesUpFromTheLogFiles(t *testing.T) {
 	big := string(make([]byte, 100_000))
 	for k := range 50 {
 		b.nodes[m].Submit(Request{Update: []byte(big), Tag: k})
-		b.turn()
+		b.iterate()
 	}
-	b.until("all answered", func() bool { return len(b.answers) == 50 })
+	b.until("all responses", func() bool { return len(b.responses) == 50 })
 	b.open(away)
 	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 50 })
 	require.Equal(t, m, b.master())
@@ -318,8 +318,8 @@ func TestReplica_NoViewIsTakenWhileNobodyReads(t *testing.T) {
 	_, _, ok := b.nodes[m].Reads().Serve(clock)
 	require.False(t, ok, "the first reader has to ask")
 	b.nodes[m].Read("r1")
-	b.until("a view", func() bool { _, ok := b.answers["r1"]; return ok })
-	require.Equal(t, []string{"a"}, b.answers["r1"].View.(*page).updates)
+	b.until("a view", func() bool { _, ok := b.responses["r1"]; return ok })
+	require.Equal(t, []string{"a"}, b.responses["r1"].View.(*page).updates)
 	for k := range 20 { // readers come: every apply brings a view
 		b.submit(m, fmt.Sprint(k))
 		view, _, ok := b.nodes[m].Reads().Serve(clock)
@@ -329,6 +329,6 @@ func TestReplica_NoViewIsTakenWhileNobodyReads(t *testing.T) {
 	}
 	follower := (m + 1) % 3
 	b.nodes[follower].ReadLocal("r2")
-	b.until("a local view", func() bool { _, ok := b.answers["r2"]; return ok })
-	require.NotNil(t, b.answers["r2"].View)
+	b.until("a local view", func() bool { _, ok := b.responses["r2"]; return ok })
+	require.NotNil(t, b.responses["r2"].View)
 }

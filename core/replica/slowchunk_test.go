@@ -34,7 +34,7 @@ func (b *bench) slowChunks(takes, most time.Duration, done func() bool) {
 			b.mail = append(b.mail, l.env)
 			return true
 		})
-		b.turn()
+		b.iterate()
 	}
 }
 
@@ -51,10 +51,10 @@ func TestReplica_ASnapshotArrivesOverASlowLink(t *testing.T) {
 	b.write(m, 20, 20)
 	b.until("a short log", func() bool { return b.status(m).Log.First > 12 })
 	b.open(away)
-	turns := 0
+	iterations := 0
 	b.slowChunks(takes, 60*takes, func() bool {
-		if turns++; turns%2000 == 0 && b.master() >= 0 { // traffic goes on, and so do checkpoints
-			b.nodes[b.master()].Submit(Request{Update: []byte("more"), Tag: turns})
+		if iterations++; iterations%2000 == 0 && b.master() >= 0 { // traffic goes on, and so do checkpoints
+			b.nodes[b.master()].Submit(Request{Update: []byte("more"), Tag: iterations})
 		}
 		return b.sms[away].imported
 	})
@@ -104,7 +104,7 @@ func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 
 // A link that loses much for good lets each chunk through in the end, while another peer's
 // may be sound; one that loses something now and then is no reason to turn away.
-func TestReplica_ASourceThatAnswersSeldomIsGivenUp(t *testing.T) {
+func TestReplica_ASourceThatRarelyRespondsIsAbandoned(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
 	first, now := r.firstChunkWait(), b.now

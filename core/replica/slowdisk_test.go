@@ -25,10 +25,10 @@ func TestReplica_WhatWaitsForASlowDiskIsBounded(t *testing.T) {
 		update[0] = 1
 		for k := range 400 {
 			b.nodes[m].Submit(Request{Update: update, Tag: k})
-			b.turnsWithout(JobSync, slow, 5)
+			b.iterateWithout(JobSync, slow, 5)
 		}
 		waiting := b.nodes[slow].log.Stats().Queued
-		t.Logf("slow master %v: %d updates of 10 kB wait for the disk, %d answered", master, waiting, len(b.answers))
+		t.Logf("slow master %v: %d updates of 10 kB wait for the disk, %d completed", master, waiting, len(b.responses))
 		require.Less(t, waiting, 20)
 
 		b.hold[slow] = false
@@ -55,7 +55,7 @@ func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 	b.hold[slow] = true
 	for k := range 200 {
 		b.nodes[m].Submit(Request{Update: []byte("v"), Tag: k})
-		b.turnsWithout(JobSync, slow, 1)
+		b.iterateWithout(JobSync, slow, 1)
 	}
 	require.Less(t, b.nodes[slow].log.Stats().Queued, 50)
 }
@@ -79,13 +79,13 @@ func TestReplica_AMasterWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 	b.hold[m] = true
 	for k := 0; k < 10_000 && b.master() == m; k++ {
 		b.nodes[m].Submit(Request{Update: make([]byte, 10_000), Tag: k})
-		b.turnsWithout(JobSync, m, 1)
+		b.iterateWithout(JobSync, m, 1)
 	}
 	b.until("another master", func() bool { return b.master() >= 0 && b.master() != m })
 }
 
-// A peer without an answer asks again: per peer, the same answer waits once.
-func TestReplica_ARepeatedAnswerIsDeferredOnce(t *testing.T) {
+// A peer without a response asks again: per peer, the same response waits once.
+func TestReplica_ARepeatedResponseIsDeferredOnce(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	say := func(to core.Seat, m core.Message) int {
 		r.sendAfterSync(r.durable+1, core.Envelope{To: to, Msg: m})

@@ -19,23 +19,25 @@ const (
 )
 
 // spaceMonitor tracks the free space on the log disk and the store disk, which may be the same.
-// When space becomes short, the node writes checkpoints early and removes log segments regardless
-// of the retention settings. If space nevertheless becomes low, the node rejects updates that grow
-// the store. It does so early enough that a checkpoint can still complete and allow the log to be
-// truncated.
+// When space becomes short on either disk, the node writes checkpoints early. If the log disk is
+// short, it also removes log segments regardless of the retention settings. If space nevertheless
+// becomes low, the node rejects updates that grow the store. It does so early enough that a
+// checkpoint can still complete and allow the log to be truncated.
 type spaceMonitor struct {
 	checkAt        core.Time
 	busy           bool
-	writtenAtCheck int64     // total log bytes written at the last write-triggered check
-	logFree        uint64    // free bytes on the log's disk at the last check
-	storeFree      uint64    // free bytes on the store's disk at the last check
-	known          bool      // true once a check has succeeded
-	unevaluated    bool      // true until evaluateSpace has processed the last check
-	short          bool      // true if space is short enough to force early checkpoints
-	dropRetention  bool      // true if log retention is ignored to free space
-	low            bool      // true if updates that grow the store are rejected
-	full           bool      // true if a write failed because the disk was full
-	retryAt        core.Time // time at which to retry log writes while the disk is full
+	writtenAtCheck int64  // total log bytes written at the last write-triggered check
+	logFree        uint64 // free bytes on the log's disk at the last check
+	storeFree      uint64 // free bytes on the store's disk at the last check
+	known          bool   // true once a check has succeeded
+	unevaluated    bool   // true until evaluateSpace has processed the last check
+	short          bool   // true if space is short enough to force early checkpoints
+	dropRetention  bool   // true if log retention is ignored to free space
+	low            bool   // true if updates that grow the store are rejected
+	// full is set when a write fails because the disk is full, and cleared when a log write
+	// succeeds or none is pending.
+	full    bool
+	retryAt core.Time // time at which to retry log writes while the disk is full
 }
 
 // noteDiskFull records that a write failed because the disk was full, and schedules a retry.
@@ -99,9 +101,10 @@ func (r *Replica) handOverForSpace(now core.Time) {
 	}
 }
 
-// evaluateSpace determines whether disk space is short or low. Space is low if the log disk has
-// less than one segment free, or if the store disk cannot hold the current and the next checkpoint
-// plus one segment. The extra segment allows for a log on the same disk.
+// evaluateSpace determines whether disk space is short or low. Space is low if a write has found
+// the disk full, if the log disk has less than one segment free, or if the store disk cannot hold
+// the current and the next checkpoint plus one segment. The extra segment allows for a log on the
+// same disk.
 //
 // The state machine cannot be queried during an apply job. In that case evaluateSpace does nothing,
 // and noteApplied calls it again afterwards.
@@ -131,8 +134,8 @@ func (r *Replica) evaluateSpace(now core.Time) {
 }
 
 // checkpointForSpace requests early checkpoints while disk space is short, provided that they would
-// free a log segment or that the next checkpoint may already need more than a segment. It must not
-// be called while an apply job is running.
+// free a log segment or that the current and the next checkpoint may already need more than a
+// segment. It must not be called while an apply job is running.
 func (r *Replica) checkpointForSpace() {
 	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
 		return

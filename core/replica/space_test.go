@@ -24,7 +24,7 @@ func (b *bench) fillLog(m, megabytes int) error {
 		if a := b.submit(m, u); a.Err != nil {
 			return fmt.Errorf("after %d KB: %w", 100*k, a.Err)
 		}
-		delete(b.answers, u)
+		delete(b.responses, u)
 		b.sms[m].Updates = nil // little data: only the log grows
 	}
 	return nil
@@ -64,7 +64,7 @@ func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b.disks[m].SetCapacity(b.disks[m].Used() + 1<<19)
 	b.hold[m] = true
 	for range 2000 {
-		b.turn()
+		b.iterate()
 		b.runHeld(m, JobMaintenance)
 	}
 	require.NotEmpty(t, b.nodes[m].admin.checkpoints, "checkpoints are requested to free space")

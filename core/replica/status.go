@@ -13,10 +13,12 @@ import (
 type Status struct {
 	Name string
 	Role core.Role
-	// Serving is true if this node is the master, has applied its barrier and holds the lease.
+	// Serving is true if this node is the master, has applied its barrier, holds the lease and has
+	// no unresolved digest mismatch.
 	Serving bool
 	// AcceptsRequests is true if updates are queued instead of rejected, because this node is the
-	// master or expects to be re-elected shortly.
+	// master or expects to be re-elected shortly. It is false on a master whose recent elections
+	// failed to commit anything.
 	AcceptsRequests bool
 	Master          string // name of the master, or empty if unknown
 	Ballot          core.Ballot
@@ -28,17 +30,17 @@ type Status struct {
 	Queued          int
 	LeaseLeft       time.Duration
 	StallTimeout    time.Duration // how long the master waits for an update to be chosen
-	// LagBackoff is how long this node remains master even though its followers are unable to catch
-	// up from it.
+	// LagBackoff is the remaining time during which this master will not step down because its
+	// followers are lagging. It is 0 on other nodes.
 	LagBackoff time.Duration
 	// Waiting explains why this node cannot vote, lead or get updates chosen, and names any missing
 	// nodes. It is empty if there is no such problem.
-	Waiting     string
-	Incarnation core.Incarnation
-	Cluster     core.Incarnation
-	Voter       bool
-	HeardCommit core.Instance // highest instance that any node has reported as chosen
-	Vote        core.Vote     // this node's voting state
+	Waiting            string
+	Incarnation        core.Incarnation
+	Cluster            core.Incarnation
+	Voter              bool
+	HighestKnownCommit core.Instance // highest instance that any node has reported as chosen
+	Vote               core.Vote     // this node's voting state
 	// Votes holds the last known voting state of each voter, including this node. It is empty until
 	// the cluster has been bootstrapped.
 	Votes   []VoterStatus
@@ -56,12 +58,12 @@ type Status struct {
 	Full                        bool          // true if applying is blocked until a checkpoint frees memory
 	Log                         tlog.Stats
 	LogNeededFrom               core.Instance // first log instance that is still needed
-	UpkeepError                 string
+	MaintenanceError            string
 	// DiskFree is the number of free bytes on the log disk or the store disk, whichever has fewer,
 	// or 0 if unknown.
 	DiskFree uint64
-	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true if a
-	// write has failed because the disk was full.
+	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true from the
+	// time a write fails because the disk is full until a log write succeeds or none is pending.
 	DiskLow, DiskFull bool
 	Verdict           core.Verdict
 	Diverged          uint64 // number of times this node's state has diverged
@@ -79,7 +81,7 @@ type Status struct {
 // since startup.
 type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
 
-// NodeInstance is the last instance that a node is known to have in its log.
+// NodeInstance is the last committed instance that a node is known to hold.
 type NodeInstance struct {
 	Name     string
 	Instance core.Instance
@@ -106,7 +108,7 @@ func (r *Replica) Status(now core.Time) Status {
 	n := r.node
 	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HeardCommit: n.HighestKnownCommit(), Vote: n.Vote(),
+		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	r.stateStatus(now, &s)
@@ -126,9 +128,9 @@ func (r *Replica) Status(now core.Time) Status {
 	return s
 }
 
-// lastHeard returns the last known log position of each node. On the master, a member that has not
-// reported a position is listed with instance 0 so that its lag is visible.
-func (r *Replica) lastHeard() (all []NodeInstance) {
+// lastKnown returns the last committed instance that each node is known to hold. On the master, a
+// member that has not reported an instance is listed with instance 0 so that its lag is visible.
+func (r *Replica) lastKnown() (all []NodeInstance) {
 	for seat, p := range r.node.Peers() {
 		if i := r.node.LastKnown(core.Seat(seat)); i > 0 || p.Member && r.Leads() || core.Seat(seat) == r.cfg.Core.Self {
 			all = append(all, NodeInstance{p.Name, i})
@@ -147,7 +149,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Full = r.memoryFull
 	s.Log = r.log.Stats()
 	s.LogNeededFrom = r.logNeededFrom(now)
-	s.UpkeepError = r.maintenance.lastError
+	s.MaintenanceError = r.maintenance.lastError
 	s.DiskFree = min(r.space.logFree, r.space.storeFree)
 	s.DiskLow = r.space.low
 	s.DiskFull = r.space.full
@@ -218,44 +220,44 @@ type ProtocolStatus struct {
 	Datacentres []string // datacentres that contain voters
 	Setting     core.Setting
 	// Version is the cluster's protocol version, and Since is the instance that introduced it, or 0
-	// if the cluster was bootstrapped with that version. Speaks is the newest version that this
+	// if the cluster was bootstrapped with that version. MaxVersion is the newest version that this
 	// node supports.
-	Version, Speaks byte
-	Since           core.Instance
-	Functions       []string // names of the user functions registered on this node
+	Version, MaxVersion byte
+	Since               core.Instance
+	Functions           []string // names of the user functions registered on this node
 	// Awaited lists the datacentres whose votes are still required for a value that a majority has
 	// already accepted.
 	Awaited []string
 	// ProgressUntil is the time until which the cluster can be assumed to be able to commit
 	// updates, based on recent heartbeats.
 	ProgressUntil core.Time
-	// LastHeard holds the last known log position of each node. The master lists all members, and
-	// other nodes list only the nodes whose position they have received.
-	LastHeard []NodeInstance
+	// LastKnown holds the last committed instance that each node is known to hold. The master lists
+	// all members. Any other node lists itself and the nodes that have reported an instance to it.
+	LastKnown []NodeInstance
 	// Differences contains one sentence for each setting in which the configuration file differs
 	// from the cluster.
 	Differences []string
 	// ChainsCompared and DigestsCompared count how often digests from peers have been compared with
 	// this node's digests. Divergence describes a mismatch, if one was found.
 	ChainsCompared, DigestsCompared uint64
-	// TooFar describes the last message that was rejected for having an implausibly high ballot. It
-	// is empty if there was none.
-	TooFar     string
-	Divergence string
+	// RejectedBallot describes the last message that was rejected for having an implausibly high
+	// ballot. It is empty if there was none.
+	RejectedBallot string
+	Divergence     string
 }
 
 func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
-	s.Speaks = n.MaxVersion()
+	s.MaxVersion = n.MaxVersion()
 	s.Functions = r.sm.Functions()
 	s.ProgressUntil = n.ProgressUntil()
-	s.LastHeard = r.lastHeard()
+	s.LastKnown = r.lastKnown()
 	s.Version, s.Since = n.Version()
 	s.Datacentres = n.Membership().Datacentres()
 	s.ChainsCompared, s.DigestsCompared = n.Compared()
 	if from, b := n.RejectedBallot(); !b.IsZero() {
-		s.TooFar = fmt.Sprintf("refused ballot %v from %s (or a process using that name) because it is too far above this node's ballot", b, r.node.NameOf(from))
+		s.RejectedBallot = fmt.Sprintf("refused ballot %v from %s (or a process using that name) because it is too far above this node's ballot", b, r.node.NameOf(from))
 	}
 	return s
 }

@@ -20,9 +20,10 @@ type stopping struct {
 	successorDeadline core.Time
 }
 
-// Stop prepares for a graceful shutdown. A master first transfers leadership. The applied state is
-// then checkpointed, so that the next startup has little to replay. The Response signals that these
-// steps are complete, but it is also safe to call Close without waiting for it.
+// Stop prepares for a graceful shutdown. A master first attempts a leadership transfer. The applied
+// state is then checkpointed, so that the next startup has little to replay. The Response signals
+// that these steps are complete, but it is also safe to call Close earlier, once no job is running.
+// If a shutdown has already begun, Stop responds immediately.
 func (r *Replica) Stop(now core.Time, tag any) {
 	if r.stopping.begun {
 		r.respond(Response{Tag: tag})
@@ -84,8 +85,9 @@ func (r *Replica) tickStop(now core.Time) {
 // closes the Replica as soon as no job is running, so no further log maintenance should be started.
 func (r *Replica) stopped() bool { return r.stopping.begun && len(r.admin.checkpoints) == 0 }
 
-// finishStop runs after the leadership transfer, whether or not it succeeded. It reports the fatal
-// error if there is one, and otherwise requests the final checkpoint.
+// finishStop runs after any leadership transfer, whether or not it succeeded. It reports the fatal
+// error if there is one. Otherwise it requests the final checkpoint, unless the node is waiting for
+// a snapshot and has no state to save.
 func (r *Replica) finishStop() {
 	if r.stopping.failure != nil {
 		r.output.Fatal = r.stopping.failure

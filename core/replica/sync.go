@@ -102,8 +102,9 @@ func (r *Replica) sendAfterSync(position core.Position, env core.Envelope) {
 }
 
 // alreadyDeferred reports whether an identical message to the same node is already waiting for an
-// fsync. Peers retransmit requests while the disk is slow. Without this check, duplicate messages
-// would accumulate and be sent in a burst when the disk recovers.
+// fsync. It checks only the kinds of message that are likely to repeat. Peers retransmit requests
+// while the disk is slow. Without this check, duplicate messages would accumulate and be sent in a
+// burst when the disk recovers.
 func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 	var same func(core.Message) bool
 	switch m := env.Msg.(type) {
@@ -161,7 +162,7 @@ func (r *Replica) sendSynced() {
 }
 
 // supersedes reports whether the later message makes the earlier one redundant. This is the case
-// for Accepted messages in the same ballot, because they are cumulative.
+// for Accepted messages to the same peer in the same ballot, because they are cumulative.
 func supersedes(later, earlier *core.Envelope) bool {
 	a, ok := later.Msg.(*core.Accepted)
 	if !ok || later.To != earlier.To {

@@ -10,8 +10,8 @@ type cache struct {
 	head  int
 	bytes int64
 	// evictedBallot is the highest ballot ever evicted, and evictedBelow is greater than every
-	// evicted instance. An entry below both bounds is not cached, because the disk may hold a
-	// higher ballot for its instance.
+	// evicted instance. An entry below both bounds is not added to an empty slot, because the disk
+	// may hold a higher ballot for its instance.
 	evictedBallot core.Ballot
 	evictedBelow  core.Instance
 }
@@ -30,7 +30,8 @@ const maxGap = 1 << 16
 
 func (c *cache) len() int { return len(c.slots) - c.head }
 
-// add inserts e, unless the cache or the disk may hold a higher ballot for the same instance.
+// add inserts e, unless the cache or the disk may hold a higher ballot for the same instance or e
+// is more than maxGap instances below the cached range.
 func (c *cache) add(e core.Entry, pos core.Position) {
 	if c.rejects(e) {
 		return // the entry remains readable through NextRead

@@ -70,7 +70,8 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 }
 
 // writeNotice copies the notice e or, if e is a damaged entry, writes a notice that the entry is
-// unreadable. It writes nothing for an entry that is obsolete or has since been replaced.
+// unreadable. It writes nothing for an entry that is obsolete or has since been replaced, or for a
+// damaged record of any other kind.
 func (c *carrier) writeNotice(e tableEntry) error {
 	r := core.Record{Kind: e.kind, Instance: e.instance}
 	switch e.kind {

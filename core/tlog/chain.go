@@ -139,9 +139,9 @@ func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64
 		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
 }
 
-// visit passes each segment to r and adds it to the index x. The newest segment is indexed only if
-// the chain is read-only. A segment's batches are skipped if its summary shows no notices and no
-// entries above the checkpoint.
+// visit passes each segment to r and adds it to the index x. The newest segment is always read, but
+// it is indexed only if the chain is read-only. The batches of an older segment are skipped if its
+// summary shows no notices and no entries above the checkpoint.
 func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) error {
 	r.index = x
 	for i, s := range c.segments {

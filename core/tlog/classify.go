@@ -9,8 +9,9 @@ package tlog
 //	named   The next header, which contains a copy of the record table, is intact.
 //
 // A batch is known to have been synced if intact data was written after it: a later batch, the next
-// segment, or the header of its own segment if Open copied the batch there. Any non-zero bytes
-// after the batch prove the same, because the next batch is written only after the sync.
+// segment, or the header of its own segment if the batch was copied there. If the batch header is
+// intact, any non-zero bytes after the batch prove the same, because the next batch is written only
+// after the sync.
 //
 //	head bodies synced named | class
 //	-----------------------------------------------------------------------
@@ -64,8 +65,9 @@ func classify(e evidence) batchClass { return batchClasses[e] }
 
 // A visitor receives the batches of a segment in order as they are classified.
 type visitor interface {
-	// onBatch is called for a batch with an intact header. bad lists the indexes of its corrupt
-	// records, and padding is true if the zero padding after the records is corrupt.
+	// onBatch is called for a batch that has an intact header and is not torn. bad lists the
+	// indexes of its corrupt records, and padding is true if the zero padding after the records is
+	// corrupt.
 	onBatch(s *scanner, f region, bad []int, padding bool) error
 	// onUnreadable is called for a batch with a corrupt header. table is the copy of its record
 	// table from the next header.

@@ -13,8 +13,8 @@ import (
 // compressedTemp is the name of the temporary file that a segment is compressed into.
 const compressedTemp = "compress.tmp"
 
-// These constants limit the approximate amount of data that one maintenance job reads or writes.
-// Each job syncs its output, so a log sync never has to wait for more than this amount to be
+// These constants limit the approximate amount of data that one maintenance job writes. Each job
+// syncs its output, so a log sync does not have to wait for much more than this amount to be
 // flushed.
 const (
 	sliceBytes  = 2 << 20

@@ -448,12 +448,12 @@ func TestAnUnreadableCopyIsNoReasonToRefuse(t *testing.T) {
 // TestHeaderCorruptionUnderARunningNode: a batch whose header can't be read any more is not
 // passed over. It may have replaced what stands before it, and that was not chosen.
 func TestHeaderCorruptionUnderARunningNode(t *testing.T) {
-	for _, behind := range []bool{true, false} { // the header of the batch behind it names what is gone
+	for _, followed := range []bool{true, false} { // the header of the batch after it names what is gone
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
 		appendSync(t, l, 1, promised(1, 1), accepted(1, 1, "chosen"), accepted(2, 1, "old"))
 		appendSync(t, l, 2, promised(2, 1), accepted(2, 2, "new"))
-		if behind {
+		if followed {
 			appendSync(t, l, 3, promised(2, 2), accepted(3, 2, "x"))
 		}
 		require.NoError(t, d.Flip("log/001.tlog", 3*pageBytes+9, 1))
@@ -462,7 +462,7 @@ func TestHeaderCorruptionUnderARunningNode(t *testing.T) {
 		require.Equal(t, []core.Entry{entry(1, 1, "chosen")}, got)
 		_, err = read(t, l, 2, 3, 1<<20)
 		require.ErrorIs(t, err, ErrDamaged)
-		if behind {
+		if followed {
 			got, err = read(t, l, 3, 3, 1<<20)
 			require.NoError(t, err)
 			require.Equal(t, []core.Entry{entry(3, 2, "x")}, got)
@@ -570,7 +570,7 @@ func TestCorruptionAfterHealingIsDamageAgain(t *testing.T) {
 		}
 	}
 	checkCorruption("first 2")
-	for _, c := range []struct{ rots, again string }{{"second 3", "third "}, {"third 4", "fourth "}} {
+	for _, c := range []struct{ corrupted, again string }{{"second 3", "third "}, {"third 4", "fourth "}} {
 		l, opened := mustOpen(t, d, o)
 		require.NotEmpty(t, opened.Restored.Unknown)
 		again := map[string]string{"third ": "second ", "fourth ": "third "}[c.again]
@@ -583,18 +583,18 @@ func TestCorruptionAfterHealingIsDamageAgain(t *testing.T) {
 		l, opened = mustOpen(t, d, o)
 		require.Empty(t, opened.Restored.Unknown)
 		require.NoError(t, l.Close())
-		checkCorruption(c.rots)
+		checkCorruption(c.corrupted)
 		for range 2 {
 			l, opened = mustOpen(t, d, o)
-			require.NotEmpty(t, opened.Restored.Unknown, "%s is gone", c.rots)
+			require.NotEmpty(t, opened.Restored.Unknown, "%s is gone", c.corrupted)
 			require.NoError(t, l.Close())
 		}
 	}
 }
 
-// TestWhatStandsBehindABatchShowsThatItWasSynced: a drive lost a byte of a batch that it had
+// TestDataAfterABatchShowsThatItWasSynced: a drive lost a byte of a batch that it had
 // called durable, and power failed while the next one was written. Only that one is torn.
-func TestWhatStandsBehindABatchShowsThatItWasSynced(t *testing.T) {
+func TestDataAfterABatchShowsThatItWasSynced(t *testing.T) {
 	for _, size := range []int64{2, batchFixed, pageBytes} { // of the last batch, from its beginning
 		d, o := simdisk.NewMem(0), options()
 		o.Preallocate = 16 * pageBytes
@@ -641,7 +641,7 @@ func TestAWriteOnAFullDiskLeavesNoGarbage(t *testing.T) {
 	rest := make([]byte, size-l.w.end)
 	_, err = f.ReadAt(rest, l.w.end)
 	require.NoError(t, err)
-	require.True(t, allZero(rest), "%d bytes behind the last batch", len(rest))
+	require.True(t, allZero(rest), "%d bytes after the last batch", len(rest))
 }
 
 // A node whose damage is all below its checkpoint votes, so it must know all that it accepted.

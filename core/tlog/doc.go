@@ -38,11 +38,12 @@
 // if even its record table is unknown. An idle log ends with an empty batch, the sync marker, so
 // that corruption of the last records is not mistaken for a torn write.
 //
-// Damage is never silently dropped. Open reports the affected instances as unknown, reads do not
-// return them, and a notice record stays in the log until newer entries replace them.
+// Damage is never silently dropped. Open reports the affected instances above the state machine's
+// checkpoint as unknown, reads do not return damaged entries, and a notice record stays in the log
+// until the entries are replaced or obsolete.
 //
-// Open skips segments that contain nothing above the state machine's checkpoint. A skipped segment
-// is scanned by the first read that needs it.
+// Open skips older segments that contain no notices and no entries above the checkpoint. A skipped
+// segment is scanned by the first read that needs it.
 //
 // # Reading order
 //

@@ -7,12 +7,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Errors returned by this package, to be tested with errors.Is. An error that makes the log
-// unusable is wrapped in a message with an error code, the cause and the next step for the
-// operator. The codes are listed in docs/operations/recovery.md.
+// Errors returned by this package, to be tested with errors.Is. When Open rejects a log because it
+// is foreign, too new, incomplete or damaged, the message usually includes an error code, the cause
+// and the next step for the operator. The codes are listed in docs/operations/recovery.md.
 var (
-	// ErrForeign indicates that the directory belongs to another node, another cluster or the OCaml
-	// Arakoon.
+	// ErrForeign indicates that the directory or one of its files belongs to another log, node or
+	// cluster, or to the OCaml Arakoon.
 	ErrForeign = errors.New("tlog: the log does not belong to this node")
 	// ErrNewer indicates that the log was written by a newer version of Arakoon.
 	ErrNewer = errors.New("tlog: the log format is newer than this binary supports")

@@ -113,14 +113,14 @@ func TestDiskFullAtEveryWrite(t *testing.T) {
 // fullDiskWorkload runs a workload on a disk that may be full at times. Whenever something is
 // refused it calls atFull, frees space, and goes on.
 func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
-	life := func() error {
+	workload := func() error {
 		l, opened, err := Open(d, w.options())
 		if err == nil {
 			w.l, w.state, w.base = l, opened.Restored.HardState, w.acked
 		}
 		return err
 	}
-	if err := again(d, life, func() {}); err != nil {
+	if err := again(d, workload, func() {}); err != nil {
 		return err
 	}
 	for i := 1; i <= 20; i += 2 {
@@ -136,7 +136,7 @@ func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
 				if err := w.l.Close(); err != nil && !errors.Is(err, disk.ErrClosed) {
 					return err
 				}
-				return life()
+				return workload()
 			})
 		}
 		for _, s := range steps {

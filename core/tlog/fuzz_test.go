@@ -9,7 +9,7 @@ import (
 )
 
 // A fuzzer doesn't guess checksums: the targets put the right one in, so that
-// what lies behind the checksum is reached as well.
+// the code after the checksum check is reached as well.
 
 func FuzzBatch(f *testing.F) {
 	h := batchHeader{segment: 3, offset: 8192, number: 7, state: promised(2, 5),

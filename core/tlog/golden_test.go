@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew; read the diff before you commit it")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files; read the diff before you commit it")
 
 // golden compares text with a file in testdata.
 func golden(t *testing.T, name, got string) {

@@ -5,9 +5,14 @@ import (
 	"fmt"
 )
 
-// headerFormat describes the preamble shared by the ID file and the segment headers:
+// headerFormat describes the preamble shared by the ID file and the headers of plain and compressed
+// segments:
 //
-//	magic 8 | version u32 | CRC32C of all from +16 on u32 | +16 length u32 | fields …
+//	offset  size  field
+//	     0     8  magic
+//	     8     4  format version
+//	    12     4  CRC32C of bytes 16..H-1
+//	    16     4  H, the length of the header
 //
 // Future versions must keep this preamble, so that a corrupt version field can be distinguished
 // from a newer format.

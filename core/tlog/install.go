@@ -53,8 +53,8 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	return l.installing
 }
 
-// Run writes and syncs the new segment. It may be called on any goroutine. If the disk is full, it
-// deletes the reserve file and retries once.
+// Run writes and syncs the new segment. It may be called on any goroutine. If the disk is full and
+// the reserve file exists, Run deletes that file and retries once.
 func (j *InstallJob) Run() {
 	j.ran = true
 	j.err = j.writeSegment()

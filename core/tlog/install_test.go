@@ -114,7 +114,7 @@ func TestInstallEndsWithASyncMarker(t *testing.T) {
 	require.Equal(t, []core.Unknown{{Instance: 3, Ballot: b}, {Instance: 4, Ballot: b}}, opened.Restored.Unknown)
 }
 
-// TestInstallWritesNoStateOfQueuedAppends: the state of an append that goes behind the
+// TestInstallWritesNoStateOfQueuedAppends: the state of an append that goes after the
 // snapshot's segment does so too, for power may fail before it is durable. Else an entry
 // would be chosen that nobody holds.
 func TestInstallWritesNoStateOfQueuedAppends(t *testing.T) {

@@ -13,7 +13,8 @@ import (
 const (
 	DefaultTLogMaxSize = 64 << 20
 	DefaultCacheBytes  = 64 << 20
-	// DefaultReserve is the size of the reserve file in production, equal to two segments.
+	// DefaultReserve is the recommended size of the reserve file for the default segment size. It
+	// is not applied automatically.
 	DefaultReserve = 2 * DefaultTLogMaxSize
 )
 
@@ -46,8 +47,8 @@ type Options struct {
 	Rand func([]byte)
 
 	// Checkpoint is the last instance in the state machine's durable checkpoint, or 0 if there is
-	// none. All instances up to Checkpoint are chosen and applied, so Open can skip older segments
-	// and restores a commit index of at least Checkpoint.
+	// none. All instances up to Checkpoint are chosen and applied, so Open can skip older segments.
+	// The restored commit index is at least Checkpoint, unless Opened.CheckpointAhead is set.
 	Checkpoint core.Instance
 	// Installed indicates that the checkpoint was installed from a snapshot. If the process exited
 	// before the log recorded the snapshot (see NextInstall), the log's entries up to Checkpoint
@@ -102,7 +103,8 @@ type Opened struct {
 	// Base is the lowest instance that the log may contain. Lower instances were removed or
 	// replaced by a snapshot. Base is 1 if the log is complete.
 	Base core.Instance
-	// Settings is the body of the newest core.RecordSetting, or nil if there is none.
+	// Settings is the newest encoded core.Setting, recovered from the log or taken from
+	// Options.Setting. It is nil if there is none.
 	Settings []byte
 	// CheckpointAhead is true if the checkpoint includes instances that this log never contained
 	// and that did not come from a snapshot. The checkpoint was then made from a different log,
@@ -117,8 +119,8 @@ type Opened struct {
 }
 
 // Log is the transaction log of one node. Its methods are not safe for concurrent use, but the Run
-// method of each job may be called on another goroutine. One SyncJob and any number of ReadJobs may
-// be in flight at a time.
+// method of each job may be called on another goroutine. One SyncJob or InstallJob, one
+// MaintenanceJob and any number of ReadJobs may be in flight at a time.
 type Log struct {
 	d           disk.Disk
 	opts        Options
@@ -136,7 +138,9 @@ type Log struct {
 	endsWithMarker bool
 	// headerHasForgotten is true if the newest segment header records that promises were forgotten.
 	headerHasForgotten bool
-	failed             bool // a sync failed, so no further writes are allowed
+	// failed is true after a sync or install job has failed permanently. No further writes are
+	// allowed.
+	failed bool
 
 	cache       cache
 	index       index
@@ -165,7 +169,7 @@ func (l *Log) Last() core.Instance { return l.last }
 
 // Append queues recs for writing, together with the hard state to store in their batch header. pos
 // identifies the append and must be greater than that of the previous call. Append performs no I/O
-// (see NextSync), but the entries are immediately available from Cached.
+// (see NextSync), but the entries are normally available from Cached immediately.
 //
 // The log retains the Bytes of each record, so the caller must not modify them. The recs slice
 // itself may be reused.
@@ -213,10 +217,10 @@ func (l *Log) Unwritten() int { return int(l.queue.bytes) }
 // Written returns the total size in bytes of the batches synced since Open.
 func (l *Log) Written() int64 { return l.written }
 
-// Cached returns consecutive entries in the range [from, through] from memory, each with its
-// highest ballot. The entries may not be durable yet. Their total size is at most maxBytes, except
-// that the first entry is always included. If from is not cached, Cached returns nil and the caller
-// should use NextRead.
+// Cached returns up to core.MaxEntries consecutive entries in the range [from, through] from
+// memory, each with its highest ballot. The entries may not be durable yet. Their total size is at
+// most maxBytes, except that the first entry is always included. If from is not cached, Cached
+// returns nil and the caller should use NextRead.
 func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 	if from < l.base {
 		return nil

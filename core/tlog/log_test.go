@@ -134,7 +134,7 @@ func TestCommitIndexNeverCoversQueuedEntries(t *testing.T) {
 		recs = append(recs, accepted(i, 1, ""))
 	}
 	q.add(recs, promised(1, 0), 1)
-	// An append that catches up: it replaces 50 in a higher ballot behind 30 others.
+	// An append that catches up: it replaces 50 in a higher ballot after 30 others.
 	recs = recs[:0]
 	for i := 101; i <= 130; i++ {
 		recs = append(recs, accepted(i, 2, ""))

@@ -23,7 +23,8 @@ type SegmentInfo struct {
 	Follows     uint64        // number of the previous segment, or 0 if none
 	Replaces    uint64        // number of the segment that this one replaced, or 0 if none
 	KnownSynced bool          // later data proves that the last entries were synced
-	// Live is true if the segment is part of the log. The next Open removes segments that are not.
+	// Live is true if the segment is known to be part of the log. It is false for all segments if
+	// the ID file is unreadable. Open removes the segments that are not part of the log.
 	Live bool
 	// Damage contains one description for each corrupt part of the segment.
 	Damage []string

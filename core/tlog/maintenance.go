@@ -11,14 +11,14 @@ import (
 
 // Retention specifies how much old log to keep beyond what the node itself needs, so that a lagging
 // peer can catch up without a snapshot. Each field is a minimum, and a segment is removed only if
-// all three remain satisfied.
+// all three remain satisfied. Retention does not apply to segments that a snapshot has replaced.
 type Retention struct {
 	Bytes    int64  // on-disk size of the old segments
 	Entries  uint64 // number of accepted entries in the old segments
 	Segments int    // total number of segment files, including those still needed
 }
 
-// DefaultRetention is the retention policy used in production.
+// DefaultRetention keeps 1 GiB of old log, which is also the server's default.
 var DefaultRetention = Retention{Bytes: 1 << 30}
 
 // MaintenanceKind identifies the type of work that a MaintenanceJob performs.
@@ -42,8 +42,9 @@ func (k MaintenanceKind) String() string { return maintenanceNames[k] }
 type MaintenanceReport struct {
 	Kind    MaintenanceKind
 	Segment uint64 // segment number, set for MaintenanceRemove and MaintenanceCompress
-	// Done and Total give the progress, in bytes, of the file being created or compressed. The file
-	// is complete when they are equal.
+	// Done and Total give the progress, in uncompressed bytes, of the file being created or
+	// compressed. The file is complete when they are equal and non-zero. Both are zero if the job
+	// failed, and for MaintenanceClear and MaintenanceRemove.
 	Done, Total int64
 	Freed       int64 // disk space reclaimed, in bytes
 }
@@ -87,14 +88,14 @@ type maintenance struct {
 	uncompressible []uint64 // segments whose compression failed
 }
 
-// NextMaintenance returns the next background job, or nil if there is no work or a maintenance job
-// is already in flight.
+// NextMaintenance returns the next background job. It returns nil if there is no work, a
+// maintenance job is already in flight, or an earlier error has disabled maintenance.
 //
 // keep is the lowest instance that is still needed, for example by the older of the two checkpoints
-// that a restart may use or by a peer that is catching up. A segment is compressed or removed only
-// if all of its entries are below keep. Segments are removed one at a time, oldest first, as far as
-// retain allows. The active segment and segments that record damage which the node must remember
-// are never compressed or removed.
+// that a restart may use or by a peer that is catching up. Segments that a snapshot has replaced
+// are always removed. Any other segment is compressed or removed only if it is not the active
+// segment, all of its entries are below keep, and no notice of damage requires it. Segments are
+// removed one at a time, oldest first, as far as retain allows.
 func (l *Log) NextMaintenance(keep core.Instance, retain Retention) *MaintenanceJob {
 	u := &l.maintenance
 	if u.job != nil || u.broken || l.failed {
@@ -204,7 +205,8 @@ func (l *Log) nextCompress(j *MaintenanceJob, keep core.Instance) bool {
 }
 
 // hasSpace reports whether maintenance can write the given number of bytes and still leave space
-// for one segment.
+// for one segment. After a job has run out of space, the free space must also have reached
+// needFree.
 func (l *Log) hasSpace(bytes int64) bool {
 	free, err := l.d.Free()
 	return err == nil && free >= l.maintenance.needFree && free >= uint64(bytes+l.opts.TLogMaxSize)
@@ -243,8 +245,9 @@ func removeAll(d disk.Disk, dir string, names ...string) error {
 }
 
 // FinishMaintenance completes a job that has run and reports its result. An error is not fatal to
-// the log, but the partial work is abandoned. After ErrNoSpace, the work is retried once more space
-// is available. After any other error, it is not retried until the log is reopened.
+// the log, but the partial work is abandoned. After ErrNoSpace, the work is retried later. If
+// compression fails for another reason, except for a failed sync, that segment stays uncompressed
+// until the log is reopened. Any other error disables all maintenance until then.
 func (l *Log) FinishMaintenance(j *MaintenanceJob) (done MaintenanceReport, err error) {
 	u := &l.maintenance
 	if u.job != j || !j.ran {

@@ -79,7 +79,7 @@ func TestMaintenanceRemovesUnneededSegments(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestAMissingSegmentThatNobodyRemovedIsRefused, also behind a collapse.
+// TestAMissingSegmentThatNobodyRemovedIsRefused, also after a collapse.
 func TestAMissingSegmentThatNobodyRemovedIsRefused(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
@@ -688,7 +688,7 @@ func TestJobsBesideEachOther(t *testing.T) {
 	require.NotZero(t, pieces)
 }
 
-// TestANodeWritesDownThatItHasForgotten: what it appends behind the notice counts, and
+// TestANodeWritesDownThatItHasForgotten: what it appends after the notice counts, and
 // the notice outlives starts and the removal of old segments.
 func TestANodeWritesDownThatItHasForgotten(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
@@ -777,7 +777,7 @@ func TestAManifestThatIsReadWrongly(t *testing.T) {
 }
 
 // TestDamageThatIsReadWronglyOnce: a damaged batch is not taken for a torn one, whose
-// loss would be forgotten, because what stands behind it wasn't seen.
+// loss would be forgotten, because the data after it wasn't seen.
 func TestDamageThatIsReadWronglyOnce(t *testing.T) {
 	for batch := 1; batch <= 4; batch++ {
 		origin := simdisk.NewMem(0)

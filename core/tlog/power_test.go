@@ -41,7 +41,7 @@ func (h *history) options() Options {
 	return o
 }
 
-// run plays the history on a disk until it is over or the node crashes.
+// run executes the history on a disk until it is over or the node crashes.
 func (h *history) run(d *simdisk.Mem) error {
 	l, _, err := Open(d, h.options())
 	if err != nil {

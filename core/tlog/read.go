@@ -45,9 +45,9 @@ type location struct {
 }
 
 // NextRead returns a job that reads consecutive entries in the range [from, through], each with its
-// highest ballot. Their total size is limited to approximately maxBytes, but the first entry is
-// always included. The job may run concurrently with appends and syncs. It sees the log as it was
-// when NextRead was called.
+// highest ballot. It reads at most maxReadEntries entries. Their total size is limited to
+// approximately maxBytes, but the first entry is always included. The job may run concurrently with
+// appends and syncs. It sees the log as it was when NextRead was called.
 func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
 	j := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.readBuf}
 	l.readBuf = nil
@@ -78,7 +78,8 @@ func (l *Log) overlayQueued(j *ReadJob, recs []core.Record) {
 //   - ErrCollapsed if the instance precedes the start of the log.
 //   - ErrMoved if the entry was copied to another segment during the read. The caller should retry.
 //   - ErrNotHeld if the log has no durable entry for the instance.
-//   - ErrDamaged if the entry is corrupt or may have been replaced by a lost entry.
+//   - ErrDamaged if the entry is corrupt or unreadable, or may have been replaced by a lost entry.
+//   - ErrMissing if the file of a live segment has disappeared.
 func (l *Log) FinishRead(j *ReadJob) ([]core.Entry, error) {
 	if len(j.entries) == 0 && j.err == nil {
 		assertf("FinishRead called with a job that has not run")

@@ -19,8 +19,8 @@ type recovery struct {
 	// settingLost is true.
 	settingThrough core.Instance
 	voidThrough    core.Instance // base instance in the newest segment header, minus one
-	// index receives the locations of the batches. It is nil while the newest segment is visited,
-	// because that segment is about to be replaced.
+	// index receives the locations of the batches. It is nil while Open visits the newest segment,
+	// because that segment is about to be replaced. A read-only pass indexes every segment.
 	index          *index
 	segments       []segment // segments visited so far
 	base           core.Instance

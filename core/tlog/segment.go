@@ -100,7 +100,8 @@ type segmentHeader struct {
 }
 
 // forgotten combines all core.RecordForgotten records, which mark a disk that was rolled back and
-// has lost promises. Later segment headers store a copy.
+// has lost promises. Later segment headers store a copy, provided that the log already requires
+// core.Version forgottenSince or later.
 type forgotten struct {
 	present   bool
 	maxVoidID core.MemberID // the node may not vote with a member ID up to this value

@@ -96,7 +96,7 @@ func TestSetting_OfACheckpointOutlivesTheStore(t *testing.T) {
 	}
 }
 
-// Each record is a batch, and the process ends behind each. Older settings still wait when the
+// Each record is a batch, and the process ends after each. Older settings still wait when the
 // snapshot is installed.
 func TestSetting_IsNeverBehindTheCommitIndex(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()

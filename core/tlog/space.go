@@ -149,11 +149,12 @@ func (z *zeroFile) open(d disk.Disk, dir string) (disk.File, error) {
 }
 
 // headroomSegments is the free space, in segments, that must remain after a zero-filled file is
-// created. It ensures that creating the file never causes updates to be rejected.
+// created, so that creating the file does not push the node into rejecting updates for lack of
+// space.
 const headroomSegments = 4
 
-// nextZeros sets up j to write the next chunk of the reserve file or, once that exists, of the
-// preallocated segment. It reports whether there is such work to do.
+// nextZeros sets up j to write the next chunk of the reserve file or, if that file exists or is
+// disabled, of the preallocated segment. It reports whether there is such work to do.
 func (l *Log) nextZeros(j *MaintenanceJob) bool {
 	u := &l.maintenance
 	if u.zeros == nil {

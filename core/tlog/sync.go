@@ -27,7 +27,8 @@ type SyncJob struct {
 }
 
 // Run writes and syncs the batch. It may be called on any goroutine. It rolls to a new segment if
-// the active one is full. If the disk is full, it deletes the reserve file and retries once.
+// the active one is full. If the disk is full and the reserve file exists, Run deletes that file
+// and retries once.
 func (j *SyncJob) Run() {
 	j.ran = true
 	j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
@@ -50,9 +51,9 @@ func (w *writer) releaseReserve() error {
 	return err
 }
 
-// NextSync returns a job that writes and syncs the next batch of appended records. A batch holds at
-// most 128 records, and the rest stay queued. NextSync returns nil if the queue is empty, a sync or
-// install job is in flight, or the log has failed.
+// NextSync returns a job that writes and syncs the next batch of appended records. A batch is
+// limited to 128 records and by Options.BatchBytes, and the other records stay queued. NextSync
+// returns nil if the queue is empty, a sync or install job is in flight, or the log has failed.
 func (l *Log) NextSync() *SyncJob {
 	if l.writerLent || l.failed || l.queue.empty() {
 		return nil
@@ -92,10 +93,10 @@ func (l *Log) lendWriter() {
 // FinishSync completes a job that has run and returns the position up to which all appends are
 // durable.
 //
-// If the disk is full, it returns ErrNoSpace and the records stay queued in order. The caller
-// should call NextSync again after a delay (250 ms), or immediately if its own state requires it.
-// Any other error is permanent and the caller must stop. A failed sync is never retried, because it
-// is unknown which writes reached the disk.
+// If the disk is full, it returns ErrNoSpace and the records stay queued in order. The caller may
+// call NextSync again at any time, normally after a short delay such as 250 ms. Any other error is
+// permanent and the caller must stop. A failed sync is never retried, because it is unknown which
+// writes reached the disk.
 func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	if !l.writerLent || j != &l.job || !j.ran {
 		assertf("FinishSync called with a job that is not in flight or has not run")

@@ -34,9 +34,9 @@ import (
 //
 // Block k, counting from 0, holds F bytes of the segment starting at offset B+k·F. The last block
 // holds the remainder. Each block is compressed independently in the S2 block format, so a read
-// needs only one or two blocks. F is 2^20. Since version 2, F is halved until it is at most an
-// eighth of the segment's length or reaches 2^12, so that the small segments used in tests also
-// have several blocks.
+// decompresses only the blocks that it overlaps. F is 2^20. Since version 2, F is halved until it
+// is at most an eighth of the segment's length or reaches 2^12, so that the small segments used in
+// tests also have several blocks.
 //
 // A block with a checksum mismatch is never decompressed. It reads as zeros, which the batch
 // checksums then detect as damage.

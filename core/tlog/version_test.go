@@ -11,7 +11,7 @@ import (
 )
 
 // From the first record on that a version 1 binary would misunderstand, it can't open the
-// directory at all: not even to found a genesis that it takes for damaged.
+// directory at all: not even to bootstrap over a genesis that it takes for damaged.
 func TestID_RejectsOldVersionsThatWouldMisreadTheLog(t *testing.T) {
 	old := idFormat
 	old.version = 1

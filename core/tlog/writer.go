@@ -297,9 +297,9 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	w.batchesOffset = h.size()
 	w.end = w.batchesOffset
 	w.allocated = max(w.batchesOffset, allocated)
+	w.nextNumber = h.firstBatch
 	// Clone the header's record table. The writer reuses its table buffers, so the table could
 	// otherwise be overwritten before publish writes the header.
-	w.nextNumber = h.firstBatch
 	w.table = slices.Clone(h.prevTable)
 	w.spareTable = nil
 	w.state = h.state

@@ -1,4 +1,4 @@
-# A three-node cluster with TLS. See docs/getting-started/install.md for the commands that create
+# A three-node cluster with TLS. See docs/getting-started/cluster.md for the commands that create
 # the Secret and apply this manifest.
 apiVersion: v1
 kind: Namespace

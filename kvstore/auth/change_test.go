@@ -74,7 +74,7 @@ func TestApply_AUserSetsItsOwnToken(t *testing.T) {
 	}
 }
 
-// Limit: users and their roles
+// Limit: Total size of users and roles
 func TestApply_TheSizeIsBounded(t *testing.T) {
 	p := withAlice(t)
 	for i := 0; p.Size() < MaxBytes; i++ {

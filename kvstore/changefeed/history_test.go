@@ -19,7 +19,7 @@ func (h *History) bytes() (n int) {
 	return n
 }
 
-// Limit: changes kept for watchers
+// Limit: Recent changes kept for resuming watches
 func TestRecorder_KeepsWholeInstancesWithinItsBound(t *testing.T) {
 	const bound = 200 << 10
 	r, rng := NewRecorder(bound), rand.New(rand.NewPCG(1, 2))

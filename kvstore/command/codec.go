@@ -246,8 +246,8 @@ func (d *decoder) option() Option {
 }
 
 // count reads the length of a list whose elements take at least size bytes each. It rejects a
-// length that the remaining input cannot hold, so that malformed input cannot cause a huge
-// allocation.
+// length that exceeds the remaining number of steps or that the remaining input cannot hold, so
+// that malformed input cannot cause a huge allocation.
 func (d *decoder) count(size int) int {
 	n := int(d.u32())
 	if n > d.steps || n > len(d.b)/size {

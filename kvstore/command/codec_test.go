@@ -147,7 +147,7 @@ func spaced(b []byte, lengths ...int) string {
 }
 
 // TestDecode_EveryCut refuses every true prefix of every sample, and every sample
-// with a byte behind it.
+// with a trailing byte.
 func TestDecode_EveryCut(t *testing.T) {
 	for _, u := range samples() {
 		encoded := Encode(u)

@@ -155,11 +155,11 @@ func TestEqual_SeesEveryField(t *testing.T) {
 			require.Equal(t, i == j, r.Equal(s), "%v and %v", r, s)
 		}
 	}
-	answers := []QueryResult{{}, {Code: CodeNotFound}, {Message: "m"}, {Found: true}, {Count: 1}, {Value: b[0]}, {Values: b},
+	queryResults := []QueryResult{{}, {Code: CodeNotFound}, {Message: "m"}, {Found: true}, {Count: 1}, {Value: b[0]}, {Values: b},
 		{Options: []Option{None}}, {Options: []Option{Some(nil)}}, {Keys: []string{"k"}}, {Entries: []Entry{{Key: "k"}}},
 		{Entries: []Entry{{Key: "k", Value: b[0]}}}}
-	for i, r := range answers {
-		for j, s := range answers {
+	for i, r := range queryResults {
+		for j, s := range queryResults {
 			require.Equal(t, i == j, r.Equal(s), "%v and %v", r, s)
 		}
 	}

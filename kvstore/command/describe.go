@@ -116,8 +116,8 @@ func describeSequence(s Sequence, depth int) string {
 	return fmt.Sprintf("Sequence([%s... (%d more) ])", strings.Join(parts, "; "), len(s.Updates)-len(shown))
 }
 
-// MaxTextBytes is the maximum length of a failure message. It limits memory use when thousands of
-// results are waiting to be sent to clients.
+// MaxTextBytes is the maximum length of the message for a failed AssertRange. It limits memory use
+// when thousands of results are waiting to be sent to clients.
 const MaxTextBytes = 4 << 10
 
 // RangeMismatch returns the message for a failed AssertRange, truncated to MaxTextBytes.

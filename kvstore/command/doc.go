@@ -9,9 +9,9 @@
 //
 // An [Update] may change the state. It is replicated through the log and produces a [Result]. A
 // [Query] reads one consistent state and produces a [QueryResult]. Both results carry a [Code] from
-// Arakoon's table of return codes. Their messages match those of the OCaml Arakoon byte for byte,
-// because clients compare some of them. [Assert] and [AssertExists] can be used both as a step of a
-// sequence and as a query.
+// Arakoon's table of return codes. For failures that the OCaml Arakoon also reports, the messages
+// are the same, apart from the truncation of very long ones, because clients compare some of them.
+// [Assert] and [AssertExists] can be used both as a step of a sequence and as a query.
 //
 // Keys and values are arbitrary bytes, and the empty key is valid. Keys are ordered like Go
 // strings: by unsigned bytes, with a prefix sorting before its extensions. Keys are strings because

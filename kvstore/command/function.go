@@ -11,9 +11,10 @@ import (
 // position in the log. It must be deterministic. Its behaviour, including its error messages, may
 // depend only on arg and on the data read through tx.
 //
-// A returned *Error is passed to the client unchanged. Any other error, or a panic, is reported as
-// CodeUserFunctionFailure with the error's text. In all of these cases the function's writes are
-// discarded.
+// If the returned error is or wraps an *Error with a code other than CodeOK, the client receives
+// that code and message. Any other error, or a panic, is reported as CodeUserFunctionFailure with a
+// description of the error or panic. A call that exceeds MaxCallBytes fails with CodeBadInput,
+// regardless of its result. In all of these cases the function's writes are discarded.
 //
 // Package kvstore/function adds typed arguments and results. See docs/guides/user-functions.md for
 // the full rules.
@@ -113,8 +114,8 @@ func CallTooLarge(name string) string {
 		callTextStart, Quote(name), MaxCallBytes)
 }
 
-// MayClose reports whether u can fail with a code that closes the client's connection. This is the
-// case if u calls a user function.
+// MayClose reports whether u calls a user function. Such an update can fail during execution with
+// any code, including a code that closes the client's connection (see Code.Closes).
 func MayClose(u Update) bool {
 	switch u := u.(type) {
 	case UserFunction:

@@ -26,7 +26,7 @@ func TestTexts_AsRecorded(t *testing.T) {
 
 // Rows 118 and 119: the value limit is exclusive. Inside a sequence it is not checked.
 //
-// Limit: value of one `set`, `confirm`, `test-and-set` or `replace`
+// Limit: Value size in `set`, `confirm`, `test-and-set` or `replace`
 func TestLimits_ValueIsExclusive(t *testing.T) {
 	limits := DefaultLimits()
 	value := make([]byte, MaxValueBytes)
@@ -44,7 +44,7 @@ func TestLimits_ValueIsExclusive(t *testing.T) {
 
 // The limit on the whole update is inclusive.
 //
-// Limit: one update, a whole sequence included
+// Limit: Size of an update or sequence
 func TestLimits_UpdateIsInclusive(t *testing.T) {
 	u := Delete{Key: "12345678"}
 	require.NoError(t, Limits{ValueBytes: 1, UpdateBytes: 16}.Check(u))

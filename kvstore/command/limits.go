@@ -105,7 +105,7 @@ func value(u Update) []byte {
 	}
 }
 
-// Limits holds the update size limits that an operator can lower.
+// Limits holds the configurable limits on the size of an update.
 type Limits struct {
 	ValueBytes  int // exclusive limit on the size of a value, like MaxValueBytes
 	UpdateBytes int // limit on the size of an update, at most MaxUpdateBytes
@@ -116,8 +116,9 @@ func DefaultLimits() Limits {
 	return Limits{ValueBytes: MaxValueBytes, UpdateBytes: MaxUpdateBytes}
 }
 
-// Check returns an *Error if u exceeds a limit, and nil otherwise. For the size limits, the code
-// and message match those of the OCaml Arakoon.
+// Check returns an *Error if u exceeds a limit in l or MaxSteps, and nil otherwise. It does not
+// check MaxDepth, which Decode enforces. For the size limits, the code and message match those of
+// the OCaml Arakoon.
 func (l Limits) Check(u Update) error {
 	if n := len(value(u)); n >= l.ValueBytes {
 		return &Error{Code: CodeUnknownFailure, Message: UnknownFailureText}

@@ -44,8 +44,8 @@ type Code uint32
 const (
 	CodeOK                  Code = 0x00
 	CodeNoMagic             Code = 0x01 // the only error code that is sent without a message
-	CodeNotMaster           Code = 0x04 // the message is the master's name, or "None"
-	CodeNotFound            Code = 0x05 // the message is the key, or NotFoundText
+	CodeNotMaster           Code = 0x04 // the message is usually the master's name, or "None"
+	CodeNotFound            Code = 0x05 // the message is usually the key, or NotFoundText
 	CodeWrongCluster        Code = 0x06 // defined by the protocol, but never sent
 	CodeAssertionFailed     Code = 0x07 // the message is the key, or the expected and actual keys
 	CodeReadOnly            Code = 0x08
@@ -57,8 +57,8 @@ const (
 	CodeInconsistentRead    Code = 0x80
 	CodeUserFunctionFailure Code = 0x81
 	CodeUserHookNotFound    Code = 0x82
-	// CodeDenied is an extension of the OCaml Arakoon's codes. The message names the user and the
-	// missing role.
+	// CodeDenied is an extension of the OCaml Arakoon's codes. The message names the user and any
+	// missing role. The wire protocol transmits it as CodeBadInput with a tagged message.
 	CodeDenied         Code = 0x83
 	CodeMaxConnections Code = 0xfe
 	CodeUnknownFailure Code = 0xff

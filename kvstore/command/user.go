@@ -46,7 +46,8 @@ const (
 	// RoleWrite allows changing keys as well as reading them.
 	RoleWrite
 	// RoleAdmin additionally allows granting and revoking roles under the prefix. An admin on all
-	// keys can also manage users and tokens.
+	// keys can also perform cluster-wide operations, such as managing users and tokens or enabling
+	// features.
 	RoleAdmin
 )
 

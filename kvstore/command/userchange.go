@@ -3,9 +3,9 @@ package command
 import "fmt"
 
 // UserChange is an update that changes users, roles or tokens. It is one of AddUser, RemoveUser,
-// GrantRole, RevokeRole and SetToken, and cannot be a step of a sequence. It fails with
-// CodeNotFound if the user does not exist, and with CodeBadInput if it violates a rule of package
-// auth.
+// GrantRole, RevokeRole and SetToken, and cannot be a step of a sequence. It fails with CodeDenied
+// if the caller lacks the required role, with CodeNotFound if the user does not exist (except for
+// AddUser), and with CodeBadInput if it violates another rule of package auth.
 type UserChange interface {
 	Update
 	// Subject returns the name of the user that the change applies to.
@@ -63,8 +63,8 @@ func (c RevokeRole) Subject() string { return c.User }
 // Subject implements UserChange.
 func (c SetToken) Subject() string { return c.User }
 
-// Format implements fmt.Formatter. It redacts the token hash, so that the hash never appears in
-// formatted output.
+// Format implements fmt.Formatter. It redacts the token hash. Package fmt does not call Format for
+// a SetToken in an unexported struct field, so printing such a struct reveals the hash.
 func (c SetToken) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "{%q %s}", c.User, c.tokenWord()) }
 
 func (c SetToken) tokenWord() string {

@@ -11,7 +11,7 @@ import (
 
 var mebibyte = make([]byte, 1<<20-16) // with its key a little less
 
-// Limit: one update of etcd's clients
+// Limit: Work done by one etcd update
 func TestLargeValues_MeetTheLimits(t *testing.T) {
 	m := &memory{}
 	m.must(t, Grant{ID: 1})
@@ -33,7 +33,7 @@ func TestLargeValues_MeetTheLimits(t *testing.T) {
 	require.Len(t, m.must(t, both).Leases, 1, "a full lease ends, and the next waits")
 	require.Len(t, m.must(t, both).Leases, 1)
 
-	// The values that were deleted have filled a run, and the newest revision lies behind it.
+	// The values that were deleted have filled a run, and the newest revision lies after it.
 	n := m.counters(t)
 	revision, err := CompactionFor(m, 8<<20)
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestLargeValues_MeetTheLimits(t *testing.T) {
 	require.Less(t, m.counters(t).HistoryBytes, int64(2<<20))
 }
 
-// Limit: leases at a time
+// Limit: etcd leases
 func TestManyLeases_MeetTheLimit(t *testing.T) {
 	m := &memory{}
 	for id := range int64(MaxLeases) {
@@ -53,7 +53,7 @@ func TestManyLeases_MeetTheLimit(t *testing.T) {
 	m.must(t, Grant{})
 }
 
-// Limit: keys on one lease
+// Limit: Keys attached to one etcd lease
 func TestManyKeys_MeetTheLimits(t *testing.T) {
 	m := &memory{}
 	m.must(t, Grant{ID: 1})

@@ -40,9 +40,9 @@ type history struct {
 
 type watch struct {
 	Watcher
-	told         revisions.Told
+	told         revisions.WatchChecker
 	subscription *Subscription
-	awake        bool
+	notified     bool
 }
 
 func (h *history) step() {
@@ -70,24 +70,24 @@ func (h *history) agree(r Request, got Result) {
 	got, err := DecodeResult(EncodeResult(got))
 	require.NoError(h.t, err)
 	if want := h.model.Apply(r); !revisions.Agree(got, want) {
-		h.t.Fatalf("%s\ngives %+v\nwant  %+v", revisions.Words(r), got, want)
+		h.t.Fatalf("%s\ngives %+v\nwant  %+v", revisions.Format(r), got, want)
 	}
 }
 
 func (h *history) watch(slot **watch) {
 	w := *slot
 	if w == nil {
-		w = &watch{Watcher: h.d.Watcher(), awake: true}
-		w.told.Watcher, w.subscription = w.Watcher, h.index.Subscribe(w.Span, func() { w.awake = true })
+		w = &watch{Watcher: h.d.Watcher(), notified: true}
+		w.told.Watcher, w.subscription = w.Watcher, h.index.Subscribe(w.Span, func() { w.notified = true })
 		*slot = w
 	}
-	if !w.awake && h.d.Below(4) != 0 {
+	if !w.notified && h.d.Below(4) != 0 {
 		return
 	}
 	b, err := w.Next(h.space, h.index.Poll(w.subscription), []int{0, 400, plenty}[h.d.Below(3)])
 	require.NoError(h.t, err)
-	require.NoError(h.t, w.told.Hear(h.model, b), "%+v", w.Watcher)
-	if w.awake = b.More; b.Compacted != 0 || h.d.Below(20) == 0 {
+	require.NoError(h.t, w.told.CheckBatch(h.model, b), "%+v", w.Watcher)
+	if w.notified = b.More; b.Compacted != 0 || h.d.Below(20) == 0 {
 		h.index.Unsubscribe(w.subscription)
 		*slot = nil
 	}
@@ -96,9 +96,9 @@ func (h *history) watch(slot **watch) {
 // checkNoMissedWakeups checks that the index has woken every watcher that has pending events.
 func (h *history) checkNoMissedWakeups() {
 	for _, w := range h.watchers {
-		if now := h.model.Revision(); w != nil && !w.awake && w.Cursor <= now {
+		if now := h.model.Revision(); w != nil && !w.notified && w.Cursor <= now {
 			told := w.told
-			require.NoError(h.t, told.Hear(h.model, Batch{Revision: now, Progress: now}), "a watcher sleeps")
+			require.NoError(h.t, told.CheckBatch(h.model, Batch{Revision: now, Progress: now}), "a watcher sleeps")
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestCheck(t *testing.T) {
 		"a grant in a transaction":      {then(Grant{}), ErrMalformed},
 		"as many operations as allowed": {then(times(MaxOperations, get)...), 0},
 		"one more":                      {then(times(MaxOperations+1, get)...), ErrTooManyOperations},
-		"nested lists share the room":   {then(then(times(MaxOperations, get)...)), ErrTooManyOperations},
+		"nested lists share the limit":  {then(then(times(MaxOperations, get)...)), ErrTooManyOperations},
 		"many short lists":              {then(times(40, then(times(40, get)...))...), ErrTooManyOperations},
 		"two puts":                      {then(put, put), ErrDuplicateKey},
 		"a put, then its delete":        {then(put, del), ErrDuplicateKey},
@@ -44,7 +44,7 @@ func TestCheck(t *testing.T) {
 		"in two nested ones":            {then(then(put), then(del)), ErrDuplicateKey},
 		"a put in an open range":        {Txn{Else: []Request{DeleteRange{Span: everything}, put}}, ErrDuplicateKey},
 		"two deletes":                   {then(del, del), 0},
-		"a put behind a range":          {then(del, Put{Key: "c"}), 0},
+		"a put after a range":           {then(del, Put{Key: "c"}), 0},
 		"on two branches":               {then(Txn{Then: []Request{put}, Else: []Request{put}}), 0},
 	} {
 		require.Equal(t, Result{Refusal: c.want}.Err(), Check(c.request), name)

@@ -66,7 +66,7 @@ func TestCells_MalformedOnesAreRefused(t *testing.T) {
 		"no head":                     make([]byte, inlineHead-1),
 		"no large head":               leaf(formValue, 3, 3, 9000, blob)[:largeHead-1],
 		"no form":                     leaf(99, 3, 3, 9000, blob),
-		"no place of the value":       leaf(formValue, 3, 3, 9000, blobRef{}),
+		"no location of the value":    leaf(formValue, 3, 3, 9000, blobRef{}),
 		"a run that is too long":      leaf(formValue, 3, 3, 9000, blobRef{ref: blob.ref, pages: maxRun + 1}),
 		"a key of another length":     leaf(formValue, 3, 4, 9000, blob),
 		"a large value of no bytes":   leaf(formValue, 3, 3, 0, blob),
@@ -88,14 +88,14 @@ func TestCells_MalformedOnesAreRefused(t *testing.T) {
 	require.Equal(t, branchHead+3, branchCellLen(branch(formInline, 4, 3, 0, blobRef{})))
 	require.Equal(t, branchLongHead+maxInlineKey, branchCellLen(branch(formLong, 4, maxInlineKey, maxInlineKey+1, blob)))
 	for name, b := range map[string][]byte{ // every case stands alone
-		"no head":                    make([]byte, branchHead-1),
-		"no child":                   branch(formInline, 0, 3, 0, blobRef{}),
-		"no form":                    branch(99, 4, 3, 0, blobRef{}),
-		"a key too long to be here":  branch(formInline, 4, maxInlineKey+1, 0, blobRef{}),
-		"a long key that is short":   branch(formLong, 4, maxInlineKey, maxInlineKey, blob),
-		"a key beyond the limit":     branch(formLong, 4, maxInlineKey, maxEntry+1, blob),
-		"no place of the long key":   branch(formLong, 4, maxInlineKey, maxInlineKey+1, blobRef{}),
-		"a long key's head cut away": branch(formLong, 4, maxInlineKey, maxInlineKey+1, blob)[:branchLongHead-1],
+		"no head":                     make([]byte, branchHead-1),
+		"no child":                    branch(formInline, 0, 3, 0, blobRef{}),
+		"no form":                     branch(99, 4, 3, 0, blobRef{}),
+		"a key too long to be here":   branch(formInline, 4, maxInlineKey+1, 0, blobRef{}),
+		"a long key that is short":    branch(formLong, 4, maxInlineKey, maxInlineKey, blob),
+		"a key beyond the limit":      branch(formLong, 4, maxInlineKey, maxEntry+1, blob),
+		"no location of the long key": branch(formLong, 4, maxInlineKey, maxInlineKey+1, blobRef{}),
+		"a long key's head cut away":  branch(formLong, 4, maxInlineKey, maxInlineKey+1, blob)[:branchLongHead-1],
 	} {
 		require.Negative(t, branchCellLen(b), name)
 	}

@@ -136,7 +136,7 @@ func readAll(d disk.Disk) {
 	_ = finish(tr, tr.Begin(metaAt(9), &changes{edits: ascending(60, 20), cleared: []Range{{Lo: "key0000001", Hi: Below("key0000009")}}}))
 }
 
-// mend puts the new checksum of a page wherever the old one stands, and so on up.
+// repairChecksums puts the new checksum of a page wherever the old one stands, and so on up.
 func repairChecksums(b []byte, page int, old []uint32, depth int) {
 	if page < 2 {
 		le.PutUint32(b[page*PageSize+metaCRC:], checksum(b[page*PageSize:page*PageSize+metaCRC]))

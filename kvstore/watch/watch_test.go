@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPlace_IsReadAsItIsWritten(t *testing.T) {
+func TestResumeToken_RoundTrips(t *testing.T) {
 	for _, p := range []ResumeToken{{}, {Cluster: [16]byte{1}}, {Cluster: [16]byte{15: 255}, Instance: 1<<63 - 1, Partial: true}} {
 		got, err := ParseResumeToken(p.String())
 		require.NoError(t, err)

@@ -8,37 +8,40 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Bounds make the space finite. Each is a limit on what happens in one run.
+// Bounds makes the state space finite. The limits apply to each path from the initial state. The
+// fields Rounds, Slow, CatchUp, Hints and PruneDead are switches with the values 0 and 1.
 type Bounds struct {
-	Nodes     int // voters, 2 to 5
-	Standers  int // the first so many of them may lead; 0: all
-	Ballots   int // distinct ballots that are asked for, in each configuration
-	Values    int // client values that are proposed
-	Crashes   int // power losses in all
-	EachDies  int // power losses of one node; 0: as many as in all
-	HandOvers int // orders to let another node lead
-	Waivers   int // operators' words on datacentres; 0: there are no datacentres
-	Replace   int // the voter, counted from 1, that a further node replaces; 0: none
-	Delta     int // by how many instances the boundary follows that change; alpha is 1 then
-	Beats     int // heartbeats beside the one at the begin of each mastership
-	Rounds    int // 1: the network carries heartbeats and their answers; 0: it loses them
-	Alarms    int // timers that go off, those apart that stand for election or send heartbeats
-	Slow      int // 1: writing and syncing are two steps, and power may fail between them; 0: one
-	CatchUp   int // 1: the network carries requests for entries (Fetch); 0: it loses them
-	Hints     int // 1: the network carries refusals (Nack), Probe, Identity and ReportReply; 0: it loses them
-	Bury      int // 1: messages that can't matter any more leave the network; 0: they stay
-	Spec      int // 1: each step is held against the spec too; 0: against the rules of this package alone; 2: against the spec alone
+	Nodes          int // number of voters, from 2 to 5
+	Candidates     int // only the first Candidates nodes may campaign, or all if 0
+	Ballots        int // maximum number of ballots started in each configuration
+	Values         int // maximum number of client values proposed
+	Crashes        int // maximum total number of power losses
+	CrashesPerNode int // maximum number of power losses per node, or 0 for no separate limit
+	HandOvers      int // maximum number of leadership transfer requests
+	Waivers        int // maximum number of waiver requests, or 0 to disable datacentres
+	Replace        int // voter to replace with an extra node, counting from 1, or 0 for none
+	Delta          int // instances from the replacement entry to its boundary (alpha is then 1)
+	Beats          int // maximum number of heartbeats beyond the first of each new master
+	Rounds         int // whether heartbeats and their responses are delivered
+	Alarms         int // maximum number of timeouts other than election and heartbeat timeouts
+	Slow           int // whether a write and its fsync are separate steps, with crashes in between
+	CatchUp        int // whether Fetch messages are delivered
+	Hints          int // whether Nack, Probe, Identity and ReportReply messages are delivered
+	PruneDead      int // whether messages that can no longer have any effect are removed
+	// Spec selects the checks: 0 for the rules of this package, 2 for the specification, and 1 for
+	// both.
+	Spec int
 }
 
-// specAlone is the Spec by which only the spec judges.
+// specAlone is the value of Bounds.Spec that checks steps only against the specification.
 const specAlone = 2
 
-// DefaultBounds are small enough to be walked in seconds.
+// DefaultBounds returns bounds that can be explored exhaustively in a few seconds.
 func DefaultBounds() Bounds {
-	return Bounds{Nodes: 3, Ballots: 1, Values: 1, Crashes: 1, Delta: 2, Slow: 1, CatchUp: 1, Bury: 1, Spec: 1}
+	return Bounds{Nodes: 3, Ballots: 1, Values: 1, Crashes: 1, Delta: 2, Slow: 1, CatchUp: 1, PruneDead: 1, Spec: 1}
 }
 
-// field is one bound under its name.
+// field describes one bound for parsing and help output.
 type field struct {
 	name     string
 	at       func(*Bounds) *int
@@ -46,29 +49,29 @@ type field struct {
 	reason   string
 }
 
-// fields lists all bounds, in the order in which they are printed.
+// fields lists all bounds in the order in which they are printed.
 var fields = []field{
-	{"nodes", func(b *Bounds) *int { return &b.Nodes }, 2, maxNodes, "voters"},
-	{"standers", func(b *Bounds) *int { return &b.Standers }, 0, maxNodes, "only the first so many may lead (0: all)"},
-	{"ballots", func(b *Bounds) *int { return &b.Ballots }, 1, 16, "distinct ballots that are asked for, in each configuration"},
-	{"values", func(b *Bounds) *int { return &b.Values }, 0, 8, "client values, each in an instance of its own"},
-	{"crashes", func(b *Bounds) *int { return &b.Crashes }, 0, 8, "power losses in all"},
-	{"each", func(b *Bounds) *int { return &b.EachDies }, 0, 8, "power losses of one node (0: as many as in all)"},
-	{"handovers", func(b *Bounds) *int { return &b.HandOvers }, 0, 4, "orders to hand mastership over"},
-	{"waivers", func(b *Bounds) *int { return &b.Waivers }, 0, 4, "operators' orders about two datacentres, by which updates are counted then"},
-	{"replace", func(b *Bounds) *int { return &b.Replace }, 0, maxNodes - 1, "which voter a further node replaces (1: n0; 0: none)"},
-	{"delta", func(b *Bounds) *int { return &b.Delta }, 2, 8, "instances from that change to its boundary"},
-	{"beats", func(b *Bounds) *int { return &b.Beats }, 0, 8, "further heartbeats"},
-	{"rounds", func(b *Bounds) *int { return &b.Rounds }, 0, 1, "1: heartbeats and their answers arrive"},
-	{"alarms", func(b *Bounds) *int { return &b.Alarms }, 0, 8, "timers that go off, those apart that stand for election"},
-	{"slow", func(b *Bounds) *int { return &b.Slow }, 0, 1, "1: a sync comes some time after its write, or never; 0: with it"},
-	{"catchup", func(b *Bounds) *int { return &b.CatchUp }, 0, 1, "1: requests for entries (Fetch) arrive"},
-	{"hints", func(b *Bounds) *int { return &b.Hints }, 0, 1, "1: refusals (Nack), Probe, Identity and ReportReply arrive"},
-	{"bury", func(b *Bounds) *int { return &b.Bury }, 0, 1, "1: messages that can't matter any more leave the network"},
-	{"spec", func(b *Bounds) *int { return &b.Spec }, 0, specAlone, "1: each step is held against the spec too, 2: against the spec alone"},
+	{"nodes", func(b *Bounds) *int { return &b.Nodes }, 2, maxNodes, "number of voters"},
+	{"standers", func(b *Bounds) *int { return &b.Candidates }, 0, maxNodes, "number of nodes that may campaign (0 for all)"},
+	{"ballots", func(b *Bounds) *int { return &b.Ballots }, 1, 16, "ballots started in each configuration"},
+	{"values", func(b *Bounds) *int { return &b.Values }, 0, 8, "client values, each proposed in a separate instance"},
+	{"crashes", func(b *Bounds) *int { return &b.Crashes }, 0, 8, "total power losses"},
+	{"each", func(b *Bounds) *int { return &b.CrashesPerNode }, 0, 8, "power losses per node (0 for no separate limit)"},
+	{"handovers", func(b *Bounds) *int { return &b.HandOvers }, 0, 4, "leadership transfer requests"},
+	{"waivers", func(b *Bounds) *int { return &b.Waivers }, 0, 4, "waiver requests (if not 0, the nodes span two datacentres and use locality quorums)"},
+	{"replace", func(b *Bounds) *int { return &b.Replace }, 0, maxNodes - 1, "voter to replace with an extra node (1 for n0, 0 for none)"},
+	{"delta", func(b *Bounds) *int { return &b.Delta }, 2, 8, "instances from the replacement entry to its boundary"},
+	{"beats", func(b *Bounds) *int { return &b.Beats }, 0, 8, "heartbeats beyond the first of each new master"},
+	{"rounds", func(b *Bounds) *int { return &b.Rounds }, 0, 1, "whether heartbeats and their responses are delivered"},
+	{"alarms", func(b *Bounds) *int { return &b.Alarms }, 0, 8, "timeouts other than election and heartbeat timeouts"},
+	{"slow", func(b *Bounds) *int { return &b.Slow }, 0, 1, "whether a write and its fsync are separate steps"},
+	{"catchup", func(b *Bounds) *int { return &b.CatchUp }, 0, 1, "whether Fetch messages are delivered"},
+	{"hints", func(b *Bounds) *int { return &b.Hints }, 0, 1, "whether Nack, Probe, Identity and ReportReply messages are delivered"},
+	{"bury", func(b *Bounds) *int { return &b.PruneDead }, 0, 1, "whether messages that can no longer have any effect are removed"},
+	{"spec", func(b *Bounds) *int { return &b.Spec }, 0, specAlone, "checks to run (0 for the explorer's rules, 2 for the specification, 1 for both)"},
 }
 
-// String prints the bounds as ParseBounds reads them.
+// String formats the bounds in the syntax accepted by [ParseBounds].
 func (b Bounds) String() string {
 	var parts []string
 	for _, f := range fields {
@@ -77,7 +80,7 @@ func (b Bounds) String() string {
 	return strings.Join(parts, ",")
 }
 
-// BoundsHelp explains the bounds, one a line.
+// BoundsHelp returns help text with one line per bound.
 func BoundsHelp() string {
 	var b strings.Builder
 	for _, f := range fields {
@@ -86,7 +89,9 @@ func BoundsHelp() string {
 	return b.String()
 }
 
-// ParseBounds changes base by "name=number" pairs, separated by commas.
+// ParseBounds returns base with the overrides in text applied. The text is a comma-separated list
+// of name=number pairs. It returns an error for an unknown name, a value out of range, or an
+// invalid combination of bounds.
 func ParseBounds(base Bounds, text string) (Bounds, error) {
 	for _, part := range strings.Split(text, ",") {
 		if part == "" {
@@ -95,7 +100,7 @@ func ParseBounds(base Bounds, text string) (Bounds, error) {
 		name, number, _ := strings.Cut(part, "=")
 		n, err := strconv.Atoi(number)
 		if err != nil {
-			return base, fmt.Errorf("explore: bound %q: not of the form name=number", part)
+			return base, fmt.Errorf("explore: bound %q is not of the form name=number", part)
 		}
 		if err := base.set(name, n); err != nil {
 			return base, err
@@ -106,15 +111,16 @@ func ParseBounds(base Bounds, text string) (Bounds, error) {
 
 func (b *Bounds) validate() error {
 	if b.Replace > 0 && (b.Replace > b.Nodes || b.Nodes == maxNodes || b.Waivers > 0) {
-		return fmt.Errorf("explore: replace=%d needs %[1]d to %d nodes, and waivers=0", b.Replace, maxNodes-1)
+		return fmt.Errorf("explore: replace=%d needs %[1]d to %d nodes and waivers=0", b.Replace, maxNodes-1)
 	}
 	return nil
 }
 
-// seats is how many nodes there are, with the one that replaces a voter.
+// seats returns the total number of nodes, including the learner that replaces a voter.
 func (b *Bounds) seats() int { return b.Nodes + min(b.Replace, 1) }
 
-// window returns alpha and delta of the genesis: small ones where a boundary is to be reached.
+// window returns the alpha and delta parameters for the genesis. When a voter is replaced, they are
+// small so that the search can reach the boundary.
 func (b *Bounds) window() (alpha, delta uint32) {
 	if b.Replace == 0 {
 		return core.DefaultAlpha, 0
@@ -128,28 +134,28 @@ func (b *Bounds) set(name string, n int) error {
 			continue
 		}
 		if n < f.min || n > f.max {
-			return fmt.Errorf("explore: bound %s is %d, allowed are %d to %d", name, n, f.min, f.max)
+			return fmt.Errorf("explore: bound %s is %d, but must be between %d and %d", name, n, f.min, f.max)
 		}
 		*f.at(b) = n
 		return nil
 	}
-	return fmt.Errorf("explore: there is no bound called %q", name)
+	return fmt.Errorf("explore: unknown bound %q", name)
 }
 
-// standers is the set of seats that may lead; 0: all.
-func (b *Bounds) standers() core.SeatSet { return 1<<b.Standers - 1 }
+// candidates returns the set of nodes that may become master. The empty set means all nodes.
+func (b *Bounds) candidates() core.SeatSet { return 1<<b.Candidates - 1 }
 
-// mayDie says whether one more power loss of a node is within the bounds.
-func (b *Bounds) mayDie(died *[maxNodes]uint8, seat int) bool {
+// mayCrash reports whether the bounds allow another power loss of the given node.
+func (b *Bounds) mayCrash(crashes *[maxNodes]uint8, seat int) bool {
 	all := 0
-	for _, d := range died {
+	for _, d := range crashes {
 		all += int(d)
 	}
-	return all < b.Crashes && (b.EachDies == 0 || int(died[seat]) < b.EachDies)
+	return all < b.Crashes && (b.CrashesPerNode == 0 || int(crashes[seat]) < b.CrashesPerNode)
 }
 
-// carries says whether the network carries messages of a kind. What it never
-// carries is lost: a behaviour that the protocol must survive anyway.
+// carries reports whether the network delivers messages of the given kind. All other messages are
+// lost, which the protocol must tolerate in any case.
 func (b *Bounds) carries(kind core.MessageKind) bool {
 	switch kind {
 	case core.KindHeartbeat, core.KindHeartbeatReply:

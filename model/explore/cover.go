@@ -8,14 +8,14 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// cover notes which states of a bounded model of the spec the core reaches, and by which
-// steps. Here the spec's state is part of the world: whoever gets to the same world by
-// steps that the model tells apart goes on from both.
+// cover records which states and transitions of a bounded model of the specification the core
+// reaches. In this mode the specification's state is part of the global state, so paths that differ
+// only in the specification's state are explored separately.
 type cover struct {
-	shadow  refine.Shadow
+	tracker refine.Tracker
 	reached map[hash]bool
 	taken   map[specEdge]bool
-	outside int // steps that the model is too small for
+	outside int // number of steps that exceeded the model's bounds
 }
 
 type specEdge struct {
@@ -24,16 +24,17 @@ type specEdge struct {
 	to   hash
 }
 
-// Coverage is how much of a model the core reaches.
+// Coverage reports how many of the states and transitions of a bounded model the core reaches.
 type Coverage struct {
 	States, Reached    int
 	Transitions, Taken int
-	Foreign            int            // states and transitions that the model doesn't have: must be none
-	Outside            int            // steps of worlds that the model is too small for
-	Never              map[string]int // transitions from reached states that no core takes, by action
+	Foreign            int            // reached states and transitions that are not in the model (must be 0)
+	Outside            int            // steps that exceeded the model's bounds
+	Never              map[string]int // transitions never taken from a reached state, by action name
 }
 
-// NewCover prepares a walk that notes what it reaches of a model.
+// NewCover returns an Explorer that records its coverage of the model m. Call [Explorer.Covered]
+// after the search to get the result.
 func NewCover(b Bounds, m *spec.Model) (*Explorer, error) {
 	b.Spec = 0
 	e, err := New(b)
@@ -41,7 +42,7 @@ func NewCover(b Bounds, m *spec.Model) (*Explorer, error) {
 		return nil, err
 	}
 	c := &cover{reached: map[hash]bool{}, taken: map[specEdge]bool{}}
-	c.shadow = refine.Shadow{Last: m.Config.MaxInst, Took: func(act *spec.Action, before []byte, after *spec.State) {
+	c.tracker = refine.Tracker{Last: m.Config.MaxInst, OnStep: func(act *spec.Action, before []byte, after *spec.State) {
 		from, to := hashOf(before), hashOf(after.AppendKey(nil))
 		c.reached[to] = true
 		if from != to {
@@ -51,37 +52,38 @@ func NewCover(b Bounds, m *spec.Model) (*Explorer, error) {
 	s := spec.Init(&m.Config)
 	c.reached[hashOf(s.AppendKey(nil))] = true
 	e.cover = c
-	e.oracle = &oracle{from: s, to: s, behind: &spec.State{}, now: []*spec.State{s}}
+	e.oracle = &oracle{from: s, to: s, scratch: &spec.State{}, now: []*spec.State{s}}
 	return e, nil
 }
 
-// follow takes the last step in the model. It returns false if that is outside of it.
-func (c *cover) follow(e *Explorer) (bool, *wrong) {
+// follow applies the explorer's last step to the model. It returns false if the step exceeds the
+// model's bounds, or false and a violation if the model rejects the step.
+func (c *cover) follow(e *Explorer) (bool, *violation) {
 	o := e.oracle
-	if !e.numbered(e.to.tried) {
+	if !e.ballotsFitModel(e.to.tried) {
 		c.outside++
 		return false, nil
 	}
-	o.from.CopyTo(o.behind)
-	o.to = o.behind
+	o.from.CopyTo(o.scratch)
+	o.to = o.scratch
 	for _, number := range e.took {
 		t := &e.transitions[number]
-		switch no := c.shadow.Follow(o.to, core.Seat(t.seat), t.events); no {
+		switch reason := c.tracker.Apply(o.to, core.Seat(t.seat), t.events); reason {
 		case "":
-		case refine.Outside:
+		case refine.OutOfBounds:
 			c.outside++
 			return false, nil
 		default:
-			return false, &wrong{"spec", fmt.Sprintf("n%d: %s", t.seat, no)}
+			return false, &violation{"spec", fmt.Sprintf("n%d: %s", t.seat, reason)}
 		}
 	}
-	e.to.print = e.to.print.minus(hashOf(o.from.AppendKey(nil))).plus(hashOf(o.to.AppendKey(nil)))
+	e.to.fingerprint = e.to.fingerprint.minus(hashOf(o.from.AppendKey(nil))).plus(hashOf(o.to.AppendKey(nil)))
 	return true, nil
 }
 
-// numbered reports whether each node stood in one ballot at most, those of higher seats
-// in higher ones: the model has no others.
-func (e *Explorer) numbered(tried uint64) bool {
+// ballotsFitModel reports whether the started ballots can be represented in the bounded model. Each
+// node must have started at most one ballot, and the ballots must be ordered like their owners.
+func (e *Explorer) ballotsFitModel(tried uint64) bool {
 	for k, b := range e.ballots {
 		for j, c := range e.ballots[:k] {
 			if tried>>k&1 != 0 && tried>>j&1 != 0 && (b.Member == c.Member || less(b.Ballot, c.Ballot) != (b.Member < c.Member)) {
@@ -92,23 +94,24 @@ func (e *Explorer) numbered(tried uint64) bool {
 	return true
 }
 
-// Covered holds what was reached against all states and transitions of the model.
+// Covered compares the states and transitions reached so far with the complete state graph of m.
+// The Explorer must have been created by [NewCover] with the same model.
 func (e *Explorer) Covered(m *spec.Model) Coverage {
 	c := Coverage{Outside: e.cover.outside, Never: map[string]int{}}
 	first := spec.Init(&m.Config)
-	prints := []hash{hashOf(first.AppendKey(nil))}
+	fingerprints := []hash{hashOf(first.AppendKey(nil))}
 	c.Reached = 1
 	g := spec.Enumerate(&m.Config, 0, 0, func(from int, act *spec.Action, to int, after *spec.State) {
-		if to == len(prints) {
-			prints = append(prints, hashOf(after.AppendKey(nil)))
-			if e.cover.reached[prints[to]] {
+		if to == len(fingerprints) {
+			fingerprints = append(fingerprints, hashOf(after.AppendKey(nil)))
+			if e.cover.reached[fingerprints[to]] {
 				c.Reached++
 			}
 		}
 		switch {
-		case e.cover.taken[specEdge{prints[from], act, prints[to]}]:
+		case e.cover.taken[specEdge{fingerprints[from], act, fingerprints[to]}]:
 			c.Taken++
-		case e.cover.reached[prints[from]]:
+		case e.cover.reached[fingerprints[from]]:
 			c.Never[act.Name]++
 		}
 	})

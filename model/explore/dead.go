@@ -7,49 +7,53 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// post is what of a node decides which messages are dead to it.
-type post struct {
+// nodeSummary holds the fields of a node that determine which messages can no longer affect it.
+type nodeSummary struct {
 	role   core.Role
 	ballot core.Ballot
 	commit core.Instance
 	epoch  core.Instance
 }
 
-func postOf(n *core.Node) post { return post{n.Role(), n.Ballot(), n.Commit(), n.Membership().Epoch} }
+func summarize(n *core.Node) nodeSummary {
+	return nodeSummary{n.Role(), n.Ballot(), n.Commit(), n.Membership().Epoch}
+}
 
-// in reports whether the node does something in a ballot of its own.
-func (p *post) in(role core.Role, b core.Ballot) bool { return p.role == role && p.ballot == b }
+// in reports whether the node has the given role in ballot b.
+func (p *nodeSummary) in(role core.Role, b core.Ballot) bool { return p.role == role && p.ballot == b }
 
-// left reports whether the node neither stands nor leads in that ballot.
-func (p *post) left(b core.Ballot) bool {
+// left reports whether the node is neither candidate nor master in ballot b.
+func (p *nodeSummary) left(b core.Ballot) bool {
 	return !p.in(core.RoleMaster, b) && !p.in(core.RoleCandidate, b)
 }
 
-// dead reports whether a message means nothing to a machine any more, nor to whatever
-// will become of it: it is of a ballot below what its disk has promised, or of a try,
-// mastership or epoch that is over, or tells of instances that it knows as chosen for good. Such
-// messages leave the network (Bounds.Bury), and worlds that differ in nothing else are
-// one. Nobody needs to believe this: a message is buried only if the node, when it is
-// given to it, does nothing; and CheckDead gives all of them to all machines.
-func (e *Explorer) dead(m *machine, env *core.Envelope) bool {
-	if e.bounds.Hints > 0 { // whatever comes late is refused then, which is an answer
+// dead reports whether a message can have no effect on node state m or on any of its successors.
+// This is the case if the message has a ballot below the durable promise, belongs to an election,
+// mastership or epoch that has ended, or concerns only instances that the node permanently knows to
+// be chosen.
+//
+// Dead messages are removed from the network (see Bounds.PruneDead), which merges global states
+// that differ only in such messages. As a safeguard, a message is removed only if delivering it had
+// no effect, and CheckDead tests all dead messages on all node states.
+func (e *Explorer) dead(m *nodeState, env *core.Envelope) bool {
+	if e.bounds.Hints > 0 { // late messages then trigger a Nack, so they have an effect
 		return false
 	}
 	known := m.disk.hard.Commit
 	if e.bounds.Crashes == 0 {
-		known = m.post.commit
+		known = m.summary.commit
 	}
 	switch {
-	case env.Epoch > known+1: // it tells of a boundary
+	case env.Epoch > known+1: // the message reveals a later epoch
 		return false
-	case env.Epoch < m.post.epoch && m.post.epoch <= known+1 && !crossesEpochs(env.Msg.Kind()):
+	case env.Epoch < m.summary.epoch && m.summary.epoch <= known+1 && !crossesEpochs(env.Msg.Kind()):
 		return true
 	default:
 		return e.outdated(m, env.Msg, known)
 	}
 }
 
-// crossesEpochs says whether a kind of message means anything to a node of a later epoch.
+// crossesEpochs reports whether a node processes messages of this kind from an earlier epoch.
 func crossesEpochs(kind core.MessageKind) bool {
 	switch kind {
 	case core.KindFetch, core.KindEntries, core.KindRelease, core.KindReport, core.KindReportReply, core.KindProbe, core.KindIdentity:
@@ -59,10 +63,12 @@ func crossesEpochs(kind core.MessageKind) bool {
 	}
 }
 
-// outdated is dead within an epoch, for a machine that knows so much as chosen for good.
-func (e *Explorer) outdated(m *machine, msg core.Message, known core.Instance) bool {
+// outdated reports whether a message is dead for reasons other than its epoch. The argument known
+// is the commit index that the node retains even if it crashes.
+func (e *Explorer) outdated(m *nodeState, msg core.Message, known core.Instance) bool {
 	disk := &m.disk.hard
-	passed := func(b core.Ballot) bool { return !less(disk.Promised, b) } // b or a higher one is promised for good
+	// passed reports whether b or a higher ballot is durably promised.
+	passed := func(b core.Ballot) bool { return !less(disk.Promised, b) }
 	switch x := msg.(type) {
 	case *core.PreVote:
 		return passed(x.B)
@@ -75,14 +81,16 @@ func (e *Explorer) outdated(m *machine, msg core.Message, known core.Instance) b
 	case *core.Heartbeat:
 		return less(x.B, disk.Promised)
 	case *core.Promise:
-		return passed(x.B) && !m.post.in(core.RoleCandidate, x.B)
+		return passed(x.B) && !m.summary.in(core.RoleCandidate, x.B)
 	case *core.Behind:
-		return passed(x.B) && !m.post.in(core.RoleCandidate, x.B) && x.Commit < known
+		return passed(x.B) && !m.summary.in(core.RoleCandidate, x.B) && x.Commit < known
 	case *core.Accepted:
-		told := e.bounds.HandOvers == 0 && x.Through <= m.post.commit && x.Commit <= m.post.commit // possible successors are known by it
-		return passed(x.B) && (m.post.left(x.B) || told)
+		// With leadership transfers enabled, even an old vote matters, because the master uses it
+		// to select a successor.
+		told := e.bounds.HandOvers == 0 && x.Through <= m.summary.commit && x.Commit <= m.summary.commit
+		return passed(x.B) && (m.summary.left(x.B) || told)
 	case *core.Chosen:
-		return passed(x.B) && (m.post.left(x.B) || x.Commit <= m.post.commit)
+		return passed(x.B) && (m.summary.left(x.B) || x.Commit <= m.summary.commit)
 	case *core.Entries:
 		return x.Commit < known
 	default:
@@ -90,37 +98,37 @@ func (e *Explorer) outdated(m *machine, msg core.Message, known core.Instance) b
 	}
 }
 
-// bury takes the dead messages to a seat out of the network.
-func (e *Explorer) bury(w *world, seat int) {
-	m := e.machines[w.machines[seat]]
+// pruneDead removes the dead messages addressed to the given node from the network.
+func (e *Explorer) pruneDead(w *globalState, seat int) {
+	m := e.nodeStates[w.nodeStates[seat]]
 	for k := range w.inbox[seat] {
 		for gone := w.inbox[seat][k] & m.dead.word(k); gone != 0; gone &= gone - 1 {
-			place := uint16(64*k + bits.TrailingZeros64(gone))
+			index := uint16(64*k + bits.TrailingZeros64(gone))
 			w.inbox[seat][k] &^= gone & -gone
-			w.print = w.print.minus(e.messages[e.inbox[seat][place]].hash)
+			w.fingerprint = w.fingerprint.minus(e.messages[e.inbox[seat][index]].hash)
 		}
 	}
 }
 
-// CheckDead gives every machine that was reached every message that counts as dead to
-// it: nothing may come of it. And what is dead to a machine must be dead to whatever
-// became of it. It returns how many it looked at.
+// CheckDead validates the removal of dead messages. For every node state reached, it verifies that
+// delivering a dead message has no effect, and that the message is also dead in all known successor
+// states. It returns the number of pairs of node state and message that it checked.
 func (e *Explorer) CheckDead() (checked uint64, err error) {
-	for number := range e.machines {
-		m := e.machines[number]
+	for number := range e.nodeStates {
+		m := e.nodeStates[number]
 		next := e.successors(m)
-		for place, k := range e.inbox[m.seat] {
+		for index, k := range e.inbox[m.seat] {
 			msg := &e.messages[k]
 			if !e.dead(m, &msg.env) {
 				continue
 			}
 			checked++
 			if t := e.deliver(m, msg); !t.idle(uint32(number)) {
-				return checked, fmt.Errorf("explore: %s counts as dead to a machine of n%d that does something with it", e.sayMessage(msg.env.Msg), m.seat)
+				return checked, fmt.Errorf("explore: message %s is classified as dead, but has an effect on n%d", e.describeMessage(msg.env.Msg), m.seat)
 			}
 			for _, to := range next {
-				if !e.dead(e.machines[to], &msg.env) {
-					return checked, fmt.Errorf("explore: %s (place %d) is dead to a machine of n%d and comes to life again", e.sayMessage(msg.env.Msg), place, m.seat)
+				if !e.dead(e.nodeStates[to], &msg.env) {
+					return checked, fmt.Errorf("explore: message %s (index %d) is dead in a state of n%d, but not in a successor state", e.describeMessage(msg.env.Msg), index, m.seat)
 				}
 			}
 		}
@@ -128,8 +136,8 @@ func (e *Explorer) CheckDead() (checked uint64, err error) {
 	return checked, nil
 }
 
-// successors lists what is known to have become of a machine.
-func (e *Explorer) successors(m *machine) (next []uint32) {
+// successors returns the node states that the cached transitions of m lead to.
+func (e *Explorer) successors(m *nodeState) (next []uint32) {
 	for _, t := range m.delivery {
 		if t != 0 {
 			next = append(next, e.transitions[t].to)

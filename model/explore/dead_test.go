@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without the messages that count as dead the same machines are reached, which do the
-// same; and no machine does anything with one.
-func TestDeadMessagesAreMissedByNobody(t *testing.T) {
+// Removing dead messages must not change the reachable node states or their transitions, and no
+// dead message may have an effect on any node state.
+func TestPruningDeadMessagesLosesNothing(t *testing.T) {
 	for _, bounds := range []string{
 		"ballots=1,values=1,crashes=1",
 		"ballots=2,values=0,crashes=0,slow=0",
@@ -20,12 +20,12 @@ func TestDeadMessagesAreMissedByNobody(t *testing.T) {
 	} {
 		whole, less := walk(t, bounds+",spec=0,bury=0"), walk(t, bounds+",spec=0")
 		require.Nil(t, less.Found())
-		require.Equal(t, whole.Figures().Machines, less.Figures().Machines, bounds)
-		require.Equal(t, whole.Figures().Steps, less.Figures().Steps, bounds)
+		require.Equal(t, whole.Stats().Machines, less.Stats().Machines, bounds)
+		require.Equal(t, whole.Stats().Steps, less.Stats().Steps, bounds)
 		checked, err := less.CheckDead()
 		require.NoError(t, err, bounds)
 		require.Positive(t, checked)
-		require.Less(t, less.Figures().Distinct, whole.Figures().Distinct, bounds)
-		t.Log(bounds, whole.Figures().Distinct, less.Figures().Distinct, checked)
+		require.Less(t, less.Stats().Distinct, whole.Stats().Distinct, bounds)
+		t.Log(bounds, whole.Stats().Distinct, less.Stats().Distinct, checked)
 	}
 }

@@ -7,27 +7,27 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// disk is what a node's log holds: what would survive a power loss, what has been
-// appended since, and the messages that wait for it. It is never changed in place:
-// machines share its parts.
+// disk models a node's log. It holds the durable state, the appends that are not yet durable, and
+// the messages waiting for them. Its slices are shared between node states and must not be modified
+// in place.
 type disk struct {
-	hard    core.HardState // of the newest durable append
-	entries []core.Entry   // durable, of instances 1, 2, …: of the highest ballot each
-	votes   []vote         // everything that was ever durable here, ascending
-	pending []pending      // in the order in which they become durable
-	setting []byte         // the newest that was durable, encoded
-	told    core.Ballot    // the highest ballot that this node told others it had promised
+	hard      core.HardState // as of the most recent durable append
+	entries   []core.Entry   // durable entry with the highest ballot for each instance, starting at 1
+	votes     []vote         // every entry that has ever been durable on this disk, sorted
+	pending   []pending      // in the order in which they will become durable
+	setting   []byte         // most recent durable setting, encoded
+	announced core.Ballot    // highest ballot that the node has promised or voted in, in a sent message
 }
 
-// pending is one append that isn't durable yet.
+// pending is an append that is not yet durable.
 type pending struct {
 	position core.Position
 	state    core.HardState
 	records  []core.Record
-	held     []uint32 // messages that may leave once it is durable, by fingerprint
+	held     []uint32 // messages to send once the append is durable, sorted by hash
 }
 
-// vote is an accepted entry, by the number of its value.
+// vote is an accepted entry. Its value is an index into Explorer.values.
 type vote struct {
 	instance core.Instance
 	ballot   core.Ballot
@@ -47,13 +47,14 @@ func (v vote) compare(w vote) int {
 	}
 }
 
-// less is the order of ballots as the papers have it, whatever the node thinks.
+// less reports whether ballot a is lower than b. It does not use the comparison in package core, so
+// that a bug there cannot affect the checks.
 func less(a, b core.Ballot) bool {
 	return a.Round < b.Round || a.Round == b.Round && a.Member < b.Member
 }
 
-// overlay returns entries with the accepted records put in: per instance the
-// highest ballot counts. false if a record leaves a hole.
+// overlay returns a copy of entries with the accepted records applied, keeping the entry with the
+// highest ballot for each instance. It returns false if a record would leave a hole in the log.
 func overlay(entries []core.Entry, records []core.Record) ([]core.Entry, bool) {
 	out := slices.Clone(entries)
 	for _, r := range records {
@@ -73,24 +74,25 @@ func overlay(entries []core.Entry, records []core.Record) ([]core.Entry, bool) {
 	return out, true
 }
 
-// log returns the entries as this process reads them, durable or not.
+// log returns the entries that the running node can read, including those that are not yet durable.
 func (d *disk) log() []core.Entry {
 	entries := d.entries
 	for _, p := range d.pending {
-		entries, _ = overlay(entries, p.records) // holes were found when they were appended
+		entries, _ = overlay(entries, p.records) // host.write has already checked for holes
 	}
 	return entries
 }
 
-// hold returns held with messages put in that the network carries. They all leave at
-// once, and nobody counts how often: so it is a set.
+// hold returns a copy of held with envs added, omitting the kinds of messages that the network
+// drops. The result is a set, because the messages are released together and the network can
+// duplicate them anyway.
 func (e *Explorer) hold(held []uint32, envs []core.Envelope) []uint32 {
 	held = slices.Clone(held)
 	for _, env := range envs {
 		if !e.bounds.carries(env.Msg.Kind()) {
 			continue
 		}
-		number := e.post(env)
+		number := e.internMessage(env)
 		k, found := slices.BinarySearchFunc(held, number, func(a, b uint32) int { return e.messages[a].hash.compare(e.messages[b].hash) })
 		if !found {
 			held = slices.Insert(held, k, number)
@@ -111,7 +113,7 @@ func (d *disk) sync(number func(core.Value) int32) pending {
 			d.note(vote{r.Instance, r.Ballot, number(r.Bytes)})
 		case core.RecordSetting:
 			d.setting = r.Bytes
-		default: // of founding the cluster, which is over
+		default: // bootstrap records, which the explorer does not need
 		}
 	}
 	return p
@@ -124,12 +126,12 @@ func (d *disk) note(v vote) {
 	}
 }
 
-// has reports whether some value was ever durable at instance i in ballot b.
+// has reports whether an entry for instance i in ballot b has ever been durable on this disk.
 func (d *disk) has(i core.Instance, b core.Ballot) bool {
 	return slices.ContainsFunc(d.votes, func(v vote) bool { return v.instance == i && v.ballot == b })
 }
 
-// restored is what a node gets back at its start.
+// restored returns the state that a node recovers from this disk at startup.
 func (d *disk) restored(g *core.Genesis) core.Restored {
 	r := core.Restored{HardState: d.hard, Genesis: g, Adopted: g.VoterSeats(), Applied: d.hard.Commit, Setting: d.setting}
 	for _, e := range d.entries {
@@ -140,10 +142,11 @@ func (d *disk) restored(g *core.Genesis) core.Restored {
 	return r
 }
 
-// append encodes the disk: equal bytes, equal disk.
+// append appends a canonical encoding of the disk to dst. Two disks are equal if their encodings
+// are.
 func (d *disk) append(dst []byte, e *Explorer) []byte {
 	dst = appendHard(dst, d.hard)
-	dst = appendBallot(dst, d.told)
+	dst = appendBallot(dst, d.announced)
 	dst = append(binary.AppendUvarint(dst, uint64(len(d.setting))), d.setting...)
 	dst = append(dst, byte(len(d.entries)))
 	for _, x := range d.entries {

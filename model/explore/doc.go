@@ -1,89 +1,95 @@
-// Package explore walks all interleavings of small clusters of core.Node, the very
-// code that ships, and holds every step against the rules of consensus.
+// Package explore is a model checker for the production code of core.Node. It explores all
+// interleavings of a small cluster and checks every step against the safety rules of consensus.
 //
-//	   world = (machine, machine, machine, messages ever sent, bounds used up)
-//	              |                            ^
-//	machine = core.Node's state + its disk     |
-//	              |   input                    |   outs
-//	              +---------> transition ------+     looked up, not repeated
+//	global state = (node state, ..., node state, messages sent, budgets used)
+//	                    |                             ^
+//	                    | input                       | output messages
+//	                    +-------> transition ---------+   (computed once, then cached)
 //
-// # What is walked
+//	node state = state of a core.Node + its disk
 //
-// Breadth first, so that the first broken rule has the shortest path. In each world
-// every node may: take any message that was ever sent to it; have its oldest append
-// made durable; let a timer go off; lose power, keeping any prefix of what it had
-// written and not synced, and start again; take a client's value; be told to hand
-// mastership over, to count without a datacentre, or to replace a voter. Bounds limit how
-// often. Host work that has no choices is done at once: what is chosen is applied, what a peer fetches is
-// read from the log.
+// The command line calls a global state a "world" and a node state a "machine".
 //
-// The network keeps every message for ever and need never deliver one. So loss,
-// delay, reordering and duplication are there without steps of their own; and a node
-// that is down for a while is one that takes no messages.
+// # Transitions
 //
-// # What is abstract
+// The search is breadth-first, so the first violation found has a shortest path. In each global
+// state, any node may:
 //
-// Time stands still. Every timer that is set may go off at any moment or never, one
-// at a time, which is more than clocks allow. Waits that keep a node from acting have
-// always run out: no grant, no quarantine and no abstention holds anybody up. So
-// agreement is shown without any help of clocks, as it must be, and
-// nothing is said about leases and reads; those belong to TLogLease and the
-// simulator. The jitter is always the same. The cluster has been founded: every node
-// holds the genesis and knows that the others do.
+//   - receive any message that has ever been sent to it,
+//   - make its oldest pending append durable,
+//   - fire a timer,
+//   - lose power, keeping any prefix of its unsynced appends, and restart,
+//   - propose a client value, or
+//   - receive a request to transfer leadership, to waive a datacentre, or to replace a voter.
 //
-// # Why it is fast
+// [Bounds] limits how often each of these can happen. Deterministic work of the host is done
+// immediately: chosen entries are applied, and entries that a peer fetches are read from the log.
 //
-// A machine is a value with a number, and what an input does to it is a function, so
-// each pair of machine and input is given to core.Node once and looked up ever after.
-// A world is a few numbers and bits. Its fingerprint is the sum of 128-bit hashes of
-// its machines, messages and counters, so a step changes it by a few additions.
-// Machines are told apart by all their bytes; of the worlds, a sample is kept whole
-// to notice two with one fingerprint.
+// The network retains every message and is never obliged to deliver one. Loss, delay, reordering
+// and duplication therefore need no separate steps, and a node that is temporarily down is simply a
+// node that receives no messages.
 //
-// # What is left out, and why that loses nothing
+// # Abstractions
 //
-// Answers. If a message makes a node say something and changes nothing else, it is
-// taken at once, in every world, and the world before is never visited. More messages
-// never keep anybody from anything: what can happen with few can happen with more.
-// So the world with the answer can do all that the one without can, and all rules are
-// about what nodes and disks do. Whether a message changes anything is seen by giving
-// it to the node, not believed; so a bug that makes it change something is walked.
-// The same holds for an answer that waits for the disk: it is added to what waits.
+// Time is frozen. Every timer that is set may fire at any moment or never, one at a time, which
+// allows more behaviours than real clocks do. Waits that prevent a node from acting, such as
+// grants, quarantines and abstentions, have always expired. The explorer therefore shows that
+// agreement holds without relying on clocks, as it must. It shows nothing about leases and reads,
+// which are covered by TLogLease and the simulator. Random jitter is constant. The cluster starts
+// out bootstrapped: every node has the genesis and knows that the others have adopted it.
 //
-// Messages that are dead to whom they were sent: of a ballot below what its disk has
-// promised, of a try that is over, about instances that it knows as chosen. They leave
-// the network. This isn't believed either: a message goes only if the node did nothing
-// with it, and CheckDead gives all that count as dead to all machines (dead.go).
+// # Performance
 //
-// What a node has counted or heard and will never look at again (core.Node.Forget).
+// Node states are immutable and interned, and a transition is a pure function of node state and
+// input. Each such pair is executed on core.Node once and then cached. A global state consists of a
+// few integers and bit sets. Its fingerprint is the sum of the 128-bit hashes of its node states,
+// messages and counters, so a step updates it with a few additions. Node states are compared byte
+// for byte. A sample of the global states is stored in full to detect fingerprint collisions.
 //
-// Names of client values. They differ in nothing else, so the first one proposed
-// anywhere is "a", the next "b".
+// # State space reductions
 //
-// # The spec
+// Reply-only deliveries. If a message makes a node reply without changing its state, the message is
+// delivered immediately, and the global state without the reply is never visited. This is sound
+// because additional messages never disable a step, and because all rules concern only the
+// behaviour of nodes and disks. The same applies to a reply that waits for an fsync, which is added
+// to the waiting set. The explorer determines whether a message changes a node by delivering it, so
+// a bug that causes an unexpected change is still explored.
 //
-// Each step of each world is also held against the next-state relation of the spec
-// (oracle.go), as the simulator does with its runs. And a walk can tell which share of a
-// bounded model's states and transitions the core reaches, and why not the others
-// (cover.go, arakoon-sim explore --cover MCcore).
+// Dead messages. A message is removed from the network if it can never affect its recipient again,
+// for example because its ballot is below the durable promise, its election is over, or its
+// instances are known to be chosen. A message is removed only if delivering it had no effect, and
+// [Explorer.CheckDead] tests all dead messages on all node states (see dead.go).
+//
+// Irrelevant node state. core.Node.Forget discards counters and peer information that the node will
+// never read again.
+//
+// Value symmetry. Client values are interchangeable, so the first one proposed on any node is
+// always "a", the next "b", and so on.
+//
+// # Checking against the specification
+//
+// Every step is also checked against the next-state relation of the specification (see oracle.go),
+// as in the simulator. The explorer can also measure which states and transitions of a bounded
+// model the core reaches (see cover.go and arakoon-sim explore --cover MCcore).
 //
 // # Reading order
 //
-//	bounds      what limits a walk
-//	cluster     the nodes and their genesis
-//	timers      how time stands still
-//	disk        what power loss leaves
-//	machine     states of single nodes, messages, values by number
-//	step        one input of one machine: the host of a node
-//	claims      rules that one machine shows: externalize after durable, P1a, P1b
-//	judge       rules that only all together show: agreement, P2c, commit
-//	locality    two datacentres, and what operators say about them
-//	members     a voter that is replaced, and the voters of an instance
-//	oracle      the spec's next-state relation
-//	world       worlds, answers
-//	dead        messages that leave the network
-//	search      breadth first
-//	seen        the set of worlds
-//	path, words counterexamples, in words and back
-//	cover       what the core reaches of a model of the spec
+//	bounds          limits of the search
+//	cluster         the nodes and their genesis
+//	timers          frozen time
+//	disk            the disk, and the effect of power loss
+//	node_state      interning of node states, messages and values
+//	step            the host that applies one input to one node
+//	check_local     rules for one node: durability before sending, P1a, P1b
+//	check_global    rules for the cluster: agreement, P2c, commit
+//	locality        two datacentres, and waivers
+//	members         replacement of a voter
+//	oracle          the next-state relation of the specification
+//	global_state    global states, and reply-only deliveries
+//	dead            removal of dead messages
+//	search          breadth-first search
+//	seen            the set of visited states
+//	stats           progress and results
+//	path, describe  printing and replaying counterexamples
+//	cover           coverage of a bounded model
 package explore

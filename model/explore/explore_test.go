@@ -14,14 +14,14 @@ func walk(t *testing.T, bounds string) *Explorer {
 	e, err := New(b)
 	require.NoError(t, err)
 	for e.Explore(1 << 20) {
-		require.Less(t, e.Figures().Distinct, uint64(1<<20), "too many worlds for a test")
+		require.Less(t, e.Stats().Distinct, uint64(1<<20), "too many worlds for a test")
 	}
 	return e
 }
 
 // The counts are exact: a change of the protocol, of what is atomic or of what is
 // left out changes them, and the commit that makes it says why.
-func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
+func TestSmallSpacesHaveExactStateCounts(t *testing.T) {
 	for _, c := range []struct {
 		bounds      string
 		worlds      uint64
@@ -42,7 +42,7 @@ func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
 		e := walk(t, c.bounds)
 		require.Nil(t, e.Found(), "%s: %+v %v", c.bounds, e.Found(), e.Path())
 		require.True(t, e.Exhausted())
-		f := e.Figures()
+		f := e.Stats()
 		require.Equal(t, c.worlds, f.Distinct, c.bounds)
 		require.Equal(t, c.transitions, f.Transitions, c.bounds)
 		require.Equal(t, c.depth, f.Depth, c.bounds)
@@ -50,8 +50,9 @@ func TestSmallSpacesHaveExactlySoManyWorlds(t *testing.T) {
 	}
 }
 
-// Of two new voters both are needed, and the one that enters can't catch up.
-func TestAWalkThatStaysBeforeTheBoundarySaysSo(t *testing.T) {
+// The search cannot pass the boundary if both new voters are needed and the joining one cannot
+// catch up.
+func TestMissedBoundaryIsReported(t *testing.T) {
 	e := walk(t, "nodes=2,replace=1,values=0,crashes=0,slow=0,catchup=0")
 	require.True(t, e.Exhausted())
 	require.True(t, e.MissedBoundary())
@@ -64,9 +65,9 @@ func TestOnlyAVoterIsReplaced(t *testing.T) {
 	}
 }
 
-// A timer that the core gains shifts all words behind it, and the wrong ones would be settled.
+// Adding a timer to the core shifts all later words, so the wrong words would be normalized.
 func TestWordsAreTheCoresTimers(t *testing.T) {
 	e, err := New(DefaultBounds())
 	require.NoError(t, err)
-	require.Len(t, e.machines[0].timers, 8*(wordLists+wordsPerPeer*e.bounds.Nodes))
+	require.Len(t, e.nodeStates[0].timers, 8*(wordLists+wordsPerPeer*e.bounds.Nodes))
 }

@@ -4,21 +4,22 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// With waivers the cluster stands in two datacentres and counts by locality (DESIGN
-// 4.8): what is chosen is on a disk in each, unless an operator has waived it.
+// If Bounds.Waivers is not 0, the cluster spans two datacentres and uses locality quorums (see
+// "Locality and waivers" in core/DESIGN.md). Every chosen value must then be on a disk in each
+// datacentre, unless an operator has waived that datacentre.
 
 func datacentreOf(seat int) string { return []string{"a", "b"}[seat%2] }
 
-// words are what an operator may say.
-var words = [...]core.Waiver{{Datacentre: "a", Waived: true}, {Datacentre: "b", Waived: true}, {Datacentre: "a"}, {Datacentre: "b"}}
+// waivers lists the requests that an operator can make: waiving or reinstating either datacentre.
+var waivers = [...]core.Waiver{{Datacentre: "a", Waived: true}, {Datacentre: "b", Waived: true}, {Datacentre: "a"}, {Datacentre: "b"}}
 
-func (r *run) waive(w core.Waiver) {
+func (r *host) waive(w core.Waiver) {
 	r.step(core.Waive{Datacentre: w.Datacentre, Waived: w.Waived, RequestID: 1})
 }
 
-// goesBy checks that a node counts by what the words in its log come to, as far as it knows
-// them for chosen.
-func (r *run) goesBy(chosen []core.Entry) {
+// checkSetting verifies that the set of datacentres that the node treats as waived matches the
+// waiver entries in its committed log.
+func (r *host) checkSetting(chosen []core.Entry) {
 	for seat := range 2 {
 		dc := datacentreOf(seat)
 		waived := false
@@ -28,29 +29,31 @@ func (r *run) goesBy(chosen []core.Entry) {
 			}
 		}
 		if r.node.Setting().Has(dc) != waived {
-			r.broken("setting", "goes by the setting %q, and the last word on %s up to instance %d is another", r.node.Setting(), dc, len(chosen))
+			r.fail("setting", "uses the setting %q, which contradicts the last waiver entry for datacentre %s up to instance %d", r.node.Setting(), dc, len(chosen))
 		}
 	}
 }
 
-// located judges that an instance which a node takes for chosen is where it must be.
-func (e *Explorer) located(i core.Instance) *wrong {
+// checkLocality verifies that the committed instance i is on a disk in every datacentre that is not
+// waived.
+func (e *Explorer) checkLocality(i core.Instance) *violation {
 	if e.bounds.Waivers == 0 {
 		return nil
 	}
 	for seat := range 2 {
-		if dc := datacentreOf(seat); !e.heldIn(seat, i) && !e.excused(dc, i) {
-			return broken("locality", "instance %d is taken for chosen, and no disk in datacentre %s has it", i, dc)
+		if dc := datacentreOf(seat); !e.heldIn(seat, i) && !e.isWaived(dc, i) {
+			return violationf("locality", "instance %d was committed, but is not on any disk in datacentre %s", i, dc)
 		}
 	}
 	return nil
 }
 
-// heldIn reports whether a disk in a seat's datacentre has the chosen value of an instance.
+// heldIn reports whether any disk in the datacentre of the given node contains the chosen value of
+// instance i.
 func (e *Explorer) heldIn(seat int, i core.Instance) bool {
 	value := e.chosen(i).value
-	for k := range e.bills {
-		b := &e.bills[k]
+	for k := range e.voteCounts {
+		b := &e.voteCounts[k]
 		if b.instance == i && b.value == value && b.seats&(0b10101<<seat) != 0 {
 			return true
 		}
@@ -58,9 +61,10 @@ func (e *Explorer) heldIn(seat int, i core.Instance) bool {
 	return false
 }
 
-// excused reports whether the last chosen word on a datacentre up to an instance waives
-// it, or any later one.
-func (e *Explorer) excused(datacentre string, i core.Instance) bool {
+// isWaived reports whether instance i is exempt from being stored in the datacentre. This is the
+// case if the last waiver entry for the datacentre up to i waives it, or if any later chosen entry
+// does.
+func (e *Explorer) isWaived(datacentre string, i core.Instance) bool {
 	waived := false
 	for at := core.Instance(1); ; at++ {
 		c := e.chosen(at)

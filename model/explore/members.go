@@ -6,47 +6,56 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// With Bounds.Replace there is one more node, a learner, that takes the place of a voter. Any master
-// may propose that at any moment, whether the learner is ready or not: what a master waits for
-// before it does (core/admission.go) is no part of safety. From the entry on, all is the core's doing.
+// If Bounds.Replace is set, the cluster has an additional learner that replaces one voter. Any
+// master may propose the change at any moment, whether or not the learner is ready, because the
+// readiness checks in core/admission.go are not needed for safety. The explorer only constructs the
+// log entry. Everything after that is done by the core.
 
-// replacement is what a walk knows about that change.
+// replacement tracks the replacement of a voter during a search.
 type replacement struct {
-	at     core.Instance // where the disks of the world that is being judged hold it as chosen; 0: nowhere
-	behind uint64        // worlds in which the new voters have chosen something
-	later  uint64        // the ballots that were asked for behind the boundary, by number
+	at            core.Instance // instance at which the change is chosen in the state being checked, or 0
+	afterBoundary uint64        // number of global states in which the new voters have chosen an entry
+	later         uint64        // bit set of the ballots started after the boundary
 }
 
-// replace offers the change to a master that knows of none.
-func (r *run) replace() {
-	b, m := &r.e.bounds, r.node.Membership()
+// replace proposes the membership change, provided that the node is a master with a free pipeline
+// slot and has not seen a change yet.
+func (r *host) replace() {
+	b := &r.e.bounds
+	m := r.node.Membership()
 	if r.node.FreeSlots() == 0 || m.Instance != 0 {
 		return
 	}
 	in := core.Member{Name: nameOf(b.Nodes)}
-	m.Learners, m.Joining, m.Replaces = []core.Member{in}, in.Name, nameOf(b.Replace-1)
+	m.Learners = []core.Member{in}
+	m.Joining = in.Name
+	m.Replaces = nameOf(b.Replace - 1)
 	m.Instance = r.node.Commit() + core.Instance(r.node.InFlight()) + 1
 	m.LastID++
-	in.ID, in.Incarnation = m.LastID, incarnationOf(b.Nodes)
+	in.ID = m.LastID
+	in.Incarnation = incarnationOf(b.Nodes)
 	m.Change = core.Change{From: m.Instance + core.Instance(b.Delta), Removed: m.Replaces, Added: in}
 	r.step(core.Propose{Value: core.MembersValue(0, m)})
 }
 
-// findChange looks for the first change that the founders have chosen, among the counted votes.
+// findChange sets e.change.at to the first instance at which the initial voters have chosen a
+// membership change according to e.voteCounts, or to 0 if there is none.
 func (e *Explorer) findChange() {
 	e.change.at = 0
-	for k := range e.bills {
-		b := &e.bills[k]
+	for k := range e.voteCounts {
+		b := &e.voteCounts[k]
 		if e.values[b.value].Kind() == core.KindMembers && (e.change.at == 0 || b.instance < e.change.at) && e.majority(b) {
 			e.change.at = b.instance
 		}
 	}
 }
 
-// boundary is the first instance of the new voters, once the change is chosen.
+// boundary returns the first instance that the new voters decide. The change must already be
+// chosen.
 func (e *Explorer) boundary() core.Instance { return e.change.at + core.Instance(e.bounds.Delta) }
 
-// voters returns the seats that decide an instance, by the disks and never by what a node says.
+// voters returns the bit set of the nodes that decide instance i. It is derived from the votes on
+// the disks, not from the membership that any node reports.
 func (e *Explorer) voters(i core.Instance) uint8 {
 	if e.change.at == 0 || i < e.boundary() {
 		return 1<<e.bounds.Nodes - 1
@@ -54,7 +63,7 @@ func (e *Explorer) voters(i core.Instance) uint8 {
 	return (1<<e.bounds.seats() - 1) &^ (1 << (e.bounds.Replace - 1))
 }
 
-// newIDs returns the member ids behind the boundary, by seat.
+// newIDs returns the member ID of each node after the replacement. The removed voter has ID 0.
 func (b *Bounds) newIDs() []core.MemberID {
 	ids := make([]core.MemberID, b.seats())
 	for seat := range ids {
@@ -64,17 +73,18 @@ func (b *Bounds) newIDs() []core.MemberID {
 	return ids
 }
 
-// fewBallots says whether the ballots that were asked for are within the bound, on each side of the boundary.
-func (e *Explorer) fewBallots(tried uint64) bool {
+// withinBallotBound reports whether the number of started ballots is within Bounds.Ballots on each
+// side of the boundary.
+func (e *Explorer) withinBallotBound(tried uint64) bool {
 	return max(bits.OnesCount64(tried&e.change.later), bits.OnesCount64(tried&^e.change.later)) <= e.bounds.Ballots
 }
 
-// countBehind counts a new world if a node there holds an instance behind the boundary as chosen.
-// The rule "commit" has seen that it is.
-func (e *Explorer) countBehind(w *world) {
-	for _, number := range w.machines[:e.bounds.seats()] {
-		if p := &e.machines[number].post; p.epoch != 0 && p.commit >= p.epoch {
-			e.change.behind++
+// countAfterBoundary increments e.change.afterBoundary if any node in w has committed an instance
+// of the new configuration. The commit rule has already verified that the instance is chosen.
+func (e *Explorer) countAfterBoundary(w *globalState) {
+	for _, number := range w.nodeStates[:e.bounds.seats()] {
+		if p := &e.nodeStates[number].summary; p.epoch != 0 && p.commit >= p.epoch {
+			e.change.afterBoundary++
 			return
 		}
 	}

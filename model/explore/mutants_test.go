@@ -33,9 +33,9 @@ func TestInjectedBugsHaveShortestPaths(t *testing.T) {
 		require.Equal(t, c.check, e.Found().Check, "%s: %s", c.bug, e.Found().Text)
 		require.Len(t, e.Path(), c.steps, "%s: %v", c.bug, e.Path())
 
-		f, err := ReadPath(e.Text(c.bug))
+		f, err := ReadPath(e.PathText(c.bug))
 		require.NoError(t, err)
-		require.Equal(t, c.bug, f.Plant)
+		require.Equal(t, c.bug, f.InjectedBug)
 		again, err := New(f.Bounds)
 		require.NoError(t, err)
 		shown, err := again.Replay(f.Steps)

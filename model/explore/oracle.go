@@ -6,41 +6,43 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// oracle holds every step against the next-state relation of the spec (model/spec), as
-// the simulator's check spec-step does. Beside each world that waits to be expanded lies a
-// state of the spec: the one to which the first way to that world has led. It isn't part
-// of what makes a world, so judging makes no more worlds, and each step from each world
-// is judged once, in that state.
+// oracle checks every step against the next-state relation of the specification (model/spec), like
+// the simulator's spec-step check. For each queued global state, it stores the specification state
+// produced by the first path that reached it. That state is not part of the fingerprint, so the
+// check does not enlarge the state space, and each transition is checked exactly once.
 type oracle struct {
-	now, then []*spec.State // in the order of the queues
-	from      *spec.State   // of the world that is being expanded
-	to        *spec.State   // of the one to which the last step led: from, or behind
-	behind    *spec.State   // reused
+	now, then []*spec.State // parallel to the queues Explorer.now and Explorer.then
+	from      *spec.State   // belongs to the global state being expanded
+	to        *spec.State   // result of the last step, equal to either from or scratch
+	scratch   *spec.State   // reusable buffer
 }
 
-// anyClock is when every grant and lease has ended: here any wait may be over.
+// anyClock is a time at which every grant and lease has expired. The explorer assumes that any wait
+// may have ended.
 const anyClock = int64(core.Never)
 
-// newOracle takes in how the nodes started.
+// newOracle returns an oracle whose state reflects the initial start of each node.
 func newOracle(b *Bounds, starts []transition) *oracle {
 	alpha, _ := b.window()
 	s := spec.Init(&spec.Config{Nodes: b.seats(), Voters: 1<<b.Nodes - 1, Window: spec.Inst(alpha), HoleFree: true, Runs: true})
 	for k := range starts {
-		if no := tells(s, &starts[k]); no != "" {
-			panic("explore: the first world is none of the spec's: " + no)
+		if reason := applyToSpec(s, &starts[k]); reason != "" {
+			panic("explore: the specification rejects the initial state: " + reason)
 		}
 	}
-	return &oracle{from: s, to: s, behind: &spec.State{}}
+	return &oracle{from: s, to: s, scratch: &spec.State{}}
 }
 
-// turn goes to the next depth.
-func (o *oracle) turn() {
+// nextDepth advances to the next level of the breadth-first search.
+func (o *oracle) nextDepth() {
 	if o != nil {
-		o.now, o.then = o.then, o.now[:0:0]
+		drained := o.now[:0:0]
+		o.now = o.then
+		o.then = drained
 	}
 }
 
-// next takes up the state beside the oldest world.
+// next dequeues the specification state of the next global state to expand.
 func (o *oracle) next() {
 	if o != nil {
 		o.from = o.now[0]
@@ -49,26 +51,28 @@ func (o *oracle) next() {
 	}
 }
 
-// keep puts the state to which the last step led beside a new world.
+// keep enqueues the specification state produced by the last step, for a newly discovered global
+// state.
 func (o *oracle) keep() {
 	switch {
 	case o == nil:
-	case o.to == o.behind:
-		o.then = append(o.then, o.behind.Clone())
+	case o.to == o.scratch:
+		o.then = append(o.then, o.scratch.Clone())
 	default:
 		o.then = append(o.then, o.to)
 	}
 }
 
-// follow goes on from where the last step led.
+// follow makes the result of the last step the starting point of the next one. It is used when
+// replaying a path.
 func (o *oracle) follow() {
-	if o != nil && o.to == o.behind {
-		o.from = o.behind.Clone()
+	if o != nil && o.to == o.scratch {
+		o.from = o.scratch.Clone()
 	}
 }
 
-// judged holds the last step, answers included, against the spec.
-func (e *Explorer) judged() *wrong {
+// checkSpec checks the last step, including its reply-only deliveries, against the specification.
+func (e *Explorer) checkSpec() *violation {
 	o := e.oracle
 	if o == nil {
 		return nil
@@ -80,21 +84,22 @@ func (e *Explorer) judged() *wrong {
 			continue
 		}
 		if o.to == o.from {
-			o.from.CopyTo(o.behind)
-			o.to = o.behind
+			o.from.CopyTo(o.scratch)
+			o.to = o.scratch
 			if e.change.at != 0 {
-				refine.Changed(o.to, e.change.at, e.boundary(), e.bounds.newIDs())
+				refine.AddConfiguration(o.to, e.change.at, e.boundary(), e.bounds.newIDs())
 			}
 		}
-		if no := tells(o.to, t); no != "" {
-			return &wrong{"spec", no}
+		if reason := applyToSpec(o.to, t); reason != "" {
+			return &violation{"spec", reason}
 		}
 	}
 	return nil
 }
 
-// tells takes the steps of the spec that a transition's events tell of.
-func tells(s *spec.State, t *transition) string {
+// applyToSpec executes the specification actions for the events of transition t. It returns "" on
+// success, or the reason why an event was rejected.
+func applyToSpec(s *spec.State, t *transition) string {
 	seat := core.Seat(t.seat)
 	rest := t.events
 	if len(rest) > 0 && rest[0].Action == core.ActRestart {
@@ -102,18 +107,18 @@ func tells(s *spec.State, t *transition) string {
 		for found < len(rest) && rest[found].Action == core.ActHeld {
 			found++
 		}
-		if no := refine.Restart(s, seat, false, at, rest[:found]); no != "" {
-			return no
+		if reason := refine.Restart(s, seat, false, frozenNow, rest[:found]); reason != "" {
+			return reason
 		}
 		rest = rest[found:]
 	}
 	for k := range rest {
-		s.Clock(int(seat), anyClock)
-		if no := refine.Step(s, seat, at, &rest[k]); no != "" {
-			return no
+		s.ExpireTimers(int(seat), anyClock)
+		if reason := refine.Step(s, seat, frozenNow, &rest[k]); reason != "" {
+			return reason
 		}
 	}
-	s.Clock(int(seat), anyClock)
+	s.ExpireTimers(int(seat), anyClock)
 	s.Shift(int(seat), spec.Pos(t.shift))
 	return ""
 }

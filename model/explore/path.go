@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Counterexample is a broken rule and how to get there.
+// Counterexample describes a violation of a rule. Check is the name of the rule, and Text explains
+// the violation. [Explorer.Path] returns the steps that lead to it.
 type Counterexample struct {
 	Check string
 	Text  string
-	last  uint32 // the world before the last step
+	last  uint32 // number of the global state before the violating step
 	step  step
 }
 
-// Path returns the steps from the first world to the broken rule, in words; no
-// shorter way exists. Answers that change nobody are no steps: they are in the
-// network as soon as somebody could give them.
+// Path returns a shortest sequence of steps from the initial state to the violation, as text, or
+// nil if no violation has been found. Deliveries that only cause a reply are not listed, because
+// the explorer performs them automatically.
 func (e *Explorer) Path() []string {
 	if e.found == nil {
 		return nil
@@ -27,44 +28,46 @@ func (e *Explorer) Path() []string {
 	}
 	slices.Reverse(numbers)
 	var lines []string
-	w, to := &world{}, &world{}
+	w, to := &globalState{}, &globalState{}
 	e.begin(w)
 	for _, k := range numbers {
-		lines = append(lines, e.towards(w, to, e.seen.print(k)))
+		lines = append(lines, e.findStep(w, to, e.seen.fingerprint(k)))
 		w, to = to, w
 	}
-	return append(lines, e.say(&e.found.step))
+	return append(lines, e.describeStep(&e.found.step))
 }
 
-// towards makes the step from w to the world with that fingerprint, and says it.
-func (e *Explorer) towards(w, to *world, print hash) (line string) {
+// findStep finds the step that leads from w to the global state with the given fingerprint. It
+// stores that state in to and returns the description of the step.
+func (e *Explorer) findStep(w, to *globalState, fingerprint hash) (line string) {
 	e.each(w, func(s *step) bool {
-		if e.follow(w, s, to) && to.print == print {
-			line = e.say(s)
+		if e.follow(w, s, to) && to.fingerprint == fingerprint {
+			line = e.describeStep(s)
 			return false
 		}
 		return true
 	})
 	if line == "" {
-		panic("explore: a world can't be reached from the one that it was reached from")
+		panic("explore: cannot reconstruct the path: no step leads from a state to its recorded successor")
 	}
 	return line
 }
 
-// Replay takes the steps of a path, each given in the very words of Path, and
-// returns the first broken rule, or why a step can't be taken.
+// Replay executes a sequence of steps, each of which must be worded exactly as by [Explorer.Path].
+// It returns the first violation, or nil if there is none. It returns an error if a step is not
+// enabled or exceeds the bounds.
 func (e *Explorer) Replay(lines []string) (*Counterexample, error) {
-	w, to := &world{}, &world{}
+	w, to := &globalState{}, &globalState{}
 	e.begin(w)
 	for n, line := range lines {
 		s := e.find(w, line)
 		if s == nil {
-			return nil, fmt.Errorf("explore: step %d can't be taken there: %s", n+1, line)
+			return nil, fmt.Errorf("explore: step %d is not enabled: %s", n+1, line)
 		}
 		if !e.follow(w, s, to) {
-			return nil, fmt.Errorf("explore: step %d leaves the bounds: %s", n+1, line)
+			return nil, fmt.Errorf("explore: step %d exceeds the bounds: %s", n+1, line)
 		}
-		if bad := e.wrong(s, to); bad != nil {
+		if bad := e.check(s, to); bad != nil {
 			return &Counterexample{Check: bad.check, Text: bad.text}, nil
 		}
 		e.oracle.follow()
@@ -73,23 +76,25 @@ func (e *Explorer) Replay(lines []string) (*Counterexample, error) {
 	return nil, nil
 }
 
-func (e *Explorer) find(w *world, line string) (found *step) {
+func (e *Explorer) find(w *globalState, line string) (found *step) {
 	e.each(w, func(s *step) bool {
-		if e.say(s) != line {
+		if e.describeStep(s) != line {
 			return true
 		}
-		found = &step{s.seat, s.in, s.place, s.message, s.t}
+		found = &step{s.seat, s.in, s.index, s.message, s.t}
 		return false
 	})
 	return found
 }
 
-// Text writes a path as a file that ReadPath reads.
-func (e *Explorer) Text(plant string) string {
+// PathText formats the counterexample as a file that [ReadPath] can parse. If injectedBug is not
+// empty, it is recorded as the bug that the path requires. PathText must be called only after a
+// violation has been found.
+func (e *Explorer) PathText(injectedBug string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# A path of arakoon-sim explore. Messages arrive in any order, as often as they like.\nbounds %v\n", e.bounds)
-	if plant != "" {
-		fmt.Fprintf(&b, "plant %s\n", plant)
+	fmt.Fprintf(&b, "# Counterexample from arakoon-sim explore. Messages may arrive in any order and more than once.\nbounds %v\n", e.bounds)
+	if injectedBug != "" {
+		fmt.Fprintf(&b, "plant %s\n", injectedBug)
 	}
 	fmt.Fprintf(&b, "check %s\nsaid %s\n", e.found.Check, e.found.Text)
 	for n, line := range e.Path() {
@@ -98,15 +103,16 @@ func (e *Explorer) Text(plant string) string {
 	return b.String()
 }
 
-// PathFile is what a file of a path says.
+// PathFile is the parsed content of a counterexample file.
 type PathFile struct {
-	Bounds Bounds
-	Plant  string
-	Check  string
-	Steps  []string
+	Bounds      Bounds
+	InjectedBug string
+	Check       string
+	Steps       []string
 }
 
-// ReadPath reads what Text wrote, or a person.
+// ReadPath parses a counterexample file, which may have been written by [Explorer.PathText] or by
+// hand.
 func ReadPath(text string) (PathFile, error) {
 	f := PathFile{Bounds: DefaultBounds()}
 	for n, line := range strings.Split(text, "\n") {
@@ -117,13 +123,13 @@ func ReadPath(text string) (PathFile, error) {
 		case word == "bounds":
 			f.Bounds, err = ParseBounds(f.Bounds, rest)
 		case word == "plant":
-			f.Plant = rest
+			f.InjectedBug = rest
 		case word == "check":
 			f.Check = rest
 		case strings.HasSuffix(word, "."):
 			f.Steps = append(f.Steps, rest)
 		default:
-			err = fmt.Errorf("explore: no such line: %s", line)
+			err = fmt.Errorf("explore: unrecognized line: %s", line)
 		}
 		if err != nil {
 			return f, fmt.Errorf("line %d: %w", n+1, err)

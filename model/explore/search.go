@@ -7,57 +7,59 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Explorer walks the worlds breadth first.
+// Explorer performs a breadth-first search of the global states of a cluster. It is not safe for
+// concurrent use.
 type Explorer struct {
 	bounds  Bounds
 	genesis *core.Genesis
 	configs []core.Config
-	awake   []awake // one per seat
+	loaded  []loadedNode // most recently decoded state of each node
 	counts  [counters][maxCount]hash
 	asked   [maxBallots]hash
 
-	machines    []*machine
-	machineOf   map[hash]uint32 // looked up, never ranged over
+	nodeStates  []*nodeState
+	nodeStateOf map[hash]uint32 // never iterated over
 	messages    []message
-	messageOf   map[string]uint32 // looked up, never ranged over
+	messageOf   map[string]uint32 // never iterated over
 	inbox       [maxNodes][]uint32
-	accepts     [maxNodes]bitset // the Accepts among them
+	accepts     [maxNodes]bitset // indexes in inbox that refer to Accept messages
 	values      []core.Value
-	valueOf     map[string]int32 // looked up, never ranged over
+	valueOf     map[string]int32 // never iterated over
 	ballots     []attempt
 	transitions []transition
 	bytes       uint64
 
-	oracle    *oracle // nil: not asked
-	cover     *cover  // nil: not asked
+	oracle    *oracle // nil if steps are not checked against the specification
+	cover     *cover  // nil unless coverage is being measured
 	seen      *seen
-	now, then queue // worlds at this depth and at the next
+	now, then queue // global states at the current and the next depth
 	depth     int
-	made      uint64 // transitions
+	made      uint64 // number of transitions executed
 	found     *Counterexample
-	audit     map[hash]string // a sample of worlds, whole; looked up, never ranged over
+	audit     map[hash]string // sampled global states, stored in full (never iterated over)
 	change    replacement
 
 	buffers
-	next      machine // that a step may lead to
-	from      world   // being expanded
-	to        world   // one step further
-	number    uint32
-	proposed  bool
-	took      []uint32 // transitions that the last step consists of, answers included
-	bills     []bill
-	proposing []proposal
+	next       nodeState   // buffer for the node state that a transition produces
+	from       globalState // global state being expanded
+	to         globalState // successor produced by the last step
+	number     uint32
+	proposed   bool
+	took       []uint32 // transitions of the last step, including reply-only deliveries
+	voteCounts []voteCount
+	proposing  []proposal
 }
 
-// buffers only save allocations.
+// buffers holds scratch space that is reused to avoid allocations.
 type buffers struct{ scratch, other, state, timers, packed []byte }
 
-// auditMask says which worlds are kept whole, to notice two with one fingerprint.
+// auditMask selects the global states that are stored in full to detect fingerprint collisions. One
+// in 1024 states is selected.
 const auditMask = 1<<10 - 1
 
-// New prepares a walk.
+// New returns an Explorer for the given bounds, positioned at the initial state.
 func New(b Bounds) (*Explorer, error) {
-	e := &Explorer{bounds: b, counts: counterHashes(), asked: ballotHashes(), machineOf: map[hash]uint32{}, messageOf: map[string]uint32{},
+	e := &Explorer{bounds: b, counts: counterHashes(), asked: ballotHashes(), nodeStateOf: map[hash]uint32{}, messageOf: map[string]uint32{},
 		valueOf: map[string]int32{}, transitions: make([]transition, 1), seen: newSeen(), audit: map[hash]string{}}
 	for k := range b.Values {
 		e.value(clientValue(k))
@@ -69,33 +71,33 @@ func New(b Bounds) (*Explorer, error) {
 	if b.Spec > 0 {
 		e.oracle = newOracle(&b, starts)
 	}
-	e.arrive(0)
-	e.turn()
+	e.recordState(0)
+	e.nextDepth()
 	return e, nil
 }
 
-// configure makes the nodes' configurations and the genesis that they share.
+// configure creates the genesis and the configuration of each node.
 func (e *Explorer) configure() error {
 	var seats []core.SeatConfig
 	e.genesis, seats = e.bounds.cluster()
 	for k := range seats {
 		cfg := core.Config{ClusterID: "explored", Seats: seats, Self: core.Seat(k), Incarnation: incarnationOf(k),
-			LeasePeriod: core.DefaultLease, Masters: e.bounds.standers(), Rule: e.genesis.Rule}
-		node, err := core.New(cfg, core.Restored{Genesis: e.genesis, Adopted: e.genesis.VoterSeats()}, at)
+			LeasePeriod: core.DefaultLease, Masters: e.bounds.candidates(), Rule: e.genesis.Rule}
+		node, err := core.New(cfg, core.Restored{Genesis: e.genesis, Adopted: e.genesis.VoterSeats()}, frozenNow)
 		if err != nil {
 			return err
 		}
 		e.configs = append(e.configs, cfg)
-		e.awake = append(e.awake, awake{node: node})
+		e.loaded = append(e.loaded, loadedNode{node: node})
 	}
 	return nil
 }
 
-// Explore expands up to so many worlds. It reports whether there is more to do: not
-// when the space is exhausted, nor when a rule was seen broken.
+// Explore expands at most the given number of global states and reports whether the search should
+// continue. It returns false once the state space is exhausted or a violation has been found.
 func (e *Explorer) Explore(worlds int) bool {
 	for ; worlds > 0 && e.found == nil; worlds-- {
-		if e.now.count == 0 && !e.turn() {
+		if e.now.count == 0 && !e.nextDepth() {
 			return false
 		}
 		e.expand()
@@ -103,36 +105,37 @@ func (e *Explorer) Explore(worlds int) bool {
 	return e.found == nil
 }
 
-// turn goes to the next depth.
-func (e *Explorer) turn() bool {
+// nextDepth advances to the next level of the search. It returns false if that level is empty.
+func (e *Explorer) nextDepth() bool {
 	if e.then.count == 0 {
 		return false
 	}
 	e.now = e.then
 	e.then = queue{}
-	e.oracle.turn()
+	e.oracle.nextDepth()
 	e.depth++
 	return true
 }
 
-// expand takes the oldest world and makes all its transitions.
+// expand dequeues the next global state and executes all of its steps.
 func (e *Explorer) expand() {
 	b := e.now.next()
 	e.number = binary.LittleEndian.Uint32(b)
 	e.now.done(e.unpack(b[4:], &e.from))
 	e.oracle.next()
-	e.from.print = e.seen.print(e.number)
-	e.each(&e.from, e.go1)
+	e.from.fingerprint = e.seen.fingerprint(e.number)
+	e.each(&e.from, e.visitStep)
 }
 
-// go1 makes one transition of the world that is being expanded.
-func (e *Explorer) go1(s *step) bool {
+// visitStep executes and checks one step from the state being expanded. It returns false if the
+// step violates a rule.
+func (e *Explorer) visitStep(s *step) bool {
 	if !e.follow(&e.from, s, &e.to) {
 		return true
 	}
 	e.made++
 	within := true
-	bad := e.wrong(s, &e.to)
+	bad := e.check(s, &e.to)
 	if e.cover != nil && bad == nil {
 		within, bad = e.cover.follow(e)
 	}
@@ -143,27 +146,29 @@ func (e *Explorer) go1(s *step) bool {
 		e.found = &Counterexample{Check: bad.check, Text: bad.text, last: e.number, step: *s}
 		return false
 	}
-	e.arrive(e.number)
+	e.recordState(e.number)
 	return true
 }
 
-// wrong says which rule a step breaks that has led to a world; nil: none.
-func (e *Explorer) wrong(s *step, to *world) *wrong {
-	bad := s.t.wrong
+// check returns the violation caused by step s, which has led to the global state to, or nil if
+// there is none.
+func (e *Explorer) check(s *step, to *globalState) *violation {
+	bad := s.t.violation
 	e.change.at = 0
 	if bad == nil && (s.t.votes || e.proposed || len(s.t.commits) > 0) {
-		bad = e.judge(to, s.t.commits)
+		bad = e.checkGlobal(to, s.t.commits)
 	}
 	if e.bounds.Spec == specAlone || bad == nil && e.bounds.Spec > 0 {
-		bad = e.judged()
+		bad = e.checkSpec()
 	}
 	return bad
 }
 
-// arrive notes the world that was reached, and queues it if it is new.
-func (e *Explorer) arrive(from uint32) {
-	number, fresh := e.seen.add(e.to.print, from)
-	sampled := e.to.print.lo>>40&auditMask == 0
+// recordState marks e.to as visited and enqueues it if it is new. The argument from is the number
+// of its predecessor.
+func (e *Explorer) recordState(from uint32) {
+	number, fresh := e.seen.add(e.to.fingerprint, from)
+	sampled := e.to.fingerprint.lo>>40&auditMask == 0
 	if !fresh && !sampled {
 		return
 	}
@@ -175,80 +180,82 @@ func (e *Explorer) arrive(from uint32) {
 	if fresh {
 		e.then.push(e.packed)
 		e.oracle.keep()
-		e.countBehind(&e.to)
+		e.countAfterBoundary(&e.to)
 	}
 }
 
 func (e *Explorer) auditWorld(packed []byte, fresh bool) {
 	if fresh {
-		e.audit[e.to.print] = string(packed)
+		e.audit[e.to.fingerprint] = string(packed)
 		e.bytes += uint64(len(packed)) + 64
 		return
 	}
-	if e.audit[e.to.print] != string(packed) {
-		panic("explore: two worlds have the same fingerprint of 128 bits")
+	if e.audit[e.to.fingerprint] != string(packed) {
+		panic("explore: hash collision: two global states have the same 128-bit fingerprint")
 	}
 }
 
-// step is one thing that may happen in a world.
+// step is a transition of one node that is enabled in a global state. It is either a message
+// delivery or a local input.
 type step struct {
 	seat    int
-	in      input // of a local step
-	place   uint16
+	in      input // used only if message is false
+	index   uint16
 	message bool
 	t       *transition
 }
 
-// each calls do for every step of a world that changes something, until it says no.
-func (e *Explorer) each(w *world, do func(*step) bool) {
+// each calls do for every step that changes the global state w. It stops early if do returns false.
+func (e *Explorer) each(w *globalState, do func(*step) bool) {
 	for seat := range e.bounds.seats() {
-		number := w.machines[seat]
-		m := e.machines[number]
+		number := w.nodeStates[seat]
+		m := e.nodeStates[number]
 		for k, word := range w.inbox[seat] {
 			for word &= m.live.word(k); word != 0; word &= word - 1 {
-				place := uint16(64*k + bits.TrailingZeros64(word))
-				if !do(&step{seat: seat, place: place, message: true, t: &e.transitions[m.delivery[place]]}) {
+				index := uint16(64*k + bits.TrailingZeros64(word))
+				if !do(&step{seat: seat, index: index, message: true, t: &e.transitions[m.delivery[index]]}) {
 					return
 				}
 			}
 		}
 		for in := range localInputs {
-			if !e.allowed(w, seat, in) { // what is out of bounds isn't even tried
+			if !e.allowed(w, seat, in) { // avoid computing transitions that exceed the bounds
 				continue
 			}
-			if t := e.here(number, in); t != nil && !do(&step{seat: seat, in: in, t: t}) {
+			if t := e.localTransition(number, in); t != nil && !do(&step{seat: seat, in: in, t: t}) {
 				return
 			}
 		}
 	}
 }
 
-// allowed says whether a local input is within the bounds.
-func (e *Explorer) allowed(w *world, seat int, in input) bool {
+// allowed reports whether the bounds permit the given local input in state w.
+func (e *Explorer) allowed(w *globalState, seat int, in input) bool {
 	switch {
 	case in == inSync:
 		return true
 	case in == inReplace:
 		return e.bounds.Replace > 0
 	case in < inCrash:
-		return e.rings(w, seat, alarms[in-inAlarm].word)
+		return e.mayFire(w, seat, alarms[in-inAlarm].word)
 	case in < inPropose:
-		return e.bounds.mayDie(w.died(), seat)
-	case in < inHand:
+		return e.bounds.mayCrash(w.crashes(), seat)
+	case in < inHandOver:
 		return int(in-inPropose) == int(w.used[countValues]) && int(w.used[countValues]) < e.bounds.Values
 	case in < inWaive:
-		return int(w.used[countHands]) < e.bounds.HandOvers
+		return int(w.used[countHandOvers]) < e.bounds.HandOvers
 	default:
 		return int(w.used[countWaives]) < e.bounds.Waivers
 	}
 }
 
-// rings says whether a timer may go off. How often a node may stand is limited by the
-// ballots; a node that may not lead would ask whether more is chosen.
-func (e *Explorer) rings(w *world, seat, word int) bool {
+// mayFire reports whether the bounds permit a timer to fire. Election timeouts have no counter,
+// because Bounds.Ballots already limits them. They are disabled on nodes that may not campaign,
+// which would otherwise ask their peers for newly chosen entries.
+func (e *Explorer) mayFire(w *globalState, seat, word int) bool {
 	switch word {
-	case wordStand:
-		return e.bounds.Standers == 0 || seat < e.bounds.Standers
+	case wordCampaign:
+		return e.bounds.Candidates == 0 || seat < e.bounds.Candidates
 	case wordBeat:
 		return int(w.used[countBeats]) < e.bounds.Beats
 	default:
@@ -256,8 +263,9 @@ func (e *Explorer) rings(w *world, seat, word int) bool {
 	}
 }
 
-// follow makes to the world that a step leads to; false if that is out of bounds.
-func (e *Explorer) follow(w *world, s *step, to *world) bool {
+// follow stores the result of applying step s to w in to. It returns false if the result exceeds
+// the bounds.
+func (e *Explorer) follow(w *globalState, s *step, to *globalState) bool {
 	if s.t.beats && int(w.used[countBeats]) == e.bounds.Beats {
 		return false
 	}
@@ -268,7 +276,7 @@ func (e *Explorer) follow(w *world, s *step, to *world) bool {
 	return e.take(to, s.seat, s.t)
 }
 
-// counts returns the counter that a step raises; -1: none.
+// counts returns the index of the counter that the step increments, or -1 if there is none.
 func (s *step) counts() int {
 	switch {
 	case s.t.beats:
@@ -277,15 +285,15 @@ func (s *step) counts() int {
 		return -1
 	case s.in >= inWaive:
 		return countWaives
-	case s.in >= inHand:
-		return countHands
+	case s.in >= inHandOver:
+		return countHandOvers
 	case s.in >= inPropose:
 		return countValues
 	case s.in >= inCrash:
-		return countDied + s.seat
+		return countCrashes + s.seat
 	}
 	switch alarms[s.in-inAlarm].word {
-	case wordStand:
+	case wordCampaign:
 		return -1
 	case wordBeat:
 		return countBeats

@@ -1,25 +1,28 @@
 package explore
 
-// seen is the set of the worlds that were reached: a table of their numbers, and by
-// number the fingerprint and the world from which it was reached first. It grows by
-// pages, so that growing needs no second copy of it.
+// seen is the set of visited global states. It is an open-addressing hash table of state numbers,
+// with the fingerprint and first predecessor of each state stored separately by number. That
+// storage is allocated in pages, so it can grow without being copied.
 type seen struct {
-	slots  []uint64 // number+1 below, 32 bits of the fingerprint above; 0: empty
-	prints [][]hash
-	from   [][]uint32
-	count  uint32
+	// Each slot holds 32 bits of the fingerprint in its upper half and the state number plus one in
+	// its lower half. An empty slot is 0.
+	slots        []uint64
+	fingerprints [][]hash
+	from         [][]uint32
+	count        uint32
 }
 
 const pageBits = 16
 
 func newSeen() *seen { return &seen{slots: make([]uint64, 1<<12)} }
 
-func (s *seen) print(k uint32) hash { return s.prints[k>>pageBits][k&(1<<pageBits-1)] }
+func (s *seen) fingerprint(k uint32) hash { return s.fingerprints[k>>pageBits][k&(1<<pageBits-1)] }
 func (s *seen) parent(k uint32) uint32 {
 	return s.from[k>>pageBits][k&(1<<pageBits-1)]
 }
 
-// add puts a world in; fresh is false if it was there already.
+// add inserts the state with fingerprint h and predecessor from, and returns its number. The result
+// fresh is false if the state was already present.
 func (s *seen) add(h hash, from uint32) (number uint32, fresh bool) {
 	if uint64(s.count)*3 > uint64(len(s.slots))*2 {
 		s.grow()
@@ -33,7 +36,7 @@ func (s *seen) add(h hash, from uint32) (number uint32, fresh bool) {
 			s.slots[k] = tag | uint64(number+1)
 			return number, true
 		}
-		if slot>>32<<32 == tag && s.print(uint32(slot)-1) == h {
+		if slot>>32<<32 == tag && s.fingerprint(uint32(slot)-1) == h {
 			return uint32(slot) - 1, false
 		}
 	}
@@ -42,17 +45,17 @@ func (s *seen) add(h hash, from uint32) (number uint32, fresh bool) {
 func (s *seen) push(h hash, from uint32) uint32 {
 	k := s.count
 	if k&(1<<pageBits-1) == 0 {
-		s.prints = append(s.prints, make([]hash, 1<<pageBits))
+		s.fingerprints = append(s.fingerprints, make([]hash, 1<<pageBits))
 		s.from = append(s.from, make([]uint32, 1<<pageBits))
 	}
-	s.prints[k>>pageBits][k&(1<<pageBits-1)] = h
+	s.fingerprints[k>>pageBits][k&(1<<pageBits-1)] = h
 	s.from[k>>pageBits][k&(1<<pageBits-1)] = from
 	s.count++
 	return k
 }
 
 func (s *seen) grow() {
-	s.slots = nil // so that the old table can go before the new one comes
+	s.slots = nil // allow the old table to be collected before the new one is allocated
 	size := 1 << 12
 	for uint64(s.count)*3 > uint64(size) {
 		size *= 2
@@ -60,7 +63,7 @@ func (s *seen) grow() {
 	s.slots = make([]uint64, size)
 	mask := uint64(size - 1)
 	for n := range s.count {
-		h := s.print(n)
+		h := s.fingerprint(n)
 		k := h.lo & mask
 		for s.slots[k] != 0 {
 			k = (k + 1) & mask
@@ -69,14 +72,14 @@ func (s *seen) grow() {
 	}
 }
 
-// bytes is about how much memory it takes.
+// bytes returns the approximate memory use of the set.
 func (s *seen) bytes() uint64 { return 8*uint64(len(s.slots)) + uint64(s.count)*20 }
 
-// queue holds packed worlds in the order in which they came.
+// queue is a FIFO queue of encoded global states.
 type queue struct {
 	pages [][]byte
 	count int
-	first int // byte of the first page where the next world begins
+	first int // offset of the next state within the first page
 }
 
 const queuePage = 1 << 20
@@ -91,7 +94,8 @@ func (q *queue) push(b []byte) {
 	q.count++
 }
 
-// next returns what begins with the oldest world; done takes it off.
+// next returns a slice that starts with the oldest encoded state. The caller removes that state by
+// passing the unread remainder to done.
 func (q *queue) next() []byte {
 	for q.first == len(q.pages[0]) {
 		q.pages = q.pages[1:]

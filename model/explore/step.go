@@ -8,109 +8,111 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// input is something that happens to one machine by itself; a message that arrives
-// is numbered by its place instead.
+// input identifies a local event on one node, such as an fsync, a timeout or a crash. Message
+// deliveries are identified by the message's index instead.
 type input int
 
-// The local inputs, in the order in which a world tries them.
+// The local inputs, in the order in which the search tries them.
 const (
-	inSync    input = 0
-	inAlarm   input = 1 // and the following: by alarm
-	inCrash         = inAlarm + input(len(alarms))
-	maxKept         = 7 // how many pending appends may survive a power loss
-	inPropose       = inCrash + maxKept + 1
-	maxValues       = 8
-	inHand          = inPropose + maxValues
-	inWaive         = inHand + 1 // and the following: by word
-	inReplace       = inWaive + input(len(words))
+	inSync     input = 0
+	inAlarm    input = 1 // first of one input per element of alarms
+	inCrash          = inAlarm + input(len(alarms))
+	maxKept          = 7 // maximum number of pending appends that survive a power loss
+	inPropose        = inCrash + maxKept + 1
+	maxValues        = 8
+	inHandOver       = inPropose + maxValues
+	inWaive          = inHandOver + 1 // first of one input per element of waivers
+	inReplace        = inWaive + input(len(waivers))
 
 	localInputs = inReplace + 1
 )
 
-// transition is what an input does to a machine.
+// transition is the result of applying one input or message to a node state.
 type transition struct {
-	number  uint32
-	seat    uint8
-	events  []core.Event  // what the node says that it did, where the oracle listens
-	shift   core.Position // by how much positions are less afterwards
-	to      uint32        // the machine afterwards
-	outs    []uint32      // messages that left
-	commits []vote        // what this node took for chosen; their ballots are not looked at
-	votes   bool          // more is durable than before
-	beats   bool          // a report has made a master send a further heartbeat
-	wrong   *wrong        // what the machine alone shows to be broken
-	quiet   bool          // neither the node nor what it has written is another
+	number    uint32
+	seat      uint8
+	events    []core.Event  // trace events, recorded only if the specification is in use
+	shift     core.Position // amount subtracted from log positions by core.Node.Forget
+	to        uint32        // number of the resulting node state
+	outs      []uint32      // numbers of the messages sent
+	commits   []vote        // newly committed entries, with the ballot left unset
+	votes     bool          // whether any append became durable
+	beats     bool          // whether a Report caused the master to send an extra heartbeat
+	violation *violation    // violation of a single-node rule, or nil
+	quiet     bool          // whether the node's state and its writes are unchanged
 }
 
-// idle reports whether nothing came of it.
+// idle reports whether the transition neither changes the node state from nor sends any message.
 func (t *transition) idle(from uint32) bool {
 	return t.quiet && t.to == from && len(t.outs) == 0
 }
 
-// wrong is a broken rule.
-type wrong struct{ check, text string }
+// violation holds the name of a violated rule and a description of the failure.
+type violation struct{ check, text string }
 
-func (w *wrong) String() string { return w.check + ": " + w.text }
+func (w *violation) String() string { return w.check + ": " + w.text }
 
-// run carries one transition out: it is the host of one node, on one disk.
-type run struct {
+// host computes one transition. It drives a single core.Node and executes its effects on the
+// modelled disk.
+type host struct {
 	e    *Explorer
 	seat uint8
 	node *core.Node
 	disk disk
 	t    transition
-	// wrote: the disk has another content, or will have.
+	// wrote is set if the transition has appended to the disk, synced it or crashed.
 	wrote bool
 }
 
-// load wakes a machine up. What a node was loaded from last is kept for the next
-// time: most of the time the same machine is tried with many messages.
-func (e *Explorer) load(m *machine, timers []byte) *run {
-	p := &e.awake[m.seat]
+// load returns a host for a copy of the node in state m, with the given timers. The decoded node is
+// cached, because the same state is usually tried with many messages in a row.
+func (e *Explorer) load(m *nodeState, timers []byte) *host {
+	p := &e.loaded[m.seat]
 	if p.of != m || &p.timers[0] != &timers[0] {
 		if err := p.node.LoadState(m.state, timers); err != nil {
-			panic(fmt.Sprintf("explore: a state that was written can't be read: %v", err))
+			panic(fmt.Sprintf("explore: cannot decode a saved node state: %v", err))
 		}
 		p.of = m
 		p.timers = timers
 	}
-	return &run{e: e, seat: m.seat, node: p.node.Clone(), disk: m.disk, t: transition{seat: m.seat}}
+	return &host{e: e, seat: m.seat, node: p.node.Clone(), disk: m.disk, t: transition{seat: m.seat}}
 }
 
-// awake is a node and what it was loaded from.
-type awake struct {
+// loadedNode is a decoded Node together with the node state and timers from which it was decoded.
+type loadedNode struct {
 	node   *core.Node
-	of     *machine
+	of     *nodeState
 	timers []byte
 }
 
-// deliver lets a message arrive.
-func (e *Explorer) deliver(m *machine, msg *message) transition {
-	return e.guarded(m, func(r *run) { r.step(core.Deliver{Envelope: msg.env}) }, m.timers)
+// deliver computes the transition for delivering msg to node state m.
+func (e *Explorer) deliver(m *nodeState, msg *message) transition {
+	return e.guarded(m, func(r *host) { r.step(core.Deliver{Envelope: msg.env}) }, m.timers)
 }
 
-// local lets something happen that is no message.
-func (e *Explorer) local(m *machine, in input) transition {
+// local computes the transition for applying a local input to node state m.
+func (e *Explorer) local(m *nodeState, in input) transition {
 	switch {
 	case in == inSync:
-		return e.guarded(m, (*run).sync, m.timers)
+		return e.guarded(m, (*host).sync, m.timers)
 	case in == inReplace:
-		return e.guarded(m, (*run).replace, m.timers)
+		return e.guarded(m, (*host).replace, m.timers)
 	case in < inCrash:
-		return e.guarded(m, func(r *run) { r.step(core.Tick{}) }, goesOff(m.timers, alarms[in-inAlarm].word))
+		return e.guarded(m, func(r *host) { r.step(core.Tick{}) }, withTimerDue(m.timers, alarms[in-inAlarm].word))
 	case in < inPropose:
-		return e.guarded(m, func(r *run) { r.crash(int(in - inCrash)) }, m.timers)
-	case in < inHand:
-		return e.guarded(m, func(r *run) { r.propose(int(in - inPropose)) }, m.timers)
+		return e.guarded(m, func(r *host) { r.crash(int(in - inCrash)) }, m.timers)
+	case in < inHandOver:
+		return e.guarded(m, func(r *host) { r.propose(int(in - inPropose)) }, m.timers)
 	case in < inWaive:
-		return e.guarded(m, func(r *run) { r.step(core.HandOver{To: core.NoSeat}) }, m.timers)
+		return e.guarded(m, func(r *host) { r.step(core.HandOver{To: core.NoSeat}) }, m.timers)
 	default:
-		return e.guarded(m, func(r *run) { r.waive(words[in-inWaive]) }, m.timers)
+		return e.guarded(m, func(r *host) { r.waive(waivers[in-inWaive]) }, m.timers)
 	}
 }
 
-// possible says whether a machine can take a local input at all.
-func (m *machine) possible(in input) bool {
+// possible reports whether the disk has enough pending appends for the given input. Only syncs and
+// crashes have such a requirement.
+func (m *nodeState) possible(in input) bool {
 	switch {
 	case in == inSync:
 		return len(m.disk.pending) > 0
@@ -121,22 +123,22 @@ func (m *machine) possible(in input) bool {
 	}
 }
 
-// guarded makes the transition. A node that finds its own state broken panics: that
-// is a finding like any other.
-func (e *Explorer) guarded(m *machine, do func(*run), timers []byte) transition {
+// guarded runs do on a host for node state m and returns the resulting transition. A panic from the
+// node's internal assertions is reported as a violation.
+func (e *Explorer) guarded(m *nodeState, do func(*host), timers []byte) transition {
 	r := e.load(m, timers)
 	r.guard(do)
-	if r.t.wrong != nil {
-		r.t.to = e.intern(&machine{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, post: m.post})
+	if r.t.violation != nil {
+		r.t.to = e.intern(&nodeState{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, summary: m.summary})
 		return r.t
 	}
 	r.forget()
 	e.state = r.node.AppendState(e.state[:0])
 	e.timers = r.node.AppendTimers(e.timers[:0])
-	settle(e.timers, e.bounds.seats())
+	normalizeTimers(e.timers, e.bounds.seats())
 	same := bytes.Equal(e.state, m.state) && bytes.Equal(e.timers, m.timers)
 	r.t.quiet = same && !r.wrote && len(r.t.commits) == 0
-	e.next = machine{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, post: postOf(r.node)}
+	e.next = nodeState{seat: m.seat, state: m.state, timers: m.timers, disk: r.disk, summary: summarize(r.node)}
 	if !same {
 		e.next.state = e.state
 		e.next.timers = e.timers
@@ -145,8 +147,9 @@ func (e *Explorer) guarded(m *machine, do func(*run), timers []byte) transition 
 	return r.t
 }
 
-// forget lets positions count from what is durable on.
-func (r *run) forget() {
+// forget normalizes the node's state and renumbers the pending appends relative to the durable
+// position.
+func (r *host) forget() {
 	r.t.shift = r.node.Forget(r.e.bounds.HandOvers == 0)
 	if r.t.shift == 0 || len(r.disk.pending) == 0 {
 		return
@@ -157,50 +160,52 @@ func (r *run) forget() {
 	}
 }
 
-func (r *run) guard(do func(*run)) {
+func (r *host) guard(do func(*host)) {
 	defer func() {
 		if p := recover(); p != nil {
-			r.broken("assertion", "%v", p)
+			r.fail("assertion", "%v", p)
 		}
 	}()
 	do(r)
-	for r.e.bounds.Slow == 0 && len(r.disk.pending) > 0 && r.t.wrong == nil {
+	for r.e.bounds.Slow == 0 && len(r.disk.pending) > 0 && r.t.violation == nil {
 		r.sync()
 	}
 }
 
-// broken notes the first rule that is seen broken.
-func (r *run) broken(check, format string, args ...any) {
-	if r.t.wrong == nil {
-		r.t.wrong = &wrong{check, fmt.Sprintf("n%d: ", r.seat) + fmt.Sprintf(format, args...)}
+// fail records a violation of the named rule, unless the transition already has one.
+func (r *host) fail(check, format string, args ...any) {
+	if r.t.violation == nil {
+		r.t.violation = &violation{check, fmt.Sprintf("n%d: ", r.seat) + fmt.Sprintf(format, args...)}
 	}
 }
 
-// step gives the node an input and carries the effects out; then the state machine
-// applies what is chosen, at once.
-func (r *run) step(in core.Input) {
+// step passes an input to the node and executes the resulting effects. Newly chosen entries are
+// reported as applied immediately.
+func (r *host) step(in core.Input) {
 	before := r.node.Commit()
-	eff := r.node.Step(at, in)
+	eff := r.node.Step(frozenNow, in)
 	if d, ok := in.(core.Deliver); ok && d.Envelope.Msg.Kind() == core.KindReport {
 		r.t.beats = slices.ContainsFunc(eff.Trace, func(e core.Event) bool { return e.Action == core.ActLeaseReq })
 	}
-	r.carryOut(eff)
+	r.execute(eff)
 	r.committed(before)
 	if c := r.node.Commit(); c > r.node.Applied() {
-		r.carryOut(r.node.Step(at, core.Applied{Through: c}))
+		r.execute(r.node.Step(frozenNow, core.Applied{Through: c}))
 	}
 }
 
-// tell keeps what the node says that it did.
-func (r *run) tell(events []core.Event) {
+// recordEvents adds the node's trace events to the transition if they are needed for the
+// specification check or for coverage.
+func (r *host) recordEvents(events []core.Event) {
 	if r.e.bounds.Spec > 0 || r.e.cover != nil {
 		r.t.events = append(r.t.events, events...)
 	}
 }
 
-// carryOut does what the effects ask for, in their order.
-func (r *run) carryOut(eff *core.Effects) {
-	r.tell(eff.Trace)
+// execute performs the effects of one step: log writes first, then messages, then entries for peers
+// that are catching up.
+func (r *host) execute(eff *core.Effects) {
+	r.recordEvents(eff.Trace)
 	if len(eff.Append) > 0 || eff.Save {
 		r.write(eff)
 	} else if k := len(r.disk.pending); k > 0 && len(eff.SendAfterSync) > 0 {
@@ -216,22 +221,22 @@ func (r *run) carryOut(eff *core.Effects) {
 	}
 }
 
-// write appends what the node wants written; it isn't durable yet.
-func (r *run) write(eff *core.Effects) {
+// write adds the records in eff to the disk as a pending append.
+func (r *host) write(eff *core.Effects) {
 	r.wrote = true
 	if _, whole := overlay(r.disk.log(), eff.Append); !whole {
-		r.broken("log", "the log gets a hole: %v", eff.Append)
+		r.fail("log", "appending these records would leave a hole in the log: %v", eff.Append)
 		return
 	}
 	r.disk.pending = append(slices.Clone(r.disk.pending), pending{position: eff.Position, state: eff.State,
 		records: slices.Clone(eff.Append), held: r.e.hold(nil, eff.SendAfterSync)})
 }
 
-// feed sends chosen entries from the log.
-func (r *run) feed(f core.Feed) {
+// feed reads chosen entries from the log and sends them to a peer.
+func (r *host) feed(f core.Feed) {
 	log := r.disk.log()
 	if f.From == 0 || int(f.Through) > len(log) || f.From > f.Through {
-		r.broken("log", "entries %d to %d are asked of a log of %d", f.From, f.Through, len(log))
+		r.fail("log", "cannot read entries %d to %d from a log of %d entries", f.From, f.Through, len(log))
 		return
 	}
 	env := f.Envelope
@@ -239,37 +244,38 @@ func (r *run) feed(f core.Feed) {
 	r.send([]core.Envelope{env})
 }
 
-// sync makes the oldest append durable, and tells the node.
-func (r *run) sync() {
+// sync makes the oldest pending append durable, notifies the node, and sends the messages that were
+// waiting for it.
+func (r *host) sync() {
 	r.wrote = true
 	p := r.disk.sync(r.e.value)
 	r.t.votes = true
 	r.step(core.Durable{Through: p.position})
-	r.leave(p.held)
+	r.transmit(p.held)
 }
 
-// crash is a power loss that keeps the first so many appends that weren't durable,
-// and the start that follows.
-func (r *run) crash(kept int) {
+// crash simulates a power loss followed by a restart. The first kept pending appends survive, and
+// the others are lost.
+func (r *host) crash(kept int) {
 	r.wrote = true
 	for range kept {
 		r.disk.sync(r.e.value)
 		r.t.votes = true
 	}
 	r.disk.pending = nil
-	node, err := core.New(r.e.configs[r.seat], r.disk.restored(r.e.genesis), at)
+	node, err := core.New(r.e.configs[r.seat], r.disk.restored(r.e.genesis), frozenNow)
 	if err != nil {
-		r.broken("restart", "%v", err)
+		r.fail("restart", "%v", err)
 		return
 	}
 	r.node = node
-	r.tell(node.Restarted())
-	r.remembers()
+	r.recordEvents(node.Restarted())
+	r.checkPromiseRestored()
 	r.committed(0)
 }
 
-// propose offers a client's value; a node without room refuses it.
-func (r *run) propose(k int) {
+// propose proposes the k-th client value. It does nothing if the node cannot accept a proposal.
+func (r *host) propose(k int) {
 	if r.node.FreeSlots() == 0 {
 		return
 	}
@@ -278,17 +284,18 @@ func (r *run) propose(k int) {
 
 func clientValue(k int) core.Value { return core.EncodeBatch([][]byte{{byte('a' + k)}}) }
 
-// committed notes what the node holds for chosen above an instance.
-func (r *run) committed(before core.Instance) {
+// committed records the entries that the node has committed above instance before, so that they can
+// be checked later.
+func (r *host) committed(before core.Instance) {
 	log := r.disk.log()
 	for i := before + 1; i <= r.node.Commit(); i++ {
 		if int(i) > len(log) {
-			r.broken("log", "commit index %d, the log ends at %d", r.node.Commit(), len(log))
+			r.fail("log", "commit index %d is beyond the end of the log at %d", r.node.Commit(), len(log))
 			return
 		}
 		r.t.commits = append(r.t.commits, vote{instance: i, value: r.e.value(log[i-1].Value)})
 	}
 	if r.e.bounds.Waivers > 0 {
-		r.goesBy(log[:r.node.Commit()])
+		r.checkSetting(log[:r.node.Commit()])
 	}
 }

@@ -6,45 +6,46 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Time stands still at the instant at. What a node has set to go off later may go
-// off at any moment, or never: the explorer loads the node with that one timer due.
+// The clock is fixed at frozenNow, and pending timers are set to later. Any timer may fire at any
+// moment or never. To fire one, the explorer loads the node with only that timer due.
 const (
-	at    = core.Time(1) << 42
-	later = at + core.Time(1)<<50
+	frozenNow = core.Time(1) << 42
+	later     = frozenNow + core.Time(1)<<50
 )
 
-// words are the numbers that core.Node.AppendTimers writes, by place: the
-// generator of the jitter, now, then the instants. Behind them come how patient the node
-// is, what it last lacked and two means of the pace, eight lease rounds, an instant per proposal and
-// successor, and three per peer.
+// These constants are the indexes of the 64-bit words that core.Node.AppendTimers writes, and must
+// match its order. The random number generator and the current time come first, followed by
+// deadlines and timestamps, then backoff and pacing state, then eight lease rounds. The variable
+// part starts at wordLists, with one timestamp per proposal in flight, one per potential successor,
+// and three per peer.
 const (
 	wordJitter = iota
 	wordNow
 	wordProbe
 	wordNotice
-	wordLeft
-	wordLift
+	wordCarriedUntil
+	wordBump
 	wordFetch
-	wordStand
+	wordCampaign
 	wordAbstain
 	wordRetry
-	wordGiveUp
-	wordFit
-	wordGiveWay
+	wordElectionDeadline
+	wordReadySince
+	wordLagBackoff
 	wordLag
 	wordHandUntil
 	wordHandPush
 	wordHandNotBefore
-	wordByeAt
-	wordByeUntil
+	wordReleaseAt
+	wordReleaseUntil
 	wordGrantEnd
-	wordQuietEnd
+	wordQuarantineEnd
 	wordLeaseEnd
 	wordBeat
-	wordMustBy
-	wordPoint
+	wordStepDown
+	wordFreezePoint
 	wordDamage
-	wordHeardEnd
+	wordSeenMasterUntil
 	wordLeap
 	wordReport
 	wordAdmitSince
@@ -52,14 +53,14 @@ const (
 	wordPoll
 	wordFreezes
 	wordDoubled
-	wordHurry
-	wordGiveWayFor
+	wordRetryBackoff
+	wordLagBackoffWait
 	wordLagCommit
 	wordToSync
 	wordToChoose
-	wordVain
-	wordAsked
-	wordPatience
+	wordFailedElections
+	wordFetchStarted
+	wordFetchTimeout
 	wordRounds
 	wordsPerRound = 3
 	leaseRounds   = 8
@@ -67,96 +68,99 @@ const (
 	wordLists     = wordRounds + wordsPerRound*leaseRounds
 )
 
-// rest says what an instant is when its timer doesn't go off.
-type rest uint8
+// timerPolicy specifies how a timer that does not fire is normalized.
+type timerPolicy uint8
 
 const (
-	asleep rest = iota // set or not makes no difference: later
-	unset              // never
-	kept               // never if it was never, else later
-	over               // whatever waits for it needn't wait: any wait may have ended
-	epoch              // a moment that was noted: now, or none
+	policyLater     timerPolicy = iota // always set to later, whether or not it was running
+	policyNever                        // always set to core.Never
+	policyKeep                         // set to later, unless it is core.Never
+	policyExpired                      // set to 0, so that the wait has already ended
+	policyTimestamp                    // a time in the past, capped at frozenNow
 )
 
-// rests by word. A grant to another has always run out, and no lease counts: see
-// doc.go for what that leaves to others.
-var rests = [wordAdmitSince]rest{
-	wordProbe: unset, wordNotice: kept, wordLeft: asleep, wordLift: asleep, wordFetch: kept,
-	wordStand: asleep, wordAbstain: over, wordRetry: asleep, wordGiveUp: asleep, wordFit: unset,
-	wordGiveWay: over, wordLag: asleep, // a master may give up at any time anyhow
-	wordHandUntil: asleep, wordHandPush: asleep, wordHandNotBefore: over,
-	wordByeAt: asleep, wordByeUntil: asleep,
-	wordGrantEnd: over, wordQuietEnd: over, wordLeaseEnd: over,
-	wordBeat: asleep, wordMustBy: asleep, wordPoint: over,
-	wordDamage: over, wordHeardEnd: over, wordLeap: over, wordReport: asleep,
+// timerPolicies gives the policy for each timer word. Grants and leases have always expired, so the
+// explorer does not check them (see the package comment).
+var timerPolicies = [wordAdmitSince]timerPolicy{
+	wordProbe: policyNever, wordNotice: policyKeep, wordCarriedUntil: policyLater, wordBump: policyLater, wordFetch: policyKeep,
+	wordCampaign: policyLater, wordAbstain: policyExpired, wordRetry: policyLater, wordElectionDeadline: policyLater, wordReadySince: policyNever,
+	wordLagBackoff: policyExpired, wordLag: policyLater, // a master may step down at any time anyway
+	wordHandUntil: policyLater, wordHandPush: policyLater, wordHandNotBefore: policyExpired,
+	wordReleaseAt: policyLater, wordReleaseUntil: policyLater,
+	wordGrantEnd: policyExpired, wordQuarantineEnd: policyExpired, wordLeaseEnd: policyExpired,
+	wordBeat: policyLater, wordStepDown: policyLater, wordFreezePoint: policyExpired,
+	wordDamage: policyExpired, wordSeenMasterUntil: policyExpired, wordLeap: policyExpired, wordReport: policyLater,
 }
 
-// settle brings what AppendTimers wrote into the form in which equal bytes mean
-// equal behaviour.
-func settle(timers []byte, nodes int) {
+// normalizeTimers rewrites the output of core.Node.AppendTimers in place into a canonical form, so
+// that states that behave identically have identical bytes.
+func normalizeTimers(timers []byte, nodes int) {
 	put := func(word int, v core.Time) { binary.LittleEndian.PutUint64(timers[8*word:], uint64(v)) }
 	get := func(word int) core.Time { return core.Time(binary.LittleEndian.Uint64(timers[8*word:])) }
 	put(wordJitter, 0)
-	put(wordNow, at)
+	put(wordNow, frozenNow)
 	for word := wordProbe; word < wordAdmitSince; word++ {
-		put(word, rests[word].of(get(word)))
+		put(word, timerPolicies[word].of(get(word)))
 	}
 	for word := wordAdmitSince; word < wordRounds; word++ {
 		put(word, 0)
 	}
 	words := len(timers) / 8
 	for word := wordLists; word < words; word++ {
-		put(word, epoch.of(get(word)))
+		put(word, policyTimestamp.of(get(word)))
 	}
-	for word := wordLists; word < words-(wordsPerPeer+1)*nodes; word++ { // proposals: before any heartbeat
-		put(word, min(get(word), at-1))
+	// Proposals are timestamped before any heartbeat.
+	for word := wordLists; word < words-(wordsPerPeer+1)*nodes; word++ {
+		put(word, min(get(word), frozenNow-1))
 	}
-	for word := words - wordsPerPeer*nodes; word < words; word++ { // no peer owes an answer, or was heard lately
+	// No peer has an outstanding response or has been seen recently.
+	for word := words - wordsPerPeer*nodes; word < words; word++ {
 		put(word, 0)
 	}
 }
 
-func (r rest) of(t core.Time) core.Time {
+func (r timerPolicy) of(t core.Time) core.Time {
 	switch r {
-	case unset:
+	case policyNever:
 		return core.Never
-	case kept:
+	case policyKeep:
 		if t == core.Never {
 			return core.Never
 		}
 		return later
-	case over:
+	case policyExpired:
 		return 0
-	case epoch:
-		return min(t, at)
-	case asleep:
+	case policyTimestamp:
+		return min(t, frozenNow)
+	case policyLater:
 		return later
 	default:
-		panic("explore: no such rest")
+		panic("explore: unknown timer policy")
 	}
 }
 
-// alarm is a timer that the explorer lets go off.
+// alarm is a timer that the explorer can fire. Its name appears in counterexample files.
 type alarm struct {
 	name string
 	word int
 }
 
-// The alarms. The others only repeat messages, which the network keeps anyway.
+// alarms lists the timers that the explorer fires. The remaining timers only cause retransmissions,
+// which add nothing because the network retains all messages.
 var alarms = [...]alarm{
-	{"stands for election", wordStand},
-	{"ends its try", wordGiveUp},
+	{"stands for election", wordCampaign},
+	{"ends its try", wordElectionDeadline},
 	{"tells its commit index", wordNotice},
-	{"raises its ballot", wordLift},
-	{"gives up its mastership", wordMustBy},
+	{"raises its ballot", wordBump},
+	{"gives up its mastership", wordStepDown},
 	{"asks the next node for entries", wordFetch},
 	{"sends a heartbeat", wordBeat},
 	{"ends its wait for a successor", wordHandUntil},
 	{"reports that it has no vote", wordReport},
 }
 
-// goesOff returns the timers with that one due.
-func goesOff(timers []byte, word int) []byte {
+// withTimerDue returns a copy of timers in which the timer at the given word has expired.
+func withTimerDue(timers []byte, word int) []byte {
 	due := append([]byte(nil), timers...)
 	binary.LittleEndian.PutUint64(due[8*word:], 0)
 	return due

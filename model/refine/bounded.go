@@ -5,40 +5,43 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// Shadow follows a run of the core in a bounded model of the spec without crashes and
-// leases: what share of the model's states do runs reach? A model has few instances and
-// one ballot per node that stands, so whatever the core does in a higher instance is no
-// step there, and a ballot has the number of its owner.
-type Shadow struct {
-	Last spec.Inst // of the model
-	Took func(act *spec.Action, before []byte, after *spec.State)
-	key  []byte
+// Tracker maps a run of package core onto a bounded model of the specification without crashes or
+// leases, in order to measure how many of the model's states the implementation reaches. Such a
+// model has few instances and one ballot per candidate. The Tracker therefore ignores actions on
+// higher instances, and identifies each ballot by its owner.
+type Tracker struct {
+	Last   spec.Inst // highest instance in the model
+	OnStep func(act *spec.Action, before []byte, after *spec.State)
+	key    []byte
 }
 
-// Follow takes the steps that a node's events tell of. It returns "" or what the model
-// has against them.
-func (m *Shadow) Follow(s *spec.State, seat core.Seat, events []core.Event) string {
+// Apply executes the specification actions that correspond to a node's events. It returns "" on
+// success, [OutOfBounds] if the model is too small for an event, and otherwise the name of the
+// rejected action and its failed guard.
+func (m *Tracker) Apply(s *spec.State, seat core.Seat, events []core.Event) string {
 	for k := range events {
 		e := &events[k]
-		switch no := m.one(s, int(seat), e, events[k+1:]); no {
+		switch reason := m.applyEvent(s, int(seat), e, events[k+1:]); reason {
 		case "":
-		case Outside:
-			return Outside
+		case OutOfBounds:
+			return OutOfBounds
 		default:
-			return e.Action.String() + ": " + no
+			return e.Action.String() + ": " + reason
 		}
 	}
 	return ""
 }
 
-func (m *Shadow) one(s *spec.State, n int, e *core.Event, rest []core.Event) string {
-	a := spec.Args{N: n, B: owners(e.Ballot), I: spec.Inst(e.Instance), Q: spec.Set(e.Quorum)}
+func (m *Tracker) applyEvent(s *spec.State, n int, e *core.Event, rest []core.Event) string {
+	a := spec.Args{N: n, B: ownerBallot(e.Ballot), I: spec.Inst(e.Instance), Q: spec.Set(e.Quorum)}
 	switch e.Action {
 	case core.ActStart:
 		return m.take(s, spec.StartElection, a)
 	case core.ActPromise:
 		return m.promise(s, a)
-	case core.ActFollow: // with an entry that is one step; without one, a promise whose answer is lost
+	case core.ActFollow:
+		// If an Accept follows, the model raises the promise in that step. Otherwise the event is
+		// equivalent to a promise whose response is lost.
 		if len(rest) > 0 && rest[0].Action == core.ActAccept && spec.Inst(rest[0].Instance) <= m.Last {
 			return ""
 		}
@@ -46,7 +49,7 @@ func (m *Shadow) one(s *spec.State, n int, e *core.Event, rest []core.Event) str
 	case core.ActMaster:
 		return m.take(s, spec.BecomeMaster, a)
 	case core.ActPropose:
-		if a.I > m.Last || a.I <= s.Barrier(n) { // the model proposes again in the step before
+		if a.I > m.Last || a.I <= s.Barrier(n) { // the model re-proposes as part of BecomeMaster
 			return ""
 		}
 		return m.take(s, spec.Propose, a)
@@ -58,8 +61,8 @@ func (m *Shadow) one(s *spec.State, n int, e *core.Event, rest []core.Event) str
 		return m.take(s, spec.Accept, a)
 	case core.ActCommit:
 		for s.Commit(n) < min(a.I, m.Last) {
-			if no := m.take(s, spec.Commit, a); no != "" {
-				return no
+			if reason := m.take(s, spec.Commit, a); reason != "" {
+				return reason
 			}
 		}
 	case core.ActLearn:
@@ -67,28 +70,31 @@ func (m *Shadow) one(s *spec.State, n int, e *core.Event, rest []core.Event) str
 		if a.I > s.Commit(n) {
 			return m.take(s, spec.LearnCommit, a)
 		}
-	case core.ActStepDown: // a candidate that gives up does nothing more; a master of the model never does
+	case core.ActStepDown:
+		// A candidate that steps down needs no action in the model. A master never steps down
+		// voluntarily in the model.
 		if s.Phase(n) == spec.Master && len(rest) == 0 {
-			return Outside
+			return OutOfBounds
 		}
 	case core.ActCatchUp:
 		return m.catchUp(s, a)
-	default: // syncs and leases, which the model doesn't have
+	default: // the model has no syncs or leases
 	}
 	return ""
 }
 
-// promise: a repeated answer is none in the model.
-func (m *Shadow) promise(s *spec.State, a spec.Args) string {
+// promise executes the Promise action, unless the node is only repeating an earlier promise.
+func (m *Tracker) promise(s *spec.State, a spec.Args) string {
 	if a.B <= s.Promised(a.N) {
 		return ""
 	}
-	a.I = s.Asked(a.B)
+	a.I = s.PrepareCommit(a.B)
 	return m.take(s, spec.Promise, a)
 }
 
-// catchUp reads the state of a peer that knows just so much as chosen.
-func (m *Shadow) catchUp(s *spec.State, a spec.Args) string {
+// catchUp executes the CatchUp action from a peer whose commit index equals the target index. It
+// returns OutOfBounds if there is no such peer.
+func (m *Tracker) catchUp(s *spec.State, a spec.Args) string {
 	to := min(a.I, m.Last)
 	if to <= s.Commit(a.N) {
 		return ""
@@ -98,22 +104,23 @@ func (m *Shadow) catchUp(s *spec.State, a spec.Args) string {
 			return m.take(s, spec.CatchUp, a)
 		}
 	}
-	return Outside
+	return OutOfBounds
 }
 
-// Outside is what Follow returns for a step that the model is too small for.
-const Outside = "outside of the model"
+// OutOfBounds is returned by [Tracker.Apply] for a step that the bounded model is too small to
+// represent.
+const OutOfBounds = "outside the bounds of the model"
 
-func (m *Shadow) take(s *spec.State, act *spec.Action, a spec.Args) string {
+func (m *Tracker) take(s *spec.State, act *spec.Action, a spec.Args) string {
 	m.key = s.AppendKey(m.key[:0])
-	if no := s.Step(act, &a); no != "" {
-		return no
+	if reason := s.Step(act, &a); reason != "" {
+		return reason
 	}
-	m.Took(act, m.key, s)
+	m.OnStep(act, m.key, s)
 	return ""
 }
 
-func owners(b core.Ballot) spec.Ballot {
+func ownerBallot(b core.Ballot) spec.Ballot {
 	if b.IsZero() {
 		return 0
 	}

@@ -1,7 +1,7 @@
-// Package refine translates what core.Node says of its steps (core.Event) into actions
-// of the spec (model/spec), takes them there, and compares what the node reports with
-// the spec's state. The simulator does so for every step of every run (check spec-step), the
-// explorer for every transition of every world.
+// Package refine checks that core.Node refines the specification in model/spec. It translates each
+// core.Event into an action of the specification, executes that action, and compares the resulting
+// state with the state that the node reports. The simulator does this for every step of every run
+// (the spec-step check), and the explorer does it for every transition.
 package refine
 
 import (
@@ -11,50 +11,56 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// actions says which action of the spec an event is; nil: none.
+// actions maps each type of event to the corresponding action of the specification, or to nil if
+// there is none.
 var actions = [...]*spec.Action{
 	core.ActStart: spec.StartElection, core.ActPromise: spec.Promise, core.ActMaster: spec.BecomeMaster,
 	core.ActPropose: spec.Propose, core.ActAccept: spec.Accept, core.ActSync: spec.Sync, core.ActCommit: spec.Commit,
-	core.ActLearn: spec.LearnCommit, core.ActCatchUp: nil, // its entries were told one by one
+	core.ActLearn: spec.LearnCommit, core.ActCatchUp: nil, // each entry has its own ActTake
 	core.ActLeaseReq: spec.LeaseRequest, core.ActGrant: spec.LeaseGrant, core.ActHold: spec.LeaseHold,
-	core.ActStepDown: spec.StepDown, core.ActGenesis: nil, core.ActAdopt: nil, // the disks tell which nodes vote
+	core.ActStepDown: spec.StepDown, core.ActGenesis: nil, core.ActAdopt: nil, // voters are derived from the disks
 	core.ActRestart: spec.Restart, core.ActInstall: spec.Install, core.ActRelease: spec.Release,
-	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // what it says is in the entry
-	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // part of Restart
+	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // the log entry contains the setting
+	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // handled as part of Restart
 	core.ActDrop: spec.Drop, core.ActSwitch: spec.Switch,
 }
 
-// Step takes the step that an event tells of, at an instant of the node's clock. It
-// returns "" or what the spec has against it.
+// Step executes the specification action that corresponds to event e, at time now on the node's
+// clock. It returns "" on success. Otherwise it returns a message explaining why the action is not
+// enabled or how the resulting states differ.
 func Step(s *spec.State, seat core.Seat, now core.Time, e *core.Event) string {
 	if act := actions[e.Action]; act != nil {
 		a := args(seat, now, e)
-		if no := s.Step(act, &a); no != "" {
-			return fmt.Sprintf("n%d %s. Spec action %s is not enabled: %s", seat, did(e), act.Name, s.Against(act, no, &a))
+		if reason := s.Step(act, &a); reason != "" {
+			return fmt.Sprintf("n%d %s. Spec action %s is not enabled: %s", seat, describeEvent(e), act.Name, s.Explain(act, reason, &a))
 		}
 	}
-	if e.Action == core.ActSetting { // in the midst of a move of the commit index
+	if e.Action == core.ActSetting { // emitted while the commit index is still advancing
 		return ""
 	}
-	return same(s, seat, e)
+	return compareState(s, seat, e)
 }
 
-// Restart takes the step of a process that starts, with what it has found on its disk:
-// core.Node.Restarted. Damaged: the disk lost more than the protocol survives.
+// Restart executes the Restart action for a node that has just started. The events in found are the
+// result of core.Node.Restarted and describe the state recovered from disk. The damaged flag
+// indicates that the disk has lost durable data, which the protocol's fault model does not allow.
+// The return value is as for [Step].
 func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Time, found []core.Event) string {
 	e := &found[0]
 	a := args(seat, now, e)
 	a.Epoch = spec.Inst(e.Instance)
-	a.I, a.Pro, a.Damaged = spec.Inst(e.Commit), Ballot(e.Promised), damaged
+	a.I = spec.Inst(e.Commit)
+	a.Pro = Ballot(e.Promised)
+	a.Damaged = damaged
 	for k := range found[1:] {
 		h := &found[1+k]
 		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: value(h.ValueHash)})
 	}
-	if no := s.Step(spec.Restart, &a); no != "" {
+	if reason := s.Step(spec.Restart, &a); reason != "" {
 		return fmt.Sprintf("n%d restarted with promised ballot %v, commit index %d and %d entries above it. Spec action Restart is not enabled: %s",
-			seat, e.Promised, e.Commit, len(found)-1, s.Against(spec.Restart, no, &a))
+			seat, e.Promised, e.Commit, len(found)-1, s.Explain(spec.Restart, reason, &a))
 	}
-	return same(s, seat, e)
+	return compareState(s, seat, e)
 }
 
 func args(seat core.Seat, now core.Time, e *core.Event) spec.Args {
@@ -66,7 +72,8 @@ func args(seat core.Seat, now core.Time, e *core.Event) spec.Args {
 	return a
 }
 
-// Ballot translates a ballot: the founders are numbered by their seats, from 1 on.
+// Ballot converts a ballot of package core to a ballot of the specification. It relies on the
+// initial voters having member IDs equal to their node index plus one.
 func Ballot(b core.Ballot) spec.Ballot {
 	if b.IsZero() {
 		return 0
@@ -74,21 +81,24 @@ func Ballot(b core.Ballot) spec.Ballot {
 	return spec.MakeBallot(b.Round, int(b.Member)-1)
 }
 
-// Changed tells the spec of a change of voters that is chosen at an instance and in force from
-// another one on: ids are by seat, and 0 where there is no vote.
-func Changed(s *spec.State, at, from core.Instance, ids []core.MemberID) {
+// AddConfiguration records a membership change that was chosen at instance at and takes effect at
+// instance from. The slice ids contains the member ID of each node, or 0 for a node that does not
+// vote.
+func AddConfiguration(s *spec.State, at, from core.Instance, ids []core.MemberID) {
 	c := spec.Configuration{At: spec.Inst(at), From: spec.Inst(from), Members: make([]int, len(ids))}
 	for seat, id := range ids {
 		c.Members[seat] = int(id)
 	}
-	s.Changed(c)
+	s.AddConfiguration(c)
 }
 
-// value is a digest that is never that of nothing.
+// value converts a digest to a spec.Value, avoiding 0, which means "no value".
 func value(digest uint64) spec.Value { return spec.Value(max(digest, 1)) }
 
-// same compares what a node reports after a step with the spec's state.
-func same(s *spec.State, seat core.Seat, e *core.Event) string {
+// compareState compares the role, promise and commit index that a node reports after a step with
+// the state of the specification. It returns "" if they match, and a description of the difference
+// otherwise.
+func compareState(s *spec.State, seat core.Seat, e *core.Event) string {
 	n := int(seat)
 	phase := spec.Follower
 	switch {
@@ -100,6 +110,6 @@ func same(s *spec.State, seat core.Seat, e *core.Event) string {
 	if s.Promised(n) == Ballot(e.Promised) && s.Commit(n) == spec.Inst(e.Commit) && s.Phase(n) == phase {
 		return ""
 	}
-	return fmt.Sprintf("n%d %s, and is a %v with promised ballot %v and commit index %d now. By the spec it is a %v with promised ballot %v and commit index %d",
-		seat, did(e), phase, e.Promised, e.Commit, s.Phase(n), s.Promised(n), s.Commit(n))
+	return fmt.Sprintf("n%d %s and is now a %v with promised ballot %v and commit index %d, but the spec expects a %v with promised ballot %v and commit index %d",
+		seat, describeEvent(e), phase, e.Promised, e.Commit, s.Phase(n), s.Promised(n), s.Commit(n))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// where returns the entries for which keep is true, in the order of their keys.
+// where returns the entries that satisfy keep, in ascending key order.
 func (st state) where(keep func(mvcc.Entry) bool) (entries []mvcc.Entry) {
 	for _, key := range slices.Sorted(maps.Keys(st)) { // sorted
 		if keep(st[key]) {
@@ -39,14 +39,18 @@ func (s *step) put(p mvcc.Put) (result mvcc.Result) {
 	s.require(had || !p.IgnoreValue && !p.IgnoreLease, mvcc.ErrKeyNotFound)
 	e := old
 	revision := s.before.Revision() + 1
-	e.Key, e.CreateRevision, e.ModRevision, e.Version = p.Key, cmp.Or(old.CreateRevision, revision), revision, old.Version+1
+	e.Key = p.Key
+	e.CreateRevision = cmp.Or(old.CreateRevision, revision)
+	e.ModRevision = revision
+	e.Version = old.Version + 1
 	if !p.IgnoreValue {
 		e.Value = p.Value
 	}
 	if !p.IgnoreLease {
 		e.Lease = p.Lease
 	}
-	s.keys[p.Key], s.events = e, append(s.events, mvcc.Event{Entry: e, Previous: old})
+	s.keys[p.Key] = e
+	s.events = append(s.events, mvcc.Event{Entry: e, Previous: old})
 	if p.Previous && had {
 		result.Entries = []mvcc.Entry{old}
 	}
@@ -77,7 +81,7 @@ func (s *step) read(q mvcc.Range) mvcc.Result {
 	}
 	all := keys.in(q.Span)
 	result := mvcc.Result{Count: int64(len(all))}
-	all = slices.DeleteFunc(all, func(e mvcc.Entry) bool { return q.CountOnly || leftOut(q, e) })
+	all = slices.DeleteFunc(all, func(e mvcc.Entry) bool { return q.CountOnly || filteredOut(q, e) })
 	slices.SortStableFunc(all, func(a, b mvcc.Entry) int {
 		if q.Descending {
 			a, b = b, a
@@ -96,12 +100,13 @@ func (s *step) read(q mvcc.Range) mvcc.Result {
 	return result
 }
 
-func leftOut(q mvcc.Range, e mvcc.Entry) bool {
+func filteredOut(q mvcc.Range, e mvcc.Entry) bool {
 	return e.ModRevision < q.MinModRevision || q.MaxModRevision != 0 && e.ModRevision > q.MaxModRevision ||
 		e.CreateRevision < q.MinCreateRevision || q.MaxCreateRevision != 0 && e.CreateRevision > q.MaxCreateRevision
 }
 
-// field returns a field of an entry as a number or as a text.
+// field returns the value of field f of an entry. A numeric field is returned in the first result,
+// and a key or value in the second.
 func field(f mvcc.Field, e mvcc.Entry) (int64, string) {
 	numbers := map[mvcc.Field]int64{mvcc.FieldVersion: e.Version, mvcc.FieldCreateRevision: e.CreateRevision,
 		mvcc.FieldModRevision: e.ModRevision, mvcc.FieldLease: e.Lease}

@@ -1,10 +1,11 @@
-// Package revisions is the sequential model of the revised key space: a list of all states there
-// ever were, and each request spelt out. It never forgets; a compaction only makes it refuse.
+// Package revisions is a sequential reference model of the MVCC store. It keeps a complete copy of
+// the state at every revision and implements each request as simply as possible. Compaction
+// discards nothing and only causes requests for older revisions to fail.
 //
-// It shares the vocabulary with package mvcc, and no logic. It takes requests that have passed
-// mvcc.Check, are far below the limits, and name the IDs of their leases.
+// The package shares its types with package mvcc, but no logic. Requests must have passed
+// mvcc.Check, stay well below the size limits, and specify their lease IDs explicitly.
 //
-// Reading order: model.go, keys.go, told.go (what a watcher may hear).
+// Reading order: model.go, keys.go, watch.go (checking of watch streams).
 package revisions
 
 import (
@@ -15,48 +16,50 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Model is the key space with all its past.
+// Model is the MVCC store with its complete history. It is not safe for concurrent use.
 type Model struct {
-	states []state        // by revision
-	events [][]mvcc.Event // by revision
-	rest
+	states []state        // indexed by revision
+	events [][]mvcc.Event // indexed by revision
+	unversioned
 }
 
-// state is the content at one revision.
+// state holds the entries that exist at one revision, by key.
 type state map[string]mvcc.Entry
 
-// rest is what changes without a revision.
-type rest struct {
+// unversioned holds the state that can change without creating a revision.
+type unversioned struct {
 	compacted, clock, grants int64
-	leases                   map[int64]mvcc.Lease // without their sums
+	leases                   map[int64]mvcc.Lease // Keys and Bytes are not stored, but computed on demand
 }
 
-// New returns the model at revision 1.
+// New returns an empty model at revision 1.
 func New() *Model {
-	return &Model{states: []state{{}, {}}, events: [][]mvcc.Event{nil, nil}, rest: rest{leases: map[int64]mvcc.Lease{}}}
+	return &Model{states: []state{{}, {}}, events: [][]mvcc.Event{nil, nil}, unversioned: unversioned{leases: map[int64]mvcc.Lease{}}}
 }
 
-// Revision returns the newest revision.
+// Revision returns the current revision.
 func (m *Model) Revision() int64 { return int64(len(m.states) - 1) }
 
-// Compacted returns the revision of the last compaction, or 0.
+// Compacted returns the revision of the last compaction, or 0 if there has been none.
 func (m *Model) Compacted() int64 { return m.compacted }
 
-// Events returns the events of a revision.
+// Events returns the events generated at the given revision.
 func (m *Model) Events(revision int64) []mvcc.Event { return m.events[revision] }
 
-// Frozen returns the model as it is now, for queries only.
-func (m *Model) Frozen() *Model { return new(*m) }
+// Snapshot returns a view of the model that later updates do not affect. It must be used only for
+// queries.
+func (m *Model) Snapshot() *Model { return new(*m) }
 
-// Apply executes an update or answers a query.
+// Apply executes an update or a query and returns its result. A request that fails leaves the model
+// unchanged.
 func (m *Model) Apply(request mvcc.Request) mvcc.Result {
-	s := &step{before: m, keys: maps.Clone(m.states[m.Revision()]), rest: m.rest}
+	s := &step{before: m, keys: maps.Clone(m.states[m.Revision()]), unversioned: m.unversioned}
 	s.leases = maps.Clone(m.leases)
 	result := s.do(request)
 	if s.refusal != 0 {
 		return mvcc.Result{Refusal: s.refusal, Revision: m.Revision()}
 	}
-	m.rest = s.rest
+	m.unversioned = s.unversioned
 	if len(s.events) > 0 {
 		m.states = append(m.states, s.keys)
 		m.events = append(m.events, s.events)
@@ -64,19 +67,20 @@ func (m *Model) Apply(request mvcc.Request) mvcc.Result {
 	return result
 }
 
-// Agree reports whether two results are the same. An empty list or value is as good as none.
-func Agree(a, b mvcc.Result) bool { return Words(a) == Words(b) }
+// Agree reports whether two results are equal. Empty slices and nil slices are considered equal.
+func Agree(a, b mvcc.Result) bool { return Format(a) == Format(b) }
 
-// Words prints requests, results and events with all their fields.
-func Words(v any) string { return fmt.Sprintf("%T%+v", v, v) }
+// Format returns the type and all fields of a request, result or event as text.
+func Format(v any) string { return fmt.Sprintf("%T%+v", v, v) }
 
-// step is one request under way, on copies.
+// step holds the state of a request during its execution. It works on copies, so that a failed
+// request has no effect.
 type step struct {
 	before  *Model
 	keys    state
 	events  []mvcc.Event
 	refusal mvcc.Error
-	rest
+	unversioned
 }
 
 func (s *step) require(holds bool, otherwise mvcc.Error) bool {
@@ -101,7 +105,7 @@ func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 		s.require(r.Revision <= s.before.Revision(), mvcc.ErrFutureRevision)
 		s.compacted = r.Revision
 	default:
-		result = s.aboutLeases(request)
+		result = s.doLease(request)
 	}
 	result.Revision = s.before.Revision()
 	if len(s.events) > 0 {
@@ -110,43 +114,43 @@ func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 	return result
 }
 
-func (s *step) aboutLeases(request mvcc.Request) (result mvcc.Result) {
-	tell := func(id int64) { result.Leases = append(result.Leases, s.lease(id)) }
+func (s *step) doLease(request mvcc.Request) (result mvcc.Result) {
+	addLease := func(id int64) { result.Leases = append(result.Leases, s.lease(id)) }
 	switch r := request.(type) {
 	case mvcc.Grant:
 		s.require(s.leases[r.ID].ID == 0, mvcc.ErrLeaseExists)
 		s.grants++
 		s.clock = max(s.clock, r.Clock)
 		s.leases[r.ID] = mvcc.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, mvcc.MinTTL), GrantedAt: s.clock}
-		tell(r.ID)
+		addLease(r.ID)
 	case mvcc.Revoke:
-		tell(r.ID)
-		s.end(r.ID)
+		addLease(r.ID)
+		s.revoke(r.ID)
 	case mvcc.Renewed:
 		l := s.leases[r.Lease.ID]
 		s.require(l.Serial == r.Lease.Serial, mvcc.ErrLeaseNotFound)
 		l.Renewed = true
 		s.leases[r.Lease.ID] = l
-		tell(r.Lease.ID)
+		addLease(r.Lease.ID)
 	case mvcc.Expire:
 		for _, ref := range r.Leases {
 			if l, found := s.leases[ref.ID]; found && l.Serial == ref.Serial {
-				tell(ref.ID)
-				s.end(ref.ID)
+				addLease(ref.ID)
+				s.revoke(ref.ID)
 			}
 		}
 	case mvcc.Tick:
 		s.clock = max(s.clock, r.Clock)
 	case mvcc.GetLease:
-		tell(r.ID)
-		for _, e := range s.on(r.ID) {
+		addLease(r.ID)
+		for _, e := range s.keysOfLease(r.ID) {
 			if r.Keys {
 				result.Entries = append(result.Entries, mvcc.Entry{Key: e.Key})
 			}
 		}
 	case mvcc.ListLeases:
 		for _, id := range slices.Sorted(maps.Keys(s.leases)) { // sorted
-			tell(id)
+			addLease(id)
 		}
 	default:
 		panic(fmt.Sprintf("revisions: unknown request %T", request))
@@ -154,22 +158,22 @@ func (s *step) aboutLeases(request mvcc.Request) (result mvcc.Result) {
 	return result
 }
 
-// on returns the entries that have a lease.
-func (s *step) on(id int64) []mvcc.Entry {
+// keysOfLease returns the entries attached to the lease with the given ID.
+func (s *step) keysOfLease(id int64) []mvcc.Entry {
 	return s.keys.where(func(e mvcc.Entry) bool { return e.Lease == id })
 }
 
 func (s *step) lease(id int64) mvcc.Lease {
 	l := s.leases[id]
 	s.require(l.ID != 0, mvcc.ErrLeaseNotFound)
-	for _, e := range s.on(id) {
+	for _, e := range s.keysOfLease(id) {
 		l.Keys++
 		l.Bytes = l.Bytes + int64(len(e.Key)+len(e.Value))
 	}
 	return l
 }
 
-func (s *step) end(id int64) {
-	s.remove(s.on(id))
+func (s *step) revoke(id int64) {
+	s.remove(s.keysOfLease(id))
 	delete(s.leases, id)
 }

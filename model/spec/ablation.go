@@ -1,28 +1,30 @@
 package spec
 
-// Noticed says what comes of leaving one guard out.
-type Noticed struct {
-	Guard string // Action.guard
-	By    string // a model whose graph then differs, or "a step that it alone refuses"; "": nothing
+// AblationResult reports whether disabling one guard was detected.
+type AblationResult struct {
+	Guard string // in the form "Action.guard"
+	// DetectedBy is the name of a model whose state graph changed, or "a step that only this guard
+	// rejects". It is empty if the change went undetected.
+	DetectedBy string
 }
 
-// Ablate leaves out each guard, one at a time. One that counts in models is noticed by
-// a graph that is no longer the recorded one; one that only runs have by a step that
-// nothing else refuses.
-func Ablate() []Noticed {
-	var all []Noticed
+// Ablate disables each guard in turn and reports whether the change is detected, which shows that
+// the guard is tested. A guard is detected by a scripted step that no other guard rejects, or by a
+// bounded model whose state graph no longer has the recorded size.
+func Ablate() []AblationResult {
+	var all []AblationResult
 	for _, act := range actions {
 		for k := range act.guards {
 			g := &act.guards[k]
-			all = append(all, Noticed{act.Name + "." + g.name, noticed(act, g)})
+			all = append(all, AblationResult{act.Name + "." + g.name, detectedBy(act, g)})
 		}
 	}
 	return all
 }
 
-func noticed(act *Action, g *guard) string {
-	if refused(act, g) {
-		return "a step that it alone refuses"
+func detectedBy(act *Action, g *guard) string {
+	if hasGuardCase(act, g) {
+		return "a step that only this guard rejects"
 	}
 	if g.only.counts(false) && act.all != nil {
 		for k := range Models {
@@ -34,17 +36,18 @@ func noticed(act *Action, g *guard) string {
 	return ""
 }
 
-func refused(act *Action, g *guard) bool {
-	for k := range refusals {
-		if r := &refusals[k]; r.act == act && r.guard == g.name && r.refuses(g.id) {
+func hasGuardCase(act *Action, g *guard) bool {
+	for k := range guardCases {
+		if r := &guardCases[k]; r.act == act && r.guard == g.name && r.isSoleObstacle(g.id) {
 			return true
 		}
 	}
 	return false
 }
 
-// differs walks the model without a guard, as far as its recorded size.
+// differs reports whether disabling the given guard changes the size of the model's state graph or
+// violates an invariant. The search stops once it exceeds the recorded number of states.
 func (m *Model) differs(without Guard) bool {
 	g := Enumerate(&m.Config, without, m.States, nil)
-	return g.Over || g.Broken != "" || g.States != m.States || g.Steps != m.Steps
+	return g.LimitReached || g.Violated != "" || g.States != m.States || g.Steps != m.Steps
 }

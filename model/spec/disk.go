@@ -1,14 +1,15 @@
 package spec
 
-// Writing, syncing, replying: replies leave only after the writes before them are
-// durable. A bounded model syncs everything at once, a run up to a position.
+// This file models writes, fsync and replies. A reply is sent only after the preceding writes are
+// durable. In a bounded model a sync covers all pending writes, whereas in trace mode it covers the
+// writes up to a log position.
 
-// write is one that no sync has covered yet.
+// write is a log write that is not yet durable.
 type write struct {
 	pos     Pos
-	pro     Ballot // the promise after it
+	pro     Ballot // promised ballot after this write
 	longest int64
-	i       Inst // 0: no entry
+	i       Inst // instance of entry e, or 0 if the write contains no entry
 	e       Entry
 }
 
@@ -21,22 +22,22 @@ const (
 	replyAck
 )
 
-// reply is a message that waits for a sync.
+// reply is a message that must not be sent before the writes up to pos are durable.
 type reply struct {
 	pos  Pos
 	kind replyKind
 	b    Ballot
-	i    Inst   // commit index, or instance
+	i    Inst   // commit index for a Prepare or promise, instance for a vote
 	r    uint64 // lease round
 	log  log
 }
 
-// split says whether a write and its sync are two steps on node n.
+// split reports whether a write and its fsync are separate steps on node n.
 func (s *State) split(n int) bool {
 	return s.cfg.Runs || s.cfg.SplitSync && s.cfg.Crashers.Has(n)
 }
 
-// diskPro and diskLog are what a crash of n would leave.
+// diskPro returns the promise that would survive a crash of node n.
 func (s *State) diskPro(n int) Ballot {
 	if s.split(n) {
 		return s.nodes[n].dpro
@@ -51,14 +52,14 @@ func (s *State) diskLog(n int) *log {
 	return &s.nodes[n].log
 }
 
-// writePro promises ballot b.
+// writePro records a promise of ballot b on node a.N.
 func (s *State) writePro(a *Args, b Ballot) {
 	n := &s.nodes[a.N]
 	n.pro = b
 	s.pend(a, write{})
 }
 
-// writeEntry accepts an entry.
+// writeEntry stores entry e at instance i in the log of node a.N.
 func (s *State) writeEntry(a *Args, i Inst, e Entry) {
 	s.nodes[a.N].log.set(i, e)
 	s.pend(a, write{i: i, e: e})
@@ -75,21 +76,21 @@ func (s *State) pend(a *Args, w write) {
 	n.pend = append(n.pend, w)
 }
 
-// reply lets a message go when what node a.N has written is durable.
+// reply sends r as soon as the preceding writes of node a.N are durable.
 func (s *State) reply(a *Args, r reply) {
 	if !s.split(a.N) {
-		s.leaves(a.N, &r)
+		s.send(a.N, &r)
 		return
 	}
 	r.pos = a.Pos
 	s.nodes[a.N].out = append(s.nodes[a.N].out, r)
 }
 
-// leaves adds a message of node n to those that were sent.
-func (s *State) leaves(n int, r *reply) {
+// send adds a message from node n to the set of sent messages.
+func (s *State) send(n int, r *reply) {
 	switch r.kind {
 	case replyPrepare:
-		t := s.tenure(r.b)
+		t := s.messagesOf(r.b)
 		for _, com := range t.prepares {
 			if com == r.i {
 				return
@@ -97,8 +98,10 @@ func (s *State) leaves(n int, r *reply) {
 		}
 		t.prepares = append(t.prepares, r.i)
 	case replyPromise:
-		t := s.tenure(r.b)
-		if s.cfg.Runs { // a repeated answer is made anew; the one before may still be under way
+		t := s.messagesOf(r.b)
+		// A repeated promise replaces only an earlier one with the same commit index. Other earlier
+		// promises may still be in flight and remain usable.
+		if s.cfg.Runs {
 			t.forget(n, r.i)
 		}
 		t.promises = append(t.promises, promise{node: n, com: r.i, log: r.log})
@@ -109,8 +112,8 @@ func (s *State) leaves(n int, r *reply) {
 	}
 }
 
-// forget drops the promises that a node made with a commit index.
-func (t *tenure) forget(n int, com Inst) {
+// forget removes the promises that node n made with commit index com.
+func (t *ballotMessages) forget(n int, com Inst) {
 	kept := t.promises[:0]
 	for _, p := range t.promises {
 		if p.node != n || p.com != com {
@@ -131,7 +134,8 @@ func (s *State) vote(n int, b Ballot, i Inst) {
 	slot.p2b = append(slot.p2b, votes{b, Set(0).With(n)})
 }
 
-// Sync makes durable what node a.N has written, in a run through a.Pos.
+// syncEffect makes the pending writes of node a.N durable and sends the replies that were waiting
+// for them. In trace mode, it covers only positions up to a.Pos.
 func syncEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.synced = max(n.synced, a.Pos)
@@ -147,7 +151,7 @@ func syncEffect(s *State, a *Args) {
 			waits = append(waits, n.out[k])
 			continue
 		}
-		s.leaves(a.N, &n.out[k])
+		s.send(a.N, &n.out[k])
 	}
 	n.out = waits
 }
@@ -160,7 +164,7 @@ func (n *node) durable(w *write) {
 	}
 }
 
-// unsynced says whether a sync of node n would change anything.
+// unsynced reports whether node n has writes or replies that are waiting for a sync.
 func (s *State) unsynced(n int) bool {
 	m := &s.nodes[n]
 	if m.dpro != m.pro || len(m.out) > 0 {

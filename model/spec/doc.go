@@ -1,20 +1,25 @@
-// Package spec is tla/TLogPaxos.tla as Go: a state, and per action of the spec its
-// guards and its effect, written once from the text of the spec and sharing no code
-// with what it judges. It has two uses.
+// Package spec is a Go translation of tla/TLogPaxos.tla. It defines the state of the specification,
+// and the guards and effect of each action. It was written from the TLA+ text and shares no code
+// with the implementation that it checks.
 //
-//   - Enumerate walks all reachable states of a bounded model. Their number, and on
-//     request the graph itself, is compared with what TLC makes of the same model, so
-//     this text and the spec say the same.
-//   - Step takes one action of a run. The simulator's check spec-step feeds it every trace
-//     event of every node: the action must be enabled, and the state after it must be
-//     the one that the node reports.
+// The package has two modes:
 //
-// Bounded models use the spec's own numbers; in runs ballots and instances have no
-// bound, the log below the commit index is dropped, writes and replies wait for the
-// sync of their own position, and timers are ends on the node's clock. Actions that
-// only runs have (a restart that finds the tail of the log, a hand-over, …) are in the
-// same table, marked so.
+//   - [Enumerate] visits all reachable states of a bounded model. The number of states, and on
+//     request the whole graph, is compared with TLC's result for the same model. This shows that
+//     the translation is faithful.
+//   - [State.Step] executes one action of a recorded run. The simulator's spec-step check passes it
+//     every trace event of every node. The action must be enabled, and the resulting state must
+//     match the state that the node reports.
 //
-// Reading order: state.go, table.go, then a file per group of actions: disk.go,
-// phase1.go, phase2.go, recovery.go, lease.go, handover.go, switch.go; invariant.go; graph.go.
+// Bounded models use the same numbering as the TLA+ specification. In trace mode ([Config.Runs]),
+// ballots and instances are unbounded, the log below the commit index is discarded, writes and
+// replies wait for the fsync of their own log position, and timers are deadlines on the node's
+// clock. Trace mode also has additional actions, such as leadership transfer and a restart that
+// recovers unsynced entries.
+//
+// Short field names such as pro, com and mb are the names of the TLA+ variables.
+//
+// Reading order: state.go and table.go, then one file per group of actions (disk.go, phase1.go,
+// phase2.go, recovery.go, restart.go, lease.go, handover.go, switch.go), then invariant.go and
+// graph.go.
 package spec

@@ -2,27 +2,28 @@ package spec
 
 import "fmt"
 
-// Graph is what Enumerate found.
+// Graph summarizes the state graph that [Enumerate] explored.
 type Graph struct {
-	States      int
-	Steps       int    // taken from all states, also those that change nothing
-	Transitions int    // (state, action, state) that differ, without steps that change nothing
-	Depth       int    // states on the longest shortest path, as TLC counts
-	Broken      string // an invariant that a state breaks; "": none
-	Over        bool   // the limit was reached
+	States       int
+	Steps        int    // number of actions executed, including those that leave the state unchanged
+	Transitions  int    // number of distinct (state, action, state) edges, excluding self-loops
+	Depth        int    // number of breadth-first levels, as counted by TLC
+	Violated     string // name of a violated invariant, or "" if all hold
+	LimitReached bool   // whether the search stopped at the state limit
 }
 
-// Look is called with each transition of a graph: the numbers of its states, from 0 on
-// in the order of their finding.
-type Look func(from int, act *Action, to int, after *State)
+// Visitor is called for each transition of a state graph. States are numbered from 0 in order of
+// discovery, and after is the state with the number to.
+type Visitor func(from int, act *Action, to int, after *State)
 
-// Enumerate walks all states that the model c can reach, breadth first, without one of
-// the guards if without isn't 0, and stops at a broken invariant or beyond limit states
-// (0: none).
-func Enumerate(c *Config, without Guard, limit int, look Look) Graph {
-	e := &walk{graph: Graph{Depth: 1}, known: map[string]int{}, look: look, limit: limit}
+// Enumerate visits all reachable states of the model c in breadth-first order, and calls visit for
+// each transition unless visit is nil. If without is not 0, that guard is disabled. The search
+// stops when an invariant is violated or when it has found more than limit states. A limit of 0
+// means no limit.
+func Enumerate(c *Config, without Guard, limit int, visit Visitor) Graph {
+	e := &walk{graph: Graph{Depth: 1}, known: map[string]int{}, visit: visit, limit: limit}
 	first := Init(c)
-	first.Without(without)
+	first.DisableGuard(without)
 	e.find(first)
 	for level := 0; len(e.next) > 0 && !e.stop(); level++ {
 		now := e.next
@@ -39,9 +40,9 @@ func Enumerate(c *Config, without Guard, limit int, look Look) Graph {
 
 type walk struct {
 	graph Graph
-	known map[string]int // number of a state by key; never ranged over
+	known map[string]int // maps a state's key to its number (never iterated over)
 	next  []found
-	look  Look
+	visit Visitor
 	limit int
 	b     []byte
 }
@@ -51,9 +52,10 @@ type found struct {
 	state  *State
 }
 
-func (e *walk) stop() bool { return e.graph.Over || e.graph.Broken != "" }
+func (e *walk) stop() bool { return e.graph.LimitReached || e.graph.Violated != "" }
 
-// find numbers a state, and keeps it if it is new.
+// find returns the number of state s. A new state is checked against the invariants and queued for
+// expansion.
 func (e *walk) find(s *State) (number int, isNew bool) {
 	e.b = s.key(e.b[:0])
 	if number, ok := e.known[string(e.b)]; ok {
@@ -62,10 +64,10 @@ func (e *walk) find(s *State) (number int, isNew bool) {
 	number = len(e.known)
 	e.known[string(e.b)] = number
 	e.graph.States++
-	if e.graph.Broken == "" {
-		e.graph.Broken = s.Broken()
+	if e.graph.Violated == "" {
+		e.graph.Violated = s.ViolatedInvariant()
 	}
-	e.graph.Over = e.limit > 0 && e.graph.States > e.limit
+	e.graph.LimitReached = e.limit > 0 && e.graph.States > e.limit
 	e.next = append(e.next, found{number, s})
 	return number, true
 }
@@ -75,7 +77,7 @@ func (e *walk) expand(number int, s *State) {
 		act *Action
 		to  int
 	}
-	seen := map[edge]bool{} // never ranged over
+	seen := map[edge]bool{} // never iterated over
 	for _, act := range actions {
 		if act.all == nil {
 			continue
@@ -93,8 +95,8 @@ func (e *walk) expand(number int, s *State) {
 			}
 			seen[edge{act, to}] = true
 			e.graph.Transitions++
-			if e.look != nil {
-				e.look(number, act, to, after)
+			if e.visit != nil {
+				e.visit(number, act, to, after)
 			}
 		})
 	}

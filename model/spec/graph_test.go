@@ -15,7 +15,7 @@ func TestGraphsAreAsLargeAsTLCs(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			g := Enumerate(&m.Config, 0, 0, nil)
 			t.Log(g)
-			require.Empty(t, g.Broken)
+			require.Empty(t, g.Violated)
 			require.Equal(t, m.States, g.States)
 		})
 	}

@@ -1,7 +1,7 @@
 package spec
 
-// Hand-over (tla/TLogLease.tla): the master stops admitting, revokes its lease, leaves
-// its ballot for good, and only then says Release.
+// This file models leadership transfer (see tla/TLogLease.tla). The master stops admitting updates,
+// revokes its lease and leaves its ballot permanently before it sends Release.
 
 var handOverGuards = []guard{
 	{name: "own", holds: func(s *State, a *Args) bool { return s.started(a.N, a.B) }},
@@ -13,28 +13,28 @@ var handOverGuards = []guard{
 	}},
 }
 
-func handOverEffect(s *State, a *Args) { s.tenure(a.B).handed = true }
+func handOverEffect(s *State, a *Args) { s.messagesOf(a.B).handedOver = true }
 
 var releaseGuards = []guard{
 	{name: "told", holds: func(s *State, a *Args) bool {
 		t := s.find(a.B)
-		return t != nil && t.handed
+		return t != nil && t.handedOver
 	}},
 }
 
-// releaseEffect drops a grant only if it is exactly b's; what a restart found promised
-// to the same owner, in b or below it, counts as b's.
+// releaseEffect drops the node's grant if it was given in the released ballot a.B. It also ends a
+// restart quarantine for an earlier ballot of the same owner.
 func releaseEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.released = max(n.released, a.B)
-	if n.grant == a.B || n.quiet && n.grant.Owner() == a.B.Owner() && n.grant < a.B {
+	if n.grant == a.B || n.quarantined && n.grant.Owner() == a.B.Owner() && n.grant < a.B {
 		n.grant = 0
 		n.rem = 0
-		n.quiet = false
+		n.quarantined = false
 	}
 }
 
-// A master that gave up, and has left its ballot, may drop the grant to itself.
+// dropGuards allow a former master to drop its grant to itself once it has left its ballot.
 var dropGuards = []guard{
 	{name: "left", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
 	{name: "own", holds: func(s *State, a *Args) bool {
@@ -47,10 +47,10 @@ func dropEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.grant = 0
 	n.rem = 0
-	n.quiet = false
+	n.quarantined = false
 }
 
-// used: ballot b proposed something for instance i.
+// used reports whether any value was proposed for instance i in ballot b.
 func (s *State) used(b Ballot, i Inst) bool {
 	if i > Inst(len(s.slots)) {
 		return false

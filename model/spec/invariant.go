@@ -1,6 +1,6 @@
 package spec
 
-// invariants are those of the spec, in its order.
+// invariants lists the invariants of tla/TLogPaxos.tla, in the same order.
 var invariants = []struct {
 	name  string
 	holds func(*State) bool
@@ -18,8 +18,9 @@ var invariants = []struct {
 	{"MajorityAgreement", func(s *State) bool { return s.agreement(s.cfg.Voters.majority) }},
 }
 
-// Broken names an invariant that the state of a bounded model breaks; "" if none.
-func (s *State) Broken() string {
+// ViolatedInvariant returns the name of the first invariant that s violates, or "" if all hold. It
+// applies only to states of bounded models.
+func (s *State) ViolatedInvariant() string {
 	for _, inv := range invariants {
 		if !inv.holds(s) {
 			return inv.name
@@ -28,7 +29,7 @@ func (s *State) Broken() string {
 	return ""
 }
 
-// chosenAt lists the values chosen at i by a quorum rule.
+// chosenAt returns the values that are chosen at instance i under the given quorum rule.
 func (s *State) chosenAt(i Inst, quorum func(Set) bool) (values []Value) {
 	if i == 0 || i > Inst(len(s.slots)) {
 		return nil
@@ -62,7 +63,7 @@ func (s *State) agreement(quorum func(Set) bool) bool {
 	return true
 }
 
-// oneProposal: a ballot proposes one value per instance.
+// oneProposal checks that each ballot proposes at most one value per instance.
 func oneProposal(s *State) bool {
 	for i := range s.slots {
 		for k, p := range s.slots[i].p2a {
@@ -76,7 +77,7 @@ func oneProposal(s *State) bool {
 	return true
 }
 
-// prefixCommit: what a node calls committed is chosen, without a hole.
+// prefixCommit checks that every entry up to a node's commit index contains the chosen value.
 func prefixCommit(s *State) bool {
 	for k := range s.nodes {
 		n := &s.nodes[k]
@@ -89,11 +90,11 @@ func prefixCommit(s *State) bool {
 	return true
 }
 
-// promiseDurability: a vote or a promise that was sent can't be forgotten.
+// promiseDurability checks that every vote and promise that has been sent is durable on its sender.
 func promiseDurability(s *State) bool {
-	for k := range s.tenures {
-		for _, p := range s.tenures[k].promises {
-			if s.diskPro(p.node) < s.tenures[k].b {
+	for k := range s.ballots {
+		for _, p := range s.ballots[k].promises {
+			if s.diskPro(p.node) < s.ballots[k].b {
 				return false
 			}
 		}
@@ -136,7 +137,7 @@ func leaseExclusion(s *State) bool {
 	return held <= 1
 }
 
-// ownGrant: a leased master honours its own grant for at least as long.
+// ownGrant checks that a master honours its own grant for at least as long as its lease lasts.
 func ownGrant(s *State) bool {
 	for k := range s.nodes {
 		if n := &s.nodes[k]; n.lease > 0 && (n.rem < n.lease || n.grant.Owner() != k) {
@@ -146,7 +147,8 @@ func ownGrant(s *State) bool {
 	return true
 }
 
-// linearRead: a node that may answer a read knows of everything any client has seen.
+// linearRead checks that a node that may serve reads has committed every instance that any client
+// has seen.
 func linearRead(s *State) bool {
 	for k := range s.nodes {
 		if n := &s.nodes[k]; n.ph == Master && n.lease > 0 && n.com >= n.bar && n.com < s.seen {
@@ -165,7 +167,7 @@ func ackedChosen(s *State) bool {
 	return true
 }
 
-// inEveryZone: every chosen batch is on a disk in every datacentre.
+// inEveryZone checks that every chosen batch is on a disk in every datacentre.
 func inEveryZone(s *State) bool {
 	for i := Inst(1); i <= Inst(len(s.slots)); i++ {
 		if len(s.cfg.Zones) > 0 && len(s.chosenAt(i, s.accepts)) > 0 && !s.everywhere(i) {

@@ -6,24 +6,26 @@ import (
 	"slices"
 )
 
-// clone returns an independent copy.
+// clone returns a deep copy of s.
 func (s *State) clone() *State {
 	c := *s
 	c.nodes = slices.Clone(s.nodes)
 	for k := range c.nodes {
 		n := &c.nodes[k]
-		n.log, n.dlog = n.log.clone(), n.dlog.clone()
+		n.log = n.log.clone()
+		n.dlog = n.dlog.clone()
 		n.pend = slices.Clone(n.pend)
 		n.out = slices.Clone(n.out)
-		n.due = slices.Clone(n.due)
+		n.reproposals = slices.Clone(n.reproposals)
 	}
 	c.slots = slices.Clone(s.slots)
 	for k := range c.slots {
-		c.slots[k].p2a, c.slots[k].p2b = slices.Clone(c.slots[k].p2a), slices.Clone(c.slots[k].p2b)
+		c.slots[k].p2a = slices.Clone(c.slots[k].p2a)
+		c.slots[k].p2b = slices.Clone(c.slots[k].p2b)
 	}
-	c.tenures = slices.Clone(s.tenures)
-	for k := range c.tenures {
-		t := &c.tenures[k]
+	c.ballots = slices.Clone(s.ballots)
+	for k := range c.ballots {
+		t := &c.ballots[k]
 		t.prepares = slices.Clone(t.prepares)
 		t.promises = slices.Clone(t.promises)
 		t.acks = slices.Clone(t.acks)
@@ -31,8 +33,9 @@ func (s *State) clone() *State {
 	return &c
 }
 
-// key is the state as bytes: equal for equal states of the spec. What the spec has no
-// variable for follows from the rest in a bounded model, and is left out.
+// key appends a canonical encoding of s to b, such that equal states of the specification have
+// equal encodings. It omits fields that have no TLA+ variable, because in a bounded model they are
+// determined by the other fields.
 func (s *State) key(b []byte) []byte {
 	for k := range s.nodes {
 		b = s.nodes[k].key(b)
@@ -40,13 +43,13 @@ func (s *State) key(b []byte) []byte {
 	for i := range s.slots {
 		b = s.slots[i].key(b)
 	}
-	order := make([]*tenure, 0, len(s.tenures))
-	for k := range s.tenures {
-		if !s.tenures[k].silent() {
-			order = append(order, &s.tenures[k])
+	order := make([]*ballotMessages, 0, len(s.ballots))
+	for k := range s.ballots {
+		if !s.ballots[k].empty() {
+			order = append(order, &s.ballots[k])
 		}
 	}
-	slices.SortFunc(order, func(x, y *tenure) int { return cmp.Compare(x.b, y.b) })
+	slices.SortFunc(order, func(x, y *ballotMessages) int { return cmp.Compare(x.b, y.b) })
 	b = append(b, byte(len(order)))
 	for _, t := range order {
 		b = t.key(b)
@@ -70,7 +73,7 @@ func (n *node) key(b []byte) []byte {
 	})
 }
 
-// key lists the entries that there are.
+// key appends an encoding of the non-empty entries of the log to b.
 func (l *log) key(b []byte) []byte {
 	for i := l.base + 1; i <= l.last(); i++ {
 		if e := l.at(i); e != (Entry{}) {
@@ -85,19 +88,19 @@ func (s *slot) key(b []byte) []byte {
 	return sorted(b, s.p2b, func(b []byte, v *votes) []byte { return num(b, uint64(v.b), uint64(v.set)) })
 }
 
-// silent: nothing was sent in the ballot but proposals and votes.
-func (t *tenure) silent() bool {
-	return len(t.prepares)+len(t.promises)+len(t.acks) == 0 && t.told.last == 0 && t.asked.last == 0
+// empty reports whether no messages have been sent in the ballot, apart from proposals and votes.
+func (t *ballotMessages) empty() bool {
+	return len(t.prepares)+len(t.promises)+len(t.acks) == 0 && t.cmt.last == 0 && t.lreq.last == 0
 }
 
-func (t *tenure) key(b []byte) []byte {
-	b = num(b, uint64(t.b), t.told.first, t.told.last, t.asked.first, t.asked.last)
+func (t *ballotMessages) key(b []byte) []byte {
+	b = num(b, uint64(t.b), t.cmt.first, t.cmt.last, t.lreq.first, t.lreq.last)
 	b = sorted(b, t.prepares, func(b []byte, com *Inst) []byte { return num(b, uint64(*com)) })
 	b = sorted(b, t.promises, func(b []byte, p *promise) []byte { return p.log.key(num(b, uint64(p.node), uint64(p.com))) })
 	return sorted(b, t.acks, func(b []byte, a *ack) []byte { return num(b, a.round, uint64(a.set)) })
 }
 
-// sorted appends the keys of a set's elements, in their order and each once.
+// sorted appends the encodings of the elements of set to b, in sorted order and without duplicates.
 func sorted[T any](b []byte, set []T, key func([]byte, *T) []byte) []byte {
 	if len(set) == 0 {
 		return append(b, 0)

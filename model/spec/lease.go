@@ -2,28 +2,31 @@ package spec
 
 import "slices"
 
-// Leases. A round starts the master's timer when the request leaves, an acceptor's when
-// it arrives, which is later. Bounded models count every timer down at its worst case;
-// in runs a timer is its end on its node's clock, and Clock takes the place of Tick.
+// This file models leases. The master's timer starts when it sends a request, and an acceptor's
+// timer starts later, when the request arrives. In bounded models, the Tick action counts all
+// timers down, assuming the worst-case clock error. In trace mode, a timer is a deadline on the
+// node's own clock, and ExpireTimers replaces Tick.
 
-// drift is how much a clock may err over a period: 2 %.
+// drift returns the maximum clock error over the given period, which is 2%.
 func drift(period int64) int64 { return period / 50 }
 
-// honoured is what an acceptor's timer shows after a grant.
-func (s *State) honoured(a *Args) int64 {
+// grantTimer returns the value of an acceptor's timer immediately after a grant. This is a deadline
+// in trace mode and a remaining duration in bounded models.
+func (s *State) grantTimer(a *Args) int64 {
 	if s.cfg.Runs {
 		return a.Now + a.Period + 2*drift(a.Period)
 	}
 	return s.cfg.LeaseA - s.cfg.Drift
 }
 
-// Clock ends the timers of node k whose time has come.
-func (s *State) Clock(k int, now int64) {
+// ExpireTimers ends the grant and the lease of node k if their deadlines are at or before now. It
+// is used only in trace mode.
+func (s *State) ExpireTimers(k int, now int64) {
 	n := &s.nodes[k]
 	if n.rem != 0 && n.rem <= now {
 		n.grant = 0
 		n.rem = 0
-		n.quiet = false
+		n.quarantined = false
 	}
 	if n.lease != 0 && n.lease <= now {
 		n.lease = 0
@@ -44,17 +47,20 @@ func requestEffect(s *State, a *Args) {
 	if s.cfg.Runs {
 		n.lrnd = a.R
 		n.lrem = 0
-		n.asked[a.R%heldRounds] = asked{a.R, a.Now + a.Period}
+		n.rounds[a.R%heldRounds] = leaseRound{a.R, a.Now + a.Period}
 	}
-	s.tenure(n.mb).asked.add(n.lrnd)
+	s.messagesOf(n.mb).lreq.add(n.lrnd)
 	s.grants(a, n.mb, n.lrnd)
 }
 
-// grants honours ballot b, and tells so: when a restart would find whom, and for how
-// long.
+// grants makes node a.N grant round r of ballot b. The grant takes effect immediately, but the
+// acknowledgement is sent only after the promise of b and the lease period are durable. Otherwise
+// the node could restart without knowing whose lease to honour, or for how long.
 func (s *State) grants(a *Args, b Ballot, r uint64) {
 	n := &s.nodes[a.N]
-	n.grant, n.rem, n.quiet = b, s.honoured(a), false
+	n.grant = b
+	n.rem = s.grantTimer(a)
+	n.quarantined = false
 	if !s.cfg.Runs {
 		s.ack(a.N, b, r)
 		return
@@ -70,14 +76,14 @@ func (s *State) grants(a *Args, b Ballot, r uint64) {
 		pro = n.pend[k].pro
 		longest = n.pend[k].longest
 	}
-	s.rests(a, reply{kind: replyAck, b: b, r: r}, k)
+	s.replyAfterWrites(a, reply{kind: replyAck, b: b, r: r}, k)
 }
 
-// rests sends a reply that rests on the first k of the writes that no sync covers yet.
-func (s *State) rests(a *Args, r reply, k int) {
+// replyAfterWrites sends r as soon as the first k pending writes of node a.N are durable.
+func (s *State) replyAfterWrites(a *Args, r reply, k int) {
 	n := &s.nodes[a.N]
 	if k == 0 {
-		s.leaves(a.N, &r)
+		s.send(a.N, &r)
 		return
 	}
 	r.pos = n.pend[k-1].pos
@@ -85,9 +91,9 @@ func (s *State) rests(a *Args, r reply, k int) {
 }
 
 func (s *State) ack(n int, b Ballot, r uint64) {
-	t := s.tenure(b)
+	t := s.messagesOf(b)
 	if s.cfg.Runs {
-		void := func(a ack) bool { return a.round+2*heldRounds <= t.asked.last } // no guard asks for these any more
+		void := func(a ack) bool { return a.round+2*heldRounds <= t.lreq.last } // too old for any guard to use
 		if void(ack{round: r}) {
 			return
 		}
@@ -118,7 +124,7 @@ func (s *State) acked(b Ballot, r uint64) Set {
 var grantGuards = []guard{
 	{name: "asked", holds: func(s *State, a *Args) bool {
 		t := s.find(a.B)
-		return t != nil && t.asked.has(a.R)
+		return t != nil && t.lreq.has(a.R)
 	}, only: inRuns},
 	{name: "other", holds: notOwner},
 	{name: "ballot", holds: func(s *State, a *Args) bool { return s.nodes[a.N].pro == a.B }},
@@ -133,9 +139,9 @@ func grantEffect(s *State, a *Args) { s.grants(a, a.B, a.R) }
 
 func allGrants(s *State, try func(Args)) {
 	for n := range s.nodes {
-		for k := range s.tenures {
-			t := &s.tenures[k]
-			for r := t.asked.first; r <= t.asked.last && r != 0; r++ {
+		for k := range s.ballots {
+			t := &s.ballots[k]
+			for r := t.lreq.first; r <= t.lreq.last && r != 0; r++ {
 				try(Args{N: n, B: t.b, R: r})
 			}
 		}
@@ -146,7 +152,7 @@ var holdGuards = []guard{
 	{name: "master", holds: leads},
 	{name: "ballot", holds: leadsIn, only: inRuns},
 	{name: "longer", holds: func(s *State, a *Args) bool { return s.nodes[a.N].lrem > s.nodes[a.N].lease }, only: inModels},
-	{name: "round", holds: func(s *State, a *Args) bool { return s.nodes[a.N].asked[a.R%heldRounds].round == a.R }, only: inRuns},
+	{name: "round", holds: func(s *State, a *Args) bool { return s.nodes[a.N].rounds[a.R%heldRounds].round == a.R }, only: inRuns},
 	{name: "quorum", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
 		r := n.lrnd
@@ -160,7 +166,7 @@ var holdGuards = []guard{
 func holdEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	if s.cfg.Runs {
-		n.lease = max(n.lease, n.asked[a.R%heldRounds].end)
+		n.lease = max(n.lease, n.rounds[a.R%heldRounds].end)
 		return
 	}
 	n.lease = n.lrem
@@ -191,8 +197,8 @@ func tickEffect(s *State, _ *Args) {
 	}
 }
 
-// readGuards: who may answer a read, and that it knows of everything any client has
-// seen.
+// readGuards determine whether a node may serve a read. In trace mode, they also check that the
+// node has committed every instance that any client has seen.
 var readGuards = []guard{
 	{name: "master", holds: leads},
 	{name: "lease", holds: func(s *State, a *Args) bool { return s.nodes[a.N].lease > 0 }},

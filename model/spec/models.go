@@ -5,24 +5,27 @@ import (
 	"strings"
 )
 
-// Model is a bounded model, and what TLC says of it (tla/README.md).
+// Model is a bounded model together with the size of its state graph according to TLC. See
+// tla/README.md.
 type Model struct {
 	Name   string
 	Config Config
-	States int  // distinct
-	Steps  int  // taken from all of them; 0: not recorded
-	Quick  bool // small enough for every test run
+	States int  // number of distinct states
+	Steps  int  // number of actions executed from all states, or 0 if not recorded
+	Quick  bool // whether the model is small enough for every test run
 }
 
-// base is what the models share: three voters, two ballots.
+// base returns the default configuration, with three voters and two ballots, after applying change
+// to it.
 func base(change func(*Config)) Config {
 	c := Config{Nodes: 3, Voters: 0b111, Standing: 2, MaxBallot: 2, MaxInst: 1, Window: 1, HoleFree: true}
 	change(&c)
 	return c
 }
 
-// Models are those on which this package is compared with TLC: the MC ones stand in
-// tla/models, the OR ones are smaller, so that every test run can walk them.
+// Models lists the models on which this package is compared with TLC. Those whose names start with
+// MC also exist in tla/models. Those whose names start with OR are smaller, so that every test run
+// can enumerate them.
 var Models = []Model{
 	{Name: "ORlease", States: 4_107, Steps: 10_061, Quick: true, Config: base(func(c *Config) {
 		c.Nodes = 2
@@ -90,7 +93,7 @@ var Models = []Model{
 	})},
 }
 
-// TLC returns the model as TLC's configuration file, without invariants.
+// TLC returns the contents of a TLC configuration file for c. The file specifies no invariants.
 func (c *Config) TLC() string {
 	zones := make([]string, len(c.Zones))
 	for k, z := range c.Zones {
@@ -133,7 +136,7 @@ func (c *Config) nodeSet(s Set) string {
 
 func truth(b bool) string { return strings.ToUpper(fmt.Sprint(b)) }
 
-// Find returns a model by its name; nil: there is none.
+// Find returns the model with the given name, or nil if there is none.
 func Find(name string) *Model {
 	for k := range Models {
 		if Models[k].Name == name {

@@ -1,24 +1,25 @@
 package spec
 
-// Phase 1: standing, promising, leading.
+// This file models phase 1 of Paxos: the actions StartElection, Promise and BecomeMaster.
 
-// mayPromise: no grant stands against the owner of b.
+// mayPromise reports whether the node is free to promise ballot a.B, which requires that it has no
+// unexpired grant to a different owner.
 func mayPromise(s *State, a *Args) bool {
 	n := &s.nodes[a.N]
 	return n.rem == 0 || n.grant != 0 && n.grant.Owner() == a.B.Owner()
 }
 
-func mayVote(s *State, a *Args) bool { return !s.nodes[a.N].mute && s.voters(a.N).Has(a.N) }
+func mayVote(s *State, a *Args) bool { return !s.nodes[a.N].nonVoting && s.voters(a.N).Has(a.N) }
 
 func higher(s *State, a *Args) bool   { return a.B > s.nodes[a.N].pro }
 func isOwner(s *State, a *Args) bool  { return s.owns(a.N, a.B, s.nodes[a.N].epoch) }
 func notOwner(s *State, a *Args) bool { return !isOwner(s, a) }
 func leads(s *State, a *Args) bool    { return s.nodes[a.N].ph == Master }
 
-// leadsIn: a run's event names the ballot that the node leads in.
+// leadsIn reports whether a.B is the ballot in which the node is currently candidate or master.
 func leadsIn(s *State, a *Args) bool { return s.nodes[a.N].mb == a.B }
 
-// suffix is what node n has accepted above f.
+// suffix returns the entries that node n has accepted above instance f and above its snapshot.
 func (s *State) suffix(n int, f Inst) log {
 	m := &s.nodes[n]
 	out := log{base: max(f, m.snap)}
@@ -28,14 +29,14 @@ func (s *State) suffix(n int, f Inst) log {
 	return out
 }
 
-// leave: a node that takes up a ballot of another node is no longer master (StepDown).
+// leave makes the node a follower and clears its proposer and lease state (spec: StepDown).
 func (n *node) leave() {
 	n.ph = Follower
 	n.mb = 0
 	n.bar = 0
 	n.top = 0
-	n.due = nil
-	n.rest = false
+	n.reproposals = nil
+	n.wasElected = false
 	n.lease = 0
 	n.lrem = 0
 	n.lrnd = 0
@@ -60,7 +61,7 @@ func startEffect(s *State, a *Args) {
 	n.ph = Candidate
 	n.mb = a.B
 	if s.cfg.Runs {
-		s.tenure(a.B).epoch = n.epoch
+		s.messagesOf(a.B).epoch = n.epoch
 	}
 }
 
@@ -72,7 +73,7 @@ func allStarts(s *State, try func(Args)) {
 	}
 }
 
-// numbered is the ballot of a number of the spec, from 1 on.
+// numbered converts ballot number k of the TLA+ specification, starting at 1, to a Ballot.
 func (c *Config) numbered(k int) Ballot {
 	return MakeBallot(uint64((k-1)/c.Standing+1), (k-1)%c.Standing)
 }
@@ -91,19 +92,20 @@ var promiseGuards = []guard{
 	{name: "switched", holds: switched, only: inRuns},
 }
 
-// repeated: in a run a Prepare comes again, and is answered again. A crash may have
-// kept the promise and lost the answer.
+// repeated reports whether the node has already promised ballot a.B. In trace mode, a node responds
+// again to a retransmitted Prepare, because a crash may have preserved the promise but lost the
+// response.
 func repeated(s *State, a *Args) bool { return s.cfg.Runs && a.B == s.nodes[a.N].pro }
 
 func promiseEffect(s *State, a *Args) {
 	if s.cfg.Runs {
-		t := s.tenure(a.B)
+		t := s.messagesOf(a.B)
 		a.I = t.prepares[len(t.prepares)-1]
 	}
 	n := &s.nodes[a.N]
 	r := reply{kind: replyPromise, b: a.B, i: n.com, log: s.suffix(a.N, a.I)}
 	if a.B == n.pro {
-		s.rests(a, r, len(n.pend))
+		s.replyAfterWrites(a, r, len(n.pend))
 		return
 	}
 	s.writePro(a, a.B)
@@ -113,16 +115,17 @@ func promiseEffect(s *State, a *Args) {
 
 func allPromises(s *State, try func(Args)) {
 	for n := range s.nodes {
-		for k := range s.tenures {
-			for _, com := range s.tenures[k].prepares {
-				try(Args{N: n, B: s.tenures[k].b, I: com})
+		for k := range s.ballots {
+			for _, com := range s.ballots[k].prepares {
+				try(Args{N: n, B: s.ballots[k].b, I: com})
 			}
 		}
 	}
 }
 
-// promised returns the promises that node n has in its ballot from q, and from whom. Of a
-// promise that was made again, those count that n can use.
+// promised returns the promises that the nodes in q have sent for the current ballot of node n, and
+// the set of their senders. If a node has sent several promises, those with a commit index above
+// that of n are omitted unless there are no others.
 func (s *State) promised(n int, q Set) (from []promise, who Set) {
 	t := s.find(s.nodes[n].mb)
 	if t == nil {
@@ -136,7 +139,8 @@ func (s *State) promised(n int, q Set) (from []promise, who Set) {
 	}
 	for _, p := range t.promises {
 		if q.Has(p.node) && (p.com <= s.nodes[n].com || !usable.Has(p.node)) {
-			from, who = append(from, p), who.With(p.node)
+			from = append(from, p)
+			who = who.With(p.node)
 		}
 	}
 	return from, who
@@ -162,9 +166,10 @@ var masterGuards = []guard{
 	{name: "switched", holds: switched, only: inRuns},
 }
 
-// again returns what a quorum's promises make the new master propose again, from the
-// instance above its commit index on: per instance the value of the highest ballot.
-func again(com Inst, from []promise) []Value {
+// valuesToRepropose returns the values that a new master must re-propose, starting at instance
+// com+1. For each instance, this is the value with the highest ballot in the promises, or Noop if
+// they contain none.
+func valuesToRepropose(com Inst, from []promise) []Value {
 	hi := com
 	for k := range from {
 		for i := from[k].log.last(); i > hi; i-- {
@@ -189,17 +194,17 @@ func again(com Inst, from []promise) []Value {
 func masterEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	from, _ := s.promised(a.N, a.Q)
-	values := again(n.com, from)
+	values := valuesToRepropose(n.com, from)
 	n.bar = n.com + Inst(len(values))
 	n.top = n.com
 	n.ph = Master
-	t := s.tenure(n.mb)
+	t := s.messagesOf(n.mb)
 	t.elected = true
-	if s.cfg.Runs { // proposed one by one, then a barrier of this ballot
-		n.due = values
-		n.rest = true
+	if s.cfg.Runs { // each re-proposal and the barrier are separate Propose steps
+		n.reproposals = values
+		n.wasElected = true
 		n.bar++
-		t.told = span{first: 1, last: uint64(n.com)}
+		t.cmt = span{first: 1, last: uint64(n.com)}
 		return
 	}
 	for _, v := range values {
@@ -207,7 +212,8 @@ func masterEffect(s *State, a *Args) {
 	}
 }
 
-// allMasters tries every set of voters; that it is a quorum is a guard.
+// allMasters calls try for every node and every non-empty set of voters. A guard of the action
+// rejects the sets that are not quorums.
 func allMasters(s *State, try func(Args)) {
 	for n := range s.nodes {
 		for q := s.cfg.Voters; q != 0; q = (q - 1) & s.cfg.Voters {

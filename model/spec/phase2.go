@@ -1,8 +1,8 @@
 package spec
 
-// Phase 2: proposing, accepting, committing, learning.
+// This file models phase 2 of Paxos: the actions Propose, Accept, Commit and LearnCommit.
 
-// next is the instance that a master proposes next.
+// next returns the instance that master n proposes next.
 func (s *State) next(n int) Inst { return 1 + max(s.nodes[n].com, s.nodes[n].top) }
 
 var proposeGuards = []guard{
@@ -13,7 +13,7 @@ var proposeGuards = []guard{
 	{name: "next", holds: func(s *State, a *Args) bool { return s.next(a.N) == a.I }, only: inRuns},
 	{name: "again", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
-		return len(n.due) == 0 || n.due[0] == a.V
+		return len(n.reproposals) == 0 || n.reproposals[0] == a.V
 	}, only: inRuns},
 	{name: "written", holds: written, only: inRuns},
 	{name: "boundary", holds: func(s *State, a *Args) bool { return s.epochOf(a.I) == s.nodes[a.N].epoch }, only: inRuns},
@@ -25,13 +25,13 @@ func proposeEffect(s *State, a *Args) {
 		s.propose(a, s.next(a.N), Noop+Value(s.cfg.number(n.mb)))
 		return
 	}
-	if len(n.due) > 0 {
-		n.due = n.due[1:]
+	if len(n.reproposals) > 0 {
+		n.reproposals = n.reproposals[1:]
 	}
 	s.propose(a, a.I, a.V)
 }
 
-// number is the spec's number of a ballot.
+// number converts a Ballot to its ballot number in the TLA+ specification.
 func (c *Config) number(b Ballot) int {
 	if b == 0 {
 		return 0
@@ -39,7 +39,8 @@ func (c *Config) number(b Ballot) int {
 	return int(b>>memberBits-1)*c.Standing + b.Owner() + 1
 }
 
-// propose: the Accept leaves at once, the own vote counts when it is durable.
+// propose makes the master propose v for instance i. The Accept is sent immediately, but the
+// master's own vote counts only after it is durable.
 func (s *State) propose(a *Args, i Inst, v Value) {
 	n := &s.nodes[a.N]
 	n.top = i
@@ -91,7 +92,8 @@ func allAccepts(s *State, try func(Args)) {
 	}
 }
 
-// commitGuards: that there is a next instance within a model's bound follows from own.
+// commitGuards determine whether a master may commit the next instance. The TLA+ condition com <
+// MaxInst is omitted because the guard "own" implies it.
 var commitGuards = []guard{
 	{name: "master", holds: leads},
 	{name: "ballot", holds: leadsIn, only: inRuns},
@@ -117,14 +119,15 @@ func commitEffect(s *State, a *Args) {
 		s.slot(i).chosen = n.log.at(i).V
 	}
 	s.moveTo(n, i)
-	s.tenure(n.mb).told.add(uint64(i))
+	s.messagesOf(n.mb).cmt.add(uint64(i))
 	s.seen = max(s.seen, i)
 }
 
-// moveTo moves a commit index; a run forgets what lies below.
+// moveTo sets the commit index of n to i. In trace mode, it also discards old log entries to limit
+// memory use.
 func (s *State) moveTo(n *node, i Inst) {
 	n.com = i
-	n.reach = max(n.reach, i)
+	n.maxCommit = max(n.maxCommit, i)
 	if !s.cfg.Runs {
 		return
 	}
@@ -134,12 +137,13 @@ func (s *State) moveTo(n *node, i Inst) {
 	}
 }
 
-// keptBelow is how many durable entries below the commit index a run remembers.
+// keptBelow is the number of durable entries below the commit index that are retained in trace
+// mode.
 const keptBelow = 512
 
-// learnt is how far a commit index that ballot b's master tells moves a follower: over
-// entries that it accepted in that very ballot, since an older one may hold another
-// value.
+// learnt returns a follower's new commit index after the master of ballot a.B announces commit
+// index a.I. The index advances only over entries accepted in that same ballot, because an entry
+// from an older ballot may contain a different value.
 func (s *State) learnt(a *Args) Inst {
 	n := &s.nodes[a.N]
 	i := n.com
@@ -152,7 +156,7 @@ func (s *State) learnt(a *Args) Inst {
 var learnGuards = []guard{
 	{name: "told", holds: func(s *State, a *Args) bool {
 		t := s.find(a.B)
-		return t != nil && t.told.has(uint64(a.I))
+		return t != nil && t.cmt.has(uint64(a.I))
 	}, only: inRuns},
 	{name: "promise", holds: func(s *State, a *Args) bool { return s.nodes[a.N].pro == a.B }},
 	{name: "more", holds: func(s *State, a *Args) bool { return s.learnt(a) > s.nodes[a.N].com }},
@@ -162,9 +166,9 @@ func learnEffect(s *State, a *Args) { s.moveTo(&s.nodes[a.N], s.learnt(a)) }
 
 func allLearns(s *State, try func(Args)) {
 	for n := range s.nodes {
-		for k := range s.tenures {
-			t := &s.tenures[k]
-			for i := t.told.first; i <= t.told.last && i != 0; i++ {
+		for k := range s.ballots {
+			t := &s.ballots[k]
+			for i := t.cmt.first; i <= t.cmt.last && i != 0; i++ {
 				try(Args{N: n, B: t.b, I: Inst(i)})
 			}
 		}

@@ -1,8 +1,9 @@
 package spec
 
-// Catch-up, collapse, crash.
+// This file models the actions CatchUp, Collapse and Crash.
 
-// catchUpGuards: that the peer is another node follows from more.
+// catchUpGuards determine whether a node may catch up from a peer. The TLA+ condition that the two
+// nodes differ is omitted because the guard "more" implies it.
 var catchUpGuards = []guard{
 	{name: "more", holds: func(s *State, a *Args) bool { return s.nodes[a.S].com > s.nodes[a.N].com }},
 	{name: "idle", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
@@ -22,7 +23,8 @@ func catchUpEffect(s *State, a *Args) {
 	s.moveTo(n, peer.com)
 }
 
-// snapshot installs a peer's: durable before it counts.
+// snapshot installs the snapshot of peer on node a.N. The snapshot is durable before it takes
+// effect.
 func (s *State) snapshot(a *Args, peer *node) {
 	n := &s.nodes[a.N]
 	for i := Inst(1); i <= peer.snap; i++ {
@@ -36,7 +38,7 @@ func (s *State) snapshot(a *Args, peer *node) {
 	s.covered(a.N)
 }
 
-// covered makes the part of the log that a snapshot covers durable.
+// covered marks the entries of node k that its snapshot covers as durable.
 func (s *State) covered(k int) {
 	if !s.split(k) {
 		return
@@ -77,8 +79,8 @@ var crashGuards = []guard{
 	{name: "budget", holds: func(s *State, a *Args) bool { return s.ncr < s.cfg.MaxCrash }, only: inModels},
 }
 
-// crashEffect: memory is lost, and every grant; instead of the grants the restarted
-// node honours one full period for the owner of the ballot that it finds promised.
+// crashEffect discards the node's in-memory state, including its grant. To make up for the lost
+// grant, the restarted node honours the owner of its durable promise for one full period.
 func crashEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	s.ncr++

@@ -1,22 +1,24 @@
 package spec
 
-// What only runs have: a restart that finds more of the log than was synced, a master's
-// ballot taken up, leaving a ballot, a snapshot from a peer.
+// This file models the actions Restart, Follow, StepDown, Install and Take, which exist only in
+// trace mode. Unlike Crash, Restart may recover writes that were not yet synced.
 
-// kept returns how many of the writes that no sync covered a restart has found: the
-// fewest with which its disk is what it gives back; -1 if none fits.
-func (s *State) kept(a *Args) int {
+// survivingWrites returns the smallest number of pending writes that must have reached the disk to
+// produce the recovered state in a. It returns -1 if no prefix of the pending writes does.
+func (s *State) survivingWrites(a *Args) int {
 	n := &s.nodes[a.N]
 	disk := node{dpro: n.dpro, dlongest: n.dlongest, dlog: n.dlog.clone()}
 	for k := 0; ; k++ {
-		if disk.dpro == a.Pro && disk.dlongest == a.Period && s.gaveBack(n, &disk.dlog, a) {
+		if disk.dpro == a.Pro && disk.dlongest == a.Period && s.restoredMatches(n, &disk.dlog, a) {
 			return k
 		}
 		if k == len(n.pend) {
 			return -1
 		}
 		disk.durable(&n.pend[k])
-		for _, w := range n.pend[k+1:] { // what one step writes may be cut in pieces; each has the promise behind all of it
+		// The writes of one step may be split into several batches. Each batch records the promise
+		// and lease period as of the end of that step.
+		for _, w := range n.pend[k+1:] {
 			if w.pos != n.pend[k].pos {
 				break
 			}
@@ -26,12 +28,13 @@ func (s *State) kept(a *Args) int {
 	}
 }
 
-// gaveBack: above its commit index a restart gives back what the disk holds. Below the
-// commit index of its last process it may also be what was chosen there, caught up.
-func (s *State) gaveBack(n *node, disk *log, a *Args) bool {
+// restoredMatches reports whether the entries recovered above the commit index match the given disk
+// contents. Up to the node's highest earlier commit index, a recovered entry may instead be the
+// chosen entry, obtained by catch-up.
+func (s *State) restoredMatches(n *node, disk *log, a *Args) bool {
 	for k, e := range a.Restored {
 		i := a.I + 1 + Inst(k)
-		if e != disk.at(i) && (i > n.reach || !s.chose(i, e)) {
+		if e != disk.at(i) && (i > n.maxCommit || !s.chose(i, e)) {
 			return false
 		}
 	}
@@ -43,7 +46,8 @@ func (s *State) gaveBack(n *node, disk *log, a *Args) bool {
 	return true
 }
 
-// chose: the entry is the value chosen at i, in a ballot that proposed it.
+// chose reports whether e contains the value chosen at instance i, with a ballot in which that
+// value was proposed.
 func (s *State) chose(i Inst, e Entry) bool {
 	return s.slot(i).chosen == e.V && s.proposed(e.B, i, e.V)
 }
@@ -54,24 +58,26 @@ var restartGuards = []guard{
 	}},
 	{name: "epoch", holds: keptEpoch},
 	{name: "disk", holds: func(s *State, a *Args) bool {
-		return a.Damaged || s.nodes[a.N].mute || s.kept(a) >= 0
+		return a.Damaged || s.nodes[a.N].nonVoting || s.survivingWrites(a) >= 0
 	}},
 }
 
-// restartEffect begins a process with what the disk gives back. What a disk holds it may
-// tell at any time, in answer to a message that comes again: so its promise and its
-// votes count as sent. A crash may have kept the writes and lost the answers.
+// restartEffect resets the node to the state recovered from its disk. The recovered promise and
+// votes are treated as sent, even if the crash lost the original responses, because the node may
+// repeat them at any time in response to a retransmitted request.
 func restartEffect(s *State, a *Args) {
 	old := &s.nodes[a.N]
 	n := node{pro: a.Pro, dpro: a.Pro, longest: a.Period, dlongest: a.Period, com: a.I,
-		snap: min(old.snap, a.I), reach: max(old.reach, a.I), mute: old.mute, epoch: a.Epoch}
+		snap: min(old.snap, a.I), maxCommit: max(old.maxCommit, a.I), nonVoting: old.nonVoting, epoch: a.Epoch}
 	n.log = log{base: a.I, e: append([]Entry(nil), a.Restored...)}
 	n.dlog = n.log.clone()
 	if a.Period > 0 && a.Pro != 0 {
-		n.grant, n.rem, n.quiet = a.Pro, a.Now+a.Period+2*drift(a.Period), true
+		n.grant = a.Pro
+		n.rem = a.Now + a.Period + 2*drift(a.Period)
+		n.quarantined = true
 	}
 	*old = n
-	if !n.mute {
+	if !n.nonVoting {
 		s.mayRepeat(a)
 	}
 }
@@ -79,7 +85,7 @@ func restartEffect(s *State, a *Args) {
 func (s *State) mayRepeat(a *Args) {
 	if t := s.find(a.Pro); t != nil && len(t.prepares) > 0 {
 		com := t.prepares[len(t.prepares)-1]
-		s.leaves(a.N, &reply{kind: replyPromise, b: a.Pro, i: a.I, log: s.suffix(a.N, com)})
+		s.send(a.N, &reply{kind: replyPromise, b: a.Pro, i: a.I, log: s.suffix(a.N, com)})
 	}
 	for k, e := range a.Restored {
 		s.vote(a.N, e.B, a.I+1+Inst(k))
@@ -93,13 +99,14 @@ var followGuards = []guard{
 	{name: "voter", holds: keepsPromise},
 }
 
-// keepsPromise: a node keeps its promise at or above all that its log holds if it has a vote,
-// has had one, or is about to get one.
+// keepsPromise reports whether the node maintains a promise that is at least as high as every
+// ballot in its log. This applies to current voters, former voters, and nodes that are about to
+// become voters.
 func keepsPromise(s *State, a *Args) bool {
 	return mayVote(s, a) || s.nodes[a.N].pro != 0 || s.joins(a.N)
 }
 
-// written: what a node claims to write has a place in the log that no sync has reached.
+// written reports whether the action's writes are at a log position that has not been synced yet.
 func written(s *State, a *Args) bool { return a.Pos > s.nodes[a.N].synced }
 
 func elected(s *State, a *Args) bool {
@@ -107,8 +114,8 @@ func elected(s *State, a *Args) bool {
 	return t != nil && t.elected
 }
 
-// followEffect: an acceptor takes up the ballot of a master that it hears, with or
-// without an entry (Accept does both at once).
+// followEffect makes an acceptor adopt the ballot of an elected master without accepting an entry.
+// The Accept action does both in one step.
 func followEffect(s *State, a *Args) {
 	s.writePro(a, a.B)
 	s.nodes[a.N].leave()
@@ -126,18 +133,18 @@ var installGuards = []guard{
 	{name: "chosen", holds: func(s *State, a *Args) bool { return s.chosenThrough(a.I) }},
 }
 
-// chosenThrough: some node has known that everything through i is chosen. A snapshot
-// is durable before the node that installs it counts it.
+// chosenThrough reports whether the commit index of any node has ever reached instance i.
 func (s *State) chosenThrough(i Inst) bool {
 	for k := range s.nodes {
-		if s.nodes[k].reach >= i {
+		if s.nodes[k].maxCommit >= i {
 			return true
 		}
 	}
 	return false
 }
 
-// installEffect: a snapshot is durable before it counts; own entries above it stay.
+// installEffect installs a snapshot up to instance a.I. The snapshot is durable before it takes
+// effect, and the node keeps its entries above it.
 func installEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.snap = max(n.snap, a.I)
@@ -146,8 +153,9 @@ func installEffect(s *State, a *Args) {
 	}
 }
 
-// Take is CatchUp in a run, one entry at a time, and perhaps from a peer's earlier process:
-// chosen entries never change.
+// takeGuards determine whether a node may copy the next chosen entry. Take is the trace-mode form
+// of CatchUp. The entry may come from a peer that has since restarted, because chosen entries never
+// change.
 var takeGuards = []guard{
 	{name: "idle", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
 	{name: "next", holds: func(s *State, a *Args) bool { return a.I == s.nodes[a.N].com+1 }},

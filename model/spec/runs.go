@@ -1,26 +1,28 @@
 package spec
 
-// Vote says whether a node is a voter that has lost nothing: only such a one promises,
-// accepts, grants and stands.
-func (s *State) Vote(n int, may bool) { s.nodes[n].mute = !may }
+// SetVoter records whether node n is a voter with an undamaged disk. Only such a node may promise,
+// accept, grant or campaign.
+func (s *State) SetVoter(n int, may bool) { s.nodes[n].nonVoting = !may }
 
-// Lost tells that a node's disk is another one, and blank.
-func (s *State) Lost(n int) { s.nodes[n] = node{reach: s.nodes[n].reach, mute: true} }
+// WipeDisk records that the disk of node n has been replaced by an empty one. The node loses its
+// state and its vote.
+func (s *State) WipeDisk(n int) { s.nodes[n] = node{maxCommit: s.nodes[n].maxCommit, nonVoting: true} }
 
-// Promised, Commit and Phase are the part of a node's state that its events report.
+// Promised returns the ballot that node n has promised.
 func (s *State) Promised(n int) Ballot { return s.nodes[n].pro }
 
-// Commit returns a node's commit index.
+// Commit returns the commit index of node n.
 func (s *State) Commit(n int) Inst { return s.nodes[n].com }
 
-// Accepted returns the ballot of what a node has accepted above its commit index, durably
-// or not; 0: nothing.
+// Accepted returns the ballot of the entry that node n has accepted at instance i, whether or not
+// it is durable, or 0 if there is none. The instance must be above the node's commit index.
 func (s *State) Accepted(n int, i Inst) Ballot { return s.nodes[n].log.at(i).B }
 
-// Phase returns what a node does in a ballot of its own.
+// Phase returns the role of node n.
 func (s *State) Phase(n int) Phase { return s.nodes[n].ph }
 
-// Shift lets a node's positions be less by some from now on.
+// Shift subtracts by from all log positions of node n. The explorer uses it when core.Node.Forget
+// renumbers the positions.
 func (s *State) Shift(n int, by Pos) {
 	m := &s.nodes[n]
 	m.synced -= by
@@ -32,26 +34,27 @@ func (s *State) Shift(n int, by Pos) {
 	}
 }
 
-// Clone returns an independent copy.
+// Clone returns a deep copy of s.
 func (s *State) Clone() *State { return s.clone() }
 
-// CopyTo makes to the same state, reusing its memory.
+// CopyTo overwrites to with a deep copy of s, reusing its memory.
 func (s *State) CopyTo(to *State) {
 	to.cfg = s.cfg
 	to.seen = s.seen
 	to.ncr = s.ncr
 	to.nsn = s.nsn
-	to.off = s.off
+	to.disabled = s.disabled
 	to.later = s.later
 	to.nodes = resize(to.nodes, len(s.nodes))
 	for k := range s.nodes {
 		n, m := &s.nodes[k], &to.nodes[k]
 		old := *m
 		*m = *n
-		m.log.e, m.dlog.e = append(old.log.e[:0], n.log.e...), append(old.dlog.e[:0], n.dlog.e...)
+		m.log.e = append(old.log.e[:0], n.log.e...)
+		m.dlog.e = append(old.dlog.e[:0], n.dlog.e...)
 		m.pend = append(old.pend[:0], n.pend...)
 		m.out = append(old.out[:0], n.out...)
-		m.due = append(old.due[:0], n.due...)
+		m.reproposals = append(old.reproposals[:0], n.reproposals...)
 	}
 	to.slots = resize(to.slots, len(s.slots))
 	for k := range s.slots {
@@ -60,9 +63,9 @@ func (s *State) CopyTo(to *State) {
 		y.p2b = append(y.p2b[:0], x.p2b...)
 		y.chosen = x.chosen
 	}
-	to.tenures = resize(to.tenures, len(s.tenures))
-	for k := range s.tenures {
-		x, y := &s.tenures[k], &to.tenures[k]
+	to.ballots = resize(to.ballots, len(s.ballots))
+	for k := range s.ballots {
+		x, y := &s.ballots[k], &to.ballots[k]
 		old := *y
 		*y = *x
 		y.prepares = append(old.prepares[:0], x.prepares...)
@@ -71,7 +74,8 @@ func (s *State) CopyTo(to *State) {
 	}
 }
 
-// resize returns a slice of n elements that keeps the memory of all that there were.
+// resize returns a slice of length n. It preserves the existing elements up to the capacity of s,
+// so that their buffers can be reused.
 func resize[T any](s []T, n int) []T {
 	if n <= cap(s) {
 		return s[:n]
@@ -79,13 +83,14 @@ func resize[T any](s []T, n int) []T {
 	return append(s[:cap(s)], make([]T, n-cap(s))...)
 }
 
-// Nodes returns how many nodes there are.
+// Nodes returns the number of nodes.
 func (s *State) Nodes() int { return len(s.nodes) }
 
-// Barrier returns the last instance that a master proposed again at its election.
+// Barrier returns the read barrier of master n. In a bounded model, this is the last instance that
+// it re-proposed at its election.
 func (s *State) Barrier(n int) Inst { return s.nodes[n].bar }
 
-// ProposedIn returns what ballot b proposes at i; 0: nothing.
+// ProposedIn returns the value proposed for instance i in ballot b, or 0 if there is none.
 func (s *State) ProposedIn(b Ballot, i Inst) Value {
 	if i > 0 && i <= Inst(len(s.slots)) {
 		for _, p := range s.slots[i-1].p2a {
@@ -97,13 +102,15 @@ func (s *State) ProposedIn(b Ballot, i Inst) Value {
 	return 0
 }
 
-// Asked returns the commit index with which the owner of ballot b asks for promises.
-func (s *State) Asked(b Ballot) Inst {
+// PrepareCommit returns the commit index in the first Prepare of ballot b, or 0 if no Prepare has
+// been sent.
+func (s *State) PrepareCommit(b Ballot) Inst {
 	if t := s.find(b); t != nil && len(t.prepares) > 0 {
 		return t.prepares[0]
 	}
 	return 0
 }
 
-// AppendKey appends the state of a bounded model as bytes: equal for equal states.
+// AppendKey appends a canonical encoding of the state of a bounded model to b. Equal states have
+// equal encodings.
 func (s *State) AppendKey(b []byte) []byte { return s.key(b) }

@@ -2,68 +2,73 @@ package spec
 
 import "math/bits"
 
-// Ballot is a round and its owner in one number, ordered as the pair is; 0 is the
-// ballot below all others.
+// Ballot packs a round and its owner into one integer, so that ballots are ordered first by round
+// and then by owner. The zero Ballot is lower than all others.
 type Ballot uint64
 
 const memberBits = 16
 
-// MakeBallot returns the ballot of a round, counted from 1, and of a node.
+// MakeBallot returns the ballot for the given round and owner. Rounds start at 1, and node indexes
+// at 0.
 func MakeBallot(round uint64, owner int) Ballot {
 	return Ballot(round<<memberBits | uint64(owner+1))
 }
 
-// Owner is the one node that may use the ballot; -1 for ballot 0. Behind a change of
-// voters it is a member id less one, and the configuration says which node that is.
+// Owner returns the index of the only node that may use the ballot, or -1 for the zero Ballot.
+// After a membership change, the result is a member ID minus one, which the [Configuration] maps to
+// a node.
 func (b Ballot) Owner() int { return int(b&(1<<memberBits-1)) - 1 }
 
-// Inst numbers instances, from 1 on.
+// Inst is the number of a log instance, starting at 1.
 type Inst uint64
 
-// Value names what is accepted: 0 nothing, in bounded models 1 the no-op and 1+b the
-// batch that ballot number b proposes first, in runs a digest.
+// Value identifies a proposed value, with 0 meaning no value. In bounded models, 1 is the no-op and
+// 1+b is the batch first proposed in ballot number b. In trace mode, a Value is a digest of the
+// batch.
 type Value uint64
 
-// Noop fills what no promise of a quorum reports.
+// Noop is the value that a new master proposes for an instance for which no promise reports an
+// entry.
 const Noop Value = 1
 
-// Entry is an accepted ballot and value; the zero Entry is none. What a snapshot
-// covers has ballot 0.
+// Entry is an accepted value and the ballot in which it was accepted. The zero Entry means that
+// nothing was accepted. Entries covered by a snapshot have ballot 0.
 type Entry struct {
 	B Ballot
 	V Value
 }
 
-// Set is a set of nodes, which are numbered from 0 here and from 1 in the spec.
+// Set is a bit set of nodes. Nodes are numbered from 0 in this package and from 1 in the TLA+
+// specification.
 type Set uint64
 
 // Has reports whether node n is in the set.
 func (s Set) Has(n int) bool { return s>>n&1 != 0 }
 
-// With returns the set with node n in it.
+// With returns the set with node n added.
 func (s Set) With(n int) Set { return s | 1<<n }
 
 func (s Set) len() int { return bits.OnesCount64(uint64(s)) }
 
-// Pos counts the appends of a node since its last restart.
+// Pos is a log position. It counts a node's appends since its last restart.
 type Pos uint64
 
-// Phase is what a node does in a ballot of its own.
+// Phase is the role of a node: follower, candidate or master.
 type Phase uint8
 
-// The phases: the spec's "f", "c" and "m".
+// The phases correspond to "f", "c" and "m" in the TLA+ specification.
 const (
 	Follower Phase = iota
 	Candidate
 	Master
 )
 
-// Config is the constants of the spec.
+// Config holds the constants of the specification. They are documented in tla/TLogPaxos.tla.
 type Config struct {
 	Nodes     int
 	Voters    Set
-	Zones     []Set // each must hold a copy of what is chosen
-	Standing  int   // nodes 0..Standing-1 stand for election
+	Zones     []Set // datacentres, each of which must store every chosen value
+	Standing  int   // nodes 0 to Standing-1 may campaign
 	MaxBallot int
 	MaxInst   Inst
 	Window    Inst
@@ -76,24 +81,25 @@ type Config struct {
 	LeaseA    int64
 	Drift     int64
 	MaxRound  uint64
-	// Runs is set in a run: no bounds, and see the package comment.
+	// Runs enables trace mode, which checks the steps of a real run instead of enumerating a
+	// bounded model. The package comment lists the differences.
 	Runs bool
 }
 
-// State is a state of the spec.
+// State is a state of the specification. It is not safe for concurrent use.
 type State struct {
-	cfg     *Config
-	nodes   []node
-	slots   []slot          // by instance, from 1 on: slots[i-1]
-	tenures []tenure        // what was sent in a ballot, in the order of first use
-	later   []Configuration // runs: behind each boundary, oldest first
-	seen    Inst
-	ncr     int
-	nsn     int
-	off     Guard // left out, to see whether that is noticed; 0: none
+	cfg      *Config
+	nodes    []node
+	slots    []slot           // slots[i-1] holds the messages for instance i
+	ballots  []ballotMessages // in order of first use of each ballot
+	later    []Configuration  // membership changes, oldest first (trace mode only)
+	seen     Inst
+	ncr      int
+	nsn      int
+	disabled Guard // guard that is skipped for ablation testing, or 0
 }
 
-// node is one node's variables.
+// node holds the specification's variables for one node.
 type node struct {
 	pro       Ballot
 	log       log
@@ -101,47 +107,47 @@ type node struct {
 
 	dpro   Ballot
 	dlog   log
-	pend   []write // made since the last sync, oldest first
-	out    []reply // wait for the sync
-	synced Pos     // runs: through here
+	pend   []write // writes that are not yet durable, oldest first
+	out    []reply // replies that are waiting for a sync
+	synced Pos     // highest durable position (trace mode only)
 
-	ph   Phase
-	mb   Ballot
-	bar  Inst
-	top  Inst    // the last instance proposed in mb
-	due  []Value // runs: still to be proposed again, from top+1 on
-	rest bool    // runs: the barrier, or more, is still to come
+	ph          Phase
+	mb          Ballot
+	bar         Inst
+	top         Inst    // last instance proposed in ballot mb
+	reproposals []Value // values still to be re-proposed, starting at top+1 (trace mode only)
+	wasElected  bool    // set from the election until the node leaves its ballot (trace mode only)
 
 	lease, lrem int64
 	lrnd        uint64
 	grant       Ballot
 	rem         int64
-	quiet       bool // the grant is what a restart found
+	quarantined bool // whether the grant is a restart quarantine
 
-	// Runs only.
-	epoch    Inst // first instance of the configuration that it is in; 0: the founders'
-	reach    Inst // highest commit index ever
-	longest  int64
-	dlongest int64
-	released Ballot
-	asked    [heldRounds]asked
-	mute     bool // not a voter, or damaged: acts in nothing
+	// The remaining fields are used only in trace mode.
+	epoch     Inst // first instance of the node's configuration, or 0 for the initial one
+	maxCommit Inst // highest commit index reached, across restarts
+	longest   int64
+	dlongest  int64
+	released  Ballot
+	rounds    [heldRounds]leaseRound
+	nonVoting bool // set if the node is not a voter or its disk is damaged
 }
 
-// heldRounds is how many lease rounds may be on their way.
+// heldRounds is the maximum number of lease rounds that a master can have in flight.
 const heldRounds = 8
 
-// asked says what a lease round would give.
-type asked struct {
+// leaseRound records when the lease would end if a majority granted the round.
+type leaseRound struct {
 	round uint64
 	end   int64
 }
 
-// slot is what was sent about one instance.
+// slot holds the messages that have been sent for one instance.
 type slot struct {
 	p2a    []Entry // proposals
 	p2b    []votes
-	chosen Value // runs: what some master committed
+	chosen Value // value that a master has committed, or 0 (trace mode only)
 }
 
 type votes struct {
@@ -149,20 +155,21 @@ type votes struct {
 	set Set
 }
 
-// tenure is what was sent in one ballot, votes and proposals apart.
-type tenure struct {
-	b        Ballot
-	epoch    Inst   // runs: of its owner when it was started
-	prepares []Inst // p1a: the commit indexes
-	promises []promise
-	told     span // cmt
-	asked    span // lreq
-	acks     []ack
-	elected  bool
-	handed   bool // its master left it for good and said so
+// ballotMessages holds the messages that have been sent in one ballot, except for proposals and
+// votes.
+type ballotMessages struct {
+	b          Ballot
+	epoch      Inst   // the owner's epoch when it started the ballot (trace mode only)
+	prepares   []Inst // commit index carried by each Prepare (spec: p1a)
+	promises   []promise
+	cmt        span // commit indexes announced by the master
+	lreq       span // lease rounds requested by the master
+	acks       []ack
+	elected    bool
+	handedOver bool // whether the master has left the ballot and released it
 }
 
-// span is the numbers first..last; empty if last is 0.
+// span is the inclusive range from first to last. It is empty if last is 0.
 type span struct{ first, last uint64 }
 
 func (s *span) add(x uint64) {
@@ -177,7 +184,7 @@ func (s *span) has(x uint64) bool { return s.last != 0 && s.first <= x && x <= s
 type promise struct {
 	node int
 	com  Inst
-	log  log // what is accepted above the candidate's commit index
+	log  log // entries accepted above the candidate's commit index
 }
 
 type ack struct {
@@ -185,7 +192,7 @@ type ack struct {
 	set   Set
 }
 
-// log is entries of consecutive instances, from base+1 on.
+// log holds the entries of consecutive instances, starting at base+1.
 type log struct {
 	base Inst
 	e    []Entry
@@ -210,7 +217,7 @@ func (l *log) set(i Inst, e Entry) {
 	l.e[i-l.base-1] = e
 }
 
-// drop forgets what is at or below i.
+// drop discards the entries up to and including instance i.
 func (l *log) drop(i Inst) {
 	if i <= l.base {
 		return
@@ -220,7 +227,7 @@ func (l *log) drop(i Inst) {
 	l.base = i
 }
 
-// Init returns the first state.
+// Init returns the initial state for the configuration c.
 func Init(c *Config) *State {
 	return &State{cfg: c, nodes: make([]node, c.Nodes)}
 }
@@ -232,20 +239,21 @@ func (s *State) slot(i Inst) *slot {
 	return &s.slots[i-1]
 }
 
-// tenure returns what was sent in ballot b.
-func (s *State) tenure(b Ballot) *tenure {
+// messagesOf returns the messages sent in ballot b, creating an empty record if there is none.
+func (s *State) messagesOf(b Ballot) *ballotMessages {
 	if t := s.find(b); t != nil {
 		return t
 	}
-	s.tenures = append(s.tenures, tenure{b: b})
-	return &s.tenures[len(s.tenures)-1]
+	s.ballots = append(s.ballots, ballotMessages{b: b})
+	return &s.ballots[len(s.ballots)-1]
 }
 
-// find is tenure for what may not be there; a late ballot is found first.
-func (s *State) find(b Ballot) *tenure {
-	for k := len(s.tenures) - 1; k >= 0; k-- {
-		if s.tenures[k].b == b {
-			return &s.tenures[k]
+// find returns the messages sent in ballot b, or nil if there are none. It searches the most recent
+// ballots first.
+func (s *State) find(b Ballot) *ballotMessages {
+	for k := len(s.ballots) - 1; k >= 0; k-- {
+		if s.ballots[k].b == b {
+			return &s.ballots[k]
 		}
 	}
 	return nil
@@ -263,7 +271,7 @@ func (s *State) proposed(b Ballot, i Inst, v Value) bool {
 	return false
 }
 
-// voted returns who has told the owner of b that it holds i in b.
+// voted returns the nodes that have sent a vote for instance i in ballot b.
 func (s *State) voted(b Ballot, i Inst) Set {
 	if i == 0 || i > Inst(len(s.slots)) {
 		return 0
@@ -276,10 +284,11 @@ func (s *State) voted(b Ballot, i Inst) Set {
 	return 0
 }
 
-// majority is the quorum of elections and leases among these voters.
+// majority reports whether q contains a majority of the voters in s. This is the quorum rule for
+// elections and leases.
 func (s Set) majority(q Set) bool { return 2*(q&s).len() > s.len() }
 
-// accepts is the quorum by which the founders choose an instance.
+// accepts reports whether q is a phase 2 quorum of the initial configuration.
 func (s *State) accepts(q Set) bool { return s.chooses(s.cfg.Voters, q) }
 
 func (s *State) chooses(voters, q Set) bool {

@@ -2,29 +2,32 @@ package spec
 
 import "slices"
 
-// Changes of voters (tla/TLogSwitch.tla), in runs only. The instances between two boundaries
-// are decided by a cluster of their own: a ballot belongs to the configuration in which it was
-// started, only nodes in that configuration act in it, and only its voters make a quorum. Promises,
-// grants and the chosen log are carried over.
+// This file models membership changes (see tla/TLogSwitch.tla), which exist only in trace mode. The
+// instances between two boundaries are decided as if by a separate cluster. A ballot belongs to the
+// configuration in which it was started, only nodes in that configuration act in it, and only the
+// voters of that configuration form quorums. Promises, grants and the chosen log carry over to the
+// next configuration.
 
-// Configuration is the voters behind a boundary.
+// Configuration is the set of voters that results from a membership change.
 type Configuration struct {
-	At      Inst  // of the entry that names them
-	From    Inst  // the first instance that they decide
-	Members []int // member ids by node; 0: no vote
+	At      Inst  // instance of the log entry that contains the change
+	From    Inst  // first instance that the new voters decide
+	Members []int // member ID of each node, or 0 if the node does not vote
 }
 
-// Changed tells of the next change of voters, once it is chosen. Telling it again does nothing.
-func (s *State) Changed(c Configuration) {
+// AddConfiguration records the next membership change, which must already be chosen. Adding the
+// same change again has no effect.
+func (s *State) AddConfiguration(c Configuration) {
 	if c.From > s.epochOf(^Inst(0)) {
-		s.later = append(slices.Clip(s.later), c) // copies of a state share the list
+		s.later = append(slices.Clip(s.later), c) // clipped because copies of a State share the slice
 	}
 }
 
-// Epoch returns the first instance of the configuration that a node is in; 0 for the founders'.
+// Epoch returns the first instance of the current configuration of node n, or 0 for the initial
+// configuration.
 func (s *State) Epoch(n int) Inst { return s.nodes[n].epoch }
 
-// deciding returns the configuration that decides instance i; nil: the founders do.
+// deciding returns the configuration that decides instance i, or nil for the initial configuration.
 func (s *State) deciding(i Inst) *Configuration {
 	for k := len(s.later) - 1; k >= 0; k-- {
 		if s.later[k].From <= i {
@@ -41,7 +44,7 @@ func (s *State) epochOf(i Inst) Inst {
 	return 0
 }
 
-// voters returns those of the configuration that node n is in.
+// voters returns the voters of the current configuration of node n.
 func (s *State) voters(n int) (set Set) {
 	c := s.deciding(s.nodes[n].epoch)
 	if c == nil {
@@ -55,7 +58,7 @@ func (s *State) voters(n int) (set Set) {
 	return set
 }
 
-// owns says whether b bears the member id that node n has in an epoch.
+// owns reports whether ballot b carries the member ID that node n has in the given epoch.
 func (s *State) owns(n int, b Ballot, epoch Inst) bool {
 	if c := s.deciding(epoch); c != nil {
 		return n < len(c.Members) && c.Members[n] == b.Owner()+1
@@ -63,7 +66,7 @@ func (s *State) owns(n int, b Ballot, epoch Inst) bool {
 	return b.Owner() == n
 }
 
-// started says whether node n is the one that started b, perhaps before a boundary.
+// started reports whether node n started ballot b, possibly in an earlier configuration.
 func (s *State) started(n int, b Ballot) bool {
 	if t := s.find(b); t != nil {
 		return s.owns(n, b, t.epoch)
@@ -71,34 +74,37 @@ func (s *State) started(n int, b Ballot) bool {
 	return s.owns(n, b, s.nodes[n].epoch)
 }
 
-// joins says whether a chosen change gives node n a vote behind a boundary that it has yet to pass.
+// joins reports whether node n is a voter in a chosen configuration that it has not yet entered.
 func (s *State) joins(n int) bool {
 	return slices.ContainsFunc(s.later, func(c Configuration) bool {
 		return c.From > s.nodes[n].epoch && n < len(c.Members) && c.Members[n] != 0
 	})
 }
 
-// fills: a master that knows of a change may propose all that is left before its boundary.
+// fills reports whether the master has committed a membership change and its next instance precedes
+// the boundary. It may then propose the remaining instances regardless of the window.
 func fills(s *State, a *Args) bool {
 	return slices.ContainsFunc(s.later, func(c Configuration) bool {
-		return c.At <= s.nodes[a.N].reach && s.next(a.N) < c.From
+		return c.At <= s.nodes[a.N].maxCommit && s.next(a.N) < c.From
 	})
 }
 
-// sameEpoch: the ballot belongs to the configuration that the node is in.
+// sameEpoch reports whether ballot a.B belongs to the node's current configuration.
 func sameEpoch(s *State, a *Args) bool {
 	t := s.find(a.B)
 	return t == nil || t.epoch == s.nodes[a.N].epoch
 }
 
-// switched: the node's configuration still has something to decide.
+// switched reports whether the node has entered the configuration that decides the instance after
+// its commit index.
 func switched(s *State, a *Args) bool {
 	n := &s.nodes[a.N]
 	return n.epoch >= s.epochOf(n.com+1)
 }
 
-// keptEpoch: a restart finds the configuration of its commit index. Where damage has set that index
-// back, it may find a later one, whose boundary was reached.
+// keptEpoch reports whether a restarted node has recovered the configuration that matches its
+// commit index. If disk damage has lowered the commit index, a later configuration is also valid,
+// provided that some node has reached its boundary.
 func keptEpoch(s *State, a *Args) bool {
 	now := s.epochOf(a.I + 1)
 	return a.Epoch == now || a.Epoch > now && a.Epoch == s.epochOf(a.Epoch) && s.chosenThrough(a.Epoch-1)

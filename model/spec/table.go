@@ -1,31 +1,32 @@
 package spec
 
-// Args says which instance of an action is meant; each action reads some of it.
+// Args holds the parameters of an action. Each action uses a subset of the fields.
 type Args struct {
-	N int    // the node that acts
-	S int    // the other node
-	B Ballot // of the message taken in, or the ballot stood in
-	I Inst   // of the message, or of what the action did
+	N int    // node that performs the action
+	S int    // peer involved in the action
+	B Ballot // ballot of the received message, or the node's own ballot
+	I Inst   // instance in the received message, or the instance acted on
 	V Value
-	Q Set    // the promise quorum
+	Q Set    // nodes whose promises elect the master
 	R uint64 // lease round
 
-	// Runs only: where the writes go, and the node's clock.
+	// Pos is the log position of the action's writes. Now is the time on the node's clock and
+	// Period is the lease period, both in nanoseconds. These fields are used only in trace mode.
 	Pos    Pos
 	Now    int64
 	Period int64
 
-	// A restart: what the log gave back.
+	// The remaining fields describe the state recovered by a Restart. Pro is the recovered promise.
 	Pro      Ballot
-	Epoch    Inst    // of the membership that it kept
-	Restored []Entry // above I
-	Damaged  bool    // durable bytes were lost, beyond what the protocol survives
+	Epoch    Inst    // epoch of the recovered membership
+	Restored []Entry // recovered entries above instance I
+	Damaged  bool    // whether the disk lost durable data, which is outside the fault model
 }
 
-// Guard identifies a guard: its place in the list of all, from 1 on.
+// Guard identifies a guard by its index in the result of [Guards]. Valid values start at 1.
 type Guard int
 
-// guard is one conjunct of an action that says when it is enabled.
+// guard is one conjunct of the enabling condition of an action.
 type guard struct {
 	name  string
 	holds func(*State, *Args) bool
@@ -33,7 +34,7 @@ type guard struct {
 	only  scope
 }
 
-// scope says where a guard or an action counts.
+// scope specifies whether a guard applies to bounded models, to trace mode, or to both.
 type scope uint8
 
 const (
@@ -46,17 +47,18 @@ func (k scope) counts(runs bool) bool {
 	return k == always || runs == (k == inRuns)
 }
 
-// Action is an action of the spec.
+// Action is an action of the specification, consisting of guards and an effect.
 type Action struct {
 	Name   string
 	guards []guard
 	effect func(*State, *Args)
-	// all calls try for everything that the spec's Next quantifies over; nil: only runs
-	// have the action.
+	// all calls try with every combination of parameters that the specification's Next quantifies
+	// over. It is nil for actions that exist only in trace mode.
 	all func(s *State, try func(Args))
 }
 
-// The actions, in the order of the spec's Next, then those of runs alone.
+// The actions of the specification, in the order in which they appear in Next. The second group
+// exists only in trace mode.
 var (
 	StartElection = &Action{Name: "StartElection", guards: startGuards, effect: startEffect, all: allStarts}
 	Promise       = &Action{Name: "Promise", guards: promiseGuards, effect: promiseEffect, all: allPromises}
@@ -90,7 +92,7 @@ var actions = number([]*Action{StartElection, Promise, BecomeMaster, Propose, Ac
 	Collapse, Sync, Crash, LeaseRequest, LeaseGrant, LeaseHold, Read, Tick,
 	Follow, StepDown, Install, Restart, Take, HandOver, Release, Drop, Switch})
 
-// number gives each guard its identity.
+// number assigns consecutive IDs to the guards of all actions.
 func number(list []*Action) []*Action {
 	id := Guard(0)
 	for _, a := range list {
@@ -102,7 +104,8 @@ func number(list []*Action) []*Action {
 	return list
 }
 
-// Guards names all guards, by Guard; element 0 is unused.
+// Guards returns the names of all guards in the form "Action.guard", indexed by [Guard]. Element 0
+// is unused.
 func Guards() []string {
 	names := []string{""}
 	for _, a := range actions {
@@ -113,29 +116,29 @@ func Guards() []string {
 	return names
 }
 
-// Without leaves one guard out from now on.
-func (s *State) Without(g Guard) { s.off = g }
+// DisableGuard causes all later steps to ignore guard g. Only one guard can be disabled at a time.
+func (s *State) DisableGuard(g Guard) { s.disabled = g }
 
-// Enabled returns "" if the action may be taken, else the name of a guard that
-// forbids it.
+// Enabled returns "" if the action is enabled, and otherwise the name of the first guard that
+// fails.
 func (s *State) Enabled(act *Action, a *Args) string {
 	for k := range act.guards {
 		g := &act.guards[k]
-		if g.only.counts(s.cfg.Runs) && g.id != s.off && !g.holds(s, a) {
+		if g.only.counts(s.cfg.Runs) && g.id != s.disabled && !g.holds(s, a) {
 			return g.name
 		}
 	}
 	return ""
 }
 
-// Step takes the action, and returns "" or the name of a guard that forbids it; the
-// state is then as it was.
+// Step executes the action and returns "". If the action is not enabled, Step leaves the state
+// unchanged and returns the name of the first guard that fails.
 func (s *State) Step(act *Action, a *Args) string {
 	if a.N < 0 || a.N >= len(s.nodes) {
 		return "no such node"
 	}
-	if no := s.Enabled(act, a); no != "" {
-		return no
+	if failedGuard := s.Enabled(act, a); failedGuard != "" {
+		return failedGuard
 	}
 	act.effect(s, a)
 	return ""

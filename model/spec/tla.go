@@ -6,15 +6,16 @@ import (
 	"strings"
 )
 
-// Variables are the spec's, as TLA returns them.
+// Variables lists the variables of the TLA+ specification, which are the keys of the map returned
+// by [State.TLA].
 var Variables = []string{"pro", "log", "com", "snap", "dpro", "dlog", "out", "ph", "mb", "bar", "lease", "lrem", "lrnd",
 	"grant", "p1a", "p1b", "p2a", "p2b", "cmt", "lreq", "lack", "seen", "ncr", "nsn"}
 
-// TLA returns the state of a bounded model as the values of the spec's variables, in
-// TLA+ without spaces, the elements of sets in the order of their text.
+// TLA returns the value of each variable of a bounded model in TLA+ syntax. The values contain no
+// whitespace, and the elements of sets are sorted by their text.
 func (s *State) TLA() map[string]string {
 	v := map[string]string{"seen": fmt.Sprint(s.seen), "ncr": fmt.Sprint(s.ncr), "nsn": fmt.Sprint(s.nsn)}
-	for name, of := range nodeVariables { // each is on its own: order can't matter
+	for name, of := range nodeVariables { // iteration order does not affect the result
 		values := make([]string, len(s.nodes))
 		for k := range s.nodes {
 			values[k] = of(s, k, &s.nodes[k])
@@ -48,7 +49,7 @@ func (c *Config) text(b Ballot) string { return fmt.Sprint(c.number(b)) }
 
 func tuple(parts ...string) string { return "<<" + strings.Join(parts, ",") + ">>" }
 
-// setOf is a set of TLA+ values, each once.
+// setOf formats parts as a TLA+ set, sorted and without duplicates.
 func setOf(parts []string) string {
 	slices.Sort(parts)
 	return "{" + strings.Join(slices.Compact(parts), ",") + "}"
@@ -86,7 +87,7 @@ func (s *State) outText(k int, n *node) string {
 		case replyVote:
 			b2 = append(b2, s.voteText(k, r.b, r.i))
 		case replyAck:
-			panic("spec: a grant waits for nothing in a bounded model")
+			panic("spec: a lease grant cannot be waiting for a sync in a bounded model")
 		}
 	}
 	return fmt.Sprintf("[a1|->%s,b1|->%s,b2|->%s]", setOf(a1), setOf(b1), setOf(b2))
@@ -94,18 +95,18 @@ func (s *State) outText(k int, n *node) string {
 
 func (s *State) messages(v map[string]string) {
 	var p1a, p1b, p2a, p2b, cmt, lreq, lack []string
-	for k := range s.tenures {
-		t := &s.tenures[k]
+	for k := range s.ballots {
+		t := &s.ballots[k]
 		for _, com := range t.prepares {
 			p1a = append(p1a, s.prepareText(t.b, com))
 		}
 		for p := range t.promises {
 			p1b = append(p1b, s.promiseText(t.promises[p].node, t.b, t.promises[p].com, &t.promises[p].log))
 		}
-		for i := t.told.first; i <= t.told.last && i > 0; i++ {
+		for i := t.cmt.first; i <= t.cmt.last && i > 0; i++ {
 			cmt = append(cmt, s.prepareText(t.b, Inst(i)))
 		}
-		for r := t.asked.first; r <= t.asked.last && r > 0; r++ {
+		for r := t.lreq.first; r <= t.lreq.last && r > 0; r++ {
 			lreq = append(lreq, s.prepareText(t.b, Inst(r)))
 		}
 		for _, a := range t.acks {
@@ -120,8 +121,13 @@ func (s *State) messages(v map[string]string) {
 			p2b = append(p2b, s.each(w.set, w.b, Inst(i+1))...)
 		}
 	}
-	v["p1a"], v["p1b"], v["p2a"], v["p2b"] = setOf(p1a), setOf(p1b), setOf(p2a), setOf(p2b)
-	v["cmt"], v["lreq"], v["lack"] = setOf(cmt), setOf(lreq), setOf(lack)
+	v["p1a"] = setOf(p1a)
+	v["p1b"] = setOf(p1b)
+	v["p2a"] = setOf(p2a)
+	v["p2b"] = setOf(p2b)
+	v["cmt"] = setOf(cmt)
+	v["lreq"] = setOf(lreq)
+	v["lack"] = setOf(lack)
 }
 
 func (s *State) each(set Set, b Ballot, i Inst) (parts []string) {

@@ -18,7 +18,7 @@ func TestAnAddressReadsAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestAFieldOfALaterBuildIsSkipped(t *testing.T) {
+func TestAFieldOfALaterVersionIsSkipped(t *testing.T) {
 	a, err := Parse("::1 tls=7 messaging=2")
 	if err != nil || !reflect.DeepEqual(a.Messaging(), []string{"[::1]:2"}) || a.Client() != nil {
 		t.Fatal(a, err)

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// answering makes the lookups of r take a while, and end with err or the addresses.
-func answering(r *Resolver, after time.Duration, err error, addresses ...string) {
+// stubLookup makes the lookups of r take a while, and end with err or the addresses.
+func stubLookup(r *Resolver, after time.Duration, err error, addresses ...string) {
 	r.lookUp = func(context.Context, string, string) (all []netip.Addr, _ error) {
 		time.Sleep(after)
 		for _, a := range addresses {
@@ -22,8 +22,8 @@ func answering(r *Resolver, after time.Duration, err error, addresses ...string)
 	}
 }
 
-// firstAnswer is the first address that r finds within a second, or the error.
-func firstAnswer(r *Resolver) string {
+// firstAddress is the first address that r finds within a second, or the error.
+func firstAddress(r *Resolver) string {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	addresses, err := r.Lookup(ctx, "db")
@@ -33,32 +33,32 @@ func firstAnswer(r *Resolver) string {
 	return addresses[0].String()
 }
 
-func TestResolver_ALateAnswerServesTheNextCaller(t *testing.T) {
+func TestResolver_ALateResponseServesTheNextCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewResolver(t.Context())
-		answering(r, 5*time.Second, nil, "10.0.0.1")
-		require.Contains(t, firstAnswer(r), "lookup db: no response from the DNS server yet")
+		stubLookup(r, 5*time.Second, nil, "10.0.0.1")
+		require.Contains(t, firstAddress(r), "lookup db: no response from the DNS server yet")
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		answering(r, 5*time.Second, nil, "10.0.0.2")
-		require.Equal(t, "10.0.0.1", firstAnswer(r))
+		stubLookup(r, 5*time.Second, nil, "10.0.0.2")
+		require.Equal(t, "10.0.0.1", firstAddress(r))
 		time.Sleep(5 * time.Second)
-		require.Equal(t, "10.0.0.2", firstAnswer(r))
+		require.Equal(t, "10.0.0.2", firstAddress(r))
 		time.Sleep(5 * time.Second)
 	})
 }
 
-func TestResolver_OnlyAnAnswerReplacesTheLastOne(t *testing.T) {
+func TestResolver_OnlyAResponseReplacesTheLastOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewResolver(t.Context())
 		for _, address := range []string{"10.0.0.1", "10.0.0.2"} {
-			answering(r, 0, nil, "::ffff:"+address)
-			require.Equal(t, address, firstAnswer(r))
+			stubLookup(r, 0, nil, "::ffff:"+address)
+			require.Equal(t, address, firstAddress(r))
 		}
-		answering(r, 0, &net.DNSError{Err: "connection refused"})
-		require.Equal(t, "10.0.0.2", firstAnswer(r))
-		answering(r, 0, &net.DNSError{Err: "no such host", IsNotFound: true})
-		require.Contains(t, firstAnswer(r), "no such host")
+		stubLookup(r, 0, &net.DNSError{Err: "connection refused"})
+		require.Equal(t, "10.0.0.2", firstAddress(r))
+		stubLookup(r, 0, &net.DNSError{Err: "no such host", IsNotFound: true})
+		require.Contains(t, firstAddress(r), "no such host")
 	})
 }
 
@@ -68,7 +68,7 @@ func TestResolver_DialsEachAddressOfAName(t *testing.T) {
 	defer func() { _ = l.Close() }()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	r := NewResolver(t.Context())
-	answering(r, 0, nil, "127.0.0.2", "127.0.0.1")
+	stubLookup(r, 0, nil, "127.0.0.2", "127.0.0.1")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	conn, err := r.Dial(net.Dialer{})(ctx, "tcp", "db:"+port)

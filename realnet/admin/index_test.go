@@ -18,7 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Limit: status pages that a node makes
+// Limit: Status page refresh rate
 func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c pageCache
@@ -35,7 +35,7 @@ func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 	})
 }
 
-// Limit: time for another node to answer for the status page
+// Limit: Time that the status page waits for another node
 func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
 	s := adminOf(t, guard.DefaultHandshake)
 	s.cfg.ClusterID = "ricky"
@@ -87,7 +87,7 @@ func TestKeys_AWitnessHasNone(t *testing.T) {
 	require.ErrorContains(t, err, "witness")
 }
 
-// Limit: pages of keys at a time
+// Limit: Concurrent key browser requests
 func TestKeys_OnePageIsReadAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}}, follower{}, nil, nil)

@@ -187,7 +187,7 @@ func (m *collector) replica(c scrape, st *replica.Status) {
 	c.value(mVotesLeft, float64(v.Left))
 	c.value(mVotesNeed, float64(v.Needed))
 	c.value(mVersion, float64(st.Protocol.Version), "cluster")
-	c.value(mVersion, float64(st.Protocol.Speaks), "node")
+	c.value(mVersion, float64(st.Protocol.MaxVersion), "node")
 	c.value(mElections, float64(st.Elections))
 	c.value(mBallot, float64(st.Promised.Round))
 	c.value(mLease, st.LeaseLeft.Seconds())
@@ -244,7 +244,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.flag(mAlarm, st.DiskFull, "disk_full")
 	c.flag(mAlarm, vitals.LostFile != "", "lost_file")
 	c.flag(mAlarm, st.Verdict != core.VerdictNone, "diverged")
-	c.flag(mAlarm, len(st.Log.Damage) > 0 || st.UpkeepError != "", "log")
+	c.flag(mAlarm, len(st.Log.Damage) > 0 || st.MaintenanceError != "", "log")
 	for _, j := range vitals.Jobs {
 		if j.Total > 0 {
 			c.value(mProgress, j.Percent/100, j.Job)

@@ -16,7 +16,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 	vitals := s.backend.Vitals()
 	return &client.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
-		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.Speaks,
+		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.MaxVersion,
 		DiskFree: st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull,
 		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",

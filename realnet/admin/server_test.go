@@ -78,7 +78,7 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 	return conn
 }
 
-// Limit: connections to the admin port
+// Limit: Connections to the admin port
 func TestAdmin_ReadyzRespondsOnAFullPort(t *testing.T) {
 	s := adminOf(t, int(time.Hour.Milliseconds())) // so that no timeout closes a connection
 	var silent []net.Conn
@@ -98,7 +98,7 @@ func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
 	}
 }
 
-// Limit: headers of a request to the admin port
+// Limit: HTTP request header size
 func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
 	s := adminOf(t, guard.DefaultHandshake)
 	conn := begin(t, s, "GET / HTTP/1.1\r\nHost: x\r\n"+strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 2*maxHeaderBytes/1000))
@@ -108,7 +108,7 @@ func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
 	nettest.Eventually(t, "the connection ends", func() bool { return s.slots.Stats().Open == 0 })
 }
 
-// Limit: profiles of the process
+// Limit: Concurrent profiling requests
 func TestAdmin_OneProfileIsTakenAtATime(t *testing.T) {
 	s := adminOf(t, guard.DefaultHandshake)
 	s.profiling.Lock()
@@ -120,7 +120,7 @@ func TestAdmin_OneProfileIsTakenAtATime(t *testing.T) {
 	require.Equal(t, http.StatusOK, code)
 }
 
-// Limit: reads of the whole state for status pages
+// Limit: Concurrent scans of the store for status requests
 func TestAdmin_ConcurrentRequestsShareOneScan(t *testing.T) {
 	s := adminOf(t, guard.DefaultHandshake)
 	nettest.Eventually(t, "a page that shows what was being read already", func() bool {

@@ -122,8 +122,8 @@ func (s *Server) ports() map[string]guard.PortStats {
 
 func (s *Server) peerTrouble(st *replica.ProtocolStatus) []string {
 	trouble := []string{}
-	if st.TooFar != "" {
-		trouble = append(trouble, st.TooFar)
+	if st.RejectedBallot != "" {
+		trouble = append(trouble, st.RejectedBallot)
 	}
 	for _, peer := range s.peers.Peers() {
 		if warning := peer.DuplicateWarning(); warning != "" {
@@ -135,7 +135,9 @@ func (s *Server) peerTrouble(st *replica.ProtocolStatus) []string {
 
 // lag returns the number of instances that are known to be chosen, locally or from a peer's report,
 // but that this node has not applied yet.
-func lag(st *replica.Status) core.Instance { return st.HeardCommit - min(st.Applied, st.HeardCommit) }
+func lag(st *replica.Status) core.Instance {
+	return st.HighestKnownCommit - min(st.Applied, st.HighestKnownCommit)
+}
 
 // orEmpty replaces a nil slice with an empty one, so that it is encoded in JSON as [] instead of
 // null.
@@ -150,7 +152,7 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 	p.QuorumRule = st.Rule.String()
 	p.Version = st.Version
 	p.Since = uint64(st.Since)
-	p.MaxVersion = st.Speaks
+	p.MaxVersion = st.MaxVersion
 	p.Datacentres = orEmpty(st.Datacentres)
 	p.Waived = orEmpty(st.Setting.Waived)
 	p.Differences = orEmpty(st.Differences)
@@ -162,7 +164,7 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 func logPage(st *replica.Status) LogPage {
 	l := &st.Log
 	return LogPage{Files: l.Segments, Compressed: l.Compressed, SizeBytes: l.Bytes, First: uint64(l.First), NeededFrom: uint64(st.LogNeededFrom),
-		Reserve: l.Reserve, MaintenanceError: st.UpkeepError, Damage: orEmpty(l.Damage), DurableBatches: l.DurableBatches}
+		Reserve: l.Reserve, MaintenanceError: st.MaintenanceError, Damage: orEmpty(l.Damage), DurableBatches: l.DurableBatches}
 }
 
 func storePage(st *replica.Status, s *kvstore.Stats) StorePage {

@@ -280,7 +280,7 @@ func once(re reaction) func(wire.Request) reaction {
 	}
 }
 
-// The outcome of an update whose answer doesn't come is unknown, whether it was
+// The outcome of an update whose response doesn't come is unknown, whether it was
 // executed or not, and it is not sent again.
 func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	garbage := []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}
@@ -288,7 +288,7 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	for name, re := range map[string]reaction{ // any order: each is on its own
 		"closed before executing":      {close: true},
 		"closed after executing":       {close: true, execute: true},
-		"closed in mid-answer":         {say: []byte{0, 0}, close: true, execute: true},
+		"closed in mid-response":       {say: []byte{0, 0}, close: true, execute: true},
 		"garbage":                      {say: garbage, execute: true},
 		"a length of 2 GiB":            {say: []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0x7f}, execute: true},
 		"silence":                      {stall: true, execute: true},
@@ -404,9 +404,9 @@ func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 	require.ErrorIs(t, err, ErrStale)
 }
 
-// A silent node keeps the update it has, gets no new ones, and its answer still
+// A silent node keeps the update it has, gets no new ones, and its response still
 // counts when it comes.
-func TestUpdateAtASilentMasterStillGetsItsAnswer(t *testing.T) {
+func TestUpdateAtASilentMasterStillGetsItsResponse(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(shortStall)
 	ctx := testContext(t)

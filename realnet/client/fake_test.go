@@ -49,7 +49,7 @@ type fake struct {
 
 // reaction is what a node does with a request. Zero: what a good one does.
 type reaction struct {
-	say     []byte // instead of the answer
+	say     []byte // instead of the response
 	close   bool   // hang up, after what is said
 	stall   bool   // say nothing, keep the connection
 	execute bool   // execute it all the same
@@ -209,12 +209,12 @@ func (f *fake) handle(nc net.Conn, r wire.Request) bool {
 		re = hook(r)
 	}
 	if !re.bad() {
-		answer, closes := f.answer(r)
-		_, err := nc.Write(answer)
+		response, closes := f.respond(r)
+		_, err := nc.Write(response)
 		return err == nil && !closes
 	}
 	if re.execute {
-		f.answer(r)
+		f.respond(r)
 	}
 	if re.say != nil {
 		_, _ = nc.Write(re.say)
@@ -225,7 +225,7 @@ func (f *fake) handle(nc net.Conn, r wire.Request) bool {
 	return !re.close
 }
 
-func (f *fake) answer(r wire.Request) (b []byte, closes bool) {
+func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	fail := func(code command.Code, msg string) ([]byte, bool) {

@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A read that takes the node longer than the stall time-out is answered in the end, and
+// A read that takes the node longer than the stall time-out completes in the end, and
 // the node doesn't have to do it again and again: each time would go on beside the others.
-func TestSlowReadIsAnswered(t *testing.T) {
+func TestSlowReadCompletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(shortStall)
@@ -68,8 +68,8 @@ func TestWhoMasterBreaksNoRead(t *testing.T) {
 	})
 }
 
-// A call whose context ends as its answer arrives is counted out once.
-func TestAbandonAfterTheAnswer(t *testing.T) {
+// A call whose context ends as its response arrives is counted out once.
+func TestAbandonAfterTheResponse(t *testing.T) {
 	a, b := net.Pipe()
 	defer b.Close()
 	c := newConn(a, "n0", stallRetires, time.Hour)
@@ -79,7 +79,7 @@ func TestAbandonAfterTheAnswer(t *testing.T) {
 	c.moveQueueToSent(nil)
 	require.True(t, c.deliver(late, wire.Reply{}))
 	require.True(t, c.abandon(late))
-	require.True(t, c.retire(), "somebody still waits for an answer")
+	require.True(t, c.retire(), "somebody still waits for a response")
 	c.end(errRetired)
 }
 

@@ -16,11 +16,11 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// scriptedWatches returns a client whose n-th connection gets the n-th answers and then silence, and the
-// resume tokens that it asks for.
-func scriptedWatches(t *testing.T, answers ...[]byte) (*Client, chan string) {
-	asked, script := make(chan string, len(answers)), make(chan []byte, len(answers))
-	for _, a := range answers {
+// scriptedWatches returns a client whose n-th connection gets the n-th responses and then silence,
+// and the resume tokens that it asks for.
+func scriptedWatches(t *testing.T, responses ...[]byte) (*Client, chan string) {
+	asked, script := make(chan string, len(responses)), make(chan []byte, len(responses))
+	for _, a := range responses {
 		script <- a
 	}
 	serve := func(nc net.Conn) {
@@ -46,11 +46,11 @@ func scriptedWatches(t *testing.T, answers ...[]byte) (*Client, chan string) {
 func TestWatch_LeavesASilentNodeAndDistrustsOneInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at := func(i uint64) ResumeToken { return ResumeToken{Cluster: [16]byte{1}, Instance: i} }
-		place := func(i uint64) []byte {
+		token := func(i uint64) []byte {
 			message := watch.AppendPart(nil, watch.Part{Token: at(i)})
 			return append(wire.AppendWatchHeader(nil, time.Second, len(message)), message...)
 		}
-		c, asked := scriptedWatches(t, place(2), wire.AppendError(place(3), command.CodeInconsistentRead, wire.MsgInDoubt), place(4))
+		c, asked := scriptedWatches(t, token(2), wire.AppendError(token(3), command.CodeInconsistentRead, wire.MsgInDoubt), token(4))
 		for b, err := range c.Watch(t.Context(), "", at(1)) {
 			require.NoError(t, err)
 			if b.Place == at(4) {

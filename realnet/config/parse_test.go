@@ -202,7 +202,7 @@ func strip(f *File) *File {
 	return out
 }
 
-// Limit: configuration file
+// Limit: Configuration file size
 func TestLoad_ReadsNoEndlessFile(t *testing.T) {
 	_, _, err := Load(write(t, "[a]\nx = "+strings.Repeat("y", MaxFileBytes-7)))
 	require.ErrorContains(t, err, "more than 4194304 bytes")

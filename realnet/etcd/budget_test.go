@@ -47,12 +47,12 @@ func shrink(b *budget, bytes int64) (unused func() bool) {
 	return func() bool { return b.used.Load() == rest }
 }
 
-// Limit: requests on `etcd_port` that are being received or served
-// Limit: answers on `etcd_port` that are not yet written
+// Limit: Memory for etcd requests
+// Limit: Memory for etcd responses
 func TestBudget_AConnectionThatHoldsMemoryMakesWay(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	honest, large := c.dial(0, "root"), strings.Repeat("v", 400<<10)
-	noRequests, noAnswers := shrink(c.ports[0].requests, 512<<10), shrink(c.ports[0].responses, 512<<10)
+	noRequests, noResponses := shrink(c.ports[0].requests, 512<<10), shrink(c.ports[0].responses, 512<<10)
 	c.put(honest, "k", large)
 
 	unfinished := c.sendRaw("/etcdserverpb.KV/Put", "\x00\x00\x10\x00\x00"+large[:200<<10])
@@ -62,11 +62,11 @@ func TestBudget_AConnectionThatHoldsMemoryMakesWay(t *testing.T) {
 	slowConsumer := c.sendRaw("/etcdserverpb.KV/Range", "\x00\x00\x00\x00\x03\x0a\x01k") // it never opens its window
 	var closed atomic.Bool
 	go func() { _, _ = io.Copy(io.Discard, slowConsumer); closed.Store(true) }()
-	nettest.Eventually(t, "it makes way for another's answer", func() bool {
+	nettest.Eventually(t, "it makes way for another's response", func() bool {
 		_, err := pb.NewKVClient(honest).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
 		return err == nil && closed.Load()
 	})
-	nettest.Eventually(t, "all memory is given back", func() bool { return noRequests() && noAnswers() })
+	nettest.Eventually(t, "all memory is given back", func() bool { return noRequests() && noResponses() })
 }
 
 // sendRaw begins four calls with the same bytes on a connection of its own. A short request is ended.
@@ -92,8 +92,8 @@ func (c *cluster) sendRaw(method, request string) *tls.Conn {
 	return conn
 }
 
-// Limit: calls under way on `etcd_port`
-// Limit: watchers on `etcd_port`
+// Limit: Concurrent etcd calls
+// Limit: etcd watchers
 func TestLimits_OneClientCannotTakeAllCallsOrWatchers(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{Watchers: 2})
 	greedy, other, key := c.dial(0, "root"), c.dial(0, "root"), &pb.WatchCreateRequest{Key: []byte("k")}

@@ -101,7 +101,7 @@ func (s *Server) consult(ctx context.Context, question any, request mvcc.Request
 	if err := s.authorize(ctx, request); err != nil {
 		return lessor.LeaseStatus{}, err
 	}
-	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.Consult(question, tag) })
+	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.QueryLeader(question, tag) })
 	st, _ := a.Result.(lessor.LeaseStatus) // zero if err is non-nil
 	return st, err
 }

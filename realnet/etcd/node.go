@@ -14,7 +14,7 @@ import (
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
 	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool
-	err := s.node.Ask(call, func(a replica.Response) {
+	err := s.node.CallReplica(call, func(a replica.Response) {
 		if settled.CompareAndSwap(false, true) {
 			responses <- a
 		} else if a.View != nil {

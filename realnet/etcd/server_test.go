@@ -42,7 +42,7 @@ func (c *cluster) readsSeeEveryAcknowledgedPut(conns []*grpc.ClientConn) {
 	require.ErrorContains(c.t, err, "not found", "the native key space is separate")
 }
 
-// Limit: request on `etcd_port`
+// Limit: etcd request size
 func (c *cluster) errorsAreForwarded(conns []*grpc.ClientConn) {
 	for _, conn := range conns {
 		kv := pb.NewKVClient(conn)

@@ -21,7 +21,7 @@ func TestMetrics_ReportCallsWatchersAndKeys(t *testing.T) {
 	c.put(conn, "k", "v")
 	_, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
 	require.Error(t, err)
-	require.Error(t, conn.Invoke(c.ctx, "/a.Stranger/Method", &pb.PutRequest{}, &pb.PutResponse{}))
+	require.Error(t, conn.Invoke(c.ctx, "/a.Unknown/Method", &pb.PutRequest{}, &pb.PutResponse{}))
 	c.watch(conn).create(&pb.WatchCreateRequest{Key: []byte("k")})
 	c.awaitMetrics("revision 2", "keys 1", "watchers 1", "connections 2", `calls_under_way{method="Watch/Watch"} 1`,
 		`calls_total{code="OK",method="KV/Put"} 1`, `calls_total{code="NotFound",method="KV/Put"} 1`,

@@ -35,8 +35,8 @@ type watchStream struct {
 	stream pb.Watch_WatchServer
 	ctx    context.Context
 	caller *caller
-	// doubts is the value of the node's Freshness.Doubts counter when the stream was opened. The
-	// stream ends if the counter changes.
+	// doubts is the value of the node's Freshness.Mismatches counter when the stream was opened.
+	// The stream ends if the counter changes.
 	doubts uint64
 
 	watchers       map[int64]*watcher
@@ -53,7 +53,7 @@ type watchStream struct {
 // Watch serves a watch stream from this node's applied state.
 func (s *Server) Watch(stream pb.Watch_WatchServer) error {
 	ws := &watchStream{server: s, stream: stream, ctx: stream.Context(), caller: callerOf(stream.Context()),
-		doubts: s.node.Reads().Freshness().Doubts, watchers: map[int64]*watcher{}, wake: make(chan struct{}, 1)}
+		doubts: s.node.Reads().Freshness().Mismatches, watchers: map[int64]*watcher{}, wake: make(chan struct{}, 1)}
 	defer func() {
 		for _, w := range ws.watchers { // order does not matter, because all are removed
 			s.hub.unsubscribe(ws, w)
@@ -110,7 +110,7 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 // reconnects to another node.
 func (ws *watchStream) check() error {
 	switch s := ws.server; {
-	case s.node.Reads().Freshness().Doubts != ws.doubts:
+	case s.node.Reads().Freshness().Mismatches != ws.doubts:
 		return errNoState
 	case !s.followsMaster() && requiresMaster(ws.ctx):
 		return rpctypes.ErrGRPCNoLeader

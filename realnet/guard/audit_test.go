@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Limit: lines of the audit
+// Limit: Audit log lines
 func TestAudit_AFloodHidesNoOtherRequest(t *testing.T) {
 	var log strings.Builder
 	a, now := NewAudit(slog.New(slog.NewTextHandler(&log, nil))), time.Now()

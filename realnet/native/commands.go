@@ -85,7 +85,7 @@ func (v *Server) currentState() string {
 		return "Wait_for_promises"
 	case st.Role == core.RoleBlank:
 		return "Start_transition"
-	case st.Rebuilding || st.Install.Running || st.Applied+2*core.DefaultAlpha < st.HeardCommit:
+	case st.Rebuilding || st.Install.Running || st.Applied+2*core.DefaultAlpha < st.HighestKnownCommit:
 		return "Slave_discovered_other_master"
 	case st.Role == core.RolePreCandidate && st.Master == "":
 		return "Election_suggest"

@@ -15,7 +15,7 @@ import (
 
 // Connections that ask for little go before all that ask for much, however many they are.
 //
-// Limit: updates under way
+// Limit: Total size of updates in flight
 func TestFairQueue_SmallUpdatesGoFirst(t *testing.T) {
 	const large, small = 7 << 20, 300
 	v := &Server{}
@@ -96,7 +96,7 @@ func TestServer_DrainsOneClientAtATime(t *testing.T) {
 	second := &flood{Conn: anyConn()}
 	v.linger(second)
 	require.LessOrEqual(t, second.read, 2*lingerBytes)
-	require.GreaterOrEqual(t, time.Since(began), lingerTime*9/10, "it has a moment to take its answer")
+	require.GreaterOrEqual(t, time.Since(began), lingerTime*9/10, "it has a moment to take its response")
 }
 
 // Sequences of many steps go one at a time, though their bytes are few.

@@ -150,7 +150,8 @@ func replace(key, value string) []byte {
 	return wire.AppendUpdate(nil, command.Replace{Key: key, Wanted: command.Some([]byte(value))})
 }
 
-// An answer that the socket has taken only in part on the fast path goes before those that reader and writer have next.
+// A response that the socket has taken only in part on the fast path goes before those that reader
+// and writer have next.
 func TestFastPath_AFullSocketKeepsTheOrderAndHoldsUpNobody(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, p *port) {
 		c, s := p.connect()
@@ -160,7 +161,7 @@ func TestFastPath_AFullSocketKeepsTheOrderAndHoldsUpNobody(t *testing.T) {
 		sent := 0
 		for ; s.isParked(); sent++ {
 			c.Send(replace("full", value(sent+1)))
-			nettest.Eventually(t, "its answer", func() bool { return !s.isParked() || s.answered(wire.OpReplace) > sent })
+			nettest.Eventually(t, "its response", func() bool { return !s.isParked() || s.responseCount(wire.OpReplace) > sent })
 		}
 		c.Send(replace("full", value(sent+1)), nettest.Get("full"))
 		other, _ := p.connect()
@@ -173,7 +174,7 @@ func TestFastPath_AFullSocketKeepsTheOrderAndHoldsUpNobody(t *testing.T) {
 	})
 }
 
-// The answers of small updates must not be written into the middle of a large one.
+// The responses of small updates must not be written into the middle of a large one.
 func TestFastPath_NotWhileTheWriterHasTheSocket(t *testing.T) {
 	c, s := newPort(newFakeBackend(t), false).connect()
 	large := strings.Repeat("v", 4<<20)
@@ -192,14 +193,14 @@ func TestFastPath_NotWhileTheWriterHasTheSocket(t *testing.T) {
 	}
 }
 
-func (s *session) answered(op wire.Op) int {
+func (s *session) responseCount(op wire.Op) int {
 	s.counters.mu.Lock()
 	defer s.counters.mu.Unlock()
 	return int(s.counters.ok[op])
 }
 
 // Requests that the loop takes and requests that it doesn't, in one piece or several, with and without
-// waiting for answers: each answer shows the value of the request just before it.
+// waiting for responses: each response shows the value of the request just before it.
 func TestFastPath_ResponsesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, p *port) {
 		var clients sync.WaitGroup
@@ -213,7 +214,7 @@ func TestFastPath_ResponsesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
 	})
 }
 
-func chatter(nc net.Conn, answers *bufio.Reader, key string, seed uint64) error {
+func chatter(nc net.Conn, responses *bufio.Reader, key string, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var value string
 	for round := range 150 {
@@ -231,9 +232,9 @@ func chatter(nc net.Conn, answers *bufio.Reader, key string, seed uint64) error 
 			_, _ = nc.Write(request[cut:])
 		}
 		for i, op := range ops {
-			r, err := wire.ReadReply(answers, op)
+			r, err := wire.ReadReply(responses, op)
 			if got := string(r.Bytes) + string(r.Option.Bytes); err != nil || got != want[i] {
-				return fmt.Errorf("answer %d of round %d is %.20q (%v, %v), not %.20q", i, round, got, r.Err, err, want[i])
+				return fmt.Errorf("response %d of round %d is %.20q (%v, %v), not %.20q", i, round, got, r.Err, err, want[i])
 			}
 		}
 	}
@@ -249,12 +250,12 @@ func TestFastPath_AReadWaitsForTheUpdateBeforeIt(t *testing.T) {
 	calls := d.waitHeld(1)
 	c.Send(nettest.Get("k"))
 	nettest.Eventually(t, "the reader waits", s.waits)
-	d.answer(calls, nil)
+	d.respond(calls, nil)
 	require.Nil(t, c.Receive(wire.OpSet).Err)
 	require.Equal(t, command.CodeNotFound, c.Receive(wire.OpGet).Err.Code)
 }
 
-// An update that follows a read is answered after it.
+// An update that follows a read gets its response after the read.
 func TestFastPath_AnUpdateWaitsForTheReadBeforeIt(t *testing.T) {
 	d := newFakeBackend(t)
 	c, s := newPort(d, false).connect()
@@ -276,9 +277,9 @@ func TestFastPath_WhatTLSHasBufferedIsServed(t *testing.T) {
 	filler := nettest.Get(strings.Repeat("k", 2*minBuffer-len(prologue)-len(nettest.Get("")))) // fills the first buffer
 	_, err = nc.Write(slices.Concat(prologue, filler, nettest.Get("k")))
 	require.NoError(t, err)
-	answers := bufio.NewReader(nc)
+	responses := bufio.NewReader(nc)
 	for range 2 {
-		_, err := wire.ReadReply(answers, wire.OpGet)
+		_, err := wire.ReadReply(responses, wire.OpGet)
 		require.NoError(t, err)
 	}
 }

@@ -50,7 +50,7 @@ func (v *Server) Published() {
 	if h.count.Load() == 0 {
 		return
 	}
-	if f := h.backend.Reads().Freshness(); f.Applied != h.signalled.Applied || f.Doubts != h.signalled.Doubts {
+	if f := h.backend.Reads().Freshness(); f.Applied != h.signalled.Applied || f.Mismatches != h.signalled.Mismatches {
 		h.signalled = *f
 		signal(h.published)
 	}
@@ -86,9 +86,9 @@ func (h *hub) run() {
 func (h *hub) advance() {
 	f := h.backend.Reads().Freshness()
 	h.index.Advance(h.backend.History(), f.Applied)
-	if policy := h.backend.Policy(); policy != h.policy || f.Doubts != h.doubts {
+	if policy := h.backend.Policy(); policy != h.policy || f.Mismatches != h.doubts {
 		h.policy = policy
-		h.doubts = f.Doubts
+		h.doubts = f.Mismatches
 		for w := range h.all {
 			signal(w.wake)
 		}

@@ -16,14 +16,14 @@ import (
 
 // While others read much, a client that reads little is served.
 //
-// Limit: reads at a time that pass more than 1,000 entries
+// Limit: Concurrent reads that scan more than 1,000 entries
 func TestServer_FewLongReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) { v = s })
 	p, other := nettest.Connect(t, addr), nettest.Connect(t, addr)
 	var many command.Sequence
-	for i := range kvstore.LongWalk + 1 {
+	for i := range kvstore.LongScanEntries + 1 {
 		many.Updates = append(many.Updates, command.Set{Key: fmt.Sprint(i)})
 	}
 	p.Send(wire.AppendUpdate(nil, many))
@@ -35,9 +35,9 @@ func TestServer_FewLongReadsAtATime(t *testing.T) {
 	other.Send(nettest.Get("1"), nettest.Dirty(command.Range{First: command.Open(), Last: command.Open(), Max: 10}))
 	require.Nil(t, other.Receive(wire.OpGet).Err)
 	require.Len(t, other.Receive(wire.OpRange).Keys, 10)
-	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
+	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no response can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a long read was answered though there is no slot for it")
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a long read was served though there is no slot for it")
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.long.release()
 	require.Len(t, p.Receive(wire.OpRange).Keys, len(many.Updates))
@@ -64,7 +64,7 @@ func TestQuota_VeryLongReadsHaveTheirOwnSlots(t *testing.T) {
 
 // A list of keys is decoded when it is its turn: it takes much more memory then.
 //
-// Limit: reads at a time that list more than 1,000 keys, or take more than 128 KiB to ask for
+// Limit: Concurrent reads whose request exceeds 1,000 keys or 128 KiB
 func TestServer_FewLargeReadsAtATime(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
@@ -73,15 +73,15 @@ func TestServer_FewLargeReadsAtATime(t *testing.T) {
 	for range cap(v.long.large) {
 		v.long.large <- struct{}{}
 	}
-	p.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, kvstore.LongWalk+1)}))
-	other.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, kvstore.LongWalk)}))
-	require.Len(t, other.Receive(wire.OpMultiGetOption).Options, kvstore.LongWalk)
-	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no answer can come: not too short on a busy machine
+	p.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, kvstore.LongScanEntries+1)}))
+	other.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, kvstore.LongScanEntries)}))
+	require.Len(t, other.Receive(wire.OpMultiGetOption).Options, kvstore.LongScanEntries)
+	require.NoError(t, p.SetReadDeadline(time.Now().Add(50*time.Millisecond))) // no response can come: not too short on a busy machine
 	_, err := p.Reader.Peek(1)
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a large read was answered though there is no slot for it")
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "a large read was served though there is no slot for it")
 	require.NoError(t, p.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 	v.long.large.release()
-	require.Len(t, p.Receive(wire.OpMultiGetOption).Options, kvstore.LongWalk+1)
+	require.Len(t, p.Receive(wire.OpMultiGetOption).Options, kvstore.LongScanEntries+1)
 	for range cap(v.long.large) - 1 {
 		v.long.large.release()
 	}

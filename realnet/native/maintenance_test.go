@@ -228,7 +228,7 @@ func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 	c.ends <- nil
 }
 
-// A half-closed client gets its answer all the same.
+// A half-closed client gets its response all the same.
 func TestMaintenance_ResponsesHalfClosedClients(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	p := c.connect(nil)

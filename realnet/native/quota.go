@@ -26,13 +26,13 @@ type quota struct {
 }
 
 // charge accounts for one entry of n bytes, or for a run of skipped entries if n is
-// kvstore.Passing. It may block to wait for memory or a concurrency slot, and returns false if the
-// read must be aborted.
+// kvstore.ReserveLongScan. It may block to wait for memory or a concurrency slot, and returns false
+// if the read must be aborted.
 func (r *quota) charge(n int) bool {
 	r.session.yield(1)
 	r.visited++
-	if n == kvstore.Passing {
-		r.visited += kvstore.LongWalk
+	if n == kvstore.ReserveLongScan {
+		r.visited += kvstore.LongScanEntries
 		n = 0
 	}
 	if r.err == nil {
@@ -120,13 +120,13 @@ func newLongReads() longReads {
 const largeReads = 2
 
 // veryLongScan is the number of visited entries above which a read counts as very long.
-const veryLongScan = 4 * kvstore.LongWalk
+const veryLongScan = 4 * kvstore.LongScanEntries
 
 // slotsFor returns the semaphore for a read that has visited the given number of entries, or nil if
 // the read is short enough to need none.
 func (l *longReads) slotsFor(passed int) semaphore {
 	switch {
-	case passed <= kvstore.LongWalk:
+	case passed <= kvstore.LongScanEntries:
 		return nil
 	case passed <= veryLongScan:
 		return l.long

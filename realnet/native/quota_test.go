@@ -19,7 +19,7 @@ var everything = command.RangeEntries{First: command.Open(), Last: command.Open(
 
 // A client that asks for everything gets it as far as there is memory, which is given back.
 //
-// Limit: answer to one request
+// Limit: Response size
 func TestQuota_BoundsResponses(t *testing.T) {
 	d := newFakeBackend(t)
 	p := nettest.Connect(t, d.serve(nil))
@@ -31,7 +31,7 @@ func TestQuota_BoundsResponses(t *testing.T) {
 
 	r := quota{budget: newBudget(2 * responseBudgetBytes), session: newSession(&Server{}, nil)}
 	require.Len(t, r.query(v, everything).Entries, 2)
-	require.Zero(t, r.reserved, "a small answer waits for nobody")
+	require.Zero(t, r.reserved, "a small response waits for nobody")
 	require.True(t, r.charge(responseBudgetBytes-1000))
 	require.Equal(t, command.Refused(command.CodeBadInput, "the response would exceed 128 MiB: request less data at a time"), r.query(v, command.MultiGet{Keys: make([]string, 100)}))
 	r.release()
@@ -54,10 +54,10 @@ func idler(t *testing.T, b *budget, bytes int) *session {
 	return s
 }
 
-// When there is no more memory for answers, the connection that holds most of it and doesn't
+// When there is no more memory for responses, the connection that holds most of it and doesn't
 // get on is ended: not one that holds little, and not one that gets on.
 //
-// Limit: answers to all clients together
+// Limit: Memory for responses
 func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 	const all = 100 << 20
 	b := newBudget(all)
@@ -77,15 +77,15 @@ func TestBudget_ClosesTheLargestStalledConnection(t *testing.T) {
 	require.Empty(t, b.reservations)
 }
 
-// Answers to updates that clients don't take are bounded too. They are counted when they
+// Responses to updates that clients don't take are bounded too. They are counted when they
 // are there, for the updates were executed.
 //
-// Limit: answers to updates that wait for the ones before them
+// Limit: Memory for update responses queued after earlier responses
 func TestBudget_CountsResponsesThatWait(t *testing.T) {
 	v := &Server{backlogBudget: newBudget(10 << 20)}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, anyConn())
-	answer := func() {
+	respond := func() {
 		c := &Call{session: s, Update: make([]byte, 1<<20), op: wire.OpTestAndSet}
 		s.mu.Lock()
 		c.position = s.pipeline.Begin(c, false)
@@ -94,20 +94,20 @@ func TestBudget_CountsResponsesThatWait(t *testing.T) {
 		require.Nil(t, c.Update, "the update is kept though it was executed")
 	}
 	for range 11 {
-		answer()
+		respond()
 	}
 	require.False(t, s.dead, "the connection may still get on")
 	h := v.backlogBudget.reservations[s]
 	h.since = time.Now().Add(-2 * stallGracePeriod)
 	v.backlogBudget.reservations[s] = h
-	answer()
+	respond()
 	require.True(t, s.dead)
 	require.Equal(t, 10<<20, v.backlogBudget.available)
 }
 
 // Nor may the system keep much for a client that takes nothing: it has the same memory for all connections.
 //
-// Limit: what the system keeps of answers that a client doesn't take
+// Limit: Unsent response data in the kernel's socket buffer
 func TestServer_TheSystemKeepsLittleOfResponses(t *testing.T) {
 	var v *Server
 	addr := newFakeBackend(t).serve(func(s *Server) { v = s })

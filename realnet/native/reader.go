@@ -89,7 +89,7 @@ func (s *session) consume() bool {
 		if n == 0 {
 			break
 		}
-		large := n > smallRequest || wire.Keys(s.buf[s.consumed:s.consumed+n]) > kvstore.LongWalk
+		large := n > smallRequest || wire.Keys(s.buf[s.consumed:s.consumed+n]) > kvstore.LongScanEntries
 		// Wait for admission before decoding a large request, because the decoded form uses several
 		// times as much memory.
 		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) {

@@ -19,7 +19,7 @@ import (
 )
 
 // A client that takes its time holds no view: it is given back before the first
-// byte of an answer is written.
+// byte of a response is written.
 func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{}
@@ -45,21 +45,21 @@ func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	require.True(t, <-done)
 }
 
-// The view that the loop answers with, after the connection has ended, is given
+// The view that the loop responds with, after the connection has ended, is given
 // back: by whoever comes last.
 func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
-	for _, first := range []string{"the answer", "the end"} {
+	for _, first := range []string{"the response", "the end"} {
 		s := newSession(&Server{}, nil)
 		c := &Call{session: s}
 		view := store.View().(*kvstore.View)
-		answer := func() { DeliverResponses([]replica.Response{{Tag: c, View: view}}) }
-		if first == "the answer" {
-			answer()
+		respond := func() { DeliverResponses([]replica.Response{{Tag: c, View: view}}) }
+		if first == "the response" {
+			respond()
 			s.abandon(c)
 		} else {
 			s.abandon(c)
-			answer()
+			respond()
 		}
 		require.False(t, view.Retain(), "%s came first", first)
 	}

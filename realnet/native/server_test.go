@@ -25,7 +25,7 @@ import (
 )
 
 // fakeBackend is the backend of a Server under test: a real one-node server, unless
-// the test holds what is submitted, refuses it, or plays a node that is not the
+// the test holds what is submitted, refuses it, or simulates a node that is not the
 // master.
 type fakeBackend struct {
 	Backend
@@ -36,8 +36,8 @@ type fakeBackend struct {
 	held   []*Call
 	refuse error
 	slave  *replica.Status
-	serves []int // for each lease read: how many updates had been answered before
-	done   int   // updates answered
+	serves []int // for each lease read: how many updates had completed before
+	done   int   // updates completed
 }
 
 // StartNode starts a real node that is its own master. TestMain sets it from outside this package,
@@ -123,16 +123,16 @@ func (d *fakeBackend) waitHeld(n int) []*Call {
 	return calls
 }
 
-// answer answers held calls as the loop would.
-func (d *fakeBackend) answer(calls []*Call, err error) {
-	var answers []replica.Response
+// respond completes held calls as the loop would.
+func (d *fakeBackend) respond(calls []*Call, err error) {
+	var responses []replica.Response
 	for _, c := range calls {
-		answers = append(answers, replica.Response{Tag: c, Result: command.Result{}, Err: err})
+		responses = append(responses, replica.Response{Tag: c, Result: command.Result{}, Err: err})
 	}
 	d.mu.Lock()
 	d.done += len(calls)
 	d.mu.Unlock()
-	DeliverResponses(answers)
+	DeliverResponses(responses)
 }
 
 // serve runs a Server on the fakeBackend.
@@ -168,8 +168,8 @@ func TestServer_PipelinedRequestsActInOrder(t *testing.T) {
 	}
 }
 
-// One pair per run of reads, taken after the updates before them were
-// answered; never one for a whole batch.
+// One pair per run of reads, taken after the updates before them completed; never one for a whole
+// batch.
 func TestServer_BatchedReadsShareAViewTakenAfterEarlierUpdates(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -177,14 +177,14 @@ func TestServer_BatchedReadsShareAViewTakenAfterEarlierUpdates(t *testing.T) {
 	p.Send(nettest.Set("a", "1"), nettest.Set("b", "1"), nettest.Get("a"), nettest.Get("b"), nettest.Set("c", "1"), nettest.Get("c"))
 	first := d.waitHeld(2) // the third waits behind the reads
 	d.mu.Lock()
-	require.Empty(t, d.serves, "served before the updates were answered")
+	require.Empty(t, d.serves, "served before the updates completed")
 	d.mu.Unlock()
-	d.answer(first, nil)
+	d.respond(first, nil)
 	third := d.waitHeld(3)
 	d.mu.Lock()
 	require.Equal(t, []int{2}, d.serves, "one pair for both reads, after both updates")
 	d.mu.Unlock()
-	d.answer(third[2:], nil)
+	d.respond(third[2:], nil)
 	for range 3 {
 		p.Receive(wire.OpSet)
 	}
@@ -228,7 +228,7 @@ func TestServer_ResponsesOfABatchLeaveInOneWrite(t *testing.T) {
 		requests = append(requests, nettest.Set(fmt.Sprint(i), "v")...)
 	}
 	p.Send(requests)
-	d.answer(d.waitHeld(50), nil)
+	d.respond(d.waitHeld(50), nil)
 	for range 50 {
 		require.Nil(t, p.Receive(wire.OpSet).Err)
 	}
@@ -255,24 +255,24 @@ func TestServer_NothingAfterARefusalIsExecuted(t *testing.T) {
 			p := nettest.Connect(t, d.serve(nil))
 			p.Send(nettest.Set("a", ""), nettest.Set("b", ""), nettest.Set("c", ""))
 			calls := d.waitHeld(3)
-			d.answer(calls[1:2], tc.err)
+			d.respond(calls[1:2], tc.err)
 			require.Equal(t, tc.void, calls[2].cancelled())
-			d.answer(calls[:1], nil)
-			require.Nil(t, p.Receive(wire.OpSet).Err, "the one before is answered first")
+			d.respond(calls[:1], nil)
+			require.Nil(t, p.Receive(wire.OpSet).Err, "the earlier request gets its response first")
 			reply := p.Receive(wire.OpSet)
 			require.Equal(t, tc.want, reply.Err.Code)
 			if tc.void {
 				require.Empty(t, p.ReadToEnd())
 				return
 			}
-			d.answer(calls[2:], nil)
+			d.respond(calls[2:], nil)
 			require.Nil(t, p.Receive(wire.OpSet).Err)
 		})
 	}
 }
 
-// A user function may fail with an answer that closes, so nothing after it is
-// submitted before it is answered.
+// A user function may fail with a response that closes, so nothing after it is
+// submitted before it completes.
 func TestServer_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -280,12 +280,12 @@ func TestServer_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	addr := d.serve(func(v *Server) { v.cfg.Functions = command.Functions{"boom": boom} })
 	nested := command.Sequence{Updates: []command.Update{command.Sequence{Updates: []command.Update{command.UserFunction{Name: "boom"}}}}}
 	failure := hex.EncodeToString(wire.AppendError(nil, command.CodeUserFunctionFailure, "boom"))
-	for n, behind := range [][]byte{nettest.Set("b", ""), nettest.Get("b"), wire.AppendCommand(nil, wire.OpWhoMaster)} {
+	for n, next := range [][]byte{nettest.Set("b", ""), nettest.Get("b"), wire.AppendCommand(nil, wire.OpWhoMaster)} {
 		for i := range 10 {
 			p := nettest.Connect(t, addr)
-			p.Send(wire.AppendUpdate(nil, nested), behind)
+			p.Send(wire.AppendUpdate(nil, nested), next)
 			calls := d.waitHeld(10*n + i + 1)
-			d.answer(calls[10*n+i:], command.Errorf(command.CodeUserFunctionFailure, "boom"))
+			d.respond(calls[10*n+i:], command.Errorf(command.CodeUserFunctionFailure, "boom"))
 			require.Equal(t, failure, p.ReadToEnd())
 		}
 	}
@@ -308,11 +308,11 @@ func TestServer_ARefusedCallNamesTheNode(t *testing.T) {
 		calls := d.waitHeld(k + 1)[k:]
 		require.Equal(t, []string{"f"}, calls[0].functions)
 		require.Equal(t, command.Failed(command.CodeBadInput, `User function "f" was not called: `+c.says), calls[0].failure(c.err))
-		d.answer(calls, c.err)
+		d.respond(calls, c.err)
 	}
 }
 
-// A wait for the last answer to leave tells that it ends the connection.
+// A wait for the last response to leave tells that it ends the connection.
 func TestServer_TheEndIsKnownBeforeIdleness(t *testing.T) {
 	s := newSession(&Server{}, nil)
 	c := &Call{Update: []byte{1}, session: s, op: wire.OpSet}
@@ -344,28 +344,28 @@ func TestServer_NothingOvertakesAFullMailbox(t *testing.T) {
 	nettest.Eventually(t, "the refusal", calls[0].session.willEnd)
 	d.refuseWith(nil)
 	p.Send(nettest.Set("c", ""))
-	d.answer(calls, nil)
+	d.respond(calls, nil)
 	require.Nil(t, p.Receive(wire.OpSet).Err)
 	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
 	nettest.Eventually(t, "the end of the session", func() bool { v.mu.Lock(); defer v.mu.Unlock(); return len(v.sessions) == 0 })
 	d.waitHeld(1)
 }
 
-// willEnd reports whether an answer is known that ends the connection.
+// willEnd reports whether a response is known that ends the connection.
 func (s *session) willEnd() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.pipeline.MayBegin(false)
 }
 
-// waits reports whether the reader waits for answers.
+// waits reports whether the reader waits for responses.
 func (s *session) waits() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.readerWaits
 }
 
-// Beyond 256 requests the server stops reading, and goes on when they are answered.
+// Beyond 256 requests the server stops reading, and goes on when they complete.
 func TestServer_QueuePerConnectionIsBounded(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -377,7 +377,7 @@ func TestServer_QueuePerConnectionIsBounded(t *testing.T) {
 	p.Send(requests)
 	for from := 0; from < 35; from += 10 {
 		calls := d.waitHeld(min(from+10, 35))
-		d.answer(calls[from:], nil)
+		d.respond(calls[from:], nil)
 	}
 	for range 35 {
 		require.Nil(t, p.Receive(wire.OpSet).Err)
@@ -390,14 +390,14 @@ func TestServer_BytesPerConnectionAreBounded(t *testing.T) {
 	p := nettest.Connect(t, d.serve(func(v *Server) { v.cfg.Limits.ConnBytes = 3000 }))
 	big := string(make([]byte, 1000))
 	p.Send(nettest.Set("a", big), nettest.Set("b", big), nettest.Set("c", big))
-	d.answer(d.waitHeld(2), nil)
-	d.answer(d.waitHeld(3)[2:], nil)
+	d.respond(d.waitHeld(2), nil)
+	d.respond(d.waitHeld(3)[2:], nil)
 	for range 3 {
 		require.Nil(t, p.Receive(wire.OpSet).Err)
 	}
 }
 
-// A client that takes nothing of its answer is disconnected.
+// A client that takes nothing of its response is disconnected.
 func TestServer_SlowReadersAreDisconnected(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
@@ -420,7 +420,7 @@ func TestServer_SlowReadersAreDisconnected(t *testing.T) {
 	})
 }
 
-// Large answers leave piece by piece.
+// Large responses leave piece by piece.
 func TestServer_LargeResponsesStream(t *testing.T) {
 	d := newFakeBackend(t)
 	p := nettest.Connect(t, d.serve(nil))
@@ -507,7 +507,7 @@ func TestServer_Consistencies(t *testing.T) {
 	require.Equal(t, "v", string(p.Receive(wire.OpGet).Bytes))
 }
 
-// What a client has sent in full is answered even if it has closed its side.
+// What a client has sent in full gets a response even if it has closed its side.
 func TestServer_HalfClosedClientsGetTheirResponses(t *testing.T) {
 	d := newFakeBackend(t)
 	for in, want := range map[string]string{ // any order: each is on its own
@@ -613,7 +613,7 @@ func TestSeries_MergesLikeOne(t *testing.T) {
 	require.InDelta(t, whole.m2, a.m2, 1e-9)
 }
 
-// Limit: large requests that are being received
+// Limit: Memory for large requests being received
 func TestServer_HalfSentRequestsHoldUpNobody(t *testing.T) {
 	d := newFakeBackend(t)
 	addr := d.serve(nil)

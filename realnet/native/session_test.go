@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Limit: time for a connection to say who it is
+// Limit: Time for a new connection to identify itself
 func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
 	d := newFakeBackend(t)
 	// The limit must be long enough for the idle client's prologue to be read on a busy machine.
@@ -41,7 +41,7 @@ func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
 
 const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
 
-// Limit: clients' connections
+// Limit: Client connections
 func TestServer_IdleConnectionsMakeWay(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
@@ -67,7 +67,7 @@ func TestServer_IdleConnectionsMakeWay(t *testing.T) {
 	all[4].Receive(wire.OpGet)
 }
 
-// Limit: connections of operators beyond the clients'
+// Limit: Extra connections reserved for operators
 func TestServer_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -96,9 +96,9 @@ func TestServer_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	require.Equal(t, tooMany, operator.ReadToEnd(), "there are %d slots for operators, and the idlest makes way", operatorSlots)
 	require.EqualValues(t, 3+operatorSlots, v.slots.Stats().Refused)
 
-	d.answer(calls, nil)
+	d.respond(calls, nil)
 	for _, p := range busy {
-		require.Nil(t, p.Receive(wire.OpSet).Err, "a request in flight is answered")
+		require.Nil(t, p.Receive(wire.OpSet).Err, "a request in flight gets a response")
 	}
 }
 
@@ -112,7 +112,7 @@ func TestServer_SlotsAreReleased(t *testing.T) {
 		p.Send(nettest.Get("nope"))
 		require.NoError(t, p.Close())
 	}
-	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a slot when it is answered
+	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a slot when this one gets a response
 	last.Send(nettest.Get("nope"))
 	last.Receive(wire.OpGet)
 	require.NoError(t, last.Close())
@@ -127,8 +127,8 @@ func (v *Server) operatorsIdle() bool {
 	return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.forOperators && s.slot.Busy() })
 }
 
-// The reader begins to wait for the client while the writer still writes the last answer.
-func TestServer_ASlotIsIdleAfterItsLastAnswer(t *testing.T) {
+// The reader begins to wait for the client while the writer still writes the last response.
+func TestServer_ASlotIsIdleAfterItsLastResponse(t *testing.T) {
 	s := newSession(&Server{}, nil)
 	s.queued, s.writing = 1, true
 	s.setReceiving(true)

@@ -71,7 +71,7 @@ func (v *Server) statistics() wire.Field {
 	}
 	fields = append(fields, all.field("op_info"))
 	fields = append(fields, memoryFields()...)
-	return wire.List("arakoon_stats", append(fields, v.nodeIs(st.Protocol.LastHeard))...)
+	return wire.List("arakoon_stats", append(fields, v.nodeIs(st.Protocol.LastKnown))...)
 }
 
 // nodeIs returns the node_is field of STATISTICS, which lists the last known log position of each

@@ -39,7 +39,7 @@ type watcher struct {
 	cursor       *changefeed.Watcher
 	subscription *changefeed.Subscription
 	entry        *list.Element // position in hub.watchers
-	doubts       uint64        // value of Freshness.Doubts when the watch started
+	doubts       uint64        // value of Freshness.Mismatches when the watch started
 	wake         chan struct{} // signalled when the watcher may have work to do
 	quota        quota         // resources held for the current message
 
@@ -59,7 +59,7 @@ func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, e
 	// every instance that was chosen before the request.
 	master := v.serving()
 	f := v.backend.Reads().Freshness()
-	w := &watcher{session: s, prefix: prefix, cursor: changefeed.NewWatcher(prefix, from, f.Cluster), doubts: f.Doubts, wake: make(chan struct{}, 1)}
+	w := &watcher{session: s, prefix: prefix, cursor: changefeed.NewWatcher(prefix, from, f.Cluster), doubts: f.Mismatches, wake: make(chan struct{}, 1)}
 	w.busySince.Store(int64(core.Never))
 	switch err, reported := w.check(), w.cursor.SentThrough(); {
 	case err != nil:
@@ -83,7 +83,7 @@ func (w *watcher) check() error {
 	switch f := v.backend.Reads().Freshness(); {
 	case v.cfg.Witness:
 		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
-	case f.Doubts != w.doubts:
+	case f.Mismatches != w.doubts:
 		return &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgInDoubt}
 	case v.backend.Clock() >= f.Until:
 		return &command.Error{Code: command.CodeInconsistentRead, Message: "this node has lost contact with the master or lags behind it: try another node"}
@@ -203,5 +203,5 @@ func (w *watcher) Reserve(bytes int) bool {
 	}
 	w.quota.release()
 	w.quota.reserved = 0
-	return w.quota.charge(bytes) && w.quota.charge(kvstore.Passing)
+	return w.quota.charge(bytes) && w.quota.charge(kvstore.ReserveLongScan)
 }

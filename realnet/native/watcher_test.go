@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Limit: messages to all watchers together
+// Limit: Memory for watch messages
 func TestWatcher_ThoseThatHoldTheBudgetDelayNoChangesAndMakeWayForContent(t *testing.T) {
 	v := &Server{watchBudget: newWatchBudget(), long: newLongReads()}
 	watcherOf := func() *watcher {

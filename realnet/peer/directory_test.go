@@ -14,7 +14,7 @@ func TestDirectory_ARemovedNodeIsNoLongerDialled(t *testing.T) {
 	p := e.Peer("n1")
 	require.NotEmpty(t, p.candidates(route.File))
 	e.SetDirectory(Directory{Cluster: core.Incarnation{1}, Seats: []core.Peer{{Name: "n0"}, {Name: "n1"}}})
-	require.Empty(t, p.candidates(route.File), "it is no member of the founded cluster")
+	require.Empty(t, p.candidates(route.File), "it is no member of the bootstrapped cluster")
 	e.SetDirectory(Directory{Cluster: core.Incarnation{1}, Seats: []core.Peer{{Name: "n0"}, {Name: "n2"}}})
 	require.Error(t, p.ctx.Err(), "its goroutines outlive its seat")
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// oneEndpoint is n0, to which the test speaks in the name of n1.
+// oneEndpoint is n0, to which the test connects as n1.
 func oneEndpoint(t *testing.T) *endpoint {
 	t.Helper()
 	return endpoints(t, 1, func(_ int, c *Config) {
@@ -86,7 +86,7 @@ func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 
 // However many connections outsiders make, a node is busy with them now and then, and hears its peers.
 //
-// Limit: what connections to the messaging port say that haven't shown yet that they are a peer's
+// Limit: Message rate of connections not yet verified as peers
 func TestIncoming_UnprovenConnectionsShareARateLimit(t *testing.T) {
 	e := oneEndpoint(t)
 	e.unprovenSem <- struct{}{} // another one's
@@ -121,7 +121,7 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 }
 
 // A peer shows at once that it is one, also if it has nothing to say: outsiders don't take its
-// place.
+// slot.
 func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	es := endpoints(t, 2, nil)
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
@@ -146,7 +146,7 @@ func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 // Whatever outsiders send, from however many ports and in whatever names, they can't fill the
 // log: each kind of refusal is one line.
 //
-// Limit: lines of a node's log about what strangers and peers do wrong
+// Limit: Log lines about misbehaving clients and peers
 func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
@@ -171,7 +171,7 @@ func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {
 			_ = conn.Close()
 		}
 	}
-	nettest.Eventually(t, "all of them have been judged", func() bool {
+	nettest.Eventually(t, "all of them have been checked", func() bool {
 		st := &e.stats
 		return st.badHandshake.Load()+st.foreign.Load()+st.refused.Load()+st.badMessage.Load() == 8*rounds
 	})

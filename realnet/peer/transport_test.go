@@ -338,7 +338,7 @@ func TestTransport_WrongProtocolGetsAHint(t *testing.T) {
 	require.EqualValues(t, 3, es[0].stats.foreign.Load())
 }
 
-// Limit: incoming connections to the messaging port
+// Limit: Incoming connections to the messaging port
 func TestTransport_PeersConnectWhenOutsidersHoldAllSlots(t *testing.T) {
 	es := endpoints(t, 2, func(_ int, c *Config) { c.Limits.PeerConnects = 4 })
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
@@ -370,5 +370,5 @@ func TestTransport_SilentConnectionsTimeOut(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) { c.Limits.HandshakeMS = 50 })
 	_, err := dialRaw(t, es[0]).Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
-	nettest.Eventually(t, "the place is free", func() bool { return es[0].slots.Stats().Open == 0 })
+	nettest.Eventually(t, "the slot is free", func() bool { return es[0].slots.Stats().Open == 0 })
 }

@@ -60,7 +60,7 @@ func reencode(t *testing.T, u command.Update) {
 	}
 }
 
-// FuzzResponse feeds what a server may answer.
+// FuzzResponse feeds arbitrary server responses to the decoder.
 func FuzzResponse(f *testing.F) {
 	for _, s := range []string{
 		"00000000", "0000000001", "000000000100000076", "0000000001090000006172616b6f6f6e5f30",

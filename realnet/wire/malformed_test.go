@@ -158,7 +158,7 @@ func TestPrologue(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, len(good), n)
 
-	for name, tc := range map[string]struct{ in, answer string }{ // any order: each is on its own
+	for name, tc := range map[string]struct{ in, response string }{ // any order: each is on its own
 		"D20 wrong cluster":   {string(unhex(t, "0000ffb101000000040000006e6f7065")), ""},
 		"D21 wrong version":   {string(unhex(t, "0000ffb102000000")), ""},
 		"wrong magic":         {string(unhex(t, "0100ffb1")), ""},
@@ -169,8 +169,8 @@ func TestPrologue(t *testing.T) {
 		_, err := ReadPrologue([]byte(tc.in), "ricky")
 		var p *ProtocolError
 		require.ErrorAs(t, err, &p, name)
-		require.True(t, strings.HasPrefix(string(p.Response), tc.answer), name)
-		require.Equal(t, tc.answer == "", len(p.Response) == 0, name)
+		require.True(t, strings.HasPrefix(string(p.Response), tc.response), name)
+		require.Equal(t, tc.response == "", len(p.Response) == 0, name)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestRepliesAllocateOnlyForBytesThatArrive(t *testing.T) {
 // A sequence holds up everybody else while it is executed. What is refused says how long it
 // was.
 //
-// Limit: steps of one sequence
+// Limit: Steps in a sequence
 func TestSequence_TooManySteps(t *testing.T) {
 	steps := func(n int) []byte {
 		return AppendUpdate(nil, command.Sequence{Updates: slices.Repeat([]command.Update{command.Nop{}}, n)})

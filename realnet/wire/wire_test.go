@@ -100,13 +100,13 @@ func TestQueriesTravelByteForByte(t *testing.T) {
 	}
 }
 
-// readReply is what a client makes of answer.
-func readReply(t *testing.T, op Op, answer []byte) Reply {
+// readReply decodes a response as a client does.
+func readReply(t *testing.T, op Op, response []byte) Reply {
 	t.Helper()
-	r := bufio.NewReader(bytes.NewReader(answer))
+	r := bufio.NewReader(bytes.NewReader(response))
 	got, err := ReadReply(r, op)
 	require.NoError(t, err)
-	require.Zero(t, r.Buffered(), "bytes left behind %v", op)
+	require.Zero(t, r.Buffered(), "bytes left after %v", op)
 	return got
 }
 

@@ -13,9 +13,9 @@ func checksCommand() *cobra.Command {
 	var guards bool
 	cmd := &cobra.Command{
 		Use:   "checks",
-		Short: "List what is checked, or show that the checks see what they must",
+		Short: "List the checks, or verify that they detect missing guards",
 		Example: `  arakoon-sim checks
-  arakoon-sim checks --guards     each guard of the spec (spec-step) left out, and who notices`,
+  arakoon-sim checks --guards     disable each guard of the spec (spec-step) and show what detects it`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guards {
@@ -24,7 +24,7 @@ func checksCommand() *cobra.Command {
 			return listChecks(cmd)
 		},
 	}
-	cmd.Flags().BoolVar(&guards, "guards", false, "leave out the guards of the spec, one at a time (half a minute)")
+	cmd.Flags().BoolVar(&guards, "guards", false, "disable the guards of the spec one at a time (takes about 30 seconds)")
 	return cmd
 }
 
@@ -42,21 +42,22 @@ func listChecks(cmd *cobra.Command) error {
 	return nil
 }
 
-// ablateGuards ends with exit code 10 if a guard could be left out without notice.
+// ablateGuards disables each guard of the spec in turn and prints which check detects its absence.
+// It exits with status 10 if any guard can be disabled undetected.
 func ablateGuards(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
 	caught := 0
 	all := spec.Ablate()
 	for _, n := range all {
-		by := n.By
+		by := n.DetectedBy
 		if by == "" {
-			by = "NOBODY"
+			by = "UNDETECTED"
 		} else {
 			caught++
 		}
 		fmt.Fprintf(out, "%-24s %s\n", n.Guard, by)
 	}
-	fmt.Fprintf(out, "guards=%d caught=%d\n", len(all), caught)
+	fmt.Fprintf(out, "guards=%d detected=%d\n", len(all), caught)
 	if caught < len(all) {
 		return exitError(exitSafety)
 	}

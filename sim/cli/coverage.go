@@ -16,7 +16,7 @@ func coverageCommand() *cobra.Command {
 	var seeds uint64
 	cmd := &cobra.Command{
 		Use:   "coverage --seeds N",
-		Short: "Print in how many seeds each fault and each interesting situation comes up",
+		Short: "Report how often each fault and each coverage mark occurs",
 		Example: `  arakoon-sim coverage --seeds 1000 --jobs 2
   arakoon-sim coverage --seeds 300 --options nodes=5`,
 		Args: cobra.NoArgs,
@@ -28,15 +28,16 @@ func coverageCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&profileName, "profile", "ci", "smoke, ci or soak: which runs")
-	f.Uint64Var(&seeds, "seeds", 1000, "how many seeds to run")
+	f.StringVar(&profileName, "profile", "ci", "profile to run: smoke, ci or soak")
+	f.Uint64Var(&seeds, "seeds", 1000, "number of seeds to run")
 	f.Uint64Var(&h.from, "from", 1, "first seed")
-	f.IntVar(&h.jobs, "jobs", 1, "processes")
-	f.StringVar(&h.options, "options", "", "change every seed's options: name=value,…")
+	f.IntVar(&h.jobs, "jobs", 1, "number of worker processes")
+	f.StringVar(&h.options, "options", "", "override the options of every seed: name=value,…")
 	return cmd
 }
 
-// cover runs the seeds and prints the table; failures are not its business.
+// runCoverage runs the seeds and prints the coverage tables. Failed seeds are counted but do not
+// affect the exit status.
 func (h *fuzzer) runCoverage(cmd *cobra.Command) error {
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
@@ -51,11 +52,11 @@ func (h *fuzzer) runCoverage(cmd *cobra.Command) error {
 	return signalled(ctx)
 }
 
-// table prints fault classes by how often they were injected, marks by in how many
-// seeds they came up; both per 1,000 seeds.
+// printCoverage prints how often each fault class was injected and how many seeds reached each
+// coverage mark, both as totals and per 1,000 seeds.
 func (h *fuzzer) printCoverage(out io.Writer) {
 	per := func(n uint64) float64 { return float64(n) * 1000 / float64(max(h.seeds, 1)) }
-	fmt.Fprintf(out, "%-20s %-9s %10s %12s  %s\n", "fault class", "family", "injected", "per 1,000", "what happens, and what only that shows")
+	fmt.Fprintf(out, "%-20s %-9s %10s %12s  %s\n", "fault class", "family", "injected", "per 1,000", "description and purpose")
 	for _, f := range config.Faults() {
 		c := f.Class()
 		text := c.Description
@@ -64,7 +65,7 @@ func (h *fuzzer) printCoverage(out io.Writer) {
 		}
 		fmt.Fprintf(out, "%-20s %-9s %10d %12.1f  %s\n", f, c.Family, h.faults[f], per(h.faults[f]), text)
 	}
-	fmt.Fprintf(out, "\n%-20s %10s %12s %9s  %s\n", "mark", "seeds", "per 1,000", "required", "in which …")
+	fmt.Fprintf(out, "\n%-20s %10s %12s %9s  %s\n", "mark", "seeds", "per 1,000", "required", "description")
 	for _, m := range cluster.Marks() {
 		fmt.Fprintf(out, "%-20s %10d %12.1f %9d  %s\n", m, h.marks[m], per(h.marks[m]), m.Required(h.seeds), m.Meaning())
 	}

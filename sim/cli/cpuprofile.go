@@ -5,12 +5,12 @@ import (
 	"runtime/pprof"
 )
 
-// cpuProfile writes where the CPU time of a command goes to a file, in the form of
-// `go tool pprof`. Of a hunt that is the parent, which only watches: what runs cost is
-// told by run, replay, or a worker that is fed by hand.
+// cpuProfile writes a CPU profile of the current process for "go tool pprof". For the fuzz command
+// this covers only the parent process, which runs no simulations. To profile simulations, use the
+// run, replay or worker command.
 type cpuProfile struct{ file *os.File }
 
-// start begins to write; with no name there is nothing to do.
+// start begins profiling into the named file. It does nothing if name is empty.
 func (p *cpuProfile) start(name string) error {
 	if name == "" {
 		return nil

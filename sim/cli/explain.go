@@ -16,20 +16,21 @@ import (
 	"time"
 )
 
-// explained is how many failures of a hunt are looked into and told in full, each of another
-// check: one bug makes many seeds fail, mostly of the same.
+// maxDetailed is the maximum number of failures that are shrunk and reported in detail. Only one
+// failure per check is reported that way, because a single bug usually makes many seeds fail the
+// same check.
 const maxDetailed = 3
 
-// kept is what there is to see of a failure.
+// artifacts describes the files that were written to explain a failure.
 type artifacts struct {
-	page, schedule string // files; "": none
-	whole          bool   // they show the whole run: no smaller one was found
-	missing        error  // why there are none
-	faults, events uint64 // in what they show
+	page, schedule string // file paths, empty if not written
+	whole          bool   // shrinking failed to make the run much smaller
+	missing        error  // error that prevented writing the files
+	faults, events uint64 // size of the run in the files
 }
 
-// full returns the failures that are told in full: of each check the one with the lowest seed,
-// whichever worker was first.
+// detailed sorts h.failed by seed and returns the failures to report in detail. It picks the lowest
+// seed for each check, so that the result does not depend on which worker finished first.
 func (h *fuzzer) detailed() (list []*failedSeed) {
 	seen := map[string]bool{}
 	slices.SortStableFunc(h.failed, func(a, b failedSeed) int { return cmp.Compare(a.Seed, b.Seed) })
@@ -42,23 +43,23 @@ func (h *fuzzer) detailed() (list []*failedSeed) {
 	return list
 }
 
-// explain leaves a page and a schedule of each failure that is told in full. After
-// an interruption it looks for none: nobody waits for them.
+// explain writes an HTML page and a shrunk schedule for each failure that is reported in detail. It
+// writes nothing after an interrupt, so that the command exits promptly.
 func (h *fuzzer) explain(ctx context.Context, logLine func(string)) {
 	full := h.detailed()
 	for _, f := range full {
 		lost := f.Failure.Check == checkDied || f.Failure.Check == checkHung || f.Failure.Check == "deterministic"
 		if h.out != "" && !lost && ctx.Err() == nil {
-			logLine("looking for a small run that fails like " + f.run)
+			logLine("shrinking the failure of " + f.run)
 			dir := filepath.Join(h.out, f.Failure.Check+"-"+strings.ReplaceAll(f.run, ":", "-"))
 			f.artifacts = f.writeArtifacts(ctx, dir, shrinkEvents/len(full))
 		}
 	}
 }
 
-// look lets the commands that a person would take make the files of a failure. They are
-// processes of their own, since a smaller run may do what the one that failed did not: hang, or
-// take all memory. Where one comes to nothing, its file is not named.
+// writeArtifacts runs the shrink and show commands to write the schedule and the page for f into
+// dir. They run as subprocesses because a shrunk candidate may hang or exhaust memory even if the
+// original run did not. If they do not reproduce the failure, the result names no files.
 func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int) (k artifacts) {
 	k.missing = os.MkdirAll(dir, 0o755)
 	if k.missing != nil {
@@ -81,10 +82,12 @@ func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int)
 	return k
 }
 
-// subcommandLimit is the processor time that a command of ours may take, far more than it needs.
+// subcommandLimit is the CPU time after which a subprocess is considered hung. It is far above the
+// expected time.
 const subcommandLimit = 2 * time.Minute
 
-// own runs this program with other arguments and returns what it prints.
+// runSelf runs this executable with the given arguments and returns its standard output, or nil if
+// it cannot be started.
 func runSelf(ctx context.Context, args ...string) []byte {
 	self, err := os.Executable()
 	if err != nil {
@@ -92,19 +95,19 @@ func runSelf(ctx context.Context, args ...string) []byte {
 	}
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, self, args...)
-	cmd.Args[0] = program // it says how it was called, too
+	cmd.Args[0] = program // the subprocess prints this name in its hints
 	cmd.Stdout = &out
 	if cmd.Start() != nil {
 		return nil
 	}
 	w := startWatchdog(cmd.Process, subcommandLimit)
 	defer w.end()
-	_ = cmd.Wait() // a failure found again has an exit code of its own
+	_ = cmd.Wait() // a non-zero status is expected when the failure is reproduced
 	return out.Bytes()
 }
 
-// printFailures tells of most failures in one line each, then of some in full: a terminal shows
-// the end.
+// printFailures prints one line for each failure that is not reported in detail, followed by the
+// detailed reports. The details come last so that they remain visible in a terminal.
 func (h *fuzzer) printFailures(out io.Writer) {
 	full := h.detailed()
 	for i := range h.failed {
@@ -118,7 +121,7 @@ func (h *fuzzer) printFailures(out io.Writer) {
 	}
 }
 
-// print ends with the command that replays the failure.
+// print writes a detailed failure report. Its last line is the command that replays the failure.
 func (f *failedSeed) print(out io.Writer) {
 	printFailure(out, f.run, f.Failure)
 	var hints []hint
@@ -128,11 +131,11 @@ func (f *failedSeed) print(out io.Writer) {
 	}
 	switch small := fmt.Sprintf("smallest reproduction: %s, %d events", faults, f.events); {
 	case f.missing != nil:
-		fmt.Fprintf(out, "\n  no page and no smallest reproduction: %v\n", f.missing)
+		fmt.Fprintf(out, "\n  cannot write the page and the shrunk schedule: %v\n", f.missing)
 	case f.whole:
-		hints = []hint{{f.page, "what happened, as a picture (the whole run: no small one was found that fails so)"}}
+		hints = []hint{{f.page, "timeline of the whole run (no smaller reproduction was found)"}}
 	case f.page != "":
-		hints = []hint{{f.page, "what happened, as a picture"}, {program + " show " + f.schedule, small}}
+		hints = []hint{{f.page, "timeline of the run"}, {program + " show " + f.schedule, small}}
 	}
 	printHints(out, append(hints, hint{program + " replay " + f.name, "the full trace"})...)
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/openvstorage/arakoon-go/model/explore"
 )
 
-// exploration is one walk through all worlds within some bounds.
+// exploration holds the flags and output streams of the explore command.
 type exploration struct {
 	bounds string
 	span   time.Duration
 	worlds uint64
-	memory uint64 // GiB
+	memory uint64 // in GiB
 	save   string
 	replay string
 	cover  string
@@ -26,18 +26,18 @@ type exploration struct {
 	out, errs io.Writer
 }
 
-// batch is how many worlds are expanded between two looks at the clock.
+// batch is the number of states that are expanded between two checks of the time and memory limits.
 const batch = 20_000
 
 func exploreCommand() *cobra.Command {
 	var x exploration
 	cmd := &cobra.Command{
 		Use:   "explore",
-		Short: "Walk all interleavings of a small cluster of the core, breadth first",
-		Long: `Walks everything that a small cluster of the shipped core can do within some bounds:
-every order, loss and repetition of messages, every moment of syncs, timers and power
-losses. A broken rule is printed with the shortest path to it. See package
-model/explore for what that leaves out.
+		Short: "Explore all interleavings of a small cluster, breadth first",
+		Long: `Explores every state that a small cluster running package core can reach within the
+given bounds. This covers every reordering, loss and duplication of messages, and every
+timing of syncs, timers and power losses. If a check fails, the shortest path to the
+failure is printed. Package model/explore documents what is abstracted away.
 
 Bounds, as name=number pairs separated by commas:
 ` + explore.BoundsHelp(),
@@ -46,7 +46,7 @@ Bounds, as name=number pairs separated by commas:
   arakoon-sim explore --bounds nodes=2,replace=1,values=0,crashes=0,slow=0
   arakoon-sim explore --replay path.txt
   arakoon-sim explore --cover MCcore
-  arakoon-sim-mutants explore --plant commit-older-ballot --save path.txt`,
+  arakoon-sim-mutants explore --inject commit-older-ballot --save path.txt`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			x.out, x.errs = cmd.OutOrStdout(), cmd.ErrOrStderr()
@@ -61,19 +61,20 @@ Bounds, as name=number pairs separated by commas:
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&x.bounds, "bounds", "", "what differs from "+explore.DefaultBounds().String())
-	f.DurationVar(&x.span, "for", time.Minute, "how much processor time to take at most")
-	f.Uint64Var(&x.worlds, "worlds", 0, "how many distinct worlds to visit at most (0: no limit)")
-	f.Uint64Var(&x.memory, "memory", 8, "how many GiB to take at most")
-	f.StringVar(&x.save, "save", "", "write the path to a broken rule to a file")
-	f.StringVar(&x.replay, "replay", "", "take the steps of such a file instead")
-	f.StringVar(&x.cover, "cover", "", "tell which share of this `model` of the spec the core reaches")
-	f.BoolVar(&x.quiet, "quiet", false, "print no progress")
+	f.StringVar(&x.bounds, "bounds", "", "bounds that override the defaults "+explore.DefaultBounds().String())
+	f.DurationVar(&x.span, "for", time.Minute, "maximum CPU time")
+	f.Uint64Var(&x.worlds, "worlds", 0, "maximum number of distinct states to visit (0 means no limit)")
+	f.Uint64Var(&x.memory, "memory", 8, "maximum memory use in GiB")
+	f.StringVar(&x.save, "save", "", "write the path to a failure to this file")
+	f.StringVar(&x.replay, "replay", "", "replay a path that was written by --save")
+	f.StringVar(&x.cover, "cover", "", "report how much of this `model` of the spec the implementation reaches")
+	f.BoolVar(&x.quiet, "quiet", false, "do not print progress")
 	return cmd
 }
 
-// run walks, and ends with exit code 10 if a rule was seen broken, with 13 if a limit
-// ended the walk, or if it never got behind the boundary of a replaced voter.
+// run explores the state space and prints the result. It exits with status 10 if a check fails. It
+// exits with status 13 if a limit ended the search early, or if the bounds replace a voter but the
+// new voters never chose an entry.
 func (x *exploration) run(cmd *cobra.Command) error {
 	b, err := explore.ParseBounds(explore.DefaultBounds(), x.bounds)
 	if err != nil {
@@ -84,7 +85,7 @@ func (x *exploration) run(cmd *cobra.Command) error {
 		return err
 	}
 	if w.e.Found() != nil {
-		text := w.e.Text(injectedBugs(cmd))
+		text := w.e.PathText(injectedBugs(cmd))
 		fmt.Fprint(x.out, text)
 		if x.save != "" {
 			if err := os.WriteFile(x.save, []byte(text), 0o644); err != nil {
@@ -103,7 +104,7 @@ func (x *exploration) run(cmd *cobra.Command) error {
 	case w.e.Found() != nil:
 		return exitError(exitSafety)
 	case w.e.MissedBoundary():
-		fmt.Fprintln(x.errs, "in no world have the new voters chosen anything: let one of them stand (standers), let them catch up (catchup=1), or walk longer (--for)")
+		fmt.Fprintln(x.errs, "the new voters did not choose an entry in any explored state. Next: let one of them campaign (standers), enable catch-up (catchup=1), or search longer (--for)")
 		return exitError(exitCoverage)
 	case !w.e.Exhausted():
 		return exitError(exitCoverage)
@@ -112,14 +113,14 @@ func (x *exploration) run(cmd *cobra.Command) error {
 	}
 }
 
-// walked is a walk that has ended.
+// exploreResult holds a finished search and the wall-clock and CPU time that it took.
 type exploreResult struct {
 	e    *explore.Explorer
 	took time.Duration
 	cpu  time.Duration
 }
 
-// walk explores until the space is exhausted, a rule is broken or a limit is reached.
+// explore searches until the state space is exhausted, a check fails or a limit is reached.
 func (x *exploration) explore(b explore.Bounds) (*exploreResult, error) {
 	e, err := explore.New(b)
 	if err != nil {
@@ -128,8 +129,9 @@ func (x *exploration) explore(b explore.Bounds) (*exploreResult, error) {
 	return x.exhaust(e), nil
 }
 
-// A small walk has little to collect and makes much that is soon garbage: it collects
-// rarely. A large one can't afford the memory.
+// While a search uses less than smallSearchBytes of memory, the garbage collection target is raised
+// to smallSearchGC percent, because the search allocates mostly short-lived objects. Larger
+// searches cannot afford the extra memory.
 const (
 	smallSearchBytes = 256 << 20
 	smallSearchGC    = 400
@@ -143,7 +145,7 @@ func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
 	w := &exploreResult{e: e}
 	next := 5 * time.Second
 	for e.Explore(batch) {
-		f := e.Figures()
+		f := e.Stats()
 		w.took = time.Since(start)
 		if f.Memory > smallSearchBytes {
 			debug.SetGCPercent(usual)
@@ -157,22 +159,23 @@ func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
 				w.took.Seconds(), f.Depth, f.Distinct, f.Waiting, f.Transitions, perSecond(f.Distinct, w.took), f.Machines, f.Messages, f.Memory>>20)
 		}
 	}
-	w.took, w.cpu = time.Since(start), cpuTime()-cpu
+	w.took = time.Since(start)
+	w.cpu = cpuTime() - cpu
 	return w
 }
 
 func perSecond(n uint64, d time.Duration) float64 { return float64(n) / max(d.Seconds(), 1e-6) }
 
-// line is the last line of a walk.
+// line returns the one-line summary of the search.
 func (w *exploreResult) line() string {
-	f := w.e.Figures()
+	f := w.e.Stats()
 	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d behind_boundary=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
-		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.Behind, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
+		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.AfterBoundary, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
 }
 
-// exploreReport is a walk as JSON.
+// exploreReport is the JSON output of the explore command.
 type exploreReport struct {
-	explore.Figures
+	explore.Stats
 	Complete bool     `json:"complete"`
 	Seconds  float64  `json:"seconds"`
 	CPU      float64  `json:"cpu_seconds"`
@@ -183,15 +186,18 @@ type exploreReport struct {
 }
 
 func (w *exploreResult) report() exploreReport {
-	f := w.e.Figures()
-	r := exploreReport{Figures: f, Complete: w.e.Exhausted(), Seconds: w.took.Seconds(), CPU: w.cpu.Seconds(), Rate: perSecond(f.Distinct, w.took)}
+	f := w.e.Stats()
+	r := exploreReport{Stats: f, Complete: w.e.Exhausted(), Seconds: w.took.Seconds(), CPU: w.cpu.Seconds(), Rate: perSecond(f.Distinct, w.took)}
 	if c := w.e.Found(); c != nil {
-		r.Check, r.Text, r.Path = c.Check, c.Text, w.e.Path()
+		r.Check = c.Check
+		r.Text = c.Text
+		r.Path = w.e.Path()
 	}
 	return r
 }
 
-// again takes the steps of a file. The file names the bug that it needs.
+// replayPath replays the steps in a saved path file. Unless --inject is given, it injects the bugs
+// that the file names.
 func (x *exploration) replayPath(cmd *cobra.Command) error {
 	text, err := os.ReadFile(x.replay)
 	if err != nil {
@@ -201,8 +207,8 @@ func (x *exploration) replayPath(cmd *cobra.Command) error {
 	if err != nil {
 		return usagef("%s: %v", x.replay, err)
 	}
-	if f.Plant != "" && injectedBugs(cmd) == "" {
-		if err := injectBugs(f.Plant); err != nil {
+	if f.InjectedBug != "" && injectedBugs(cmd) == "" {
+		if err := injectBugs(f.InjectedBug); err != nil {
 			return err
 		}
 	}

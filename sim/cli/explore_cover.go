@@ -9,29 +9,31 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// coverBounds walk the core through what a model of two ballots has.
+// coverBounds are the default bounds for --cover. They correspond to a spec model with two ballots.
 const coverBounds = "ballots=2,standers=2,crashes=0,slow=0"
 
-// neverTaken says why the core leaves some steps of the model out, by action. All other
-// states that it never reaches lie behind these.
-var neverTaken = map[string]string{ // looked up, never ranged over
-	"StartElection": "it asks first, and a majority would refuse",
-	"Promise":       "who knows more as chosen than the candidate says that instead",
-	"BecomeMaster":  "the first majority that promises makes it master, the model takes any",
-	"Propose":       "its barrier leaves in the step that makes it master; client values are bounded here",
-	"Accept":        "what is proposed again comes in one message, the model takes it one by one",
-	"Commit":        "a voter that knows more as chosen says so, and the master leaves its ballot",
-	"LearnCommit":   "the commit index rides on the next Accept, in the model it is a message of its own",
-	"CatchUp":       "only who was told of more than it can learn from its own log asks for entries",
+// neverTaken explains, for each spec action, why the implementation omits some of the model's
+// transitions. Every model state that the implementation does not reach is only reachable through
+// such a transition.
+var neverTaken = map[string]string{ // never iterated
+	"StartElection": "the implementation runs a pre-vote first, which a majority would reject",
+	"Promise":       "a voter with a higher commit index than the candidate reports that instead of promising",
+	"BecomeMaster":  "the implementation uses the first majority of promises, while the model allows any majority",
+	"Propose":       "the barrier is sent in the same step as the election, and the number of client values is bounded",
+	"Accept":        "re-proposed entries arrive in one message, while the model accepts them one by one",
+	"Commit":        "a voter with a higher commit index reports it, and the master abandons its ballot",
+	"LearnCommit":   "the commit index is piggybacked on the next Accept, while the model sends a separate message",
+	"CatchUp":       "a node fetches entries only when it learns of a commit index that its own log cannot satisfy",
 }
 
-// covers prints which share of a model's states and transitions the core reaches, and of
-// which kind the others are. It ends with exit code 10 if the core does anything that
-// the model doesn't have, with 13 if a limit ended the walk.
+// runCover prints the share of a spec model's states and transitions that the implementation
+// reaches, and classifies the missing transitions by action. It exits with status 10 if a check
+// fails or the implementation does something that the model does not allow, and with status 13 if a
+// limit ended the search early.
 func (x *exploration) runCover() error {
 	m := spec.Find(x.cover)
 	if m == nil || m.Config.MaxCrash > 0 || m.Config.MaxRound > 0 {
-		return usagef("--cover takes a model of the spec without crashes and leases, such as MCcore")
+		return usagef("--cover requires a spec model without crashes and leases, such as MCcore")
 	}
 	b, err := explore.ParseBounds(explore.DefaultBounds(), coverBounds+","+x.bounds)
 	if err != nil {
@@ -52,7 +54,7 @@ func (x *exploration) runCover() error {
 	}
 	fmt.Fprintf(x.out, "cover model=%s states=%d reached=%d (%.1f %%) transitions=%d taken=%d (%.1f %%) foreign=%d outside=%d worlds=%d complete=%v\n",
 		m.Name, c.States, c.Reached, share(c.Reached, c.States), c.Transitions, c.Taken, share(c.Taken, c.Transitions),
-		c.Foreign, c.Outside, e.Figures().Distinct, e.Exhausted())
+		c.Foreign, c.Outside, e.Stats().Distinct, e.Exhausted())
 	switch {
 	case c.Foreign > 0:
 		return exitError(exitSafety)

@@ -42,5 +42,5 @@ func TestExplore_ReplaysAFile(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(file, []byte(text+"  3. n0 takes PreVoteGranted(1.1) of n1\n"), 0o644))
 	require.NotEqual(t, 0, run([]string{"explore", "--replay", file}, &out, &errs))
-	require.Contains(t, errs.String(), "step 3 can't be taken there")
+	require.Contains(t, errs.String(), "step 3 is not enabled")
 }

@@ -9,30 +9,30 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// flips are what became of flipped bits.
+// flips counts the outcomes of flipping single bits in a store file.
 type flips struct {
 	pages    int
 	flips    int
-	found    int // by the check
-	refused  int // reads that gave an error instead of an answer
-	wrong    int // reads that gave a wrong answer
+	found    int // flips detected by tree.Check
+	refused  int // reads that returned an error
+	wrong    int // reads that returned wrong data
 	failures []string
 }
 
-// flippedBits is how many bits of each page are flipped, one at a time.
+// flippedBits is the number of bit flips that are tested on each page, one at a time.
 const flippedBits = 16
 
 const flippedStore = "flipped.db"
 
-// firstPage is where the tree begins: before it lie two meta pages, and one that
-// only says which sync returned, in its first syncRecordBytes.
+// firstPage is the first page of the tree. It is preceded by two meta pages and by a page that
+// records the last completed sync. Only the first syncRecordBytes bytes of that page are used.
 const (
 	firstPage       = 3
 	syncRecordBytes = 20
 )
 
-// flipEveryPage makes a small store without free pages (branches, leaves, large
-// values), and flips bits of each of its pages.
+// flipEveryPage builds a small store with branch pages, leaf pages and large values, and tests bit
+// flips in each of its pages. The store has no free pages, so every flip must be detected.
 func flipEveryPage() (flips, error) {
 	d, want, err := smallStore()
 	if err != nil {
@@ -43,7 +43,7 @@ func flipEveryPage() (flips, error) {
 		return flips{}, err
 	}
 	if st.FreePages > 0 {
-		return flips{}, fmt.Errorf("a store that was built has %d free pages", st.FreePages)
+		return flips{}, fmt.Errorf("the newly built store has %d free pages, want 0", st.FreePages)
 	}
 	var f flips
 	rng := choice.NamedStream(1, "flips")
@@ -63,7 +63,7 @@ func flipEveryPage() (flips, error) {
 	return f, nil
 }
 
-// smallStore makes the store.
+// smallStore builds the store for flipEveryPage and returns its disk and its expected contents.
 func smallStore() (*simdisk.Mem, map[string][]byte, error) {
 	d := simdisk.NewMem(0)
 	b, err := tree.Build(d, flippedStore)
@@ -88,10 +88,11 @@ func smallStore() (*simdisk.Mem, map[string][]byte, error) {
 	return d, want, b.Finish(tree.Meta{Applied: applied}, uint64(len(want)), sum)
 }
 
-// applied is the instance that the store is of.
+// applied is the applied index recorded in the test store.
 const applied = 4
 
-// flip changes one bit of a copy of the store and reads everything.
+// flip corrupts the store on d by XORing the byte at offset at with mask. It then runs the
+// integrity check and reads all entries.
 func (f *flips) flip(d *simdisk.Mem, at int64, mask byte, want map[string][]byte) error {
 	if err := d.Flip(flippedStore, at, mask); err != nil {
 		return err
@@ -101,7 +102,7 @@ func (f *flips) flip(d *simdisk.Mem, at int64, mask byte, want map[string][]byte
 	if err != nil || !report.Clean() || len(report.Notes) > 0 {
 		f.found++
 	} else {
-		f.fail("a flipped bit %#x of byte %d isn't found", mask, at)
+		f.fail("flipping bit %#x of byte %d was not detected", mask, at)
 	}
 	t, err := tree.Open(d, flippedStore, tree.Options{})
 	if err != nil {
@@ -112,22 +113,23 @@ func (f *flips) flip(d *simdisk.Mem, at int64, mask byte, want map[string][]byte
 	r := t.Root()
 	defer r.Release()
 	if r.Meta().Applied != applied {
-		f.refused++ // the older checkpoint: the log has the rest
+		// The store fell back to its older checkpoint. A node would recover the rest from its log.
+		f.refused++
 		return nil
 	}
 	f.read(r, at, want)
 	return nil
 }
 
-// read asks for every key, and walks.
+// read looks up every key and then scans the whole tree, counting errors and wrong results.
 func (f *flips) read(r *tree.Root, at int64, want map[string][]byte) {
-	for key, value := range want { // each on its own: the order can't matter
+	for key, value := range want { // the lookups are independent, so map order does not matter
 		got, found, err := r.Get(key)
 		switch {
 		case err != nil:
 			f.refused++
 		case !found || !bytes.Equal(got, value):
-			f.wrongRead("byte %d: %s has another value", at, key)
+			f.wrongRead("flip in byte %d: lookup returned a wrong value for %s", at, key)
 		}
 	}
 	c := r.Cursor()
@@ -139,13 +141,13 @@ func (f *flips) read(r *tree.Root, at int64, want map[string][]byte) {
 		}
 		seen++
 		if !bytes.Equal(value, want[string(c.Key())]) {
-			f.wrongRead("byte %d: the walk gives another value of %s", at, c.Key())
+			f.wrongRead("flip in byte %d: scan returned a wrong value for %s", at, c.Key())
 		}
 	}
 	if c.Err() != nil {
 		f.refused++
 	} else if seen != len(want) {
-		f.wrongRead("byte %d: the walk gives %d of %d entries", at, seen, len(want))
+		f.wrongRead("flip in byte %d: scan returned %d of %d entries", at, seen, len(want))
 	}
 }
 

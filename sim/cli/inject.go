@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// injectBugs switches planted bugs on, by name.
+// injectBugs enables the bugs in the comma-separated list names and disables all others.
 func injectBugs(names string) error {
 	core.ClearInjectedBugs()
 	for _, name := range strings.Split(names, ",") {
@@ -22,7 +22,7 @@ func injectBugs(names string) error {
 	return nil
 }
 
-// injectableBugs lists them, by area.
+// injectableBugs returns all bugs that can be injected, grouped by area.
 func injectableBugs() []bug {
 	var all []bug
 	for _, b := range core.InjectableBugs() {

@@ -2,10 +2,11 @@
 
 package cli
 
-// injectBugs refuses: this build has no planted bugs.
+// injectBugs returns a usage error unless names is empty, because bugs can only be injected into a
+// binary built with the mutants tag.
 func injectBugs(names string) error {
 	if names != "" {
-		return usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
+		return usagef("this binary cannot inject bugs. Next: run make mutants and use bin/arakoon-sim-mutants")
 	}
 	return nil
 }

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// untilSignal returns a context that ends at an interrupt or a termination, with
-// the exit code of that as its cause. A second signal ends the process as usual.
+// untilSignal returns a context that is cancelled on SIGINT or SIGTERM, and a function that
+// releases it. The context's cause is the exitError for the signal. A second signal terminates the
+// process as usual.
 func untilSignal(parent context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 1)
@@ -28,8 +29,8 @@ func untilSignal(parent context.Context) (context.Context, func()) {
 	}
 }
 
-// signalled returns the exit code of the signal that ended the context; nil if none
-// did.
+// signalled returns the exitError for the signal that cancelled ctx, or nil if ctx was not
+// cancelled by a signal.
 func signalled(ctx context.Context) error {
 	var code exitError
 	if ctx.Err() != nil && errors.As(context.Cause(ctx), &code) {

@@ -10,9 +10,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
-// Main runs the command line of the process and returns its exit status.
+// Main executes the command in os.Args and returns its exit status.
 func Main() int {
 	return run(os.Args[1:], os.Stdout, os.Stderr)
 }
@@ -43,37 +44,38 @@ func run(args []string, out, errs io.Writer) int {
 	}
 }
 
-// newRoot is the tree of commands; began is set when the arguments of one were fit.
+// newRoot builds the command tree. It sets *began once the arguments have been parsed, so that the
+// caller can distinguish usage errors from errors during execution.
 func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "arakoon-sim",
 		Short: "Simulate Arakoon clusters under faults, deterministically",
-		Example: `  arakoon-sim run 42 --trace             one run, one line per event
-  arakoon-sim hunt --for 60s             many seeds, until one fails
-  arakoon-sim coverage --seeds 1000      how often what happens
-  arakoon-sim replay ci:42               a run that failed in a hunt of profile ci, once more
-  arakoon-sim shrink 42                  a failure made small enough to read
-  arakoon-sim show 42 --html run.html     what happened, as lines or as a page
-  arakoon-sim power                      power loss at every disk operation
-  arakoon-sim tree                       power loss and flipped bits under the store
-  arakoon-sim explore                    every interleaving of a small cluster of the core
-  arakoon-sim scenarios                  scripted situations`,
+		Example: `  arakoon-sim run 42 --trace             run one seed and print every event
+  arakoon-sim fuzz --for 60s             run many seeds until one fails
+  arakoon-sim coverage --seeds 1000      report how often each fault occurs
+  arakoon-sim replay ci:42               replay seed 42 of profile ci
+  arakoon-sim shrink 42                  reduce a failing run to a short schedule
+  arakoon-sim show 42 --html run.html    write the timeline of a run as a web page
+  arakoon-sim power                      test a power loss at every disk operation
+  arakoon-sim tree                       test the store against power loss and bit flips
+  arakoon-sim explore                    explore every interleaving of a small cluster
+  arakoon-sim scenarios                  run the scripted scenarios`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.SetOut(out)
 	root.SetErr(errs)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%v", err) })
-	root.PersistentFlags().StringP("output", "o", "plain", "plain or json")
-	root.PersistentFlags().BoolP("verbose", "v", false, "print counters too: faults, marks, medians")
-	root.PersistentFlags().String("plant", "", "switch on planted bugs (comma separated; needs arakoon-sim-mutants, which make mutants builds)")
-	root.PersistentFlags().String("cpuprofile", "", "write where the CPU time goes to a file, for go tool pprof")
+	root.PersistentFlags().StringP("output", "o", "plain", "output format: plain or json")
+	root.PersistentFlags().BoolP("verbose", "v", false, "also print counters for faults and coverage marks, and medians")
+	root.PersistentFlags().String("inject", "", "comma-separated bugs to inject (requires arakoon-sim-mutants, built by make mutants)")
+	root.PersistentFlags().String("cpuprofile", "", "write a CPU profile for go tool pprof to this file")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		*began = true
 		if f, _ := cmd.Flags().GetString("output"); f != "plain" && f != "json" {
-			return usagef("--output %s: plain or json", f)
+			return usagef("invalid --output %s: expected plain or json", f)
 		}
-		names, _ := cmd.Flags().GetString("plant")
+		names, _ := cmd.Flags().GetString("inject")
 		if err := injectBugs(names); err != nil {
 			return err
 		}
@@ -82,6 +84,20 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 	}
 	root.AddCommand(runCommand(), fuzzCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), treeCommand(),
 		shrinkCommand(), showCommand(), traceCommand(), coverageCommand(), checksCommand(), workerCommand(),
-		exploreCommand())
+		exploreCommand(), huntCommand())
+	root.SetGlobalNormalizationFunc(resolveFlagAlias)
 	return root
+}
+
+// resolveFlagAlias maps former flag names to the current ones. The former names keep working but
+// do not appear in the help text.
+func resolveFlagAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	switch name {
+	case "plant":
+		return "inject"
+	case "planted":
+		return "injected"
+	default:
+		return pflag.NormalizedName(name)
+	}
 }

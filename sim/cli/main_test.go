@@ -88,7 +88,7 @@ func TestJSONOutputIsOneObject(t *testing.T) {
 
 func TestWrongUsageExitsWith2(t *testing.T) {
 	for _, args := range [][]string{
-		{"run", "--options", "nodes=99"}, {"hunt", "--seeds", "1", "--options", "x"}, {"run", "--output", "xml"},
+		{"run", "--options", "nodes=99"}, {"fuzz", "--seeds", "1", "--options", "x"}, {"run", "--output", "xml"},
 		{"run", "--sed", "1"}, {"scenarios", "nonsense"}, {"power", "--stride", "0"}, {"tree", "--histories", "0"},
 		{"hutn"}, {"replay"}, {"shrink"}, {"show"}, {"replay", "1", "2"},
 	} {
@@ -99,7 +99,7 @@ func TestWrongUsageExitsWith2(t *testing.T) {
 }
 
 func TestFuzzChecksReportFilesFirst(t *testing.T) {
-	code, _, errs := call(t, "hunt", "--for", "1h", "--profile", "smoke", "--json", filepath.Join(t.TempDir(), "nowhere", "hunt.json"))
+	code, _, errs := call(t, "fuzz", "--for", "1h", "--profile", "smoke", "--json", filepath.Join(t.TempDir(), "nowhere", "fuzz.json"))
 	require.Equal(t, exitCodeUnwrapped, code)
 	require.Contains(t, errs, "no such file")
 }
@@ -116,13 +116,26 @@ func TestCPUProfileIsWritten(t *testing.T) {
 func TestScenarioByName(t *testing.T) {
 	code, out, _ := call(t, "scenarios", "give-up", "lift")
 	require.Zero(t, code)
-	require.Equal(t, "scenarios played=2 red=0", lastLine(out))
+	require.Equal(t, "scenarios ran=2 failed=0", lastLine(out))
 }
 
 func TestTreeIsBrokenAndNothingIsLost(t *testing.T) {
 	code, out, _ := call(t, "tree", "--histories", "2")
 	require.Zero(t, code)
 	require.Regexp(t, `^tree histories=2 boundaries=\d+ images=\d+ lost=0 damaged=0 flips=\d{3,} served_wrong=0 seconds=\d+$`, lastLine(out))
+}
+
+func TestFormerNamesAreHiddenAliases(t *testing.T) {
+	code, out, _ := call(t, "hunt", "--seeds", "1", "--from", "1", "--profile", "smoke", "--plant", "")
+	require.Zero(t, code, out)
+	require.Regexp(t, `^fuzz profile=smoke seeds=1 `, lastLine(out))
+	code, _, errs := call(t, "scenarios", "--planted=false", "lift")
+	require.Zero(t, code, errs)
+	for _, args := range [][]string{{"--help"}, {"fuzz", "--help"}, {"scenarios", "--help"}} {
+		_, out, _ = call(t, args...)
+		require.Contains(t, out, "--inject")
+		require.NotRegexp(t, `hunt|plant`, out)
+	}
 }
 
 func TestChecksAreListed(t *testing.T) {

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// memoryLimit is what a process may take that runs seeds, far more than any run needs: a
-// bug may show by taking all there is, and the system would then end whom it likes.
+// memoryLimit is the maximum memory use of a worker process, in bytes, and far more than a correct
+// run needs. Without a limit, a bug that exhausts memory could make the operating system kill
+// unrelated processes.
 const memoryLimit = 4 << 30
 
-// tooLarge is what is said of such a run.
-const tooLarge = "the run takes more than 4 GiB of memory"
+// tooLarge is the message that a worker prints when it exceeds memoryLimit.
+const tooLarge = "the run exceeded the memory limit of 4 GiB"
 
-// watchMemory calls over once this process has taken more than so many bytes.
+// watchMemory starts a goroutine that calls over once, when the process uses more than limit bytes.
 func watchMemory(limit uint64, over func()) {
 	go func() {
 		s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}

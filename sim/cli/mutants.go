@@ -17,16 +17,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// bug is a planted bug, as the table has it: its fields are those of core.BugInfo, which
-// only a planted build has.
+// bug describes a bug that can be injected. It has the same fields as core.BugInfo, which exists
+// only in binaries built with the mutants tag.
 type bug struct {
-	Name   string // as --plant takes it
-	Run    string // what shows it: see command
-	Checks string // that fire then, separated by commas; "": any
-	Leaves string // what it leaves out
+	Name   string // name for the --inject flag
+	Run    string // run that detects the bug, in the format that command parses
+	Checks string // comma-separated checks that must fail, or "" for any check
+	Leaves string // description of the behaviour that the bug removes
 }
 
-// command returns the arguments of arakoon-sim that take the run of a bug.
+// command returns the arakoon-sim arguments for the run that should detect the bug.
 func (b *bug) command() []string {
 	kind, what, _ := strings.Cut(b.Run, " ")
 	switch kind {
@@ -43,13 +43,14 @@ func (b *bug) command() []string {
 	}
 }
 
-// mutants plants one bug after the other and takes the run that the table names.
+// mutants implements the mutants command. It injects each bug in turn and verifies that the run
+// listed in the bug table detects it.
 type mutants struct {
 	jobs     int
-	seek     int    // seeds that are tried for a bug that isn't red
-	table    string // the file that gets the new seed
+	seek     int    // number of seeds to try for an undetected bug
+	table    string // path of the bug table, which --seek updates
 	out      io.Writer
-	mu       sync.Mutex // over out and table
+	mu       sync.Mutex // guards out, detected and the table file
 	detected int
 }
 
@@ -57,11 +58,12 @@ func mutantsCommand() *cobra.Command {
 	var m mutants
 	cmd := &cobra.Command{
 		Use:   "mutants [BUG…]",
-		Short: "Plant one bug after the other: the run that the table names for it must fail",
-		Long: `Plants one bug after the other and takes the run that the table of planted bugs
-(sim/mutants/_files/core/bugs.go) names for it: it must fail, of the check that stands
-there. A change of options or of what is drawn moves runs, so a seed may show its bug no
-more: --seek looks for another and writes it into the table.`,
+		Short: "Inject each known bug and verify that it is detected",
+		Long: `Injects each bug in the bug table (sim/mutants/_files/core/bugs.go) and executes the run
+that the table lists for it. The run must fail the listed checks.
+
+A change to the simulator's options or random choices can alter the run of a seed, so that
+it no longer detects its bug. --seek searches for another seed and writes it to the table.`,
 		Example: `  make mutants
   bin/arakoon-sim-mutants mutants
   bin/arakoon-sim-mutants mutants lease-from-ack
@@ -71,13 +73,14 @@ more: --seek looks for another and writes it into the table.`,
 			return m.run(cmd.Context(), args)
 		},
 	}
-	cmd.Flags().IntVar(&m.jobs, "jobs", 2, "runs at once")
-	cmd.Flags().IntVar(&m.seek, "seek", 0, "try so many seeds for each bug that isn't red, and write the one that shows it into the table")
-	cmd.Flags().StringVar(&m.table, "table", "sim/mutants/_files/core/bugs.go", "the `file` that --seek writes")
+	cmd.Flags().IntVar(&m.jobs, "jobs", 2, "number of runs to execute in parallel")
+	cmd.Flags().IntVar(&m.seek, "seek", 0, "try this many seeds for each undetected bug, and write the first that detects it to the table")
+	cmd.Flags().StringVar(&m.table, "table", "sim/mutants/_files/core/bugs.go", "bug table `file` that --seek updates")
 	return cmd
 }
 
-// run ends with exit code 13 if a bug isn't seen.
+// run verifies the named bugs, or all bugs if names is empty. It exits with status 13 if any bug is
+// not detected.
 func (m *mutants) run(ctx context.Context, names []string) error {
 	bugs, err := choose(injectableBugs(), names)
 	if err != nil {
@@ -92,38 +95,39 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 	if err := work.Wait(); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.out, "mutants planted=%d red=%d seconds=%.0f\n", len(bugs), m.detected, time.Since(start).Seconds())
+	fmt.Fprintf(m.out, "mutants injected=%d detected=%d seconds=%.0f\n", len(bugs), m.detected, time.Since(start).Seconds())
 	if m.detected < len(bugs) {
 		return exitError(exitCoverage)
 	}
 	return nil
 }
 
-// choose returns the named bugs; all if none is named.
+// choose returns the bugs with the given names, or all bugs if names is empty.
 func choose(all []bug, names []string) ([]bug, error) {
 	if all == nil {
-		return nil, usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
+		return nil, usagef("this binary cannot inject bugs. Next: run make mutants and use bin/arakoon-sim-mutants")
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(b bug) bool { return b.Name == name }) {
-			return nil, usagef("no planted bug is called %q", name)
+			return nil, usagef("unknown bug %q", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(b bug) bool { return len(names) > 0 && !slices.Contains(names, b.Name) }), nil
 }
 
-// show takes the run of a bug, and looks for another one if that shows nothing.
+// verify executes the run listed for b and prints whether it detects the bug. If it does not,
+// verify searches up to m.seek seeds for a replacement and writes it to the bug table.
 func (m *mutants) verify(ctx context.Context, b bug) error {
 	start := time.Now()
 	fired, err := b.run(ctx, b.Name)
 	if err != nil {
 		return err
 	}
-	word := "red"
+	word := "detected"
 	if !b.detectedBy(fired) {
-		word = "GREEN"
+		word = "MISSED"
 		if seed, all := m.seekSeed(ctx, b); seed != "" {
-			word = "found"
+			word = "reseeded"
 			fired = all
 			if err := m.updateTable(b, seed); err != nil {
 				return err
@@ -136,11 +140,12 @@ func (m *mutants) verify(ctx context.Context, b bug) error {
 	if b.detectedBy(fired) {
 		m.detected++
 	}
-	_, err = fmt.Fprintf(m.out, "%-5s %-26s %4.1fs  %-30s %s\n", word, b.Name, time.Since(start).Seconds(), b.Run, strings.Join(fired, ","))
+	_, err = fmt.Fprintf(m.out, "%-8s %-26s %4.1fs  %-30s %s\n", word, b.Name, time.Since(start).Seconds(), b.Run, strings.Join(fired, ","))
 	return err
 }
 
-// seen reports whether the checks of a bug are among those that fired.
+// detectedBy reports whether fired is not empty and contains every check that the bug is expected
+// to fail.
 func (b *bug) detectedBy(fired []string) bool {
 	for _, check := range strings.FieldsFunc(b.Checks, func(r rune) bool { return r == ',' }) {
 		if !slices.Contains(fired, check) {
@@ -150,13 +155,13 @@ func (b *bug) detectedBy(fired []string) bool {
 	return len(fired) > 0
 }
 
-// mutantTimeout ends a run that a planted bug keeps from ending.
+// mutantTimeout limits each run, because an injected bug can cause an infinite loop.
 const mutantTimeout = 3 * time.Minute
 
-var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|RED|check) +([\w-]+)`)
+var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
 
-// play takes the run of a bug, with some planted, in a process of its own, and returns the
-// checks that fired.
+// run executes the run listed for b in a subprocess, with the bugs named by inject enabled. It
+// returns the names of the checks that failed.
 func (b *bug) run(ctx context.Context, inject string) (fired []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, mutantTimeout)
 	defer cancel()
@@ -171,7 +176,7 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 	if err != nil {
 		return nil, err
 	}
-	out, err := exec.CommandContext(ctx, self, append(args, "--plant", inject)...).Output()
+	out, err := exec.CommandContext(ctx, self, append(args, "--inject", inject)...).Output()
 	var exit *exec.ExitError
 	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() < exitSafety) {
 		return nil, fmt.Errorf("%s: %v: %w", b.Name, args, err)
@@ -184,11 +189,13 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 	return fired, nil
 }
 
-// failedTests runs a test of a package with a bug planted, and returns "test" if it fails.
+// failedTests runs the named Go test with the given bugs injected, and returns ["test"] if the test
+// fails.
 func failedTests(ctx context.Context, name, pkg, inject string) []string {
 	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "mutants", "-overlay", "bin/.mutants/overlay.json", "-run", "^"+name+"$", "./"+pkg)
 	cmd.Env = append(os.Environ(), "ARAKOON_INJECT="+inject)
-	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) { // a build that fails shows nothing
+	// a compile error does not count as detection
+	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) {
 		return []string{"test"}
 	}
 	return nil

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// look returns the first seed in which the checks of a bug fire, and all that do; "": there
-// is none. One that fails with nothing planted too says nothing.
+// seekSeed searches seeds 1 to m.seek for a run that detects b. It returns the run in the format of
+// the bug table along with all checks that failed, or "" if there is no such run. Seeds that also
+// fail without the bug are skipped.
 func (m *mutants) seekSeed(ctx context.Context, b bug) (run string, fired []string) {
 	for seed := 1; seed <= m.seek && ctx.Err() == nil; seed++ {
 		b.Run = fmt.Sprintf("seed %d", seed)
@@ -23,7 +24,7 @@ func (m *mutants) seekSeed(ctx context.Context, b bug) (run string, fired []stri
 	return "", nil
 }
 
-// note writes the new run of a bug into the table.
+// updateTable replaces the run listed for b in the bug table file.
 func (m *mutants) updateTable(b bug, run string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -34,7 +35,7 @@ func (m *mutants) updateTable(b bug, run string) error {
 	was := fmt.Sprintf("bug(%q, %q", b.Name, b.Run)
 	is := fmt.Sprintf("bug(%q, %q", b.Name, run)
 	if !strings.Contains(string(text), was) {
-		return fmt.Errorf("%s has no %s", m.table, was)
+		return fmt.Errorf("cannot update the bug table: %s does not contain %s", m.table, was)
 	}
 	return os.WriteFile(m.table, []byte(strings.Replace(string(text), was, is, 1)), 0o644)
 }

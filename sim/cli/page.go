@@ -10,7 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 )
 
-// renderPage makes the page of a run; name is what stands behind a verb to have the run again.
+// renderPage returns the HTML page for a run. name holds the command-line arguments that identify
+// the run.
 func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, error) {
 	run, _, _ := strings.Cut(name, " ")
 	data := page.Data{Title: run, Commit: commit(), Replay: program + " replay " + name, Options: r.Options.Diff(config.FaultFree()),
@@ -27,7 +28,9 @@ func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, e
 	for i, words := range rec.Words() {
 		data.Decisions = append(data.Decisions, page.Decision{At: rec.Decisions[i].Time, Text: words})
 	}
-	var history strings.Builder // stays empty if a search finds an order: then other reasons speak against the history
+	// history stays empty if Porcupine finds a valid order, in which case the history was rejected
+	// for another reason.
+	var history strings.Builder
 	if r.Failure != nil && r.Failure.Check == "linearizable" {
 		var err error
 		if data.Failed, err = t.VisualizeHistory(&history); err != nil {

@@ -16,7 +16,7 @@ func TestPageShowsTwoLeases(t *testing.T) {
 	data, page := pageOf(t, exitSafety, "show", file) // the file names the bug
 	require.Equal(t, "one-lease-holder", data.Failure.Check)
 	require.Contains(t, page, "would both serve consistent reads")
-	require.NotEmpty(t, data.Failure.Means)
+	require.NotEmpty(t, data.Failure.Explanation)
 	var serve []string
 	for _, lane := range data.Timeline.Lanes {
 		for _, s := range lane.Leases {

@@ -15,37 +15,38 @@ func powerCommand() *cobra.Command {
 	var outcomeOnly bool
 	cmd := &cobra.Command{
 		Use:   "power",
-		Short: "Power loss at every disk operation of a fixed run, and again during the recovery",
-		Long: `Runs a fixed history of three nodes (first boot, writes, a change of master) and
-lets one, two and all nodes lose power at every disk operation of it, with every
-image that a power loss may leave where few operations are pending; then again
-at every disk operation of the recovery. Nothing acknowledged may be lost, and
-the cluster must come back by itself.`,
+		Short: "Test a power loss at every disk operation of a fixed run and of its recovery",
+		Long: `Runs a fixed workload on three nodes: first boot, writes and a change of master. At every
+disk operation, it cuts the power to one, two and all three nodes. If few operations are
+pending, every possible disk image is tested, and otherwise a sample. It then cuts the
+power again at every disk operation of the recovery. No acknowledged update may be lost,
+and the cluster must recover without intervention.`,
 		Example: `  arakoon-sim power --jobs 2
-  arakoon-sim power --stride 10      every tenth operation`,
+  arakoon-sim power --stride 10      test every tenth operation`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if stride < 1 || jobs < 1 {
-				return usagef("--stride and --jobs are at least 1")
+				return usagef("--stride and --jobs must be at least 1")
 			}
 			return runPower(cmd, stride, jobs, outcomeOnly)
 		},
 	}
-	cmd.Flags().IntVar(&stride, "stride", 1, "try every so many operations")
-	cmd.Flags().IntVar(&jobs, "jobs", 2, "boundaries to try at once")
-	cmd.Flags().BoolVar(&outcomeOnly, "outcome-only", false, "count only acknowledged updates that are missing at the end")
+	cmd.Flags().IntVar(&stride, "stride", 1, "test only every nth disk operation")
+	cmd.Flags().IntVar(&jobs, "jobs", 2, "number of disk operations to test in parallel")
+	cmd.Flags().BoolVar(&outcomeOnly, "outcome-only", false, "ignore the checks and report only acknowledged updates that are missing at the end")
 	return cmd
 }
 
-// powerRun is a run over the boundaries.
+// powerRun holds the shared state of the power command: the disk operations that remain to be
+// tested and the results so far.
 type powerRun struct {
 	mu    sync.Mutex
 	left  []scenario.Boundary
 	total scenario.PowerReport
 }
 
-// one tries the next boundary and skips those that the stride leaves out; false says
-// that none is left.
+// one tests a power loss at the next disk operation and skips the following stride-1 operations. It
+// returns false if no operation is left.
 func (r *powerRun) one(stride int, outcomeOnly bool) bool {
 	r.mu.Lock()
 	if len(r.left) == 0 {

@@ -16,28 +16,29 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// Checks that no world can make: of the processes that run them.
+// These check names report failures of a worker process, which the simulation itself cannot detect.
 const (
-	checkDied = "worker-died" // inside a seed
-	checkHung = "worker-hung" // it did not end a seed in time
+	checkDied = "worker-died" // the worker exited while running a seed
+	checkHung = "worker-hung" // the worker exceeded the time limit for a seed
 )
 
-// means says why it matters that a check has fired.
+// explainCheck returns a description of what a failure of the named check means.
 func explainCheck(check string) string {
 	switch check {
 	case checkDied:
-		return "The process that ran this seed ended in the midst of it: a crash that no check could catch, or it took all memory."
+		return "The worker process exited while running this seed. It either crashed in a way that no check could catch or ran out of memory."
 	case checkHung:
-		return "The process that ran this seed did not come to an end: something goes round in circles."
+		return "The worker process did not finish this seed in time, probably because of an infinite loop."
 	default:
 		return sim.Explain(check)
 	}
 }
 
-// maxStderrBytes is how much of a worker's standard error is kept, in bytes: a stack.
+// maxStderrBytes limits how much of a worker's standard error is kept. It is enough for a stack
+// trace.
 const maxStderrBytes = 8 << 10
 
-// worker is a process that runs seeds, as its parent sees it.
+// worker is the parent's handle to a subprocess that runs seeds.
 type worker struct {
 	cmd     *exec.Cmd
 	in      io.WriteCloser
@@ -45,7 +46,7 @@ type worker struct {
 	errs    headBuffer
 }
 
-// startWorker starts this program again, as a worker.
+// startWorker runs this executable with the worker command and the given arguments.
 func startWorker(args ...string) (*worker, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -67,10 +68,11 @@ func startWorker(args ...string) (*worker, error) {
 	return w, nil
 }
 
-// run lets the worker run one seed. A worker that dies or hangs gives an answer of
-// its own kind, and is no use afterwards; so is one whose context has ended.
+// run sends a seed to the worker and waits for the result. If the worker dies or hangs, the result
+// is a failure of checkDied or checkHung. usable is false in that case and after any error,
+// including cancellation of ctx, and the worker must then be discarded.
 func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *seedResult, usable bool, err error) {
-	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() }) // it may be dead already
+	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() }) // the process may have exited already
 	defer stop()
 	watch := startWatchdog(w.cmd.Process, limit)
 	defer watch.end()
@@ -87,27 +89,28 @@ func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *
 	case ctx.Err() != nil:
 		return nil, false, ctx.Err()
 	case watch.hung.Load():
-		return workerFailure(seed, checkHung, "the worker did not end within %v of its processor: %s", limit, how), false, nil
+		return workerFailure(seed, checkHung, "the worker did not finish within %v of CPU time: %s", limit, how), false, nil
 	case err == nil:
-		return nil, false, fmt.Errorf("a worker was given seed %d and answered seed %d", seed, a.Seed)
+		return nil, false, fmt.Errorf("sent seed %d to a worker, but received the result for seed %d", seed, a.Seed)
 	default:
-		return workerFailure(seed, checkDied, "the worker ended inside this seed: %s", how), false, nil
+		return workerFailure(seed, checkDied, "the worker exited while running this seed: %s", how), false, nil
 	}
 }
 
-// lost is the answer of a worker that gave none.
+// workerFailure returns a failed result for a seed whose worker did not respond.
 func workerFailure(seed uint64, check, format string, args ...any) *seedResult {
 	return &seedResult{Seed: seed, Failure: &cluster.Failure{Check: check, Text: fmt.Sprintf(format, args...)}}
 }
 
-// end closes the worker's input, waits for its end, and returns how it was.
+// end closes the worker's standard input, waits for it to exit, and returns a description of its
+// exit status and error output.
 func (w *worker) end() string {
-	_ = w.in.Close() // it may be dead
+	_ = w.in.Close() // the process may have exited already
 	err := w.cmd.Wait()
 	var exit *exec.ExitError
 	switch text := w.errs.String(); {
 	case err == nil && text == "":
-		return "it ended by itself"
+		return "exit status 0"
 	case err == nil || errors.As(err, &exit) && text != "":
 		return fmt.Sprintf("%v\n%s", w.cmd.ProcessState, text)
 	default:
@@ -115,8 +118,9 @@ func (w *worker) end() string {
 	}
 }
 
-// tail keeps the first lines of what a process says at its end: a Go program that
-// dies says why before it prints its stacks.
+// headBuffer keeps the first maxStderrBytes bytes written to it and discards the rest. The
+// beginning is the useful part, because a crashing Go program prints the cause before the stack
+// traces.
 type headBuffer struct{ kept bytes.Buffer }
 
 // Write implements io.Writer.

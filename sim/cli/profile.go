@@ -7,31 +7,33 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// profile says what a hunt is for: how long it takes unless told otherwise, which
-// seeds it runs, how much of its work it does twice, and what it must have seen.
+// A profile is a named set of defaults for the fuzz command. It determines the duration, the seeds,
+// the length of each run, how many seeds are run twice, and the coverage targets.
 type profile struct {
 	name        string
 	description string
 	duration    time.Duration
-	// Seeds 1..fixed come first: they are the same for every commit, so that a red
-	// one tells of the commit. Fresh ones follow, which no hunt has seen.
+	// Seeds 1 to fixed run first. They are the same for every commit, so a new failure among them
+	// was caused by the commit. Seeds from a random starting point follow.
 	fixed      uint64
-	rerunEvery uint64 // one seed in so many is run twice; at most 100
-	// Runs are so many times as long as those of a seed alone. In short ones most of
-	// what happens is a first boot; long ones find what only comes together in time.
+	rerunEvery uint64 // one in this many seeds is run twice (at most 100)
+	// stretch multiplies the length of each run. Short runs mostly exercise first boot, while long
+	// runs find bugs that need several events to coincide.
 	stretch int
-	limit   time.Duration // for one seed; a worker that needs longer hangs
-	// Goals are judged from so many seeds on: below, chance decides.
+	limit   time.Duration // CPU time per seed after which a worker counts as hung
+	// targetsFrom is the number of seeds from which coverage targets are enforced. With fewer
+	// seeds, a target could be missed by chance.
 	targetsFrom uint64
-	classes     uint64 // that no class of faults is at zero, from so many on
-	marks       bool   // so are marks: their usual rates are those of long runs
-	events      uint64 // at least, per seed, as a median
+	classes     uint64 // number of seeds from which every fault class must have occurred
+	// marks enables the targets for coverage marks, whose expected rates assume long runs.
+	marks  bool
+	events uint64 // minimum median number of events per seed
 }
 
 var profiles = []profile{
 	{name: "smoke", description: "before a push: seconds, short runs", duration: 20 * time.Second, rerunEvery: 25, stretch: 1,
 		limit: time.Minute, targetsFrom: 4000, classes: 4000},
-	{name: "ci", description: "every change: fixed seeds, then fresh ones", duration: time.Minute, fixed: 100, rerunEvery: 50, stretch: 10,
+	{name: "ci", description: "every change: fixed seeds, then random seeds", duration: time.Minute, fixed: 100, rerunEvery: 50, stretch: 10,
 		limit: 5 * time.Minute, targetsFrom: 400, classes: 1500, marks: true, events: 20_000},
 	{name: "soak", description: "for hours: long runs", duration: time.Hour, rerunEvery: 100, stretch: 40,
 		limit: 20 * time.Minute, targetsFrom: 400, classes: 600, marks: true, events: 20_000},
@@ -43,7 +45,7 @@ func profileOf(name string) (*profile, error) {
 			return &profiles[i], nil
 		}
 	}
-	return nil, usagef("--profile %s: one of %s is wanted", name, profileNames())
+	return nil, usagef("invalid --profile %s: expected one of %s", name, profileNames())
 }
 
 func profileNames() string {
@@ -54,8 +56,8 @@ func profileNames() string {
 	return strings.Join(names, ", ")
 }
 
-// optionsOf returns the options of a seed: its own, stretched as the profile wants unless
-// the run is a bare one, with what the user changes.
+// optionsOf returns the options for a seed under this profile, with the user's overrides in changes
+// applied. Runs are lengthened by the profile's stretch factor, except for focused runs.
 func (p *profile) optionsOf(seed uint64, changes string) (config.Options, error) {
 	o := config.Swarm(seed)
 	if !config.IsFocused(seed) {

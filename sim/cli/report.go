@@ -29,8 +29,8 @@ func commit() string {
 	return revision + dirty
 }
 
-// printFailure prints what a run failed of: the check, one sentence about what happened, and
-// one about why it matters.
+// printFailure prints a failure report: the name of the check, its message, and an explanation of
+// why the failure matters.
 func printFailure(w io.Writer, run string, f *cluster.Failure) {
 	fmt.Fprintf(w, "FAILED  %s  %s  virtual time %s s  commit %s\n", f.Check, run, seconds(f.At), commit())
 	for line := range strings.Lines(f.Text + "\n" + explainCheck(f.Check)) {
@@ -38,10 +38,10 @@ func printFailure(w io.Writer, run string, f *cluster.Failure) {
 	}
 }
 
-// hint is a file to look at or a command to type, and what it shows.
+// A hint is a suggested file or command, with a description of what it shows.
 type hint struct{ what, shows string }
 
-// printHints prints them below a failure, side by side.
+// printHints prints a blank line followed by the hints in two aligned columns.
 func printHints(w io.Writer, hints ...hint) {
 	width := 0
 	for _, h := range hints {
@@ -53,7 +53,7 @@ func printHints(w io.Writer, hints ...hint) {
 	}
 }
 
-// exitFor returns the exit code of a failure; nil for none.
+// exitFor returns the exitError for a failure, or nil if f is nil.
 func exitFor(f *cluster.Failure) error {
 	switch {
 	case f == nil:
@@ -67,7 +67,7 @@ func exitFor(f *cluster.Failure) error {
 	}
 }
 
-// outcome is a run as JSON.
+// outcome is the JSON representation of a run's result.
 type outcome struct {
 	Run       string            `json:"run"`
 	Seed      uint64            `json:"seed"`
@@ -81,12 +81,13 @@ type outcome struct {
 	Stats     cluster.Stats     `json:"stats"`
 	Faults    map[string]uint64 `json:"faults"`
 	Replay    string            `json:"replay"`
-	Page      string            `json:"page,omitempty"` // files that show a failure
+	Page      string            `json:"page,omitempty"` // path of the HTML timeline, if one was written
 	Schedule  string            `json:"schedule,omitempty"`
 	Commit    string            `json:"commit"`
 }
 
-// outcomeOf returns what became of a run; name is what stands behind a verb to have it again.
+// outcomeOf converts a result to its JSON representation. name holds the command-line arguments
+// that identify the run.
 func outcomeOf(r *cluster.Result, name string) outcome {
 	run, _, _ := strings.Cut(name, " ")
 	o := outcome{Run: run, Seed: r.Seed, Options: r.Options.String(), Hash: fmt.Sprintf("%016x", r.Hash), Virtual: seconds(r.Virtual),
@@ -97,7 +98,9 @@ func outcomeOf(r *cluster.Result, name string) outcome {
 		}
 	}
 	if r.Failure != nil {
-		o.Check, o.At, o.Text = r.Failure.Check, seconds(r.Failure.At), r.Failure.Text
+		o.Check = r.Failure.Check
+		o.At = seconds(r.Failure.At)
+		o.Text = r.Failure.Text
 	}
 	return o
 }
@@ -110,8 +113,8 @@ func printJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// faultList prints how often each class was injected, rarest first of all those
-// at zero.
+// faultList formats the number of injections of each fault class as name=count pairs. It also
+// returns the names of the classes that were never injected.
 func faultList(c *config.FaultCounts) (text string, missing []string) {
 	for _, f := range config.Faults() {
 		text += fmt.Sprintf(" %s=%d", f, c[f])

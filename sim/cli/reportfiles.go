@@ -9,15 +9,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// reportFiles are the files that a hunt writes, each if it was given a name.
+// reportFiles holds the paths of the reports that the fuzz command writes. An empty path disables
+// that report.
 type reportFiles struct{ json, junit string }
 
 func (f *reportFiles) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&f.json, "json", "", "write a report to this file")
-	flags.StringVar(&f.junit, "junit", "", "write a report to this file, as JUnit XML")
+	flags.StringVar(&f.json, "json", "", "write a JSON report to this file")
+	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this file")
 }
 
-// open finds out whether the files can be written.
+// open verifies that the report files are writable, creating them if necessary.
 func (f *reportFiles) open() error {
 	for _, name := range []string{f.json, f.junit} {
 		if name == "" {
@@ -34,7 +35,7 @@ func (f *reportFiles) open() error {
 	return nil
 }
 
-// write writes the reports.
+// write writes the summary to the requested JSON and JUnit files.
 func (f *reportFiles) write(s *summary) error {
 	if f.json != "" {
 		file, err := os.Create(f.json)
@@ -59,8 +60,8 @@ func (f *reportFiles) write(s *summary) error {
 	return os.WriteFile(f.junit, append([]byte(xml.Header), append(text, '\n')...), 0o644)
 }
 
-// What a JUnit report has: one suite; in it one case that stands for all seeds that
-// went well, one per seed that failed, and one per goal that was missed.
+// These types define the JUnit report. It has a single suite with one test case for all passing
+// seeds, one for each failed seed, and one for each missed coverage target.
 type (
 	junitSuite struct {
 		XMLName  xml.Name    `xml:"testsuite"`
@@ -85,8 +86,8 @@ type (
 )
 
 func junitOf(s *summary) *junitSuite {
-	class := "arakoon-sim.hunt." + s.Profile
-	suite := &junitSuite{Name: "arakoon-sim hunt", Time: fmt.Sprintf("%.1f", s.Seconds)}
+	class := "arakoon-sim.fuzz." + s.Profile
+	suite := &junitSuite{Name: "arakoon-sim fuzz", Time: fmt.Sprintf("%.1f", s.Seconds)}
 	suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "seeds", Time: suite.Time,
 		Output: fmt.Sprintf("commit %s: %d seeds, %d events, %s virtual seconds", s.Commit, s.Seeds, s.Stats.Events, s.Virtual)})
 	for _, o := range s.Failures {
@@ -95,7 +96,7 @@ func junitOf(s *summary) *junitSuite {
 			Failure: &junitFailure{Kind: o.Check, Message: o.Check + ": " + first, Text: o.Text + "\n" + o.Replay}})
 	}
 	for _, miss := range s.Misses {
-		suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "goal: " + miss,
+		suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "target: " + miss,
 			Failure: &junitFailure{Kind: "coverage", Message: miss, Text: miss}})
 	}
 	suite.Tests = len(suite.Cases)

@@ -20,10 +20,10 @@ func runCommand() *cobra.Command {
 		Use:   "run " + runArg,
 		Short: "Run one seed",
 		Example: `  arakoon-sim run 42
-  arakoon-sim run ci:42                   as profile ci runs it: ten times as long
+  arakoon-sim run ci:42                   use profile ci, which runs ten times as long
   arakoon-sim run 42 --trace | less
   arakoon-sim run 42 --options nodes=5,lose=0
-  arakoon-sim run 42 --record FILE        keep the decisions, for replay FILE`,
+  arakoon-sim run 42 --record FILE        save the schedule for "replay FILE"`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := src.load(cmd, args); err != nil {
@@ -55,7 +55,7 @@ func replayCommand() *cobra.Command {
 	var quiet bool
 	cmd := &cobra.Command{
 		Use:   "replay " + runArg,
-		Short: "Run a failure again, with its trace",
+		Short: "Replay a run and print its trace",
 		Example: `  arakoon-sim replay 42
   arakoon-sim replay ci:42
   arakoon-sim replay lost-promise.schedule`,
@@ -73,13 +73,13 @@ func replayCommand() *cobra.Command {
 		},
 	}
 	src.flags(cmd)
-	cmd.Flags().BoolVar(&quiet, "quiet", false, "no trace")
+	cmd.Flags().BoolVar(&quiet, "quiet", false, "do not print the trace")
 	goOnFlag(cmd)
 	return cmd
 }
 
 func goOnFlag(cmd *cobra.Command) {
-	cmd.Flags().Bool("go-on", false, "go on when a check has fired, and print which others do")
+	cmd.Flags().Bool("go-on", false, "continue after a check fails, and report later failures too")
 }
 
 func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
@@ -95,8 +95,8 @@ func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 	return w.Run()
 }
 
-// report prints the outcome of one run and ends with its exit code. The last line
-// of a failure is the command that replays it.
+// report prints the result of one run and returns the exitError for its failure, if any. The last
+// line of a failure report is the command that replays the run.
 func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	name := src.name(cmd, r)
@@ -119,11 +119,11 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 		for i := range r.Also {
 			printFailure(out, run, &r.Also[i])
 		}
-		whole := name // with what followed the first failure
+		whole := name // arguments that also reproduce the failures after the first
 		if on, _ := cmd.Flags().GetBool("go-on"); on {
 			whole += " --go-on"
 		}
-		printHints(out, hint{program + " show " + whole + " --html page.html", "what happened, as a picture"},
+		printHints(out, hint{program + " show " + whole + " --html page.html", "timeline of the run"},
 			hint{program + " shrink " + name + " --out min.schedule", "a smaller run that fails in the same way"},
 			hint{program + " replay " + whole, "the full trace"})
 	}

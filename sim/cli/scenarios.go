@@ -15,20 +15,20 @@ func scenariosCommand() *cobra.Command {
 	var trace bool
 	cmd := &cobra.Command{
 		Use:   "scenarios [NAME…]",
-		Short: "Scripted situations, one line each",
+		Short: "Run the scripted scenarios",
 		Example: `  arakoon-sim scenarios
   arakoon-sim scenarios lift --trace
-  arakoon-sim scenarios --planted     each with the bug that must turn it red (arakoon-sim-mutants)`,
+  arakoon-sim scenarios --injected    verify that each scenario detects its bug (arakoon-sim-mutants)`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			planted, _ := cmd.Flags().GetBool("planted")
-			if planted && injectableBugs() == nil {
-				return usagef("this build has no planted bugs: use bin/arakoon-sim-mutants, which make mutants builds")
+			injected, _ := cmd.Flags().GetBool("injected")
+			if injected && injectableBugs() == nil {
+				return usagef("this binary cannot inject bugs. Next: run make mutants and use bin/arakoon-sim-mutants")
 			}
-			return runScenarios(cmd, args, trace, planted)
+			return runScenarios(cmd, args, trace, injected)
 		},
 	}
 	cmd.Flags().BoolVar(&trace, "trace", false, "print one line per event")
-	cmd.Flags().Bool("planted", false, "plant each scenario's bug: it must turn red")
+	cmd.Flags().Bool("injected", false, "inject each scenario's bug and require the scenario to fail")
 	return cmd
 }
 
@@ -62,7 +62,7 @@ func runScenarios(cmd *cobra.Command, names []string, trace, injected bool) erro
 	if injected {
 		wanted = ran
 	}
-	fmt.Fprintf(out, "scenarios played=%d red=%d\n", ran, failed)
+	fmt.Fprintf(out, "scenarios ran=%d failed=%d\n", ran, failed)
 	if failed != wanted {
 		return exitError(exitSafety)
 	}
@@ -80,7 +80,7 @@ func printScenario(cmd *cobra.Command, sc scenario.Scenario, p sim.ScenarioResul
 	}
 	verdict := "ok  "
 	if p.Problem != "" {
-		verdict = "RED "
+		verdict = "FAIL"
 	}
 	line := fmt.Sprintf("%s %-14s %s", verdict, p.Name, p.Metrics)
 	if injected {

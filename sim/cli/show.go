@@ -24,10 +24,10 @@ func showCommand() *cobra.Command {
 	var page string
 	cmd := &cobra.Command{
 		Use:   "show " + runArg,
-		Short: "Show what happened in a run, as lines or as a page",
+		Short: "Show the events of a run as text or as a web page",
 		Example: `  arakoon-sim show 42 --what action,process,fault
   arakoon-sim show lost.schedule --node n0,n2 --from 1.2s --to 1.5s
-  arakoon-sim show lost.schedule --html lost.html      one file that opens in any browser`,
+  arakoon-sim show lost.schedule --html lost.html      write a self-contained web page`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.parse(); err != nil {
@@ -51,15 +51,15 @@ func showCommand() *cobra.Command {
 	}
 	src.flags(cmd)
 	goOnFlag(cmd)
-	cmd.Flags().StringVar(&f.nodes, "node", "", "only what is about these: n0,n2; -- is the world")
-	cmd.Flags().DurationVar(&f.from, "from", 0, "only from this true time on")
-	cmd.Flags().DurationVar(&f.to, "to", 0, "only up to this true time; 0: all")
-	cmd.Flags().StringVar(&f.what, "what", "", fmt.Sprintf("only these kinds of lines (%v), or lines with these words: action,Accept", trace.Kinds()))
-	cmd.Flags().StringVar(&page, "html", "", "write a page instead, all in one file")
+	cmd.Flags().StringVar(&f.nodes, "node", "", "show only events of these nodes, such as n0,n2 (-- selects events without a node)")
+	cmd.Flags().DurationVar(&f.from, "from", 0, "show only events from this simulated time on")
+	cmd.Flags().DurationVar(&f.to, "to", 0, "show only events up to this simulated time (0 means the end)")
+	cmd.Flags().StringVar(&f.what, "what", "", fmt.Sprintf("show only events of these kinds (%v) or containing these words, such as action,Accept", trace.Kinds()))
+	cmd.Flags().StringVar(&page, "html", "", "write a self-contained web page to this file instead of printing events")
 	return cmd
 }
 
-// showFilter picks lines.
+// showFilter selects trace lines by node, time and content.
 type showFilter struct {
 	nodes, what string
 	from, to    time.Duration
@@ -75,7 +75,7 @@ func (f *showFilter) parse() error {
 		case name == "--":
 			seat = -1
 		case err != nil || seat < 0 || seat >= config.MaxNodes:
-			return usagef("--node %s: n0 to n%d or -- is wanted", name, config.MaxNodes-1)
+			return usagef("invalid --node %s: expected n0 to n%d, or --", name, config.MaxNodes-1)
 		}
 		f.seats = append(f.seats, seat)
 	}
@@ -97,7 +97,7 @@ func (f *showFilter) picks(e *trace.Event) bool {
 const showHeader = `# true time in seconds
 # |        node ("--": none)
 # |        |  kind: message, action (of the spec), process, fault, network, job, disk, clock, client, world, failure
-# |        |  |       what happened; of a message: send, lose, cut (no link), recv, then its fields
+# |        |  |       description. For a message: send, lose, cut (link down) or recv, then its fields
 `
 
 func (f *showFilter) print(to io.Writer, t *timeline.Timeline) {
@@ -122,17 +122,18 @@ func (f *showFilter) print(to io.Writer, t *timeline.Timeline) {
 
 func micros(ns int64) string { return fmt.Sprintf("%d.%06d", ns/1e9, ns%1e9/1e3) }
 
-// maxPageLines is how many lines of the trace a page has at most, unless one asks for more:
-// what leads to a failure are the last ones.
+// maxPageLines is the number of trace lines that a page contains at most, unless --from is given.
+// The last lines are kept because they lead up to the failure.
 const maxPageLines = 60_000
 
-// writePage writes the page of a run, or of the part of it that was asked for.
+// writePage writes the HTML page for the selected time range of a run to file, and then prints the
+// run's result.
 func (f *showFilter) writePage(cmd *cobra.Command, src *source, file string, t *timeline.Timeline, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	from := int64(f.from)
 	if k := len(t.Entries) - maxPageLines; k > 0 && !cmd.Flags().Changed("from") {
 		from = t.Entries[k].At
-		fmt.Fprintf(cmd.ErrOrStderr(), "a long run: its page begins at %s; --from 0s shows all\n", micros(from))
+		fmt.Fprintf(cmd.ErrOrStderr(), "the run is long, so the page begins at %s. Use --from 0s to include the whole run\n", micros(from))
 	}
 	page, err := renderPage(t.Between(from, int64(f.to)), r, src.name(cmd, r))
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
-// shrinkEvents bounds a search for a smaller run: some ten seconds of a core, in which most runs
-// become short enough to read. Events and not seconds: a busy machine must find the same.
+// shrinkEvents is the default number of events that shrinking may simulate. It corresponds to about
+// ten seconds of CPU time, which makes most runs short enough to read. The limit counts events
+// instead of time so that the result does not depend on machine load.
 const shrinkEvents = 1_000_000
 
 func shrinkCommand() *cobra.Command {
@@ -26,9 +27,9 @@ func shrinkCommand() *cobra.Command {
 		Example: `  arakoon-sim shrink 42 --out lost.schedule
   arakoon-sim shrink lost.schedule --events 0 --out lost.schedule
   arakoon-sim shrink ci:42 --out sim/internal/replay/testdata/lost.schedule --cause "a promise is not written" --test Lost`,
-		Long: `Reduce a failing run: a shorter faulty part, fewer classes of faults, nodes,
-clients and operations, then fewer decisions, then smaller ones. A candidate counts
-if the same check fires. With the same --events and --runs the result is the same.`,
+		Long: `Searches for a smaller run that fails the same check. It first tries a shorter fault phase
+and fewer fault classes, nodes, clients and operations. It then removes decisions, and
+finally reduces their values. The same --events and --runs produce the same result.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := src.load(cmd, args); err != nil {
@@ -55,17 +56,18 @@ if the same check fires. With the same --events and --runs the result is the sam
 		},
 	}
 	src.flags(cmd)
-	cmd.Flags().Uint64Var(&budget.Events, "events", shrinkEvents, "how many events to simulate in the search; 0: no bound")
-	cmd.Flags().DurationVar(&span, "for", 0, "how long to look for smaller ones; 0: no bound")
-	cmd.Flags().IntVar(&budget.Runs, "runs", 0, "how many runs to take; 0: no bound")
-	cmd.Flags().BoolVar(&budget.AnyCheck, "any-check", false, "a candidate counts whatever check fires")
-	cmd.Flags().StringVar(&file, "out", "", "write the schedule to a file, also while looking")
-	cmd.Flags().StringVar(&cause, "cause", "", "what was wrong, for the header of the schedule")
-	cmd.Flags().StringVar(&test, "test", "", "print a Go test of that name for package sim/internal/replay")
+	cmd.Flags().Uint64Var(&budget.Events, "events", shrinkEvents, "maximum number of events to simulate (0 means no limit)")
+	cmd.Flags().DurationVar(&span, "for", 0, "time limit (0 means no limit)")
+	cmd.Flags().IntVar(&budget.Runs, "runs", 0, "maximum number of runs (0 means no limit)")
+	cmd.Flags().BoolVar(&budget.AnyCheck, "any-check", false, "accept smaller runs that fail a different check")
+	cmd.Flags().StringVar(&file, "out", "", "write the schedule to this file, and update it during the search")
+	cmd.Flags().StringVar(&cause, "cause", "", "root cause to record in the header of the schedule")
+	cmd.Flags().StringVar(&test, "test", "", "print a Go regression test with this name for package sim/internal/replay")
 	return cmd
 }
 
-// shrinkProgress reports at most once a second, and keeps what was found so far.
+// shrinkProgress returns a callback that prints progress and saves the best schedule so far to
+// file, at most once per second.
 func shrinkProgress(cmd *cobra.Command, file string) func(*replay.Shrunk) {
 	var last time.Time
 	return func(s *replay.Shrunk) {
@@ -76,7 +78,7 @@ func shrinkProgress(cmd *cobra.Command, file string) func(*replay.Shrunk) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%d runs: %d decisions, %d events\n", s.Runs, s.After.Decisions, s.After.Events)
 		if file != "" {
 			if err := os.WriteFile(file, []byte(s.Text()), 0o644); err != nil {
-				fmt.Fprintf(cmd.ErrOrStderr(), "not kept: %v\n", err)
+				fmt.Fprintf(cmd.ErrOrStderr(), "cannot save the schedule: %v\n", err)
 			}
 		}
 	}
@@ -99,14 +101,15 @@ func printShrunk(cmd *cobra.Command, s *replay.Shrunk, file, test string) error 
 	return nil
 }
 
-// goTest is a test of package sim/internal/replay that replays a schedule of sim/internal/replay/testdata.
+// goTest returns the source of a regression test for package sim/internal/replay that replays the
+// schedule from that package's testdata directory.
 func goTest(name, file string, s *replay.Shrunk) string {
 	base := file[strings.LastIndexByte(file, '/')+1:]
 	if base == "" {
 		base = strings.ToLower(name) + ".schedule"
 	}
 	return fmt.Sprintf(`
-// Once found by %s: %s
+// Regression test for a failure of %s: %s
 func Test%s(t *testing.T) { replaysClean(t, %q) }
 `, s.Check, s.Message, name, base)
 }

@@ -15,35 +15,35 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
-// source is the run that a command is about: a token, or a schedule file.
+// source identifies the run that a command operates on, either by run ID or by schedule file.
 type source struct {
 	id      runID
 	options string
-	// Of a file:
+	// file and rec are set only if the run was loaded from a schedule file.
 	file string
 	rec  replay.Recording
 }
 
-// which says how a run is named, for usage lines.
+// runArg is the syntax of the argument that identifies a run, for usage lines.
 const runArg = "SEED | PROFILE:SEED | FILE"
 
-// flags adds those that a seed has.
+// flags registers the --seed and --options flags on cmd.
 func (s *source) flags(cmd *cobra.Command) {
-	cmd.Flags().String("seed", "", "which run: the same as the argument")
-	cmd.Flags().StringVar(&s.options, "options", "", "change the run's options: name=value,…")
+	cmd.Flags().String("seed", "", "run to use, as an alternative to the argument")
+	cmd.Flags().StringVar(&s.options, "options", "", "override the run's options: name=value,…")
 }
 
-// load takes the argument: a seed such as 42, or ci:42 as a profile runs it, or the file of a
-// schedule. --seed will do instead.
+// load resolves the command's argument, which is a seed such as 42, a profile and seed such as
+// ci:42, or the path of a schedule file. The --seed flag may be used instead of the argument.
 func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	if name, _ := cmd.Flags().GetString("seed"); name != "" {
 		if len(args) > 0 && args[0] != name {
-			return usagef("two runs are named, %s and %s: give one", args[0], name)
+			return usagef("the argument %s conflicts with --seed %s: specify only one run", args[0], name)
 		}
 		args = []string{name}
 	}
 	if len(args) == 0 {
-		return usagef("which run? Give its seed, such as 42 or ci:42, or the file of its schedule")
+		return usagef("no run specified: pass a seed, such as 42 or ci:42, or a schedule file")
 	}
 	var ok bool
 	s.id, ok = parseRunID(args[0])
@@ -52,7 +52,7 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	}
 	text, err := os.ReadFile(args[0])
 	if errors.Is(err, fs.ErrNotExist) {
-		return usagef("%s is neither a run, such as 42 or ci:42 (profiles: %s), nor a file", args[0], profileNames())
+		return usagef("%s is neither a seed, such as 42 or ci:42 (profiles: %s), nor a file", args[0], profileNames())
 	} else if err != nil {
 		return err
 	}
@@ -66,7 +66,8 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	return s.injectRecorded(cmd)
 }
 
-// optionsFrom returns options with what the user changes, if they go together.
+// optionsFrom applies the user's overrides to base. It returns a usage error if the resulting
+// options are invalid.
 func optionsFrom(base config.Options, changes string) (config.Options, error) {
 	o, err := base.With(changes)
 	if err != nil {
@@ -75,9 +76,10 @@ func optionsFrom(base config.Options, changes string) (config.Options, error) {
 	return o, nil
 }
 
-// plant switches on the bugs that the file names, unless the command line names some.
+// injectRecorded injects the bugs named in the schedule file, unless --inject overrides them. If
+// this binary cannot inject bugs, it prints a warning instead.
 func (s *source) injectRecorded(cmd *cobra.Command) error {
-	given, _ := cmd.Flags().GetString("plant")
+	given, _ := cmd.Flags().GetString("inject")
 	switch {
 	case given != "":
 		s.rec.Inject = given
@@ -85,24 +87,26 @@ func (s *source) injectRecorded(cmd *cobra.Command) error {
 	case s.rec.Inject == "":
 		return nil
 	case injectableBugs() == nil:
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s is of a run with planted bugs (%s); this build has none\n", s.file, s.rec.Inject)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s was recorded with injected bugs (%s), but this binary cannot inject bugs\n", s.file, s.rec.Inject)
 		return nil
 	default:
 		if err := injectBugs(s.rec.Inject); err != nil {
 			return err
 		}
-		return cmd.Flag("plant").Value.Set(s.rec.Inject) // for what is written about the run; the user hasn't said it
+		// Set the flag's value so that reports and recordings name the bugs. The flag is not marked
+		// as changed, because the user did not pass it.
+		return cmd.Flag("inject").Value.Set(s.rec.Inject)
 	}
 }
 
-// name is what stands behind a verb to have the run of a result again: its token or file, and
-// the flags that made it another run.
+// name returns the command-line arguments that reproduce the run: its run ID or file name, followed
+// by any flags that modified the run.
 func (s *source) name(cmd *cobra.Command, r *cluster.Result) string {
 	if s.file == "" {
 		return s.id.args(r.Options, injectedBugs(cmd))
 	}
 	name := s.file
-	for _, flag := range []string{"options", "plant"} {
+	for _, flag := range []string{"options", "inject"} {
 		if f := cmd.Flag(flag); f != nil && f.Changed {
 			name += " --" + flag + " " + f.Value.String()
 		}
@@ -110,7 +114,7 @@ func (s *source) name(cmd *cobra.Command, r *cluster.Result) string {
 	return name
 }
 
-// world makes the world of the run.
+// world returns a new world for the run.
 func (s *source) world() (*cluster.World, error) {
 	if s.file != "" {
 		return s.rec.World(), nil
@@ -122,7 +126,7 @@ func (s *source) world() (*cluster.World, error) {
 	return sim.New(s.id.seed, opts, choice.NewRandom(s.id.seed)), nil
 }
 
-// recording returns the run as a schedule: of a seed, by running it.
+// recording returns the run's schedule. If the source is a seed, it executes the run to record it.
 func (s *source) recording(cmd *cobra.Command) (replay.Recording, error) {
 	if s.file != "" {
 		return s.rec, nil
@@ -135,10 +139,10 @@ func (s *source) recording(cmd *cobra.Command) (replay.Recording, error) {
 	return record(cmd, &r), nil
 }
 
-// record keeps the run of a result, with what this binary knows about itself.
+// record returns a recording of r that also names this binary's commit and the injected bugs.
 func record(cmd *cobra.Command, r *cluster.Result) replay.Recording {
 	rec := replay.Recorded(r)
 	rec.Commit = commit()
-	rec.Inject, _ = cmd.Flags().GetString("plant")
+	rec.Inject, _ = cmd.Flags().GetString("inject")
 	return rec
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// progress is one line for people who wait.
+// progress returns a progress line with the elapsed time, the throughput and the estimated time
+// remaining.
 func (h *fuzzer) progress() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -29,7 +30,7 @@ func (h *fuzzer) progress() string {
 	return line
 }
 
-// summary is what a hunt came to, as --json writes it.
+// summary is the result of the fuzz command, in the format that --json writes.
 type summary struct {
 	Commit      string            `json:"commit"`
 	Profile     string            `json:"profile"`
@@ -53,7 +54,7 @@ type summary struct {
 	Failures    []outcome         `json:"failures"`
 }
 
-// medians are of all seeds, without the focused runs beside them.
+// medians holds per-seed medians. Focused runs are excluded.
 type medians struct {
 	Events    uint64 `json:"events"`
 	Elections uint64 `json:"elections"`
@@ -86,8 +87,8 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	return s
 }
 
-// report prints what the hunt came to and ends with its exit code; interrupted is
-// that of the signal that ended it early, if one did.
+// report writes the report files, prints the summary, and returns the error that determines the
+// exit status. interrupted is the exitError of the signal that stopped the fuzzer, or nil.
 func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	s := h.summary(interrupted != nil)
 	out := cmd.OutOrStdout()
@@ -115,34 +116,35 @@ func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	}
 }
 
-// print ends with one line of figures or, after a failure, with the command that
-// replays the first.
+// print writes the summary as text. The last line contains the statistics or, if a seed failed, a
+// command that replays a failure.
 func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if all {
 		h.printCounters(out, s)
 	}
 	if h.err != nil && !errors.Is(h.err, context.Canceled) {
-		fmt.Fprintf(out, "trouble: %v\n", h.err)
+		fmt.Fprintf(out, "error: %v\n", h.err)
 	}
 	if len(h.failed) == 0 {
-		fmt.Fprintf(out, "Nothing found in %d runs of simulated clusters, %v long together, and %d short focused ones.\n",
+		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
 			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)
 		for _, miss := range s.Misses {
-			fmt.Fprintf(out, "But too little was covered to tell: %s\n", miss)
+			fmt.Fprintf(out, "Coverage target missed: %s\n", miss)
 		}
 	}
 	if all || len(h.failed) == 0 || h.keepGoing {
 		h.printMembers(out)
 	}
 	if all || len(h.failed) == 0 {
-		fmt.Fprintf(out, "hunt profile=%s seeds=%d bare=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f seconds=%.0f\n",
+		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f seconds=%.0f\n",
 			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate, s.Seconds)
 	}
 	h.printFailures(out)
 }
 
-// printMembers says how often disks and members came and went, in all runs: the budget lets these
-// faults through only now and then, and a hunt without them says nothing about them.
+// printMembers prints how often disk losses and membership changes occurred, including in focused
+// runs. They are reported separately because the fault budget allows them only occasionally, and a
+// passing result is no evidence about faults that never occurred.
 func (h *fuzzer) printMembers(out io.Writer) {
 	fmt.Fprint(out, "disks and members:")
 	for _, f := range config.MemberFaults {
@@ -153,9 +155,9 @@ func (h *fuzzer) printMembers(out io.Writer) {
 
 func (h *fuzzer) printCounters(out io.Writer, s *summary) {
 	faults, _ := faultList(&h.faults)
-	fmt.Fprintf(out, "faults%s\nmarks, in seeds%s\n", faults, markList(&h.marks))
+	fmt.Fprintf(out, "faults%s\nseeds per mark%s\n", faults, markList(&h.marks))
 	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", s.Median.Events, s.Median.Elections, s.Median.Powers)
-	fmt.Fprintf(out, "updates=%d reads=%d elections=%d lives=%d snapshots=%d\n", s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots)
+	fmt.Fprintf(out, "updates=%d reads=%d elections=%d process_starts=%d snapshots=%d\n", s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots)
 }
 
 func markList(c *cluster.MarkCounts) string {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// sweep calls one in so many goroutines until it says that nothing is left. Meanwhile
-// it prints now and then how far that is.
+// sweep starts jobs goroutines that each call one until it returns false, and waits for them.
+// Meanwhile it periodically prints the result of progress to standard error.
 func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string) {
 	defer debug.SetGCPercent(debug.SetGCPercent(workerGC))
 	start := time.Now()
@@ -22,10 +22,11 @@ func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string
 	})
 }
 
-// progressEvery is how often long work says how far it is.
+// progressEvery is the interval between progress lines of long-running commands.
 const progressEvery = 10 * time.Second
 
-// runParallel runs work in so many goroutines, and calls tell now and then until all have ended.
+// runParallel runs work in jobs goroutines and calls report periodically until all of them have
+// returned.
 func runParallel(jobs int, work, report func()) {
 	var workers sync.WaitGroup
 	for range jobs {

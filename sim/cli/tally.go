@@ -10,32 +10,32 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// tally is what a hunt has seen so far.
+// tally accumulates the results of all seeds that the fuzzer has run.
 type tally struct {
 	seeds         uint64
-	focused       uint64 // runs beside them, which count for no goal
+	focused       uint64 // focused runs, which do not count toward coverage targets
 	twice         uint64
 	stats         cluster.Stats
 	faults        config.FaultCounts
 	focusedFaults config.FaultCounts
-	marks         cluster.MarkCounts // seeds that hit each
-	virtual       int64              // ns
-	busy          time.Duration      // CPU time of all workers while they ran seeds
+	marks         cluster.MarkCounts // number of seeds that reached each mark
+	virtual       int64              // total simulated time in nanoseconds
+	busy          time.Duration      // total CPU time that the workers spent on seeds
 	failed        []failedSeed
 
-	// Per seed, for medians.
+	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
 }
 
-// failing is a seed that failed.
+// failedSeed is the result of a seed that failed, with its artifacts.
 type failedSeed struct {
 	cluster.Result
-	run  string // its token
-	name string // what stands behind a verb to have it again
+	run  string // run ID, such as "ci:42"
+	name string // command-line arguments that reproduce the run
 	artifacts
 }
 
-// add takes in the answer about a seed, which may have been run twice.
+// add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
 	if config.IsFocused(a.Seed) {
 		t.focused++
@@ -64,8 +64,8 @@ func medianOf(all []uint64) uint64 {
 	return sorted[len(sorted)/2]
 }
 
-// rates prints how fast the hunt goes: seeds by the clock on the wall, the rest per
-// second of a core, as the workers used it.
+// rates formats the fuzzer's throughput. Seeds are measured per second of wall-clock time, and
+// events and simulated time per second of worker CPU time.
 func (t *tally) rates(wall time.Duration) string {
 	return fmt.Sprintf("%d seeds, %.1f seeds/s, %.0f events and %.0f virtual seconds per core second, %d failures",
 		t.seeds, float64(t.seeds)/max(wall.Seconds(), 0.001), t.perCore(float64(t.stats.Events)),
@@ -74,8 +74,8 @@ func (t *tally) rates(wall time.Duration) string {
 
 func (t *tally) perCore(amount float64) float64 { return amount / max(t.busy.Seconds(), 0.001) }
 
-// misses says which goals of the profile the hunt has not reached: it covers less than it
-// used to.
+// misses returns a description of each coverage target of p that was missed. It returns nil if too
+// few seeds have run for the targets to apply.
 func (t *tally) misses(p *profile) []string {
 	if t.seeds < p.targetsFrom {
 		return nil
@@ -93,18 +93,19 @@ func (t *tally) misses(p *profile) []string {
 	return all
 }
 
-// rareMarks looks for marks that have become rare.
+// rareMarks describes the coverage marks that fewer seeds reached than required.
 func (t *tally) rareMarks() []string {
 	var all []string
 	for _, m := range cluster.Marks() {
 		if want := m.Required(t.seeds); t.marks[m] < want {
-			all = append(all, fmt.Sprintf("mark %v: %d seeds, %d wanted (%s)", m, t.marks[m], want, m.Meaning()))
+			all = append(all, fmt.Sprintf("mark %v: %d seeds, want at least %d (%s)", m, t.marks[m], want, m.Meaning()))
 		}
 	}
 	return all
 }
 
-// thin looks for runs in which too little happens.
+// lowMedians describes the per-seed medians of events, elections and power losses that are below
+// their targets.
 func (t *tally) lowMedians(p *profile) []string {
 	var all []string
 	for _, g := range []struct {
@@ -113,7 +114,7 @@ func (t *tally) lowMedians(p *profile) []string {
 		want uint64
 	}{{"events", medianOf(t.events), p.events}, {"elections", medianOf(t.elections), 1}, {"power losses", medianOf(t.powerLosses), 1}} {
 		if g.got < g.want {
-			all = append(all, fmt.Sprintf("median of %s per seed: %d, %d wanted", g.what, g.got, g.want))
+			all = append(all, fmt.Sprintf("median of %s per seed: %d, want at least %d", g.what, g.got, g.want))
 		}
 	}
 	return all

@@ -18,9 +18,9 @@ func traceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trace --seed N",
 		Short: "Write a run as steps of the TLA+ spec",
-		Long: `Runs a seed with options that keep it short, and writes the spec's actions that the
-nodes took, in their true order, one JSON object per line. tla/README.md lists the
-fields; tla/TLogTrace.tla checks them.`,
+		Long: `Runs a seed with options that keep the run short, and writes the spec actions that the
+nodes took in execution order, one JSON object per line. tla/README.md describes the
+fields, and tla/TLogTrace.tla validates the trace.`,
 		Example: `  arakoon-sim trace --seed 42 --out run.ndjson`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -40,14 +40,14 @@ fields; tla/TLogTrace.tla checks them.`,
 			return writeLines(out, run.Lines)
 		},
 	}
-	cmd.Flags().Uint64Var(&seed, "seed", 1, "which run")
-	cmd.Flags().StringVar(&options, "options", "", "change the seed's own options: name=value,…")
-	cmd.Flags().StringVar(&file, "out", "", "write to a file")
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "seed to run")
+	cmd.Flags().StringVar(&options, "options", "", "override the seed's options: name=value,…")
+	cmd.Flags().StringVar(&file, "out", "", "write to this file instead of standard output")
 	return cmd
 }
 
-// specRun runs a seed and returns its lines. A run that a check failed has none: what
-// it did is wrong, whatever the spec says.
+// specRun runs a seed and returns its spec actions. It returns an error if a check fails, because
+// such a run is incorrect even if the spec would accept it.
 func specRun(seed uint64, options string) (spectrace.Run, error) {
 	opts, err := config.ParseOptions(config.SpecOptions(seed), options)
 	if err != nil {

@@ -15,28 +15,28 @@ func treeCommand() *cobra.Command {
 	var jobs int
 	cmd := &cobra.Command{
 		Use:   "tree",
-		Short: "Power loss at every operation of random checkpoint histories of the store's tree, and a flipped bit in every page",
-		Long: `Makes random histories of checkpoints on a memory disk, lets the power fail at every
-operation of each, also twice in a row and after a failed sync, and compares what
-is found then with a model. Then it flips bits in every page of a small store: the
-check must find each, and no read may serve a wrong byte.`,
+		Short: "Test the store's tree against power losses and bit flips",
+		Long: `Generates random sequences of checkpoints (histories) on an in-memory disk. It simulates a
+power loss at every disk operation, including two in a row and after a failed sync, and
+compares the recovered tree with a model. It then flips bits in every page of a small
+store. The integrity check must detect every flip, and no read may return wrong data.`,
 		Example: `  arakoon-sim tree --histories 1000
-  arakoon-sim tree --from 17 --histories 1      one history, once more`,
+  arakoon-sim tree --from 17 --histories 1      repeat a single history`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if histories < 1 || jobs < 1 {
-				return usagef("--histories and --jobs are at least 1")
+				return usagef("--histories and --jobs must be at least 1")
 			}
 			return runTrees(cmd, from, histories, jobs)
 		},
 	}
-	cmd.Flags().Uint64Var(&histories, "histories", 1000, "how many histories to break")
-	cmd.Flags().Uint64Var(&from, "from", 1, "seed of the first one")
-	cmd.Flags().IntVar(&jobs, "jobs", 2, "histories to break at once")
+	cmd.Flags().Uint64Var(&histories, "histories", 1000, "number of histories to test")
+	cmd.Flags().Uint64Var(&from, "from", 1, "seed of the first history")
+	cmd.Flags().IntVar(&jobs, "jobs", 2, "number of histories to test in parallel")
 	return cmd
 }
 
-// treeRun is a run over many histories.
+// treeRun holds the shared state of the tree command: the next seed and the results so far.
 type treeRun struct {
 	mu       sync.Mutex
 	next     uint64
@@ -45,7 +45,8 @@ type treeRun struct {
 	failures []error
 }
 
-// one breaks the next history; false says that none is left.
+// one tests the history of the next seed. It returns false once all seeds below end have been
+// taken.
 func (r *treeRun) one(end uint64) bool {
 	r.mu.Lock()
 	seed := r.next

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Exit codes beside 0 and 1.
+// These are the non-zero exit codes of arakoon-sim.
 const (
 	exitUsage         = 2
 	exitSafety        = 10
@@ -17,7 +17,8 @@ const (
 	exitCodeUnwrapped = 1
 )
 
-// exitError ends the command with a code; what there is to say was said.
+// exitError makes the command exit with the given status without printing a message. The caller
+// must already have reported the problem.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
@@ -28,9 +29,9 @@ func usagef(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errUsage, fmt.Sprintf(format, args...))
 }
 
-// planted returns the planted bugs that are switched on.
+// injectedBugs returns the comma-separated names of the bugs that are injected.
 func injectedBugs(cmd *cobra.Command) string {
-	names, _ := cmd.Flags().GetString("plant")
+	names, _ := cmd.Flags().GetString("inject")
 	return names
 }
 

@@ -19,41 +19,42 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A hunt runs its seeds in worker processes: one that dies or hangs takes nobody
-// with it, and what a run leaves behind in memory ends with the process. Parent and
-// worker speak JSON lines over pipes: a task, its answer, the next task.
+// The fuzz command runs seeds in worker subprocesses. This isolates crashes and hangs, and releases
+// any leaked memory when a worker exits. The parent writes one task at a time to the worker's
+// standard input and reads the result from its standard output, both as JSON lines.
 
-// seedTask is one seed to run.
+// seedTask asks a worker to run one seed.
 type seedTask struct {
 	Seed uint64 `json:"seed"`
 }
 
-// answer is what became of it.
+// seedResult is a worker's response to a seedTask.
 type seedResult struct {
 	Seed      uint64             `json:"seed"`
-	Options   string             `json:"options,omitempty"` // of a run that failed
+	Options   string             `json:"options,omitempty"` // set only if the run failed
 	Failure   *cluster.Failure   `json:"failure,omitempty"`
 	Hash      uint64             `json:"hash"`
 	Decisions int                `json:"decisions"`
 	Stats     cluster.Stats      `json:"stats"`
 	Faults    config.FaultCounts `json:"faults"`
 	Marks     cluster.MarkCounts `json:"marks"`
-	Virtual   int64              `json:"virtual"` // ns
-	Busy      time.Duration      `json:"busy"`    // CPU time that the run took
+	Virtual   int64              `json:"virtual"` // simulated time in nanoseconds
+	Busy      time.Duration      `json:"busy"`    // CPU time used by the run
 }
 
-// result is what two runs are held against each other by. Both have the options that
-// the hunt gives their seed.
+// result converts a to a cluster.Result for the determinism check. The options are omitted, because
+// both runs of a seed use the same options.
 func (a *seedResult) result() *cluster.Result {
 	return &cluster.Result{Seed: a.Seed, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults, Virtual: a.Virtual}
 }
 
-// workerGC lets the heap grow to so many percent of what lives: runs are short and
-// leave all they made.
+// workerGC is the garbage collection target percentage (GOGC) for processes that run simulations.
+// It is high because runs are short and almost all of their allocations become garbage.
 const workerGC = 800
 
-// useOneCore leaves the other cores to the processes beside this one: collecting garbage
-// on them would cost this one's runs a fifth of their processor time.
+// useOneCore restricts this process to one core and sets its garbage collection target. Collecting
+// garbage concurrently on cores that other workers need would increase the CPU time per run by
+// about a fifth.
 func useOneCore() {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(workerGC)
@@ -63,7 +64,7 @@ func workerCommand() *cobra.Command {
 	var options, profileName string
 	cmd := &cobra.Command{
 		Use:    "worker",
-		Short:  "Run the seeds that come on standard input, for a hunt",
+		Short:  "Run seeds from standard input on behalf of the fuzz command",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -71,7 +72,7 @@ func workerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			signal.Ignore(os.Interrupt) // the hunt ends its workers
+			signal.Ignore(os.Interrupt) // the parent stops its workers on interrupt
 			useOneCore()
 			watchMemory(memoryLimit, func() {
 				fmt.Fprintln(os.Stderr, tooLarge)
@@ -85,7 +86,7 @@ func workerCommand() *cobra.Command {
 	return cmd
 }
 
-// work answers tasks until there are no more.
+// work reads tasks from in and writes their results to out until in reaches EOF.
 func work(in io.Reader, out io.Writer, p *profile, options string) error {
 	tasks := json.NewDecoder(in)
 	results := json.NewEncoder(out)
@@ -103,7 +104,7 @@ func work(in io.Reader, out io.Writer, p *profile, options string) error {
 			return err
 		}
 		if err := results.Encode(a); err != nil {
-			return fmt.Errorf("answering: %w", err)
+			return fmt.Errorf("writing a result: %w", err)
 		}
 	}
 }
@@ -123,12 +124,12 @@ func runTask(t seedTask, p *profile, options string) (*seedResult, error) {
 	return a, nil
 }
 
-// cpuTime returns what this process has used of its core so far: other than the
-// clock on the wall, it doesn't count whom the core was shared with.
+// cpuTime returns the CPU time that this process has used so far. Unlike wall-clock time, it does
+// not depend on other load on the machine.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err) // it can't fail with these arguments
+		panic(err) // cannot fail with these arguments
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

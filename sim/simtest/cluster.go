@@ -21,40 +21,53 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 )
 
-// Cluster is the simulated cluster of one seed. Every goroutine of the test may call its methods.
+// Cluster is the simulated cluster for one seed. [Run] creates it and passes it to the test
+// function. Its methods are safe for concurrent use by the goroutines of that function. A Cluster
+// must not be used after its seed has finished.
+//
+// # Manual faults
+//
+// Methods such as [Cluster.Kill] and [Cluster.Partition] inject a fault in addition to the random
+// faults, and return immediately. The fault ends after the duration d of virtual time, or when
+// [Cluster.Heal] is called. Nodes are identified by the names that [Cluster.Nodes] returns. Methods
+// that take a duration and a list of nodes panic if d is not positive, if the list is empty, or if
+// a name is unknown.
 type Cluster struct {
 	cfg  Config
 	seed uint64
-	t    *testing.T // of the bubble
+	t    *testing.T // the test inside the synctest bubble
 
-	// What the supervisor, outside the bubble, shares with it.
-	progress atomic.Int64 // the virtual time of the loop's last turn
-	bubble   atomic.Int64
-	over     atomic.Bool   // the seed has ended
-	trouble  chan string   // why the seed can't end
-	never    chan struct{} // nothing is ever sent
+	// These fields are shared with the supervisor, which runs outside the synctest bubble.
+	progress    atomic.Int64 // virtual time of the latest loop iteration
+	bubble      atomic.Int64
+	ended       atomic.Bool   // set when the seed has finished
+	abortReason chan string   // carries the reason for abandoning the seed
+	never       chan struct{} // blocks its receivers forever
 
-	mu sync.Mutex // guards all below, and the connections; never held while waiting
+	// mu guards the fields below and all connections. It is never held while blocking.
+	mu sync.Mutex
 	loop
-	world      *cluster.World
-	observer   *observer
-	timeline   *timeline.Timeline // nil without -simtest.page
-	nodes      []*node
-	callers    []*caller
-	seeded     seeded
-	history    history
-	invariants invariants
-	story      story
+	world       *cluster.World
+	observer    *observer
+	timeline    *timeline.Timeline // nil unless -simtest.page is set
+	nodes       []*node
+	clientHosts []*clientHost
+	injector    injector
+	history     history
+	invariants  invariants
+	events      eventLog
 }
 
-// newCluster makes a cluster in which nothing has begun. It runs outside the bubble.
+// newCluster returns a cluster whose nodes have not been started. It must be called outside the
+// synctest bubble.
 func newCluster(cfg Config, seed uint64) *Cluster {
-	c := &Cluster{cfg: cfg, seed: seed, trouble: make(chan string), never: make(chan struct{})}
+	c := &Cluster{cfg: cfg, seed: seed, abortReason: make(chan string), never: make(chan struct{})}
 	w := sim.NewWorld(seed, worldOptions(&cfg, seed), choice.NewRandom(seed))
-	c.world, c.observer = w, &observer{c: c, effects: fnv.New64a()}
+	c.world = w
+	c.observer = &observer{c: c, effects: fnv.New64a()}
 	w.Checks = c.observer
 	w.Limit = math.MaxUint64
-	w.Script.Answered = c.answered
+	w.Script.Answered = c.onResponse
 	w.Script.Store = func(o *kvstore.Options) {
 		o.Functions = recording(cfg.Functions, c.observer.effects)
 		o.Disk = sharedDisk{o.Disk, new(sync.Mutex)}
@@ -68,38 +81,41 @@ func newCluster(cfg Config, seed uint64) *Cluster {
 	return c
 }
 
-// worldOptions are without the simulator's own clients and faults. Little log is kept, so that a node
-// that was away may need a snapshot.
+// worldOptions returns simulator options that disable the simulator's built-in clients and faults.
+// Nodes retain only a short log, so that a node that has been down may need a snapshot to catch up.
 func worldOptions(cfg *Config, seed uint64) config.Options {
 	o := config.FaultFree()
 	random := choice.NamedStream(seed, "simtest/options")
 	o.Nodes = cfg.Nodes
 	o.Lease = cfg.Lease
 	o.Clients = 0
-	o.Delay, o.Sync = choice.Pick(random, "local", "lan"), choice.Pick(random, "fast", "disk")
+	o.Delay = choice.Pick(random, "local", "lan")
+	o.Sync = choice.Pick(random, "fast", "disk")
 	o.Retain = choice.Pick(random, 16, 1000)
 	o.Period = 50
 	return o
 }
 
-// boot starts the loop and the nodes, and waits for the first master. It runs inside the bubble.
+// boot starts the event loop and the nodes, waits for the first master, and then enables random
+// faults. It must be called inside the synctest bubble.
 func (c *Cluster) boot(t *testing.T) {
 	c.t = t
 	c.bubble.Store(int64(self().bubble))
 	c.loop = newLoop()
 	c.world.StartAll()
 	c.after(c.cfg.Timeout, func() {
-		c.wake(func() { c.abandon(neverEnds(c.cfg.Timeout, c.goroutines().ofProgram())) })
+		c.wake(func() { c.abandon(explainTimeout(c.cfg.Timeout, c.goroutines().ofProgram())) })
 	})
 	go c.run()
 	c.Master()
-	c.act(c.beginSeeded)
+	c.act(c.startInjector)
 }
 
-// Seed returns the seed of this run, from which a program can take random numbers that replay.
+// Seed returns the seed of this run. A program that needs random numbers should derive them from
+// this value, so that failures can be replayed.
 func (c *Cluster) Seed() uint64 { return c.seed }
 
-// Nodes returns the names of the nodes.
+// Nodes returns the names of all nodes, including nodes that are down: "n0", "n1", and so on.
 func (c *Cluster) Nodes() (names []string) {
 	for _, n := range c.nodes {
 		names = append(names, n.name)
@@ -107,7 +123,8 @@ func (c *Cluster) Nodes() (names []string) {
 	return names
 }
 
-// Master returns the name of the node that serves updates and reads. While there is none it waits.
+// Master returns the name of the current master, which is the node that holds the lease and serves
+// updates and consistent reads. If there is no master, it blocks until one is elected.
 func (c *Cluster) Master() (name string) {
 	for {
 		c.act(func() {
@@ -122,7 +139,7 @@ func (c *Cluster) Master() (name string) {
 	}
 }
 
-// master returns the node that has a lease, or nil.
+// master returns the node that holds the master lease, or nil if there is none.
 func (c *Cluster) master() *node {
 	for _, n := range c.nodes {
 		if n.running() && n.Replica.Reads().Leased(n.ClockFn) {
@@ -132,27 +149,30 @@ func (c *Cluster) master() *node {
 	return nil
 }
 
-// caller is the machine on which one client runs.
-type caller struct {
-	number      int            // from 1 on
-	client      *client.Client // nil: the program has made it, and closes it
-	cutOffUntil int64
-	loseAnswer  bool // the answer to its next update gets lost
+// clientHost is the simulated machine on which one client runs.
+type clientHost struct {
+	number       int            // identifies the client in reports, starting at 1
+	client       *client.Client // nil if the program creates the client from ClientConfig
+	cutOffUntil  int64
+	loseResponse bool // drop the response to the client's next update
 }
 
-func (k *caller) close() {
+func (k *clientHost) close() {
 	if k.client != nil {
-		_ = k.client.Close() // it has no error
+		_ = k.client.Close() // always returns nil
 	}
 }
 
-// Client returns a new client on a machine of its own. It is closed at the end of the seed. Reports
-// number the clients from 1 on, in the order in which they were asked for.
+// Client returns a new client that runs on its own simulated machine. The client is closed
+// automatically at the end of the seed. For reproducible runs, give each goroutine its own client.
+//
+// Failure reports identify clients by number, starting at 1, in the order of the calls to Client
+// and [Cluster.ClientConfig].
 func (c *Cluster) Client() *client.Client {
-	k := c.addCaller()
+	k := c.addClientHost()
 	made, err := client.New(c.configOf(k))
 	if err != nil {
-		panic(err) // the configuration is ours
+		panic(err) // configOf always returns a valid configuration
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -160,21 +180,24 @@ func (c *Cluster) Client() *client.Client {
 	return made
 }
 
-// ClientConfig returns the configuration for one new client, for a program that makes and closes its own.
-func (c *Cluster) ClientConfig() client.Config { return c.configOf(c.addCaller()) }
+// ClientConfig returns the configuration for one new client, for programs that call [client.New]
+// themselves. The program must close that client before the test ends. Call ClientConfig again for
+// each additional client.
+func (c *Cluster) ClientConfig() client.Config { return c.configOf(c.addClientHost()) }
 
-func (c *Cluster) addCaller() *caller {
-	k := &caller{}
+func (c *Cluster) addClientHost() *clientHost {
+	k := &clientHost{}
 	c.act(func() {
-		c.callers = append(c.callers, k)
-		k.number = len(c.callers)
+		c.clientHosts = append(c.clientHosts, k)
+		k.number = len(c.clientHosts)
 	})
 	return k
 }
 
-// configOf has the default timeouts and a few nanoseconds. So none of them ends in the same instant as a
-// timeout of the program, which would leave it to the scheduler which one counts.
-func (c *Cluster) configOf(k *caller) client.Config {
+// configOf returns the client configuration for host k. Each timeout is slightly longer than its
+// default, so that it never expires at the same instant as a timeout in the program. Otherwise the
+// Go scheduler would decide which one takes effect, and runs would not be reproducible.
+func (c *Cluster) configOf(k *clientHost) client.Config {
 	cfg := client.Config{Cluster: oracle.ClusterID, Rand: rand.NewPCG(c.seed, uint64(k.number)),
 		DialTimeout: client.DefaultDialTimeout + 101, StallTimeout: client.DefaultStallTimeout + 1009,
 		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003,

@@ -6,34 +6,35 @@ import (
 	"time"
 )
 
-// window is how many bytes may be written and not yet read before a writer blocks.
+// window is the number of unread bytes at which Write starts to block, like a TCP window.
 const window = 1 << 20
 
-// conn is one end of a connection between a client and a node. It implements net.Conn. The Cluster's
-// mutex guards its fields.
+// conn is one end of a simulated connection between a client and a node. It implements net.Conn.
+// Its fields are guarded by Cluster.mu.
 type conn struct {
 	*link
 	peer *conn
 
-	written  []byte    // at this instant; they leave together
-	flushing bool      // a flush is posted
-	underWay []segment // to the peer, oldest first
-	unread   int       // bytes that were written, and that the peer has not read
+	written  []byte    // written at the current instant, to be sent as one segment
+	flushing bool      // whether a flush has been scheduled
+	inFlight []segment // segments in flight to the peer, oldest first
+	unread   int       // number of bytes written but not yet read by the peer
 	received []byte
-	readErr  error // comes behind received: io.EOF, or the reset
+	readErr  error // io.EOF or errReset, returned once received is drained
 	closed   bool
 
 	reader, writer waiter
 }
 
-// waiter is a goroutine that may block on a conn.
+// waiter holds the deadline and the wake-up channel for a blocked Read or Write.
 type waiter struct {
 	deadline time.Time
-	changed  chan struct{} // capacity 1
+	changed  chan struct{} // buffered with capacity 1
 }
 
-// wait blocks until something has changed, or returns the error of a deadline. The caller holds the
-// mutex, which is free meanwhile.
+// wait blocks until w is signaled or its deadline expires. It returns os.ErrDeadlineExceeded if the
+// deadline had already passed, so callers must call it in a loop. The caller must hold Cluster.mu,
+// which is released while blocking.
 func (e *conn) wait(w *waiter) error {
 	var late <-chan time.Time
 	if !w.deadline.IsZero() {
@@ -74,7 +75,8 @@ func (e *conn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// freeWindow notes that the peer has read n bytes, or never will.
+// freeWindow records that the peer has read or discarded n bytes, and wakes a blocked writer if
+// that reopens the window.
 func (e *conn) freeWindow(n int) {
 	e.unread -= n
 	if e.unread < window && e.unread+n >= window {
@@ -98,7 +100,7 @@ func (e *conn) Write(p []byte) (int, error) {
 		return 0, errReset
 	}
 	if e == e.atNode && e.tap.oldest() != nil && len(p) > 0 {
-		e.tap.writes = append(e.tap.writes, write{len(p), e.c.history.answering, e.process.Reads().Applied()})
+		e.tap.writes = append(e.tap.writes, write{len(p), e.c.history.lastResponded, e.process.Reads().Applied()})
 	}
 	e.written = append(e.written, p...)
 	e.unread += len(p)
@@ -106,7 +108,8 @@ func (e *conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Close implements net.Conn. The peer reads what was written, and then io.EOF.
+// Close implements net.Conn. The peer can still read the data that was written before, followed by
+// io.EOF.
 func (e *conn) Close() error {
 	e.c.mu.Lock()
 	defer e.c.mu.Unlock()
@@ -156,7 +159,7 @@ func (e *conn) LocalAddr() net.Addr {
 	if e == e.atNode {
 		return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1+byte(e.node.Seat)), Port: clientPort}
 	}
-	return &net.TCPAddr{IP: net.IPv4(10, 1, byte(e.caller.number>>8), byte(e.caller.number))}
+	return &net.TCPAddr{IP: net.IPv4(10, 1, byte(e.host.number>>8), byte(e.host.number))}
 }
 
 // RemoteAddr implements net.Conn.

@@ -6,8 +6,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// sharedDisk lets several goroutines of a service read the store's file at once, as watchers do. A simulated
-// disk is for one. Everything else happens in the world, while no goroutine runs.
+// sharedDisk wraps a simulated disk, which is not safe for concurrent use, and serializes reads
+// from its files. Server goroutines such as watchers may read the store file concurrently. All
+// other disk operations need no lock, because the simulator performs them while every goroutine is
+// blocked.
 type sharedDisk struct {
 	disk.Disk
 	reading *sync.Mutex

@@ -1,59 +1,75 @@
-// Package simtest tests your own program against an Arakoon cluster that fails.
+// Package simtest tests applications against a simulated Arakoon cluster with injected faults.
 //
 //	func TestTransfer(t *testing.T) {
 //		simtest.Run(t, simtest.Config{Seeds: 200}, func(t *testing.T, c *simtest.Cluster) {
-//			bank := bank.New(c.Client()) // the ordinary client
-//			...                          // goroutines, time.Sleep, contexts: all in virtual time
+//			bank := bank.New(c.Client()) // a regular *client.Client
+//			...                          // goroutines, timers and contexts use virtual time
 //		})
 //	}
 //
-// The function runs once per seed, each time against a new cluster: production's consensus, log, store
-// and client port, on simulated disks and links. The seed decides which nodes crash, which links break
-// and which answers get lost. A failure prints the seed, what the cluster did at that time, and the
-// command that replays it. docs/guides/simtest.md is the guide; the folder examples has recipes.
+// [Run] calls the test function once per seed, each time with a new cluster. The nodes run the
+// production code for consensus, logging, storage and the client protocol on simulated disks and a
+// simulated network. The seed determines which nodes crash, which connections break and which
+// responses are lost. When a seed fails, the report shows the seed, the cluster events that
+// preceded the failure, and a command that replays the run.
 //
-// # Three rules
+// In this documentation, "the program" is the test function together with the application code that
+// it calls. See docs/guides/simtest.md for a tutorial, and the examples directory for complete
+// programs such as a lock and a work queue.
 //
-// Time is virtual (package testing/synctest): it advances only while every goroutine of the test waits
-// for the cluster, a timer, or a channel, sync.Cond or sync.WaitGroup of the test. So:
+// # Virtual time
 //
-//   - Don't block on real sockets.
-//   - Don't call the client or sleep while you hold a sync.Mutex that another goroutine wants. A channel
-//     with room for one value does the same job.
-//   - Leave no goroutine behind. End them by t.Context().
+// Each seed runs in a bubble of package [testing/synctest]. Virtual time advances only while every
+// goroutine in the bubble is blocked on the cluster, on a timer, or on a channel, sync.Cond or
+// sync.WaitGroup that belongs to the bubble. The program must therefore follow three rules:
 //
-// A test that breaks a rule doesn't hang: it fails with the lines in question, and the way out. Inside
-// the function t.Run, t.Parallel and synctest.Wait can't be used, and clients, contexts and channels must
-// not cross its border, in either direction.
+//   - Do not block on real sockets.
+//   - Do not call the client or sleep while holding a sync.Mutex that another goroutine may wait
+//     for. Use a channel with a capacity of 1 as the lock instead.
+//   - Do not leak goroutines. Stop them when t.Context() is canceled.
 //
-// # Same seed, same run
+// A test that violates a rule does not hang. It fails with the source locations of the offending
+// goroutines and a suggested fix.
 //
-// That holds if each goroutine has a client of its own, and the program takes nothing from the order of
-// a map, or from randomness other than [Cluster.Seed]. Goroutines that share a client may send in any
-// order. A replay that takes another way says so, with the first request that differs.
+// The test function must not call t.Run, t.Parallel or synctest.Wait. Clients, contexts and
+// channels that it creates must not be used outside it, and it must not use any that were created
+// outside.
 //
-// # Flags of go test
+// # Determinism
 //
-//	-simtest.seed=17    only this seed
-//	-simtest.seeds=500  so many, whatever Config.Seeds says
-//	-simtest.page       write a picture of the seed that fails, or of the one asked for
-//	-simtest.twice      run each seed twice, and count those that are the same
+// A seed always produces the same run, provided that each goroutine has its own client and that the
+// program depends neither on map iteration order nor on randomness other than [Cluster.Seed]. If
+// goroutines share a client, the Go scheduler determines the order of their requests. A replay that
+// diverges from the failed run reports the first request that differs.
 //
-// # Reading the code
+// # Flags
+//
+// The package adds these flags to go test:
+//
+//	-simtest.seed=17    run only this seed
+//	-simtest.seeds=500  run this many seeds, overriding Config.Seeds
+//	-simtest.page       write an HTML timeline of the failed seed, or of the selected seed
+//	-simtest.twice      run each seed twice, and count the seeds whose runs are identical
+//
+// # Implementation
 //
 //	program ─► client ─► conn ─► network ─► conn ─► realnet/native ─► process ─► sim/internal/cluster
 //	                                │                                                  │
-//	                             history            loop: one goroutine runs the world ┘
+//	                             history       loop: one goroutine runs the simulation ┘
 //
-//	run.go, fails.go     all seeds of a test; a test that must fail
-//	seed.go, stuck.go    one seed in its bubble of virtual time; what keeps it from ending
-//	cluster.go, loop.go  what a test gets; how the program and the world take turns
-//	process.go, disk.go  a simulated node as the service for clients sees it
-//	observer.go          what the world tells of its nodes; functions.go compares their user functions
-//	conn.go, network.go  connections, and the way of their bytes
-//	faults.go, seeded.go faults by hand, and by the seed
-//	history.go           what clients sent and saw; linearizability
-//	words.go             requests and answers for people
-//	invariant.go         the program's own checks of the store
-//	report.go, replay.go what a failure prints and draws; whether a run is the same
+// The nodes live in a single-threaded discrete-event simulation, called the world. Clients and the
+// nodes' protocol servers are ordinary goroutines. Read the files in this order:
+//
+//	run.go, fails.go        running all seeds of a test, and tests that are expected to fail
+//	seed.go, goroutines.go  running one seed in a bubble, and diagnosing a stuck bubble
+//	cluster.go, loop.go     the Cluster type, and the loop that alternates world and goroutines
+//	process.go, disk.go     adapting a simulated node to the native protocol server
+//	observer.go             receiving events from the world
+//	functions.go            detecting nondeterministic user functions
+//	conn.go, network.go     simulated client connections
+//	faults.go, injector.go  manual faults and random faults
+//	history.go              recording requests and responses, and checking linearizability
+//	format.go               formatting requests and responses for reports
+//	invariant.go            the program's invariants
+//	report.go, replay.go    failure reports, timelines, and comparison of runs
 package simtest

@@ -12,33 +12,46 @@ import (
 	"testing"
 )
 
-// failsVariable has, in the process that Fails starts, the name of the test that must fail.
+// failsVariable is the environment variable through which Fails passes the name of the test to its
+// child process.
 const failsVariable = "ARAKOON_SIMTEST_FAILS"
 
-// Fails is Run for a program with a known bug: the test passes if a seed catches the bug, and fails if
-// none does. It returns what Run has printed. That shows that a test is able to fail.
+// Fails is like [Run], but expects the program to contain a bug. The test passes if some seed
+// fails, and fails if all seeds pass. Use Fails to verify that a test is able to detect the bug
+// that it was written for. Fails returns the failure report, so that the caller can check the
+// cause:
 //
-// A failed test can't be made to pass, so the seeds run in a second process of the test binary, where
-// the test starts again from its first line. So a test can call Fails only once; subtests count each.
+//	report := simtest.Fails(t, simtest.Config{Seeds: 50}, programWithBug)
+//	if !strings.Contains(report, "invariant violated") {
+//		t.Errorf("the program failed for an unexpected reason:\n%s", report)
+//	}
+//
+// A goroutine leak or a violation of the other rules for virtual time does not count as detecting
+// the bug, and fails the test.
+//
+// Package testing cannot undo a failure, so the seeds run in a child process that executes the
+// calling test again from its beginning. For that reason, each test or subtest may call Fails only
+// once.
 func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (report string) {
 	t.Helper()
 	if _, again := failsCalled.LoadOrStore(t, true); again {
-		t.Fatal("simtest: a test can call Fails only once: give each call a subtest")
+		t.Fatal("simtest: Fails was called twice in the same test. Next: move each call into its own subtest.")
 	}
 	t.Cleanup(func() { failsCalled.Delete(t) })
 	report = failure(t, cfg, program)
 	if brokenRule.MatchString(report) {
-		t.Fatal("simtest: the test has failed because it breaks a rule of virtual time, not because a bug was caught")
+		t.Fatal("simtest: the program failed because it violates a rule for virtual time, not because a bug was detected")
 	}
 	return report
 }
 
 var (
-	failsCalled sync.Map // the running tests that have called Fails
-	brokenRule  = regexp.MustCompile(`simtest: (goroutines|virtual time stands still)`)
+	failsCalled sync.Map // set of running tests that have called Fails
+	brokenRule  = regexp.MustCompile(`simtest: (goroutine leak|virtual time cannot advance)`)
 )
 
-// failure returns the report of a seed that fails for whatever reason.
+// failure runs the program in a child process and returns the report of the seed that failed,
+// regardless of the cause. It fails the test if no seed fails.
 func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) string {
 	t.Helper()
 	if os.Getenv(failsVariable) == t.Name() {
@@ -49,15 +62,16 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 	fmt.Fprint(t.Output(), report)
 	switch {
 	case err == nil:
-		t.Fatal("simtest: the program was expected to fail, and passes with every seed")
+		t.Fatal("simtest: the program was expected to fail, but it passed with every seed")
 	case !errors.As(err, new(*exec.ExitError)) || !strings.Contains(report, replayHeading):
-		t.Fatal("simtest: the test has failed for another reason than a seed:", err)
+		t.Fatal("simtest: the child process failed without reporting a failed seed:", err)
 	}
 	return report
 }
 
-// runAgain runs a test in a second process with this one's flags of simtest, and returns its output
-// without the lines that would make go test's own look failed.
+// runAgain runs test t in a child process, forwarding the -simtest flags. It returns the child's
+// output with the FAIL lines removed, because they would make the parent test look as if it had
+// failed.
 func runAgain(t *testing.T) (string, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 
 var outsideTheBubble = make(chan struct{})
 
-// Each mistake ends the test with what is wrong, the line in question, and the way out. The processes of
-// these tests mostly wait, beside each other.
+// Each mistake fails the test with the cause, the source line and a suggested fix. The subtests run
+// concurrently, because their child processes spend most of their time waiting.
 func TestMistakesAreExplained(t *testing.T) {
 	calls := 0
 	counting := func(command.Tx, command.Option) (command.Option, error) {
@@ -30,34 +30,34 @@ func TestMistakesAreExplained(t *testing.T) {
 	defer tests.Wait()
 	for name, m := range map[string]struct {
 		program func(*testing.T, *Cluster)
-		says    string // a regular expression
+		want    string // a regular expression
 	}{
 		"socket": {func(t *testing.T, _ *Cluster) {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			require.NoError(t, err)
 			_, _ = l.Accept()
-		}, `blocks on a real socket:\s+IO wait:\s+\S+failure_test.go:\d+ .*Next: .*net.Pipe`},
+		}, `blocked on a real socket:\s+IO wait:\s+\S+failure_test.go:\d+ .*Next: .*net.Pipe`},
 		"mutex": {func(t *testing.T, c *Cluster) {
 			var mu sync.Mutex
 			k := c.Client()
 			set := func() { mu.Lock(); defer mu.Unlock(); _ = k.Nop(t.Context()) }
 			go set()
 			set()
-		}, `waits for a sync.Mutex.*:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*Its holder .*failure_test.go:\d+ .*Next: unlock`},
-		"channel": {func(*testing.T, *Cluster) { <-outsideTheBubble }, `from outside the test:.*failure_test.go:\d+ .*Next: make it inside`},
+		}, `blocked on a sync.Mutex.*:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*The lock is held by .*failure_test.go:\d+ .*Next: unlock`},
+		"channel": {func(*testing.T, *Cluster) { <-outsideTheBubble }, `created outside the test function:.*failure_test.go:\d+ .*Next: create it inside`},
 		"spin": {func(t *testing.T, _ *Cluster) {
 			for t.Context().Err() == nil {
 			}
-		}, `without waiting:.*failure_test.go:\d+ .*Next: let a loop`},
+		}, `without blocking:.*failure_test.go:\d+ .*Next: call time.Sleep`},
 		"goroutine": {func(*testing.T, *Cluster) {
 			go func() { select {} }()
-		}, `left behind.*failure_test.go:\d+ .*Next: give them t.Context`},
+		}, `goroutine leak.*failure_test.go:\d+ .*Next: pass them t.Context`},
 		"client": {func(t *testing.T, c *Cluster) {
 			own, _ := client.New(c.ClientConfig())
 			require.NoError(t, own.Nop(t.Context()))
 		}, `Next: close every client`},
-		"endless": {func(*testing.T, *Cluster) { <-make(chan int) }, `not ended after 2m0s of virtual time:.*failure_test.go:\d+ .*Config.Timeout`},
-		"panic":   {func(_ *testing.T, c *Cluster) { c.Kill(time.Second, "n7") }, `panic: simtest: no node is named "n7"; there are n0, n1, n2\s+\S+failure_test.go:\d+`},
+		"endless": {func(*testing.T, *Cluster) { <-make(chan int) }, `timed out after 2m0s of virtual time\..*failure_test.go:\d+ .*Config.Timeout`},
+		"panic":   {func(_ *testing.T, c *Cluster) { c.Kill(time.Second, "n7") }, `panic: simtest: unknown node "n7" \(the nodes are n0, n1, n2\)\s+\S+failure_test.go:\d+`},
 		"fatal-in-check": {func(t *testing.T, c *Cluster) {
 			c.Always(func(State) error { t.Fatal("my words"); return nil })
 			_ = c.Client().Nop(t.Context())
@@ -67,11 +67,11 @@ func TestMistakesAreExplained(t *testing.T) {
 			k := c.Client()
 			c.Always(func(State) error { return k.Nop(t.Context()) })
 			_ = k.Nop(t.Context())
-		}, `Next: let it read its State only`},
+		}, `Next: change the check so that it only reads its State`},
 		"function": {func(t *testing.T, c *Cluster) {
 			_, _ = c.Client().UserFunction(t.Context(), "counting", client.None)
 			time.Sleep(time.Second)
-		}, `has executed UserFunction\("counting", none\) with another outcome.*no clock`},
+		}, `executing UserFunction\("counting", none\) produced a different result on n\d.*not on the clock`},
 	} {
 		tests.Go(func() {
 			t.Run(name, func(t *testing.T) {
@@ -79,13 +79,13 @@ func TestMistakesAreExplained(t *testing.T) {
 					busyLimit = 200 * time.Millisecond
 				}
 				cfg := Config{Without: AllFaults, Timeout: 2 * time.Minute, Functions: command.Functions{"counting": counting}}
-				assert.Regexp(t, "(?s)"+m.says+".*Replay it", failure(t, cfg, m.program))
+				assert.Regexp(t, "(?s)"+m.want+".*To replay this seed", failure(t, cfg, m.program))
 			})
 		})
 	}
 }
 
-// A failure tells what happened and how to replay it. The replay says whether it is the same, and draws.
+// A failure report shows the events and the replay command. The replay reports divergence and writes a timeline.
 func TestAFailureIsReplayed(t *testing.T) {
 	if os.Getenv(failsVariable) == "" {
 		t.Setenv("XDG_CACHE_HOME", t.TempDir())
@@ -93,22 +93,22 @@ func TestAFailureIsReplayed(t *testing.T) {
 	}
 	program := func(t *testing.T, c *Cluster) {
 		k := c.Client()
-		c.LoseNextAnswer(k)
+		c.LoseNextResponse(k)
 		require.NoError(t, k.Set(t.Context(), "key", []byte(os.Getenv("VALUE"))))
 	}
-	report := failure(t, byHand, program)
-	assert.Contains(t, report, `client 1 sends Set("key", ""), and never learns that it is executed`)
+	report := failure(t, noRandomFaults, program)
+	assert.Contains(t, report, `client 1: sent Set("key", ""), which was executed but never acknowledged`)
 	assert.Contains(t, report, " -v -run '^TestAFailureIsReplayed$' github.com/openvstorage/arakoon-go/sim/simtest -simtest.seed=1\n")
 
 	for name, value := range map[string]string{"simtest.seed": "1", "simtest.page": "true"} {
 		defer flag.Set(name, flag.Lookup(name).DefValue)
 		require.NoError(t, flag.Set(name, value))
 	}
-	assert.Contains(t, failure(t, byHand, program), "This replay took the same way")
+	assert.Contains(t, failure(t, noRandomFaults, program), "This replay is identical")
 	page, err := os.ReadFile("simtest-TestAFailureIsReplayed-1.html")
 	require.NoError(t, err)
 	assert.Contains(t, string(page), `"outcome":"unknown"`)
 
 	t.Setenv("VALUE", "other")
-	assert.Regexp(t, `took another way .*\n.*then: .*Set\("key", ""\).*\n.*now: .*Set\("key", "other"\)`, failure(t, byHand, program))
+	assert.Regexp(t, `diverged from .*\n.*earlier run: .*Set\("key", ""\).*\n.*this run: .*Set\("key", "other"\)`, failure(t, noRandomFaults, program))
 }

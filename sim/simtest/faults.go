@@ -12,77 +12,95 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
-// The methods of this file inject a fault by hand, beside those of the seed. A fault ends by itself after
-// its duration of virtual time, or with Heal. A node is named as in Nodes; a client is one that Client has returned.
-
-// KillMaster waits for a master, kills its process, and returns its name. The node starts again after two
-// lease periods, when another one has taken over.
+// KillMaster waits until there is a master, kills its process, and returns its name. The node
+// restarts after two lease periods, which is normally long enough for another node to take over.
 func (c *Cluster) KillMaster() string {
 	name := c.Master()
 	c.Kill(2*c.cfg.Lease, name)
 	return name
 }
 
-// Kill kills the processes of nodes, and starts them again after d.
+// Kill kills the processes of the named nodes and restarts them after d. Their client connections
+// are closed.
 func (c *Cluster) Kill(d time.Duration, nodes ...string) { c.onNodes(c.kill, d, nodes) }
 
-// PowerOff cuts the power of nodes for d. They lose what they have not synced, and their clients hear
-// nothing, not even that the connection has ended.
+// PowerOff cuts the power to the named nodes for d. The nodes may lose any data that they have not
+// synced to disk. Unlike with [Cluster.Kill], clients receive no indication that their connections
+// are dead while the power is off.
 func (c *Cluster) PowerOff(d time.Duration, nodes ...string) { c.onNodes(c.powerOff, d, nodes) }
 
-// Pause stops the processes of nodes for d, as SIGSTOP does.
+// Pause suspends the processes of the named nodes for d, like SIGSTOP followed by SIGCONT.
 func (c *Cluster) Pause(d time.Duration, nodes ...string) { c.onNodes(c.pause, d, nodes) }
 
-// Partition cuts the links between the given nodes and the others for d. Clients still reach all nodes.
+// Partition disconnects the named nodes from the other nodes for d. The named nodes can still reach
+// each other, and clients can still reach all nodes.
 func (c *Cluster) Partition(d time.Duration, nodes ...string) { c.onNodes(c.partition, d, nodes) }
 
-// SlowDisk lets each sync of nodes take up to two lease periods, for d.
+// SlowDisk stalls the disks of the named nodes for d. During that time, each fsync takes up to two
+// lease periods.
 func (c *Cluster) SlowDisk(d time.Duration, nodes ...string) { c.onNodes(c.slowDisk, d, nodes) }
 
-// FullDisk fills the disks of nodes for d. They notice within a second. A master with a full disk hands
-// over if another node has room; else updates that store something end with client.ErrLimit.
+// FullDisk fills the disks of the named nodes for d. A node detects the full disk within a second.
+// A master with a full disk transfers leadership if another node has free space. Otherwise, updates
+// that store data fail with [client.ErrLimit], but deletions still succeed.
 func (c *Cluster) FullDisk(d time.Duration, nodes ...string) { c.onNodes(c.fullDisk, d, nodes) }
 
-// LoseDisk gives a node an empty disk, on which it gets data and vote back by itself. It does nothing, and
-// returns false, if the other nodes could not make up for the loss.
+// LoseDisk replaces the disk of the named node with an empty one and returns true. The node then
+// recovers its data from its peers and becomes a voter again automatically.
+//
+// If the remaining nodes could not compensate for the loss, for example because another node is
+// still recovering, LoseDisk does nothing and returns false. It panics if the name is unknown.
 func (c *Cluster) LoseDisk(name string) (lost bool) {
 	n := c.named(name)
 	c.act(func() { lost = c.loseDisk(n) })
 	return lost
 }
 
-// CutOff lets a client reach no node for d. To the cluster that looks like a program that has stopped.
+// CutOff disconnects a client from all nodes for d. To the cluster and to other clients, this looks
+// as if the client's program had been paused. CutOff panics if the client was not returned by
+// [Cluster.Client].
 func (c *Cluster) CutOff(d time.Duration, of *client.Client) {
-	k := c.callerOf(of)
+	k := c.hostOf(of)
 	c.act(func() { c.cutOff(d, k) })
 }
 
-// LoseNextAnswer breaks a client's connection when the answer to its next update is on its way. That
-// update is executed, and ends with client.ErrOutcomeUnknown.
-func (c *Cluster) LoseNextAnswer(of *client.Client) {
-	k := c.callerOf(of)
-	c.act(func() { k.loseAnswer = true })
+// LoseNextResponse drops the response to the next update that the client sends to the master, by
+// resetting the connection. The update is executed, but the call returns
+// [client.ErrOutcomeUnknown]. LoseNextResponse panics if the client was not returned by
+// [Cluster.Client].
+func (c *Cluster) LoseNextResponse(of *client.Client) {
+	k := c.hostOf(of)
+	c.act(func() { k.loseResponse = true })
 }
 
-// Setup runs f while the seed injects no faults. Call it first, to store what the test begins with.
+// LoseNextAnswer is the former name of [Cluster.LoseNextResponse].
+//
+// Deprecated: Use [Cluster.LoseNextResponse].
+func (c *Cluster) LoseNextAnswer(of *client.Client) { c.LoseNextResponse(of) }
+
+// Setup calls f with the injection of random faults suspended. Call it at the start of a test to
+// store the initial data. Faults that are already active are not ended.
 func (c *Cluster) Setup(f func()) {
-	c.act(func() { c.seeded.setups++ })
-	defer c.act(func() { c.seeded.setups-- })
+	c.act(func() { c.injector.setups++ })
+	defer c.act(func() { c.injector.setups-- })
 	f()
 }
 
-// Heal ends all faults, lets the seed inject no more, and waits for a master. Call it before the reads
-// with which a test ends.
+// Heal ends all active faults, disables random faults for the rest of the seed, and blocks until
+// the cluster has a master. It takes at least two lease periods plus two seconds of virtual time.
+// Call Heal before reading the final state through a client.
 func (c *Cluster) Heal() {
 	c.act(c.heal)
-	time.Sleep(2*c.cfg.Lease + 2*time.Second) // slow syncs end, leases of before run out, and nodes notice that their disks have room
+	// Wait for stalled fsyncs to complete, for old leases to expire, and for nodes to detect that
+	// their disks have free space again.
+	time.Sleep(2*c.cfg.Lease + 2*time.Second)
 	c.Master()
 }
 
-// onNodes injects a fault for the nodes with these names.
+// onNodes validates the arguments of a manual fault and injects the fault on the named nodes.
 func (c *Cluster) onNodes(inject func(time.Duration, ...*node), d time.Duration, names []string) {
 	if len(names) == 0 || d <= 0 {
-		panic("simtest: a fault needs a positive duration, and the name of a node at least")
+		panic("simtest: a fault requires a positive duration and at least one node name")
 	}
 	var nodes []*node
 	for _, name := range names {
@@ -94,39 +112,40 @@ func (c *Cluster) onNodes(inject func(time.Duration, ...*node), d time.Duration,
 func (c *Cluster) named(name string) *node {
 	i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.name == name })
 	if i < 0 {
-		panic("simtest: no node is named \"" + name + "\"; there are " + strings.Join(c.Nodes(), ", "))
+		panic("simtest: unknown node \"" + name + "\" (the nodes are " + strings.Join(c.Nodes(), ", ") + ")")
 	}
 	return c.nodes[i]
 }
 
-func (c *Cluster) callerOf(of *client.Client) *caller {
+func (c *Cluster) hostOf(of *client.Client) *clientHost {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	i := slices.IndexFunc(c.callers, func(k *caller) bool { return k.client == of && of != nil })
+	i := slices.IndexFunc(c.clientHosts, func(k *clientHost) bool { return k.client == of && of != nil })
 	if i < 0 {
-		panic("simtest: the client is none that Cluster.Client has returned for this seed")
+		panic("simtest: the client was not created by Cluster.Client in this seed")
 	}
-	return c.callers[i]
+	return c.clientHosts[i]
 }
 
-// The rest runs in the world.
+// The remaining functions in this file must be called from the event loop, with Cluster.mu held.
 
 func (c *Cluster) kill(d time.Duration, nodes ...*node) {
-	c.fault("%s: killed, for %v", c.list(nodes), short(d))
+	c.logFault("%s: killed, down for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
 		c.takeDown(n, d, false)
 	}
 }
 
 func (c *Cluster) powerOff(d time.Duration, nodes ...*node) {
-	c.fault("%s: no power, for %v", c.list(nodes), short(d))
+	c.logFault("%s: powered off for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
-		n.dark = true
+		n.poweredOff = true
 		c.takeDown(n, d, true)
 	}
 }
 
-// takeDown ends a node's process, and keeps the next one from starting for d.
+// takeDown terminates the process of n and prevents it from restarting for d. If power is true, the
+// node crashes as in a power failure.
 func (c *Cluster) takeDown(n *node, d time.Duration, power bool) {
 	if n.Up {
 		n.Deaths++
@@ -134,10 +153,10 @@ func (c *Cluster) takeDown(n *node, d time.Duration, power bool) {
 	}
 	n.StaysDown = true
 	n.downUntil = max(n.downUntil, c.world.Now+int64(d))
-	c.after(d, n.comeBack)
+	c.after(d, n.restartIfDue)
 }
 
-func (n *node) comeBack() {
+func (n *node) restartIfDue() {
 	if n.downUntil <= n.W.Now {
 		n.StaysDown = false
 		n.W.Push(cluster.Event{At: n.W.Now, Kind: cluster.EvStart, Node: n.Id()})
@@ -145,20 +164,21 @@ func (n *node) comeBack() {
 }
 
 func (c *Cluster) pause(d time.Duration, nodes ...*node) {
-	c.fault("%s: paused, for %v", c.list(nodes), short(d))
+	c.logFault("%s: paused for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
 		n.Pause(c.world.Now + int64(d))
 	}
 }
 
 func (c *Cluster) partition(d time.Duration, nodes ...*node) {
-	c.fault("%s: cut off from the other nodes, for %v", c.list(nodes), short(d))
+	c.logFault("%s: partitioned from the other nodes for %v", c.list(nodes), short(d))
 	c.world.CutFor(simnet.Around("partition", seats(nodes), c.world.Seats()), int64(d))
 }
 
-// deafen is a partition in one direction.
-func (c *Cluster) deafen(d time.Duration, nodes ...*node) {
-	c.fault("%s: hears no other node, for %v", c.list(nodes), short(d))
+// isolateInbound creates a one-way partition for d: the nodes can send messages to their peers, but
+// receive none.
+func (c *Cluster) isolateInbound(d time.Duration, nodes ...*node) {
+	c.logFault("%s: messages from other nodes dropped for %v", c.list(nodes), short(d))
 	c.world.CutFor(simnet.Between("deaf", c.world.Seats()&^seats(nodes), seats(nodes)), int64(d))
 }
 
@@ -170,14 +190,15 @@ func seats(nodes []*node) (set core.SeatSet) {
 }
 
 func (c *Cluster) slowDisk(d time.Duration, nodes ...*node) {
-	c.fault("%s: syncs hang, for %v", c.list(nodes), short(d))
+	c.logFault("%s: fsyncs stalled for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
 		n.slowUntil = max(n.slowUntil, c.world.Now+int64(d))
 		c.keepSlow(n)
 	}
 }
 
-// keepSlow lets each sync take up to two lease periods. One that hung to the end could not be healed.
+// keepSlow stalls the fsyncs of n until n.slowUntil, but for at most two lease periods at a time.
+// The limit is needed because Heal cannot shorten an fsync that has already started.
 func (c *Cluster) keepSlow(n *node) {
 	n.SlowDiskUntil = min(n.slowUntil, c.world.Now+int64(2*c.cfg.Lease))
 	if n.SlowDiskUntil < n.slowUntil {
@@ -185,14 +206,15 @@ func (c *Cluster) keepSlow(n *node) {
 	}
 }
 
-// lastRoom is what a full disk has left, in bytes: too little for a node to store more, enough to delete.
-const lastRoom = 1 << 20
+// fullDiskFreeBytes is the free space that remains on a "full" disk. It is too small for a node to
+// accept new data, but large enough to process deletions.
+const fullDiskFreeBytes = 1 << 20
 
 func (c *Cluster) fullDisk(d time.Duration, nodes ...*node) {
-	c.fault("%s: disk full, for %v", c.list(nodes), short(d))
+	c.logFault("%s: disk full for %v", c.list(nodes), short(d))
 	for _, n := range nodes {
 		n.FullUntil = max(n.FullUntil, c.world.Now+int64(d))
-		n.Disk.SetCapacity(n.Disk.Used() + lastRoom)
+		n.Disk.SetCapacity(n.Disk.Used() + fullDiskFreeBytes)
 		c.after(d, n.freeDisk)
 	}
 }
@@ -207,28 +229,28 @@ func (c *Cluster) loseDisk(n *node) bool {
 	if !c.world.Budget.MayLoseDisk(n.Node) {
 		return false
 	}
-	c.fault("%s: disk replaced by an empty one", c.list([]*node{n}))
+	c.logFault("%s: disk replaced with an empty one", c.list([]*node{n}))
 	c.world.Inject(config.FaultWipe, n.Node, 0)
 	return true
 }
 
-func (c *Cluster) cutOff(d time.Duration, k *caller) {
-	c.fault("client %d: reaches no node, for %v", k.number, short(d))
+func (c *Cluster) cutOff(d time.Duration, k *clientHost) {
+	c.logFault("client %d: disconnected from all nodes for %v", k.number, short(d))
 	k.cutOffUntil = max(k.cutOffUntil, c.world.Now+int64(d))
 }
 
 func (c *Cluster) heal() {
-	c.tell("all faults end")
-	c.seeded.stopped = true
+	c.logEvent("all faults healed")
+	c.injector.stopped = true
 	for _, cut := range c.world.Nemesis.Cuts {
 		c.world.EndCut(cut)
 	}
-	for _, l := range c.seeded.delayed {
-		l.hurry()
+	for _, l := range c.injector.delayed {
+		l.cancelDelays()
 	}
-	for _, k := range c.callers {
+	for _, k := range c.clientHosts {
 		k.cutOffUntil = 0
-		k.loseAnswer = false
+		k.loseResponse = false
 	}
 	for _, n := range c.nodes {
 		n.SlowDiskUntil = 0
@@ -236,7 +258,7 @@ func (c *Cluster) heal() {
 		n.FullUntil = 0
 		n.downUntil = 0
 		n.freeDisk()
-		n.comeBack()
+		n.restartIfDue()
 		if n.PausedUntil > c.world.Now {
 			n.PausedUntil = c.world.Now
 			n.Resume()
@@ -244,7 +266,7 @@ func (c *Cluster) heal() {
 	}
 }
 
-// list names nodes for the story.
+// list formats the names of nodes for the event log, and marks the master.
 func (c *Cluster) list(nodes []*node) string {
 	var names []string
 	for _, n := range nodes {

@@ -7,11 +7,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// recording returns functions that also feed what they write and return into a hash. A store would go on for
-// long with the outcome of a function that is not deterministic; the hash shows it at once.
+// recording wraps user functions so that their writes and results are also written to the hash
+// effects. Comparing this hash between nodes detects a nondeterministic function immediately,
+// whereas the stores could diverge for a long time before anything else noticed.
 func recording(functions command.Functions, effects hash.Hash) command.Functions {
 	all := command.Functions{}
-	for name, function := range functions { // into a map
+	for name, function := range functions { // iteration order does not matter
 		all[name] = func(tx command.Tx, arg command.Option) (command.Option, error) {
 			result, err := function(recordingTx{tx, effects}, arg)
 			fmt.Fprintf(effects, "%t %q %v\n", result.Some, result.Bytes, err)

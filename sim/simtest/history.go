@@ -15,70 +15,80 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// history is what the clients have sent and seen, read from their connections. So a call that the client
-// repeats at another node is in it once per attempt.
+// history records all client requests and their responses, as observed on the connections. A call
+// that the client retries on another node therefore appears once per attempt.
 type history struct {
-	requests  []*request
-	chosen    []core.Value  // of each instance from 1 on
-	answering core.Instance // of the update whose answer a service was given last
-	verdict   model.Report  // zero until it is judged
+	requests []*request
+	chosen   []core.Value // chosen[i-1] is the value chosen for instance i
+	// lastResponded is the log instance of the update whose response was most recently passed to a
+	// protocol server.
+	lastResponded core.Instance
+	verdict       model.Report // result of the linearizability check, or zero before it has run
 }
 
-// request is one request on a connection.
+// request is a single client request, together with its response if one has arrived.
 type request struct {
-	op      model.Op // Unknown until it is answered; without Update and Query for other commands
-	command wire.Op
-	node    *node
-	place   int    // among those that the client has written at the same instant
-	digest  uint64 // of its bytes
+	// op is the operation for the linearizability checker. Its Unknown field is true until a
+	// response reveals the outcome. Update and Query are both nil for other commands, such as admin
+	// requests.
+	op       model.Op
+	command  wire.Op
+	node     *node
+	position int    // index among the requests sent in the same segment
+	digest   uint64 // hash of the encoded request
 }
 
-// String shows what was asked.
+// String formats the request without its response.
 func (r *request) String() string {
 	switch {
 	case r.op.Update != nil:
-		return words(r.op.Update)
+		return describeCall(r.op.Update)
 	case r.op.Query != nil:
-		return words(r.op.Query)
+		return describeCall(r.op.Query)
 	default:
 		return r.command.String()
 	}
 }
 
-// tap reads the requests and answers of one connection.
+// tap decodes the traffic on one connection and records it in the history.
 type tap struct {
 	history *history
 	client  int
 	node    *node
 
-	greeted           bool // the prologue has passed
-	scanner           wire.Scanner
-	requests, answers []byte     // not yet read
-	open              []*request // without an answer, oldest first
-	writes            []write    // of the node, that are not read to their end
+	sawPrologue         bool // whether the connection's handshake has been consumed
+	scanner             wire.Scanner
+	requests, responses []byte     // bytes that have not been decoded yet
+	open                []*request // requests awaiting a response, oldest first
+	writes              []write    // writes by the node that have not been fully decoded yet
 }
 
-// write says what a node was at when it wrote some bytes of answers. With that the search for an order
-// needs one pass, where many clients on one key would keep it busy for hours. No verdict rests on it.
+// write records a node's position in the log at the time it wrote response bytes. The
+// linearizability checker uses these positions as hints to find a valid order in a single pass.
+// Without them, the search could take hours when many clients use the same key. The hints affect
+// only the speed of the check, not its result.
 type write struct {
-	unread          int
-	update, applied core.Instance // of the update that it has answered last; that its reads show
+	unread int
+	// update is the instance of the update that the node responded to most recently, and applied is
+	// the last instance that is visible to its reads.
+	update, applied core.Instance
 }
 
-// sent takes in bytes of the client. It returns the first update that ends in them, or else the first read.
+// sent decodes and records the bytes b written by the client. Of the requests that b completes, it
+// returns the first update, or the first read if there is no update, or nil if there is neither.
 func (t *tap) sent(now int64, b []byte) (first *request) {
 	t.requests = append(t.requests, b...)
-	if n, err := wire.ReadPrologue(t.requests, oracle.ClusterID); !t.greeted && err == nil {
-		t.greeted = true
+	if n, err := wire.ReadPrologue(t.requests, oracle.ClusterID); !t.sawPrologue && err == nil {
+		t.sawPrologue = true
 		t.requests = t.requests[n:]
 	}
-	for place := 0; t.greeted; place++ {
+	for position := 0; t.sawPrologue; position++ {
 		r := t.nextRequest()
 		if r == nil {
 			break
 		}
 		r.op.Call = now
-		r.place = place
+		r.position = position
 		t.open = append(t.open, r)
 		t.history.requests = append(t.history.requests, r)
 		if first == nil && r.op.Query != nil || r.op.Update != nil && (first == nil || first.op.Update == nil) {
@@ -88,7 +98,7 @@ func (t *tap) sent(now int64, b []byte) (first *request) {
 	return first
 }
 
-// nextRequest returns nil until a whole request is there.
+// nextRequest decodes the next buffered request. It returns nil if the request is incomplete.
 func (t *tap) nextRequest() *request {
 	n, err := t.scanner.Scan(t.requests)
 	if n == 0 || err != nil {
@@ -96,12 +106,12 @@ func (t *tap) nextRequest() *request {
 	}
 	frame := t.requests[:n:n]
 	t.requests = t.requests[n:]
-	r, _ := wire.DecodeRequest(frame) // the node refuses a malformed one
+	r, _ := wire.DecodeRequest(frame) // malformed requests are left for the node to reject
 	return &request{command: r.Op, node: t.node, digest: choice.StreamKey(0, string(frame)),
 		op: model.Op{Client: t.client, Update: r.Update, Query: r.Query, Weak: r.Consistency.Strictness != wire.Consistent, Unknown: true}}
 }
 
-// oldest returns the request that the next answer is for, or nil.
+// oldest returns the oldest request that is awaiting a response, or nil if there is none.
 func (t *tap) oldest() *request {
 	if len(t.open) == 0 {
 		return nil
@@ -109,30 +119,31 @@ func (t *tap) oldest() *request {
 	return t.open[0]
 }
 
-// received takes in bytes of the node.
+// received decodes the bytes b that the client has received, and completes the matching requests.
 func (t *tap) received(now int64, b []byte) {
 	if t.oldest() == nil {
 		return
 	}
-	t.answers = append(t.answers, b...)
+	t.responses = append(t.responses, b...)
 	for t.oldest() != nil {
-		rest := bytes.NewReader(t.answers)
+		rest := bytes.NewReader(t.responses)
 		buffered := bufio.NewReaderSize(rest, 256)
 		reply, err := wire.ReadReply(buffered, t.open[0].command)
 		if err != nil {
-			return // the rest is under way
+			return // the response is still incomplete
 		}
-		size := len(t.answers) - rest.Len() - buffered.Buffered()
+		size := len(t.responses) - rest.Len() - buffered.Buffered()
 		t.noteInstance(size)
-		t.answers = t.answers[size:]
-		t.answer(now, reply)
+		t.responses = t.responses[size:]
+		t.complete(now, reply)
 	}
 }
 
-// noteInstance gives the oldest request the instance of the write in which its answer of size bytes begins.
+// noteInstance consumes the write records for a response of size bytes. It assigns the log position
+// from the first of those records to the oldest pending request.
 func (t *tap) noteInstance(size int) {
 	if len(t.writes) == 0 {
-		return // the node has spoken before it was asked
+		return // the node sent this response before it received the request
 	}
 	op := &t.open[0].op
 	op.Instance = t.writes[0].applied
@@ -141,15 +152,16 @@ func (t *tap) noteInstance(size int) {
 	}
 	for size > 0 && len(t.writes) > 0 {
 		n := min(size, t.writes[0].unread)
-		size, t.writes[0].unread = size-n, t.writes[0].unread-n
+		size -= n
+		t.writes[0].unread -= n
 		if t.writes[0].unread == 0 {
 			t.writes = t.writes[1:]
 		}
 	}
 }
 
-// answer ends the oldest request.
-func (t *tap) answer(now int64, reply wire.Reply) {
+// complete records reply as the outcome of the oldest pending request.
+func (t *tap) complete(now int64, reply wire.Reply) {
 	op := &t.open[0].op
 	t.open = t.open[1:]
 	op.Return = now
@@ -158,7 +170,9 @@ func (t *tap) answer(now int64, reply wire.Reply) {
 		failure = *reply.Err
 	}
 	switch failure.Code {
-	case command.CodeNotMaster, command.CodeMaxConnections: // nothing behind it is executed either
+	case command.CodeNotMaster, command.CodeMaxConnections:
+		// After these errors, the node executes none of the later requests on the connection
+		// either.
 		op.Refused = true
 		op.Unknown = false
 		for _, r := range t.open {
@@ -174,17 +188,17 @@ func (t *tap) answer(now int64, reply wire.Reply) {
 	default:
 		op.Unknown = false
 		op.Result = command.Result{Code: failure.Code, Message: failure.Message, Option: reply.Option, Count: int(reply.Count)}
-		op.Answer = command.QueryResult{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: reply.Bytes,
+		op.Response = command.QueryResult{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: reply.Bytes,
 			Keys: reply.Keys, Values: reply.Values, Options: reply.Options, Entries: reply.Entries}
 	}
 }
 
-// unheardExecutions counts for each update, by its encoding, how often it was executed without its client
-// hearing of that.
-func (h *history) unheardExecutions() map[string]int {
+// unacknowledgedExecutions returns, for each encoded update, the number of times that it was
+// executed without the client receiving the result.
+func (h *history) unacknowledgedExecutions() map[string]int {
 	counts := map[string]int{}
 	for _, v := range h.chosen {
-		updates, _ := v.Updates() // it was executed
+		updates, _ := v.Updates() // cannot fail, because a node has already applied v
 		for _, u := range updates {
 			counts[string(u)]++
 		}
@@ -197,24 +211,25 @@ func (h *history) unheardExecutions() map[string]int {
 	return counts
 }
 
-// judge returns why no order of the operations explains what the clients saw; "" if one does.
-func (h *history) judge(functions command.Functions) string {
+// checkLinearizable returns the empty string if the history is linearizable. Otherwise it returns a
+// message that describes the violation, or that reports that the check exceeded its search limit.
+func (h *history) checkLinearizable(functions command.Functions) string {
 	var ops []model.Op
 	for _, r := range h.requests {
 		if r.op.Update != nil || r.op.Query != nil {
 			ops = append(ops, r.op)
 		}
 	}
-	chosen := model.Chosen{Last: core.Instance(len(h.chosen)), Value: func(i core.Instance) core.Value { return h.chosen[i-1] }}
-	h.verdict, _ = model.Checker{Functions: functions, Steps: cluster.MaxSearchSteps}.Judge(ops, chosen)
+	chosen := model.ChosenLog{Last: core.Instance(len(h.chosen)), Value: func(i core.Instance) core.Value { return h.chosen[i-1] }}
+	h.verdict, _ = model.Checker{Functions: functions, Steps: cluster.MaxSearchSteps}.CheckWithLog(ops, chosen)
 	switch {
 	case h.verdict.Verdict == model.Linearizable:
 		return ""
 	case h.verdict.Verdict == model.Undecided:
-		return fmt.Sprintf("simtest: the order of the log doesn't explain what the clients saw, and the search for another order of %d operations takes too long.\n"+
-			"Next: let the test do less at the same time on the same keys.", len(h.verdict.Failed))
+		return fmt.Sprintf("simtest: the linearizability check is inconclusive: the results are inconsistent with the log order, and the search for another order of %d operations exceeded its limit.\n"+
+			"Next: reduce the number of concurrent operations on the same keys.", len(h.verdict.Failed))
 	case len(functions) > 0:
-		return contradiction(h.verdict.Contradiction()) + "\nThe judge calls your functions again. One that isn't deterministic can be the cause: try it with functiontest."
+		return contradiction(h.verdict.Contradiction()) + "\nThe checker calls your user functions again, so a nondeterministic function can cause this failure.\nNext: test your functions with package functiontest."
 	default:
 		return contradiction(h.verdict.Contradiction())
 	}
@@ -222,8 +237,8 @@ func (h *history) judge(functions command.Functions) string {
 
 func contradiction(earlier *model.Op, later model.Op) string {
 	if earlier == nil {
-		return "simtest: the history is not linearizable. No order of the other operations explains this answer:\n" + strings.TrimSuffix(opLine(later), "\n")
+		return "simtest: the history is not linearizable. No order of the other operations explains this result:\n" + strings.TrimSuffix(opLine(later), "\n")
 	}
 	return "simtest: the history is not linearizable. These two operations contradict each other:\n" + opLine(*earlier) + opLine(later) +
-		"The second began after the first had ended, and its answer is only possible before the first."
+		"The second operation started after the first had completed, but its result is only possible if it took effect before the first."
 }

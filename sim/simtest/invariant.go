@@ -10,35 +10,41 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// State is what the store holds at one moment: the outcome of all updates that any node has executed by
-// then. Reading it takes no time and can't fail, whatever faults there are.
+// State is a read-only snapshot of the store that is passed to invariant checks. It reflects every
+// update that at least one node has applied. Reading a State bypasses the cluster, so it takes no
+// virtual time and is not affected by faults.
 type State struct{ view *kvstore.View }
 
-// Get returns the value of a key, and whether the key is there.
+// Get returns the value of key and reports whether the key exists.
 func (s State) Get(key string) (value []byte, found bool) {
 	a := s.view.Query(command.Get{Key: key})
 	return a.Value, a.Code == command.CodeOK
 }
 
-// Prefix returns the entries whose keys begin with prefix, ascending.
+// Prefix returns all entries whose keys start with prefix, in ascending key order.
 func (s State) Prefix(prefix string) []client.Entry {
 	first, last := command.PrefixBounds(prefix)
 	return s.view.Query(command.RangeEntries{First: first, Last: last, Max: -1}).Entries
 }
 
-// Invariant adds a check of the store, which fails the test by returning an error. It runs at the end of
-// the seed, and at each call of Check.
+// Invariant registers a check that runs on each call of [Cluster.Check], and at the end of the seed
+// unless the test has already failed. The test fails if the check returns an error or panics.
 func (c *Cluster) Invariant(check func(State) error) {
 	c.act(func() { c.invariants.onRequest = append(c.invariants.onRequest, check) })
 }
 
-// Always adds a check that runs whenever the store has changed, until it fails for the first time. The
-// cluster stands still meanwhile, so the check must not use it or its clients.
+// Always registers a check that runs after every batch of updates that the cluster applies. The
+// test fails if the check returns an error or panics, and no Always checks run after that.
+//
+// The simulation is suspended while the check runs, so the check must not sleep, call methods of
+// the Cluster, or use a client.
 func (c *Cluster) Always(check func(State) error) {
 	c.act(func() { c.invariants.always = append(c.invariants.always, check) })
 }
 
-// Check runs the checks that Invariant has added.
+// Check runs the checks registered with [Cluster.Invariant] against the current state of the store.
+// If a check fails, Check marks the test as failed and returns without running the remaining
+// checks.
 func (c *Cluster) Check() {
 	var checks []func(State) error
 	var s State
@@ -48,16 +54,18 @@ func (c *Cluster) Check() {
 			s = c.state()
 		}
 	})
-	<-c.holds(checks, s)
+	<-c.runChecks(checks, s)
 }
 
-// invariants are the program's checks, and the store that they read.
+// invariants holds the checks that the program has registered, and a private copy of the store for
+// them to read.
 type invariants struct {
 	onRequest, always []func(State) error
-	store             *kvstore.Store // in memory; nil until a check needs it
+	store             *kvstore.Store // in-memory store, created on first use
 }
 
-// chosen takes in the value of the next instance.
+// chosen records v as the value of the next log instance, and schedules the Always checks if v
+// contains updates.
 func (c *Cluster) chosen(v core.Value) {
 	in := &c.invariants
 	c.history.chosen = append(c.history.chosen, v)
@@ -69,21 +77,22 @@ func (c *Cluster) chosen(v core.Value) {
 	c.wake(func() { c.checkAlways(checks, s) })
 }
 
-// checkAlways runs on the loop's goroutine, which must neither end nor let time pass.
+// checkAlways runs the Always checks and waits for the result. It is called on the event loop's
+// goroutine, which must not let virtual time advance, so it abandons the seed if a check blocks.
 func (c *Cluster) checkAlways(checks []func(State) error, s State) {
 	late := time.NewTimer(1)
 	defer late.Stop()
 	select {
-	case held := <-c.holds(checks, s):
+	case held := <-c.runChecks(checks, s):
 		if !held {
 			c.invariants.always = nil
 		}
 	case <-late.C:
-		c.abandon("simtest: a check that was given to Always sleeps, or uses the cluster or a client.\nNext: let it read its State only.")
+		c.abandon("simtest: a check registered with Always blocked, because it slept or used the cluster or a client.\nNext: change the check so that it only reads its State argument.")
 	}
 }
 
-// state returns the newest one.
+// state applies all newly chosen values to the private store and returns a snapshot of it.
 func (c *Cluster) state() State {
 	in := &c.invariants
 	if in.store == nil {
@@ -91,15 +100,18 @@ func (c *Cluster) state() State {
 	}
 	for _, v := range c.history.chosen[in.store.Applied():] {
 		if _, err := in.store.Apply(in.store.Applied()+1, v, false); err != nil {
-			panic(err) // it is in memory, and a node has executed the same
+			// This cannot happen, because the store performs no I/O and a node has already applied
+			// the same value.
+			panic(err)
 		}
 	}
 	return State{in.store.View().(*kvstore.View)}
 }
 
-// holds runs checks until one fails the test, and tells whether none has. They have a goroutine of their
-// own, since t.Fatal ends that.
-func (c *Cluster) holds(checks []func(State) error, s State) <-chan bool {
+// runChecks runs the checks in order until one fails the test. The returned channel receives true
+// if all of them passed. The checks run on a separate goroutine, because a check that calls t.Fatal
+// terminates its goroutine.
+func (c *Cluster) runChecks(checks []func(State) error, s State) <-chan bool {
 	result := make(chan bool, 1)
 	go func() {
 		held := false
@@ -107,7 +119,7 @@ func (c *Cluster) holds(checks []func(State) error, s State) <-chan bool {
 		defer c.recoverPanic()
 		for _, check := range checks {
 			if err := check(s); err != nil {
-				c.fail(c.t, fmt.Sprintf("an invariant doesn't hold at %s: %v", stamp(c.now()), err))
+				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", stamp(c.now()), err))
 				return
 			}
 		}

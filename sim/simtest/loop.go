@@ -11,20 +11,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// loop lets the world and the goroutines take turns. The world runs only while all goroutines wait, and
-// what it has for them wakes them one at a time. So nothing in it depends on the scheduler.
+// loop alternates between the single-threaded simulator (the world) and the goroutines of the
+// program, the clients and the servers. The world runs only while all goroutines are blocked, and
+// it wakes them one at a time. As a result, the simulation does not depend on the Go scheduler.
 type loop struct {
-	began   time.Time       // the world's time 0
-	poke    chan struct{}   // capacity 1: there is something in posts or actions
-	stopped chan struct{}   // closed when the loop has ended
-	posts   []func()        // from clients and services, for the world; their order must not matter
-	actions []action        // from the program, for the world
-	wakes   []func()        // from the world, for goroutines; they run without the mutex
-	closing *sync.WaitGroup // services that end
+	began   time.Time     // virtual time at which the simulation started
+	poke    chan struct{} // signals that posts or actions is not empty
+	stopped chan struct{} // closed when the loop has exited
+	// posts holds work that clients and servers have queued for the simulator. The order of the
+	// entries depends on the Go scheduler, so it must not affect the result.
+	posts   []func()
+	actions []action        // calls of Cluster methods, queued for the simulator
+	wakes   []func()        // callbacks that wake goroutines, run without the mutex
+	closing *sync.WaitGroup // tracks servers that are shutting down
 	ending  bool
 }
 
-// action is a call of one of the Cluster's methods.
+// action is a call of a Cluster method that is waiting to run on the event loop.
 type action struct {
 	goroutine int
 	run       func()
@@ -34,16 +37,18 @@ func newLoop() loop {
 	return loop{began: time.Now(), poke: make(chan struct{}, 1), stopped: make(chan struct{}), closing: new(sync.WaitGroup)}
 }
 
-// now is the virtual time, in ns since the world began.
+// now returns the virtual time in nanoseconds since the start of the simulation.
 func (l *loop) now() int64 { return int64(time.Since(l.began)) }
 
-// post has f run at this instant, once all goroutines wait. The caller holds the mutex.
+// post schedules f to run on the event loop at the current instant, once all goroutines are
+// blocked. The caller must hold Cluster.mu, and f runs with the mutex held.
 func (l *loop) post(f func()) {
 	l.posts = append(l.posts, f)
 	signal(l.poke)
 }
 
-// wake has f run without the mutex, once all goroutines wait. The caller holds the mutex.
+// wake schedules f to run once all goroutines are blocked. The caller must hold Cluster.mu, but f
+// runs without the mutex, so that it can wake other goroutines.
 func (l *loop) wake(f func()) { l.wakes = append(l.wakes, f) }
 
 func signal(c chan struct{}) {
@@ -53,11 +58,12 @@ func signal(c chan struct{}) {
 	}
 }
 
-// act runs f in the world, and waits for it. Goroutines that come at the same instant go in the order in
-// which they were started, so that each gets the same client in every run.
+// act runs f on the event loop and waits for it to return. Calls made at the same virtual instant
+// run in order of goroutine ID. This ensures, for example, that goroutines that call Client
+// concurrently get the same client numbers in every run.
 func (c *Cluster) act(f func()) {
-	if c.over.Load() && self().bubble != int(c.bubble.Load()) {
-		panic("simtest: a Cluster is used after its seed has ended")
+	if c.ended.Load() && self().bubble != int(c.bubble.Load()) {
+		panic("simtest: Cluster used after its seed has finished")
 	}
 	done := make(chan struct{})
 	a := action{self().id, func() { f(); c.wake(func() { close(done) }) }}
@@ -68,14 +74,14 @@ func (c *Cluster) act(f func()) {
 	<-done
 }
 
-// after has f run in the world, d from now.
+// after schedules f to run on the event loop after d of virtual time.
 func (c *Cluster) after(d time.Duration, f func()) { c.at(c.world.Now+int64(d), f) }
 
 func (c *Cluster) at(t int64, f func()) {
 	c.world.Push(cluster.Event{At: t, Kind: cluster.EvScript, Run: f})
 }
 
-// run is the loop's goroutine.
+// run is the event loop. It returns after stop has been called and all pending wake-ups have run.
 func (c *Cluster) run() {
 	defer close(c.stopped)
 	timer := time.NewTimer(0)
@@ -83,7 +89,7 @@ func (c *Cluster) run() {
 	for {
 		synctest.Wait()
 		c.progress.Store(c.now())
-		wake, idle := c.turn()
+		wake, idle := c.step()
 		switch {
 		case wake != nil:
 			wake()
@@ -99,12 +105,12 @@ func (c *Cluster) run() {
 	}
 }
 
-// turn returns the next goroutine's wake-up. If there is none at this instant, it returns the time until
-// the world's next event.
-func (c *Cluster) turn() (wake func(), idle time.Duration) {
+// step runs the queued work and the simulator events of the current instant, and returns the next
+// pending wake-up. If there is none, it returns nil and the time until the next simulator event.
+func (c *Cluster) step() (wake func(), idle time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.story.noteFailure(c.t, c.now())
+	c.events.noteFailure(c.t, c.now())
 	if len(c.wakes) == 0 && !c.ending {
 		c.takeRequests()
 	}
@@ -112,7 +118,7 @@ func (c *Cluster) turn() (wake func(), idle time.Duration) {
 		c.advance()
 	}
 	if len(c.wakes) == 0 {
-		next, _ := c.world.Next() // there is always the timeout
+		next, _ := c.world.Next() // never empty, because the Config.Timeout event is pending
 		return nil, time.Duration(next - c.world.Now)
 	}
 	wake = c.wakes[0]
@@ -120,7 +126,7 @@ func (c *Cluster) turn() (wake func(), idle time.Duration) {
 	return wake, 0
 }
 
-// takeRequests runs what the goroutines have left for the world at this instant.
+// takeRequests runs the posts and actions that goroutines have queued for the current instant.
 func (c *Cluster) takeRequests() {
 	c.world.Now = c.now()
 	posts := c.posts
@@ -134,23 +140,26 @@ func (c *Cluster) takeRequests() {
 	for _, a := range actions {
 		a.run()
 	}
-	c.followProcesses()
+	c.syncProcesses()
 }
 
-// advance lets the events of this instant happen.
+// advance runs the simulator events that are due at the current instant.
 func (c *Cluster) advance() {
 	c.world.RunUntil(c.world.Now)
-	c.world.Rec.Log = c.world.Rec.Log[:0] // a run is replayed from its seed
+	// Discard the recorded random decisions. They are not needed, because a run is replayed from
+	// its seed.
+	c.world.Rec.Log = c.world.Rec.Log[:0]
 	if f := c.world.Failure; f != nil {
-		c.giveUp(fmt.Sprintf("simtest: the cluster has broken a rule of its own: %v\nNext: report this as a bug of Arakoon, with the test and the seed.", f))
+		c.abandonFromWorld(fmt.Sprintf("simtest: an internal check of the cluster failed: %v\nNext: report this as a bug in Arakoon, and include the test and the seed.", f))
 	}
-	c.followProcesses()
+	c.syncProcesses()
 }
 
-// giveUp abandons the seed from within the world.
-func (c *Cluster) giveUp(trouble string) { c.wake(func() { c.abandon(trouble) }) }
+// abandonFromWorld schedules a call of abandon. It is for simulator callbacks, which hold the mutex
+// and must not block.
+func (c *Cluster) abandonFromWorld(reason string) { c.wake(func() { c.abandon(reason) }) }
 
-// stop ends the services, and then the loop.
+// stop shuts down the protocol servers of all nodes and makes the event loop exit.
 func (c *Cluster) stop() {
 	c.ending = true
 	for _, n := range c.nodes {

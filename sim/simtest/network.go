@@ -17,44 +17,55 @@ var (
 	errRefused = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 )
 
-// retransmitEvery is how often what didn't get through is tried again, as TCP does.
+// retransmitEvery is the interval at which undeliverable packets are retried, like TCP
+// retransmissions.
 const retransmitEvery = 200*time.Millisecond + 13
 
-// link is a connection between a client and one process of a node.
+// link is a simulated connection between a client and one process of a node. It holds the state
+// that both ends share.
 type link struct {
 	c                *Cluster
-	caller           *caller
+	host             *clientHost
 	node             *node
 	process          *process
 	atClient, atNode *conn
 	tap              tap
-	name             string // its first bytes and their time: the same in every run, unlike the order of dials
-	broken           bool
+	// name identifies the link by the time and hash of its first segment. Unlike the order in which
+	// connections are dialed, these are the same in every run of a seed.
+	name   string
+	broken bool
 
-	// What happens to the next answer.
-	loseAnswer  bool
-	delayAnswer time.Duration
+	// Faults to apply to the next response on this link.
+	loseResponse  bool
+	responseDelay time.Duration
 }
 
-// segment is what one end has written at one instant.
+// segment holds the bytes that one end of a connection wrote at a single virtual instant.
 type segment struct {
-	at      int64 // when it arrives, at the earliest
-	bytes   []byte
-	last    bool     // the end is closed behind it
-	request *request // the first update in it, or else the first read; nil: none, or its faults are drawn
+	at    int64 // earliest delivery time
+	bytes []byte
+	last  bool // whether the sender closed the connection after this segment
+	// request is the request in this segment that may trigger a fault: the first update, or
+	// otherwise the first read. It is nil if there is no such request or the decision has already
+	// been made.
+	request *request
 }
 
-// latency is the time for one way between a client and a node, 0.1 to 0.5 ms. It follows from what is
-// sent and when, for goroutines that send at the same instant come in any order.
-func (c *Cluster) latency(k *caller, n *node, what string) int64 {
+// latency returns a one-way delay between a client and a node, from 0.1 to 0.5 ms, in nanoseconds.
+// The delay is a hash of the seed, the current time and the arguments. It is not drawn from a
+// random stream, because goroutines that send at the same instant would draw in an unpredictable
+// order.
+func (c *Cluster) latency(k *clientHost, n *node, what string) int64 {
 	return 100_000 + int64(choice.StreamKey(c.seed^choice.Mix(uint64(c.world.Now))^choice.Mix(uint64(k.number)<<8|uint64(n.Seat)), what)%400_000)
 }
 
-// reaches reports whether packets pass between a client and a node's machine.
-func (c *Cluster) reaches(k *caller, n *node) bool { return k.cutOffUntil <= c.world.Now && !n.dark }
+// reaches reports whether packets can currently travel between client host k and node n.
+func (c *Cluster) reaches(k *clientHost, n *node) bool {
+	return k.cutOffUntil <= c.world.Now && !n.poweredOff
+}
 
-// dial is a client's Config.Dial.
-func (c *Cluster) dial(ctx context.Context, k *caller, address string) (net.Conn, error) {
+// dial implements client.Config.Dial for the client on host k.
+func (c *Cluster) dial(ctx context.Context, k *clientHost, address string) (net.Conn, error) {
 	i := slices.IndexFunc(c.nodes, func(n *node) bool { return n.address() == address })
 	if i < 0 {
 		return nil, fmt.Errorf("simtest: no node has the address %s", address)
@@ -76,8 +87,9 @@ func (c *Cluster) dial(ctx context.Context, k *caller, address string) (net.Conn
 	}
 }
 
-// connect ends a dial with the client's end of a new link, or with nil if no process listens.
-func (c *Cluster) connect(ctx context.Context, k *caller, n *node, dialed chan<- *conn) {
+// connect completes a dial by sending the client's end of a new connection on dialed, or nil if the
+// node's process is down. While the node is unreachable, connect retries until ctx is done.
+func (c *Cluster) connect(ctx context.Context, k *clientHost, n *node, dialed chan<- *conn) {
 	switch p := n.process; {
 	case ctx.Err() != nil:
 	case !c.reaches(k, n):
@@ -91,17 +103,19 @@ func (c *Cluster) connect(ctx context.Context, k *caller, n *node, dialed chan<-
 	}
 }
 
-func (c *Cluster) newLink(k *caller, n *node) *link {
-	l := &link{c: c, caller: k, node: n, process: n.process, tap: tap{history: &c.history, client: k.number, node: n}}
+func (c *Cluster) newLink(k *clientHost, n *node) *link {
+	l := &link{c: c, host: k, node: n, process: n.process, tap: tap{history: &c.history, client: k.number, node: n}}
 	end := func() *conn {
 		return &conn{link: l, reader: waiter{changed: make(chan struct{}, 1)}, writer: waiter{changed: make(chan struct{}, 1)}}
 	}
-	l.atClient, l.atNode = end(), end()
-	l.atClient.peer, l.atNode.peer = l.atNode, l.atClient
+	l.atClient = end()
+	l.atNode = end()
+	l.atClient.peer = l.atNode
+	l.atNode.peer = l.atClient
 	return l
 }
 
-// flush sends what was written at this instant on its way.
+// flush sends the bytes written at the current instant as one segment.
 func (e *conn) flush() {
 	now := e.c.world.Now
 	s := segment{bytes: e.written, last: e.closed}
@@ -110,43 +124,43 @@ func (e *conn) flush() {
 	if e.name == "" {
 		e.name = fmt.Sprint(now, choice.StreamKey(0, string(s.bytes)))
 	}
-	s.at = now + e.c.latency(e.caller, e.node, e.name)
+	s.at = now + e.c.latency(e.host, e.node, e.name)
 	if e == e.atClient {
 		s.request = e.tap.sent(now, s.bytes)
 	} else {
-		s.at += int64(e.delayAnswer)
-		e.delayAnswer = 0
+		s.at += int64(e.responseDelay)
+		e.responseDelay = 0
 	}
-	e.underWay = append(e.underWay, s)
-	if len(e.underWay) == 1 {
+	e.inFlight = append(e.inFlight, s)
+	if len(e.inFlight) == 1 {
 		e.c.at(s.at, e.transmit)
 	}
 }
 
-// transmit delivers the segments that are due, in their order, and comes again for the others.
+// transmit delivers the segments that are due, in order, and reschedules itself if any remain.
 func (e *conn) transmit() {
-	for now := e.c.world.Now; len(e.underWay) > 0 && !e.broken; {
-		switch s := &e.underWay[0]; {
+	for now := e.c.world.Now; len(e.inFlight) > 0 && !e.broken; {
+		switch s := &e.inFlight[0]; {
 		case s.at > now:
 			e.c.at(s.at, e.transmit)
 			return
-		case !e.c.reaches(e.caller, e.node) || e.node.PausedUntil > now:
-			s.at = now + int64(retransmitEvery) + e.c.latency(e.caller, e.node, e.name)
+		case !e.c.reaches(e.host, e.node) || e.node.PausedUntil > now:
+			s.at = now + int64(retransmitEvery) + e.c.latency(e.host, e.node, e.name)
 		case s.request != nil:
 			r := s.request
 			s.request = nil
-			e.c.strikeRequest(e.link, s, r)
-		case e == e.atNode && e.loseAnswer:
-			e.c.fault("client %d: its connection to %s breaks before an answer", e.caller.number, e.node.name)
+			e.c.injectRequestFault(e.link, s, r)
+		case e == e.atNode && e.loseResponse:
+			e.c.logFault("client %d: connection to %s reset, response lost", e.host.number, e.node.name)
 			e.reset()
 		default:
 			e.peer.receive(s)
-			e.underWay = e.underWay[1:]
+			e.inFlight = e.inFlight[1:]
 		}
 	}
 }
 
-// receive takes a segment in.
+// receive makes the contents of s available to Read.
 func (e *conn) receive(s *segment) {
 	if e.closed {
 		e.peer.freeWindow(len(s.bytes))
@@ -162,18 +176,19 @@ func (e *conn) receive(s *segment) {
 	e.c.wake(func() { signal(e.reader.changed) })
 }
 
-// hurry delivers at once what is held back.
-func (l *link) hurry() {
-	l.delayAnswer = 0
+// cancelDelays cancels the injected delays on the link, so that the oldest segment in each
+// direction is delivered immediately.
+func (l *link) cancelDelays() {
+	l.responseDelay = 0
 	for _, e := range []*conn{l.atClient, l.atNode} {
-		if len(e.underWay) > 0 {
-			e.underWay[0].at = l.c.world.Now
+		if len(e.inFlight) > 0 {
+			e.inFlight[0].at = l.c.world.Now
 			l.c.after(1, e.transmit)
 		}
 	}
 }
 
-// reset breaks the link: what is under way is lost.
+// reset breaks the connection, like a TCP reset. Segments in flight are lost.
 func (l *link) reset() {
 	l.broken = true
 	for _, e := range []*conn{l.atClient, l.atNode} {

@@ -9,16 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// observer implements cluster.Observer. The simulator's own checks are about Arakoon, and take most of
-// its time; this keeps only the books that faults need, and notes what a test wants to know.
+// observer implements cluster.Observer. It replaces the simulator's built-in checks, which verify
+// Arakoon itself and account for most of the simulator's run time. It keeps only the bookkeeping
+// that fault injection needs, and records the events that appear in failure reports.
 type observer struct {
 	c         *Cluster
 	elections int
-	effects   hash.Hash64 // of the user functions of the instance that is being applied
-	outcomes  []uint64    // of each instance from 1 on, on the first node that applied it
+	effects   hash.Hash64 // hash of the user function effects in the instance being applied
+	outcomes  []uint64    // outcomes[i-1] is the hash of instance i on the first node to apply it
 }
 
-// Applied notes what is chosen, and wants the same outcome on every node.
+// Applied records each newly chosen value, and fails the seed if applying a value has different
+// effects on different nodes.
 func (o *observer) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [32]byte) {
 	o.effects.Write(chain[:])
 	outcome := o.effects.Sum64()
@@ -27,43 +29,45 @@ func (o *observer) Applied(n *cluster.Node, i core.Instance, v core.Value, chain
 		o.outcomes = append(o.outcomes, outcome)
 		o.c.chosen(v)
 	} else if outcome != o.outcomes[i-1] {
-		o.c.giveUp(fmt.Sprintf("simtest: n%d has executed %s with another outcome than the first node that did.\n"+
-			"Next: a user function must depend on nothing but its argument and the store: no clock, no order of a map, no variable outside.", n.Seat, describeValue(v)))
+		o.c.abandonFromWorld(fmt.Sprintf("simtest: executing %[2]s produced a different result on n%[1]d than on the first node that executed it.\n"+
+			"Next: make the user function deterministic. It may depend only on its argument and the store, not on the clock, map iteration order or outside variables.", n.Seat, describeValue(v)))
 	}
 }
 
-// Traced notes elections, and what the record of a node's disk must know.
+// Traced logs elections and snapshot installations, and updates the simulator's record of the
+// node's durable state.
 func (o *observer) Traced(n *cluster.Node, e *core.Event) {
 	switch e.Action {
 	case core.ActMaster:
 		o.elections++
 		n.IsMaster = true
-		o.c.tell("n%d is elected master", n.Seat)
+		o.c.logEvent("n%d: elected master", n.Seat)
 	case core.ActStepDown:
 		if n.IsMaster {
 			n.IsMaster = false
 			n.MasterUntil = n.W.Now
-			o.c.tell("n%d is no longer master", n.Seat)
+			o.c.logEvent("n%d: stepped down as master", n.Seat)
 		}
 	case core.ActSync:
 		n.Ledger.SyncReported = true
 	case core.ActInstall:
 		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)
-		o.c.tell("n%d has caught up by a snapshot", n.Seat)
+		o.c.logEvent("n%d: caught up from a snapshot", n.Seat)
 	default:
 	}
 }
 
-// Synced brings the record of a node's disk up to date, by which the world knows what may be lost.
+// Synced updates the simulator's record of the node's durable state. The simulator uses that record
+// to decide whether a disk may be lost safely.
 func (o *observer) Synced(n *cluster.Node) { _ = n.Scan() }
 
-// Restarted is Synced for what a start has written.
+// Restarted is like Synced, but covers the data that the node wrote during startup.
 func (o *observer) Restarted(n *cluster.Node) { o.Synced(n) }
 
-// Started tells of a node that is back.
+// Started logs the restart of a node.
 func (o *observer) Started(n *cluster.Node) {
 	if n.Life > 1 {
-		o.c.tell("n%d starts again", n.Seat)
+		o.c.logEvent("n%d: restarted", n.Seat)
 	}
 }
 

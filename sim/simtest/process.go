@@ -19,13 +19,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// node is a simulated machine.
+// node is a simulated server machine.
 type node struct {
 	*cluster.Node
 	name                 string
-	process              *process // nil while it is down
+	process              *process // nil while the node is down
 	downUntil, slowUntil int64
-	dark                 bool // it has no power: connections to it neither work nor break
+	// poweredOff is true while the machine has no power. Connections to it then hang instead of
+	// failing.
+	poweredOff bool
 }
 
 const clientPort = 4000
@@ -34,23 +36,24 @@ func (n *node) address() string { return net.JoinHostPort(n.name, strconv.Itoa(c
 
 func (n *node) running() bool { return n.Up && n.Replica != nil }
 
-// process is one process of a node, with production's service for clients in front of it. It implements
-// native.Backend, and the service's net.Listener.
+// process represents one run of a node, from start to crash, and connects it to the production
+// native protocol server. It implements both native.Backend and the server's net.Listener.
 type process struct {
 	c         *Cluster
 	node      *node
 	replica   *replica.Replica
 	store     *kvstore.Store
 	service   *native.Server
-	published replica.Freshness // as the service was last told
+	published replica.Freshness // the freshness that the server was last notified of
 
 	accepted chan net.Conn
 	closed   chan struct{}
 }
 
-// followProcesses gives each new process a service, tells that what the process has published, and ends it
-// when the process has died.
-func (c *Cluster) followProcesses() {
+// syncProcesses keeps the protocol servers in step with the simulated nodes. It stops the servers
+// of dead processes, starts servers for new processes, and notifies a server when its replica has
+// published new state.
+func (c *Cluster) syncProcesses() {
 	for _, n := range c.nodes {
 		if n.process != nil && !n.process.alive() {
 			c.endProcess(n)
@@ -73,34 +76,38 @@ func (c *Cluster) startProcess(n *node) {
 	cfg.Limits.SetDefaults()
 	p.service = native.New(cfg, p, []net.Listener{p})
 	n.process = p
-	n.dark = false
+	n.poweredOff = false
 	c.wake(p.service.Start)
 }
 
 func (c *Cluster) endProcess(n *node) {
 	if n.process != nil {
 		closeService := n.process.service.Close
-		c.wake(func() { c.closing.Go(closeService) }) // it may take virtual time
+		c.wake(func() { c.closing.Go(closeService) }) // Close may block in virtual time
 		n.process = nil
 	}
 }
 
 func (p *process) alive() bool { return p.node.Up && p.node.Replica == p.replica }
 
-// answered passes an answer of a node's Replica on to its service.
-func (c *Cluster) answered(n *cluster.Node, a replica.Response) {
+// onResponse forwards a response from a node's replica to the admin callback or protocol server
+// that is waiting for it.
+func (c *Cluster) onResponse(n *cluster.Node, a replica.Response) {
 	p := c.nodes[n.Seat].process
 	c.wake(func() {
 		if callback, ordered := a.Tag.(func(replica.Response)); ordered {
 			callback(a)
-		} else if p.alive() { // else its disk can't be read any more
-			c.history.answering = a.Instance
+		} else if p.alive() {
+			// Responses of a dead process are dropped, because delivering them could read from a
+			// disk that is no longer accessible.
+			c.history.lastResponded = a.Instance
 			native.DeliverResponses([]replica.Response{a})
 		}
 	})
 }
 
-// call has the next turn of the process run f, unless the process dies first.
+// call schedules f to run in the next event loop iteration of the node. If the process dies first,
+// f is never called.
 func (p *process) call(f func(*replica.Replica, core.Time)) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
@@ -150,23 +157,24 @@ func (p *process) Version() byte { return core.Version }
 // Policy implements native.Backend.
 func (p *process) Policy() *auth.Policy { return p.store.Policy() }
 
-// PolicyPending implements native.Backend. Only a node with TLS waits for its policy.
+// PolicyPending implements native.Backend. It always returns false, because only nodes with TLS
+// wait for an access policy, and TLS is not simulated.
 func (p *process) PolicyPending() bool { return false }
 
 // DropMaster implements native.Backend.
-func (p *process) DropMaster(done func(error)) { p.order(cluster.DropMaster, nil, done) }
+func (p *process) DropMaster(done func(error)) { p.submitAdmin(cluster.DropMaster, nil, done) }
 
 // Checkpoint implements native.Backend.
-func (p *process) Checkpoint(done func(error)) { p.order(cluster.CheckpointNow, nil, done) }
+func (p *process) Checkpoint(done func(error)) { p.submitAdmin(cluster.CheckpointNow, nil, done) }
 
 // Collapse implements native.Backend.
 func (p *process) Collapse(keep int, step func(replica.Progress), done func(error)) {
-	p.order(cluster.Collapse(keep), step, done)
+	p.submitAdmin(cluster.Collapse(keep), step, done)
 }
 
 // Shrink implements native.Backend.
 func (p *process) Shrink(done func(error)) {
-	p.order(func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) }, nil, done)
+	p.submitAdmin(func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) }, nil, done)
 }
 
 // BeginMaintenance implements native.Backend.
@@ -175,15 +183,17 @@ func (p *process) BeginMaintenance() (end func()) {
 	return func() { p.call(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
 }
 
-// WriteHead implements native.Backend. A simulated node has no head.db.
+// WriteHead implements native.Backend. It does nothing, because a simulated node has no head.db
+// file.
 func (p *process) WriteHead(<-chan struct{}, func(float64)) error { return nil }
 
-// Backup implements native.Backend. The client has no call that asks for one.
+// Backup implements native.Backend. It always fails, because the client API has no way to request a
+// backup.
 func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
-	return 0, nil, errors.New("a simulated node makes no backups")
+	return 0, nil, errors.New("backups are not supported by simulated nodes")
 }
 
-func (p *process) order(give cluster.AdminOp, step func(replica.Progress), done func(error)) {
+func (p *process) submitAdmin(give cluster.AdminOp, step func(replica.Progress), done func(error)) {
 	tag := func(a replica.Response) {
 		if a.Progress == nil {
 			done(a.Err)
@@ -194,7 +204,7 @@ func (p *process) order(give cluster.AdminOp, step func(replica.Progress), done 
 	p.call(func(r *replica.Replica, now core.Time) { give(r, now, tag) })
 }
 
-// members answers the client's question for them.
+// members returns the node's view of the cluster membership, for the client's Members request.
 func (p *process) members() client.Membership {
 	st := p.Status()
 	m := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Cluster: st.Members.Cluster.String(), Rule: st.Protocol.Rule.String(),

@@ -11,51 +11,67 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Config says how a test is run. The zero value is 20 seeds on three nodes, with all kinds of faults.
+// Config configures [Run] and [Fails]. The zero value runs 20 seeds on three nodes with all kinds
+// of faults enabled.
 type Config struct {
-	Seeds int // the test runs with the seeds 1 to Seeds; 0: 20
-	Nodes int // 1 to 7, named n0, n1, …; 0: 3
-	// Lease is the cluster's lease period, about the time that it takes to replace a dead master. Faults
-	// last up to six of them. 100 ms to 10 s; 0: 2 s.
+	// Seeds is the number of runs, which use the seeds 1 to Seeds. The default is 20. The flag
+	// -simtest.seeds overrides this field.
+	Seeds int
+	// Nodes is the size of the cluster, from 1 to 7. The nodes are named n0, n1, and so on. The
+	// default is 3.
+	Nodes int
+	// Lease is the master's lease period, which is roughly the time that the cluster needs to
+	// replace a failed master. A random fault lasts up to about six lease periods. Lease must be
+	// between 100ms and 10s. The default is 2s.
 	Lease time.Duration
-	// Without are the kinds of faults that the seed never injects. With AllFaults there are only those
-	// that the test injects by hand.
+	// Without is the set of fault kinds that are never injected at random. Use [AllFaults] to
+	// disable random faults completely. Manual faults, such as [Cluster.Kill], are not affected.
 	Without Faults
-	// Functions are the user functions of all nodes.
+	// Functions holds the user functions that are registered on every node. A seed fails if a call
+	// has different effects on different nodes.
 	Functions command.Functions
-	// Linearizable judges at the end of each seed whether one order of all updates and consistent reads
-	// explains what the clients saw. Local reads and watches are not judged.
+	// Linearizable enables a check at the end of each seed that all updates and consistent reads
+	// were linearizable. Local reads and watches are not checked.
 	Linearizable bool
-	// Timeout is how much virtual time one seed may take; 0: an hour.
+	// Timeout limits the virtual time of one seed. A seed that takes longer fails. Timeout must be
+	// at least Lease. The default is one hour.
 	Timeout time.Duration
 }
 
 var (
 	seedFlag  = flag.Uint64("simtest.seed", 0, "run only this seed")
-	seedsFlag = flag.Int("simtest.seeds", 0, "run so many seeds, whatever the test says")
-	pageFlag  = flag.Bool("simtest.page", false, "write a picture of the seed that fails, or of the one given by -simtest.seed")
-	twiceFlag = flag.Bool("simtest.twice", false, "run each seed twice, and count those that are the same")
+	seedsFlag = flag.Int("simtest.seeds", 0, "run this many seeds, overriding Config.Seeds")
+	pageFlag  = flag.Bool("simtest.page", false, "write an HTML timeline of the failed seed, or of the seed selected by -simtest.seed")
+	twiceFlag = flag.Bool("simtest.twice", false, "run each seed twice, and count the seeds whose two runs are identical")
 )
 
-// prepare fills in the defaults, and says what is wrong.
+// prepare fills in the defaults and validates the configuration.
 func (c *Config) prepare() error {
-	c.Seeds, c.Nodes = cmp.Or(*seedsFlag, c.Seeds, 20), cmp.Or(c.Nodes, 3)
-	c.Lease, c.Timeout = cmp.Or(c.Lease, 2*time.Second), cmp.Or(c.Timeout, time.Hour)
+	c.Seeds = cmp.Or(*seedsFlag, c.Seeds, 20)
+	c.Nodes = cmp.Or(c.Nodes, 3)
+	c.Lease = cmp.Or(c.Lease, 2*time.Second)
+	c.Timeout = cmp.Or(c.Timeout, time.Hour)
 	switch {
 	case c.Seeds < 0:
-		return fmt.Errorf("Config.Seeds is %d, and must be positive", c.Seeds)
+		return fmt.Errorf("invalid Config.Seeds %d: must be positive", c.Seeds)
 	case c.Nodes < 0 || c.Nodes > config.MaxNodes:
-		return fmt.Errorf("Config.Nodes is %d, and must be 1 to %d", c.Nodes, config.MaxNodes)
+		return fmt.Errorf("invalid Config.Nodes %d: must be between 1 and %d", c.Nodes, config.MaxNodes)
 	case c.Lease < 100*time.Millisecond || c.Lease > 10*time.Second:
-		return fmt.Errorf("Config.Lease is %v, and must be 100ms to 10s", c.Lease)
+		return fmt.Errorf("invalid Config.Lease %v: must be between 100ms and 10s", c.Lease)
 	case c.Timeout < c.Lease:
-		return fmt.Errorf("Config.Timeout is %v, and must be a lease period at least", c.Timeout)
+		return fmt.Errorf("invalid Config.Timeout %v: must be at least the lease period of %v", c.Timeout, c.Lease)
 	}
 	return nil
 }
 
-// Run calls program once per seed, in a subtest, with a new cluster that has just elected its master.
-// The first seed that fails ends the test. With go test -v the last line has the figures of all seeds.
+// Run calls program once per seed. Each call runs in a subtest named "seed=N", in virtual time,
+// with a new cluster that has just elected its first master. The program must use the *testing.T
+// that is passed to it, and must follow the rules in the package documentation.
+//
+// Run stops at the first seed that fails. It then prints a report that includes the command to
+// replay the seed, and calls t.FailNow. Run also fails the test if cfg is invalid, and skips the
+// test if the program skips every seed. The last line of output, shown by go test -v, contains
+// statistics for all seeds.
 func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	if err := cfg.prepare(); err != nil {
@@ -73,7 +89,7 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 		seed := first + uint64(k)
 		passed = t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { s.runSeed(t, seed) })
 	}
-	fmt.Fprintln(t.Output(), s.figures())
+	fmt.Fprintln(t.Output(), s.summary())
 	if !passed {
 		t.FailNow()
 	}
@@ -82,28 +98,28 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	}
 }
 
-// suite is one call of Run.
+// suite holds the state of one call of Run.
 type suite struct {
-	name    string // of the test
+	name    string // name of the test
 	cfg     Config
 	program func(*testing.T, *Cluster)
 
-	began                       time.Time // by the real clock
+	began                       time.Time // wall-clock time
 	seeds, skipped, runs, same  int
 	virtual                     time.Duration
 	elections, faults, requests int
 }
 
-// runSeed runs the program with one seed, and explains a failure.
+// runSeed runs the program with one seed and prints a report if the run fails.
 func (s *suite) runSeed(t *testing.T, seed uint64) {
 	s.seeds++
-	c := s.play(t, seed)
+	c := s.runOnce(t, seed)
 	if c.t.Skipped() && !t.Failed() {
 		s.skipped++
 		t.SkipNow()
 	}
 	if s.cfg.Linearizable {
-		c.fail(t, c.history.judge(s.cfg.Functions))
+		c.fail(t, c.history.checkLinearizable(s.cfg.Functions))
 	}
 	if *seedFlag != 0 {
 		s.compareWithFailure(t, c)
@@ -111,24 +127,25 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 	if t.Failed() {
 		s.report(t, c)
 	} else if *twiceFlag {
-		s.compareTwo(t, c, s.play(t, seed))
+		s.compareTwo(t, c, s.runOnce(t, seed))
 	}
 	if *pageFlag && (t.Failed() || *seedFlag != 0) {
-		s.writePage(t, c)
+		s.writeTimeline(t, c)
 	}
 }
 
-// count adds a run to the figures.
-func (s *suite) count(c *Cluster) {
+// addToTotals adds the statistics of a finished run to the suite's totals.
+func (s *suite) addToTotals(c *Cluster) {
 	s.runs++
 	s.virtual += time.Duration(c.world.Now)
 	s.elections += c.observer.elections
-	s.faults += len(c.story.faults)
+	s.faults += len(c.events.faults)
 	s.requests += len(c.history.requests)
 }
 
-func (s *suite) figures() string {
-	runs, took := float64(max(s.runs, 1)), time.Since(s.began).Seconds()
+func (s *suite) summary() string {
+	runs := float64(max(s.runs, 1))
+	took := time.Since(s.began).Seconds()
 	line := fmt.Sprintf("simtest seeds=%d seconds=%.1f virtual_seconds_per_second=%.0f; per run: virtual_seconds=%.1f elections=%.1f faults=%.1f requests=%.0f",
 		s.seeds, took, s.virtual.Seconds()/took, s.virtual.Seconds()/runs, float64(s.elections)/runs, float64(s.faults)/runs, float64(s.requests)/runs)
 	if *twiceFlag {

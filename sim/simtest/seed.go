@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// play runs the program with one seed in a bubble of virtual time, and watches that from outside by
-// the real clock. A bubble that can't end is abandoned: its goroutines stay blocked for good.
-func (s *suite) play(t *testing.T, seed uint64) *Cluster {
+// runOnce runs the program with one seed in a synctest bubble, and supervises the bubble from
+// outside using the wall clock. If the bubble gets stuck, runOnce fails the test and returns,
+// leaving the bubble's goroutines blocked forever.
+func (s *suite) runOnce(t *testing.T, seed uint64) *Cluster {
 	c := newCluster(s.cfg, seed)
 	ended := make(chan struct{})
 	go func() {
@@ -21,63 +22,75 @@ func (s *suite) play(t *testing.T, seed uint64) *Cluster {
 		synctest.Test(t, func(t *testing.T) { c.runProgram(t, s.program) })
 	}()
 	c.fail(t, c.supervise(ended))
-	c.over.Store(true)
-	c.mu.TryLock() // for good: nothing of an abandoned bubble changes the cluster any more
-	s.count(c)
+	c.ended.Store(true)
+	// The mutex is never released, so that goroutines of an abandoned bubble cannot modify the
+	// cluster while the report is written.
+	c.mu.TryLock()
+	s.addToTotals(c)
 	return c
 }
 
-// runProgram is the first goroutine of the bubble.
+// runProgram is the root goroutine of the synctest bubble. It starts the cluster and calls the
+// program.
 func (c *Cluster) runProgram(t *testing.T, program func(*testing.T, *Cluster)) {
 	c.boot(t)
-	t.Cleanup(c.finish) // behind the program's own cleanups, which may use clients
+	// Cleanups run in reverse order, so finish runs after the program's own cleanups, which may
+	// still use clients.
+	t.Cleanup(c.finish)
 	defer c.recoverPanic()
 	program(t, c)
 }
 
-// recoverPanic makes a failure of the seed out of a panic of the program.
+// recoverPanic converts a panic in the program into a test failure. It must be deferred.
 func (c *Cluster) recoverPanic() {
 	if p := recover(); p != nil {
 		c.fail(c.t, fmt.Sprintf("panic: %v\n%s", p, strings.TrimSuffix(parseGoroutines(debug.Stack())[0].lines(), "\n")))
 	}
 }
 
-// gracePeriods are the pauses, in virtual time, after which the program's goroutines are looked for.
+// gracePeriods are the successive intervals of virtual time for which finish waits for the
+// program's goroutines to exit before it reports a leak.
 var gracePeriods = []time.Duration{0, time.Second, 10 * time.Second, time.Minute}
 
-// finish waits for the program's goroutines, checks the invariants, and stops clients and cluster.
+// finish waits for the program's goroutines to exit, checks the invariants, and shuts down the
+// clients and the cluster.
 func (c *Cluster) finish() {
 	var left goroutines
 	for _, pause := range gracePeriods {
 		time.Sleep(pause)
-		c.act(func() { c.seeded.stopped = true }) // by then the goroutines that end at this instant have
+		// act waits until all goroutines are blocked, so any goroutine that exits at this instant
+		// is gone before the check below.
+		c.act(func() { c.injector.stopped = true })
 		left = c.goroutines().ofProgram()
 		if len(left) == 0 {
 			break
 		}
 	}
-	if len(left) > 0 { // closing their clients might make them spin
-		c.abandon(leftBehind(left))
+	// Abandon the bubble instead of shutting down, because a leaked goroutine might spin once its
+	// client is closed.
+	if len(left) > 0 {
+		c.abandon(explainLeak(left))
 	}
 	if !c.t.Failed() {
 		c.Check()
 	}
-	for _, caller := range c.callers {
-		caller.close()
+	for _, host := range c.clientHosts {
+		host.close()
 	}
 	c.act(c.stop)
 	<-c.stopped
 	c.closing.Wait()
 }
 
-// abandon fails the seed from within the bubble, and never returns. Virtual time stands still from here
-// on, since the channel is not the bubble's.
-func (c *Cluster) abandon(trouble string) {
-	c.trouble <- trouble
+// abandon asks the supervisor to fail the seed with the given reason, and never returns. It blocks
+// on a channel that was created outside the bubble, which stops virtual time.
+func (c *Cluster) abandon(reason string) {
+	c.abortReason <- reason
 	<-c.never
 }
 
-// recoverDeadlock turns synctest's panic about goroutines that outlive the test into a failure.
+// recoverDeadlock converts the panic that synctest raises when goroutines outlive the test into a
+// test failure. It must be deferred.
 func (c *Cluster) recoverDeadlock() {
 	p := recover()
 	if p == nil {
@@ -86,60 +99,63 @@ func (c *Cluster) recoverDeadlock() {
 	if !strings.Contains(fmt.Sprint(p), "deadlock") {
 		panic(p)
 	}
-	c.trouble <- "simtest: goroutines of a client are left behind.\nNext: close every client that you make from ClientConfig."
+	c.abortReason <- "simtest: goroutine leak: a client was still open when the test ended.\nNext: close every client that you create from ClientConfig."
 }
 
-// The supervisor looks at a bubble every lookEvery of real time. One whose time has stood still is
-// given up after blockedLooks if it waits for something outside, and else when the process has used
-// busyLimit of processor time meanwhile: a slow machine must not fail a test.
+// The supervisor checks every pollInterval of real time whether virtual time has advanced. It
+// abandons a bubble that has been blocked on something external for maxBlockedPolls consecutive
+// checks, or that has used busyLimit of CPU time without advancing. The second limit uses CPU time
+// rather than elapsed time so that an overloaded machine does not cause failures.
 const (
-	lookEvery    = 250 * time.Millisecond
-	blockedLooks = 8
+	pollInterval    = 250 * time.Millisecond
+	maxBlockedPolls = 8
 )
 
 var busyLimit = 20 * time.Second
 
-// supervise waits for the end of the bubble, and returns why it has none; "" if it has ended.
-func (c *Cluster) supervise(ended <-chan struct{}) (trouble string) {
-	tick := time.NewTicker(lookEvery)
+// supervise waits for the bubble to finish and returns the empty string. If the bubble gets stuck
+// or is abandoned, supervise returns a message that explains why.
+func (c *Cluster) supervise(ended <-chan struct{}) (reason string) {
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	stall := stall{busySince: processorTime()}
-	for trouble == "" {
+	for reason == "" {
 		select {
 		case <-ended:
 			return ""
-		case trouble = <-c.trouble:
+		case reason = <-c.abortReason:
 		case <-tick.C:
-			trouble = stall.look(c)
+			reason = stall.poll(c)
 		}
 	}
-	return trouble
+	return reason
 }
 
-// stall counts the looks in a row at which a bubble has not moved.
+// stall tracks how long the virtual time of a bubble has not advanced.
 type stall struct {
-	progress  int64 // at the last look
+	progress  int64 // virtual time at the previous poll
 	blocked   int
-	busySince time.Duration // the processor time at the first of these looks
+	busySince time.Duration // CPU time of the process when virtual time last advanced
 }
 
-// look returns why the bubble is stuck, once that is certain.
-func (s *stall) look(c *Cluster) string {
+// poll inspects the bubble. It returns a diagnosis if the bubble is stuck, and the empty string if
+// the bubble may still make progress.
+func (s *stall) poll(c *Cluster) string {
 	if progress := c.progress.Load(); progress != s.progress {
 		*s = stall{progress: progress, busySince: processorTime()}
 		return ""
 	}
 	all := c.goroutines()
-	holding := all.holdingUpTime()
+	holding := all.notDurablyBlocked()
 	s.blocked++
 	if !holding.allBlocked() {
 		s.blocked = 0
 	}
 	switch {
-	case s.blocked >= blockedLooks:
-		return timeStandsStill(holding, all)
+	case s.blocked >= maxBlockedPolls:
+		return explainBlocked(holding, all)
 	case processorTime()-s.busySince >= busyLimit && len(holding.ofProgram()) > 0:
-		return neverWaits(holding.ofProgram())
+		return explainBusy(holding.ofProgram())
 	default:
 		return ""
 	}
@@ -147,6 +163,6 @@ func (s *stall) look(c *Cluster) string {
 
 func processorTime() time.Duration {
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // can't fail with these arguments
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // cannot fail with these arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-var byHand = Config{Seeds: 1, Without: AllFaults}
+var noRandomFaults = Config{Seeds: 1, Without: AllFaults}
 
 // increment adds one to the key that is its argument, and returns the sum.
 func increment(tx command.Tx, key command.Option) (command.Option, error) {
@@ -28,7 +28,7 @@ func increment(tx command.Tx, key command.Option) (command.Option, error) {
 }
 
 func TestEveryCallWorks(t *testing.T) {
-	cfg := byHand
+	cfg := noRandomFaults
 	cfg.Linearizable, cfg.Functions = true, command.Functions{"increment": increment}
 	Run(t, cfg, func(t *testing.T, c *Cluster) {
 		ctx, k := t.Context(), c.Client()
@@ -61,15 +61,15 @@ func TestEveryCallWorks(t *testing.T) {
 	})
 }
 
-func TestFaultsByHand(t *testing.T) {
-	Run(t, byHand, func(t *testing.T, c *Cluster) {
+func TestManualFaults(t *testing.T) {
+	Run(t, noRandomFaults, func(t *testing.T, c *Cluster) {
 		k := c.Client()
 		set := func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			return k.Set(ctx, "key", []byte("value"))
 		}
-		c.LoseNextAnswer(k)
+		c.LoseNextResponse(k)
 		require.ErrorIs(t, set(), client.ErrOutcomeUnknown)
 		require.NoError(t, k.AssertExists(t.Context(), "key"))
 
@@ -110,13 +110,13 @@ func TestFaultsByHand(t *testing.T) {
 	})
 }
 
-// A function runs once per call that is answered, whatever fails, on clusters of each size. The watch
+// A function runs once per call that is acknowledged, whatever fails, on clusters of each size. The watch
 // shows every execution.
 func TestFunctionsAndWatchesUnderAllFaults(t *testing.T) {
 	for _, nodes := range []int{1, 2, 5} {
 		Run(t, Config{Seeds: 4, Nodes: nodes, Linearizable: true, Functions: command.Functions{"increment": increment}}, func(t *testing.T, c *Cluster) {
 			var copy client.Copy
-			k, watcher, answered, watched := c.Client(), c.Client(), 0, make(chan struct{})
+			k, watcher, acknowledged, watched := c.Client(), c.Client(), 0, make(chan struct{})
 			go func() {
 				defer close(watched)
 				for b := range watcher.Watch(t.Context(), "", client.ResumeToken{}) {
@@ -127,7 +127,7 @@ func TestFunctionsAndWatchesUnderAllFaults(t *testing.T) {
 			}()
 			for range 20 {
 				if _, err := k.UserFunction(t.Context(), "increment", client.Some([]byte("n"))); err == nil {
-					answered++
+					acknowledged++
 				}
 				time.Sleep(500 * time.Millisecond)
 			}
@@ -135,12 +135,12 @@ func TestFunctionsAndWatchesUnderAllFaults(t *testing.T) {
 			require.NoError(t, c.Client().Set(t.Context(), "end", []byte("yes")))
 			<-watched
 			executed, _ := strconv.Atoi(string(copy.Entries["n"]))
-			assert.True(t, answered <= executed && executed <= 20, "%d calls were answered, %d executed", answered, executed)
+			assert.True(t, acknowledged <= executed && executed <= 20, "%d calls were acknowledged, %d executed", acknowledged, executed)
 		})
 	}
 }
 
-// Goroutines that start at the same instant ask for their clients themselves, and work beside each other.
+// Goroutines that start at the same instant ask for their clients themselves, and run concurrently.
 func TestSameSeedSameRun_ClientsBesideEachOther(t *testing.T) {
 	s := &suite{program: func(t *testing.T, c *Cluster) {
 		for g := range 4 {
@@ -155,31 +155,31 @@ func TestSameSeedSameRun_ClientsBesideEachOther(t *testing.T) {
 		time.Sleep(6 * time.Second)
 	}}
 	require.NoError(t, s.cfg.prepare())
-	first := s.play(t, 1).transcript()
-	require.Empty(t, difference(first, s.play(t, 1).transcript()))
-	require.Contains(t, difference(first, s.play(t, 2).transcript()), "The first request that differs is number 1:\n  then: ")
+	first := s.runOnce(t, 1).transcript()
+	require.Empty(t, difference(first, s.runOnce(t, 1).transcript()))
+	require.Contains(t, difference(first, s.runOnce(t, 2).transcript()), "The first request that differs is number 1:\n  earlier run: ")
 }
 
 func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
-	words := map[Faults]string{Crashes: "killed", Partitions: "cut off from", Pauses: "paused", SlowDisks: "syncs hang", FullDisks: "disk full",
-		LostDisks: "disk replaced", HandOvers: "hand over", Connections: "reaches no node"}
+	words := map[Faults]string{Crashes: "killed", Partitions: "partitioned from", Pauses: "paused", SlowDisks: "fsyncs stalled", FullDisks: "disk full",
+		LostDisks: "disk replaced", HandOvers: "transfer leadership", Connections: "disconnected from all nodes"}
 	for kind, word := range words {
 		s := &suite{cfg: Config{Without: AllFaults &^ kind}, program: func(_ *testing.T, c *Cluster) {
 			c.Client()
 			time.Sleep(30 * time.Second)
 		}}
 		require.NoError(t, s.cfg.prepare())
-		story := ""
-		for seed := uint64(1); seed <= 20 && !strings.Contains(story, word); seed++ {
-			story += fmt.Sprint(s.play(t, seed).story.faults)
+		logged := ""
+		for seed := uint64(1); seed <= 20 && !strings.Contains(logged, word); seed++ {
+			logged += fmt.Sprint(s.runOnce(t, seed).events.faults)
 		}
 		for other, word := range words {
-			assert.Equal(t, other == kind, strings.Contains(story, word), "%q in %s", word, story)
+			assert.Equal(t, other == kind, strings.Contains(logged, word), "%q in %s", word, logged)
 		}
 	}
 }
 
-func TestManyClientsOnOneKeyAreJudged(t *testing.T) {
+func TestManyClientsOnOneKeyAreChecked(t *testing.T) {
 	Run(t, Config{Seeds: 3, Linearizable: true}, func(t *testing.T, c *Cluster) {
 		shared := c.Client()
 		c.Setup(func() {

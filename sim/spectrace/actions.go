@@ -6,27 +6,28 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// specLook says which actions look at the spec's time: it must have passed by then.
-var specLook = map[core.Action]bool{core.ActStart: true, core.ActPromise: true, core.ActLeaseReq: true, core.ActGrant: true,
+// timedActions is the set of actions that depend on timers. The trace must advance the
+// specification's time with a Tick line before each of them.
+var timedActions = map[core.Action]bool{core.ActStart: true, core.ActPromise: true, core.ActLeaseReq: true, core.ActGrant: true,
 	core.ActHold: true, core.ActRestart: true, core.ActRelease: true}
 
-// specNames are the spec's names where they differ from the core's. Actions that are
-// not here and not in specSilent have the same name in both.
+// specNames contains the actions whose name in the trace differs from their name in package core.
 var specNames = map[core.Action]string{core.ActRestart: "Crash", core.ActStepDown: "GiveUp"}
 
-// specSilent are actions that the spec has no step for: identity and settings have
-// specs of their own, Sync and Held are told by the plan of the disk and by Crash.
-var specSilent = map[core.Action]bool{core.ActSync: true, core.ActHeld: true, core.ActGenesis: true, core.ActAdopt: true,
-	core.ActSetting: true, core.ActCatchUp: true, core.ActDrop: true} // GiveUp drops the own grant
+// ignoredActions is the set of actions that produce no line of their own. Identity and settings are
+// covered by other specifications. Sync lines are generated from the specPlan, Held is part of
+// Crash, and CatchUp is represented by its Take lines.
+var ignoredActions = map[core.Action]bool{core.ActSync: true, core.ActHeld: true, core.ActGenesis: true, core.ActAdopt: true,
+	core.ActSetting: true, core.ActCatchUp: true, core.ActDrop: true} // Drop is part of GiveUp
 
-// event writes the lines of one event.
+// event appends the lines for the event at index i.
 func (w *specWriter) event(i int, ev *Event) error {
-	switch ev.Sort {
+	switch ev.Kind {
 	case Read:
 		w.tick(ev)
 		w.add(ev.Seat, "Read", num("i", int(ev.Event.Instance)))
 	case Checkpoint:
-		if p := &w.posts[ev.Seat]; ev.Event.Instance > p.snap && ev.Event.Instance <= p.com {
+		if p := &w.states[ev.Seat]; ev.Event.Instance > p.snap && ev.Event.Instance <= p.com {
 			p.snap = ev.Event.Instance
 			w.add(ev.Seat, "Collapse", num("i", int(p.snap)))
 		}
@@ -38,25 +39,26 @@ func (w *specWriter) event(i int, ev *Event) error {
 
 func (w *specWriter) action(i int, ev *Event) error {
 	e := &ev.Event
-	if e.Action == core.ActRestart && e.Commit > w.posts[ev.Seat].com {
-		w.installed(ev.Seat, e.Commit) // the snapshot was in place, and the process died before it heard
+	if e.Action == core.ActRestart && e.Commit > w.states[ev.Seat].com {
+		// The process installed a snapshot but crashed before the core was notified.
+		w.installed(ev.Seat, e.Commit)
 	}
-	w.settle(ev.Seat, e)
-	if specSilent[e.Action] || e.Action == core.ActRestart && ev.Life == 1 { // the spec begins there
+	w.updateState(ev.Seat, e)
+	if ignoredActions[e.Action] || e.Action == core.ActRestart && ev.Life == 1 { // the first start is the initial state
 		return nil
 	}
 	if e.Action == core.ActPropose && w.skip > 0 {
 		w.skip--
 		return nil
 	}
-	if specLook[e.Action] {
+	if timedActions[e.Action] {
 		w.tick(ev)
 	}
 	switch e.Action {
 	case core.ActMaster:
-		return w.masters(i, ev)
+		return w.writeMaster(i, ev)
 	case core.ActSwitch:
-		return fmt.Errorf("sim: other voters decide from instance %d on, and this spec has fixed ones: leave new disks and changes of members out of the options", e.Instance)
+		return fmt.Errorf("sim: the voters change at instance %d, but TLogCore has fixed membership. Next: disable disk replacement and membership changes in the options", e.Instance)
 	case core.ActInstall:
 		w.installed(ev.Seat, e.Instance)
 	default:
@@ -83,9 +85,10 @@ func (w *specWriter) count(e *core.Event) {
 	}
 }
 
-// installed writes the line of a snapshot, unless it holds nothing new to the spec.
+// installed appends an Install line, unless the node's previous snapshot already covers the
+// instance.
 func (w *specWriter) installed(seat core.Seat, through core.Instance) {
-	p := &w.posts[seat]
+	p := &w.states[seat]
 	if through <= p.snap {
 		return
 	}
@@ -95,7 +98,8 @@ func (w *specWriter) installed(seat core.Seat, through core.Instance) {
 	w.add(seat, "Install", num("i", int(through)))
 }
 
-// choices adds what the spec leaves open in an action.
+// choices returns a function that adds the parameters of e to a line. They resolve the
+// nondeterministic choices of the specification's action.
 func (w *specWriter) choices(e *core.Event) func(*Line) {
 	return func(l *Line) {
 		switch e.Action {
@@ -116,10 +120,10 @@ func (w *specWriter) choices(e *core.Event) func(*Line) {
 	}
 }
 
-// round numbers the lease rounds of a ballot from 1.
+// round returns the lease round of e, renumbered so that the rounds of each ballot start at 1.
 func (w *specWriter) round(e *core.Event) int {
-	if _, ok := w.before[e.Ballot]; !ok {
-		w.before[e.Ballot] = e.Round - 1
+	if _, ok := w.baseRound[e.Ballot]; !ok {
+		w.baseRound[e.Ballot] = e.Round - 1
 	}
-	return int(e.Round - w.before[e.Ballot])
+	return int(e.Round - w.baseRound[e.Ballot])
 }

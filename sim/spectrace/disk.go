@@ -9,15 +9,16 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// The spec hands batches to the disk, one at a time, and says at a restart what
-// survived. The core tells positions only, so this finds where in the order of
-// events each batch was closed, and whether the one in flight at a crash survived.
+// The specification submits batches to the disk one at a time, and needs to know at each restart
+// which batches survived. Package core reports only log positions. This file therefore infers where
+// each batch was submitted in the sequence of events, and whether the batch in flight survived a
+// crash.
 
-// specImage is what a node's disk would give back.
+// specImage is the state that a node would recover from its disk.
 type specImage struct {
 	promised core.Ballot
 	granted  bool
-	base     core.Instance // a snapshot, or what an earlier restart found, holds all through here
+	base     core.Instance // last instance covered by a snapshot or committed at an earlier restart
 	log      map[core.Instance]specVote
 }
 
@@ -26,8 +27,8 @@ type specVote struct {
 	digest uint64
 }
 
-// take adds what an action wrote.
-func (m *specImage) take(e *core.Event) {
+// apply updates the image with the writes made by event e.
+func (m *specImage) apply(e *core.Event) {
 	m.promised = e.Promised
 	switch e.Action {
 	case core.ActAccept, core.ActPropose, core.ActHeld:
@@ -38,14 +39,15 @@ func (m *specImage) take(e *core.Event) {
 		}
 	case core.ActLeaseReq, core.ActGrant:
 		m.granted = true
-	default: // the others write nothing, or no more than the promise
+	default: // other actions write at most the promise
 	}
 }
 
-// is reports whether a restart found this image: above its commit index, entry by
-// entry; below it, what the node knew to be chosen, which memory holds. A seat that
-// doesn't vote has promised nothing.
-func (m *specImage) is(found, memory *specImage, commit core.Instance, votes bool) bool {
+// matches reports whether m is consistent with found, the state recovered at a restart. Above the
+// recovered commit index, the entries must be identical. Up to that index, m must contain the
+// chosen values, which are taken from the image memory. The promise is compared only if the node is
+// a voter.
+func (m *specImage) matches(found, memory *specImage, commit core.Instance, votes bool) bool {
 	if votes && m.promised != found.promised || m.granted != found.granted {
 		return false
 	}
@@ -55,7 +57,7 @@ func (m *specImage) is(found, memory *specImage, commit core.Instance, votes boo
 		}
 	}
 	n := 0
-	for i, v := range m.log { // any order: it counts, and all must agree
+	for i, v := range m.log { // iteration order does not affect the result
 		if i > commit {
 			n++
 			if found.log[i] != v {
@@ -66,34 +68,34 @@ func (m *specImage) is(found, memory *specImage, commit core.Instance, votes boo
 	return n == len(found.log)
 }
 
-// after returns the image with what the given events wrote.
+// after returns a copy of m with the writes of the given events applied.
 func (t *Trace) after(m specImage, events []int) specImage {
 	m.log = maps.Clone(m.log)
 	for _, i := range events {
-		m.take(&t.Events[i].Event)
+		m.apply(&t.Events[i].Event)
 	}
 	return m
 }
 
-// specDisk follows the batches of one node.
+// specDisk tracks the write batches of one node.
 type specDisk struct {
-	events  []int     // of this process, by index, that no durable batch covers
-	synced  int       // index of the newest Sync
-	image   specImage // of that batch
+	events  []int     // indexes of this process's events that are not yet durable
+	synced  int       // index of the most recent Sync event
+	image   specImage // disk contents as of that Sync
 	reached core.Position
-	known   core.Instance // commit index behind the newest event
+	commit  core.Instance // commit index after the most recent event
 }
 
-// specPlan says which lines of the disk come before and behind which event.
+// specPlan lists the Hand and Sync lines to insert before and after each event, by event index.
 type specPlan struct {
-	before, behind map[int][]string
+	before, after map[int][]string
 }
 
 func newSpecPlan() specPlan {
-	return specPlan{before: map[int][]string{}, behind: map[int][]string{}}
+	return specPlan{before: map[int][]string{}, after: map[int][]string{}}
 }
 
-// plan finds the batches of all nodes.
+// plan infers the write batches of all nodes.
 func (t *Trace) plan() (specPlan, error) {
 	p := newSpecPlan()
 	disks := make([]specDisk, t.Nodes())
@@ -102,41 +104,41 @@ func (t *Trace) plan() (specPlan, error) {
 	}
 	for i := range t.Events {
 		ev := &t.Events[i]
-		if ev.Sort != Action {
+		if ev.Kind != Action {
 			continue
 		}
 		d := &disks[ev.Seat]
 		switch ev.Event.Action {
 		case core.ActRestart:
-			if err := t.restarts(&p, d, i); err != nil {
+			if err := t.planRestart(&p, d, i); err != nil {
 				return p, err
 			}
 		case core.ActSync:
-			t.syncs(&p, d, i)
-		case core.ActInstall: // durable before it is told
+			t.planSync(&p, d, i)
+		case core.ActInstall: // a snapshot is durable before it is reported
 			d.image.base = max(d.image.base, ev.Event.Instance)
-		case core.ActHeld, core.ActGenesis, core.ActAdopt, core.ActSetting: // told elsewhere, or by no spec of this protocol
+		case core.ActHeld, core.ActGenesis, core.ActAdopt, core.ActSetting: // handled elsewhere or not part of TLogCore
 		default:
 			d.events = append(d.events, i)
 		}
-		d.known = ev.Event.Commit
+		d.commit = ev.Event.Commit
 	}
 	return p, nil
 }
 
-// syncs closes the batch that has become durable: behind the last event that it
-// covers, but not before the batch before it was durable.
-func (t *Trace) syncs(p *specPlan, d *specDisk, at int) {
+// planSync adds the lines for the batch that the Sync event at index at made durable. The batch is
+// submitted after the last event that it covers, but not before the previous batch became durable.
+func (t *Trace) planSync(p *specPlan, d *specDisk, at int) {
 	durable := t.Events[at].Event.Durable
 	k := 0
 	for k < len(d.events) && t.Events[d.events[k]].Event.Position <= durable {
 		k++
 	}
 	if k == 0 || durable == d.reached {
-		return // it holds nothing that the spec knows of
+		return // the batch contains nothing that the specification models
 	}
 	for _, i := range d.events[:k] {
-		d.image.take(&t.Events[i].Event)
+		d.image.apply(&t.Events[i].Event)
 	}
 	d.close(p, max(d.events[k-1], d.synced), at)
 	d.events = d.events[k:]
@@ -144,25 +146,27 @@ func (t *Trace) syncs(p *specPlan, d *specDisk, at int) {
 }
 
 func (d *specDisk) close(p *specPlan, behind, at int) {
-	p.behind[behind] = append(p.behind[behind], "Hand")
+	p.after[behind] = append(p.after[behind], "Hand")
 	p.before[at] = append(p.before[at], "Sync")
 	d.synced = at
 }
 
-// restarts finds what survived: the last batch known to be durable or one after it.
-func (t *Trace) restarts(p *specPlan, d *specDisk, at int) error {
+// planRestart determines which writes survived the crash before the Restart event at index at. The
+// recovered state must match either the last batch known to be durable or the batch in flight.
+func (t *Trace) planRestart(p *specPlan, d *specDisk, at int) error {
 	ev := &t.Events[at]
 	found := specImage{promised: ev.Event.Promised, granted: ev.Event.Round != 0, log: map[core.Instance]specVote{}}
 	for i := at + 1; i < len(t.Events) && t.Events[i].Seat == ev.Seat && t.Events[i].Event.Action == core.ActHeld; i++ {
-		found.take(&t.Events[i].Event)
+		found.apply(&t.Events[i].Event)
 	}
-	if ev.Event.Commit > d.known { // a snapshot was in place, and the process died before it heard
+	if ev.Event.Commit > d.commit { // a snapshot was installed just before the crash
 		d.image.base = ev.Event.Commit
 	}
 	votes := t.Voters().Has(ev.Seat)
 	memory := t.after(d.image, d.events)
-	survived := d.image.is(&found, &memory, ev.Event.Commit, votes)
-	// The batch in flight was closed when the one before it was durable, or later.
+	survived := d.image.matches(&found, &memory, ev.Event.Commit, votes)
+	// The batch in flight was submitted after the previous batch became durable, so it includes at
+	// least the events before that Sync.
 	old := slices.IndexFunc(d.events, func(i int) bool { return i > d.synced })
 	if old < 0 {
 		old = len(d.events)
@@ -174,13 +178,13 @@ func (t *Trace) restarts(p *specPlan, d *specDisk, at int) error {
 		}
 		image := t.after(d.image, d.events[:k])
 		ends := k == len(d.events) || k == 0 || t.Events[d.events[k]].Event.Position != t.Events[d.events[k-1]].Event.Position
-		survived = k >= old && ends && image.is(&found, &memory, ev.Event.Commit, votes)
+		survived = k >= old && ends && image.matches(&found, &memory, ev.Event.Commit, votes)
 		if survived {
 			d.close(p, last, at)
 		}
 	}
 	if !survived {
-		return fmt.Errorf("sim: n%d finds at its start at %s what no batch of its log left: %+v, and behind it %+v", ev.Seat, cluster.FormatTime(ev.At), d.image, found)
+		return fmt.Errorf("sim: n%d restarted at %s with a state that matches no batch written to its log: last durable state %+v, recovered state %+v", ev.Seat, cluster.FormatTime(ev.At), d.image, found)
 	}
 	found.base = ev.Event.Commit
 	*d = specDisk{synced: at, image: found}

@@ -1,4 +1,5 @@
-// Package spectrace writes down a run of the simulator as steps of the TLA+ specs: one line per
-// action of the protocol, with every choice that a spec leaves open, as small numbers
-// (tla/README.md). TLC then says whether the spec allows the run (make tla ARGS='--traces 100').
+// Package spectrace converts a simulator run into a trace for the TLA+ specification. The trace has
+// one line per protocol action, which resolves every nondeterministic choice of that action using
+// small integers. TLC can then check that the specification allows the run (make tla ARGS='--traces
+// 100'). The format is documented in tla/README.md.
 package spectrace

@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// Line is one line of a trace for the spec: an action, the node that took it,
-// and every choice that the spec leaves open, as small numbers (tla/README.md).
+// Line is one step of a trace. It contains the action, the node that performed it (numbered from
+// 1), and the action's parameters. The fields are documented in tla/README.md.
 type Line struct {
 	Action string
 	Node   int
 	Fields []Field
 }
 
-// Field is a number, a list of numbers, or a word.
+// Field is a named value in a [Line]. The value is an integer, a list of integers, or a string.
 type Field struct {
 	Name string
 	Ints []int
 	List bool
-	Word string // if not empty
+	Word string // if not empty, the field is a string and Ints is ignored
 }
 
 func (l *Line) num(name string, v int) {
@@ -35,7 +35,7 @@ func (l *Line) word(name, v string) {
 	l.Fields = append(l.Fields, Field{Name: name, Word: v})
 }
 
-// String is the line as a JSON object.
+// String returns the line as a JSON object.
 func (l *Line) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `{"a":%q,"n":%d`, l.Action, l.Node)
@@ -45,7 +45,7 @@ func (l *Line) String() string {
 	return b.String() + "}"
 }
 
-// Value is the field as JSON.
+// Value returns the field's value as JSON.
 func (f *Field) Value() string {
 	switch {
 	case f.Word != "":
@@ -60,7 +60,7 @@ func (f *Field) Value() string {
 	return "[" + strings.Join(parts, ",") + "]"
 }
 
-// Num returns a number of the line; 0 if it has none of that name.
+// Num returns the value of the named integer field, or 0 if the line has no such field.
 func (l *Line) Num(name string) int {
 	for i := range l.Fields {
 		if f := &l.Fields[i]; f.Name == name && !f.List && f.Word == "" {
@@ -70,7 +70,7 @@ func (l *Line) Num(name string) int {
 	return 0
 }
 
-// List returns a list of the line; nil if it has none of that name.
+// List returns the value of the named list field, or nil if the line has no such field.
 func (l *Line) List(name string) []int {
 	for i := range l.Fields {
 		if f := &l.Fields[i]; f.Name == name && f.List {
@@ -80,7 +80,7 @@ func (l *Line) List(name string) []int {
 	return nil
 }
 
-// With returns the line with other numbers in a field.
+// With returns a copy of the line in which the named field is set to ints.
 func (l *Line) With(name string, ints ...int) Line {
 	c := *l
 	c.Fields = slices.Clone(l.Fields)

@@ -9,11 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// Units is how many units of the spec's time a lease period has; the drift
-// bound is 200 of them, and a unit more than any rounding.
+// Units is the length of a lease period in the specification's time units. The bound on clock drift
+// is 200 units, and rounding errors are smaller than one unit.
 const Units = 10_000
 
-// Run is a run as lines, and how large a spec they need.
+// Run is a simulator run converted to trace lines. It also records the bounds that the
+// specification needs for the run, and counts of notable events.
 type Run struct {
 	Lines               []Line
 	Ballots, Instances  int
@@ -22,35 +23,38 @@ type Run struct {
 	HandOvers, Installs int
 }
 
-// specWriter turns events into lines: nodes, ballots and values become small
-// numbers, true time becomes ticks.
+// specWriter converts events to lines. It maps nodes, ballots and values to small integers, and
+// elapsed simulated time to Tick lines.
 type specWriter struct {
-	t       *Trace
-	run     Run
-	node    []int // number in the spec, by seat: voters first
-	ballots map[core.Ballot]int
-	values  map[uint64]int
-	before  map[core.Ballot]uint64 // the round before a ballot's first
-	posts   []specPost             // by seat
-	units   int64
-	skip    int // Proposes that a Master line has told
+	t         *Trace
+	run       Run
+	node      []int // maps a seat to its node number in the specification, with voters first
+	ballots   map[core.Ballot]int
+	values    map[uint64]int
+	baseRound map[core.Ballot]uint64 // offset subtracted from the lease rounds of each ballot
+	states    []nodeState            // indexed by seat
+	units     int64
+	skip      int // number of upcoming Propose events already included in a Master line
 }
 
-// specPost is a node's state after its newest line.
-type specPost struct {
+// nodeState is the state of a node after its most recent line, in terms of the specification's
+// variables.
+type nodeState struct {
 	pro       int
 	com, snap core.Instance
 	ph        string
 }
 
-// Lines turns the run into lines for the spec.
+// Lines converts the recorded events to trace lines. It returns an error if the run contains
+// behaviour that TLogCore cannot represent, such as a membership change.
 func (t *Trace) Lines() (Run, error) {
 	plan, err := t.plan()
 	if err != nil {
 		return Run{}, err
 	}
-	w := &specWriter{t: t, values: map[uint64]int{}, before: map[core.Ballot]uint64{}, node: make([]int, t.Nodes()), posts: make([]specPost, t.Nodes())}
-	w.run.Nodes, w.run.Voters = t.Nodes(), t.Voters().Len()
+	w := &specWriter{t: t, values: map[uint64]int{}, baseRound: map[core.Ballot]uint64{}, node: make([]int, t.Nodes()), states: make([]nodeState, t.Nodes())}
+	w.run.Nodes = t.Nodes()
+	w.run.Voters = t.Voters().Len()
 	voter, other := 0, w.run.Voters
 	for seat := range w.node {
 		at := &other
@@ -59,9 +63,9 @@ func (t *Trace) Lines() (Run, error) {
 		}
 		*at++
 		w.node[seat] = *at
-		w.posts[seat].ph = "f"
+		w.states[seat].ph = "f"
 	}
-	w.number()
+	w.numberBallots()
 	for i := range t.Events {
 		if err := w.events(i, &plan); err != nil {
 			return w.run, err
@@ -78,15 +82,15 @@ func (w *specWriter) events(i int, plan *specPlan) error {
 	if err := w.event(i, ev); err != nil {
 		return err
 	}
-	for _, a := range plan.behind[i] {
+	for _, a := range plan.after[i] {
 		w.add(ev.Seat, a)
 	}
 	return nil
 }
 
-// number gives ballots the smallest numbers that keep their order and their owners:
-// of b, 1 + (b-1) mod voters.
-func (w *specWriter) number() {
+// numberBallots assigns each ballot the smallest number that preserves both the order and the
+// ownership of ballots. In the specification, ballot b belongs to node 1 + (b-1) mod voters.
+func (w *specWriter) numberBallots() {
 	w.ballots = map[core.Ballot]int{{}: 0}
 	var all []core.Ballot
 	for i := range w.t.Events {
@@ -117,9 +121,9 @@ func (w *specWriter) value(digest uint64) int {
 	return w.values[digest]
 }
 
-// settle takes in the state that an event tells.
-func (w *specWriter) settle(seat core.Seat, e *core.Event) {
-	p := &w.posts[seat]
+// updateState records the commit index, promise and role that event e reports.
+func (w *specWriter) updateState(seat core.Seat, e *core.Event) {
+	p := &w.states[seat]
 	p.com = e.Commit
 	p.ph = "f"
 	if w.t.Voters().Has(seat) {
@@ -135,13 +139,13 @@ func (w *specWriter) settle(seat core.Seat, e *core.Event) {
 	w.run.Instances = max(w.run.Instances, int(e.Instance), int(e.Commit))
 }
 
-// add writes a line with the node's state behind it.
+// add appends a line for an action, with the given fields followed by the node's current state.
 func (w *specWriter) add(seat core.Seat, action string, fields ...func(*Line)) {
 	l := Line{Action: action, Node: w.node[seat]}
 	for _, f := range fields {
 		f(&l)
 	}
-	p := &w.posts[seat]
+	p := &w.states[seat]
 	l.num("pro", p.pro)
 	l.num("com", int(p.com))
 	l.num("snap", int(p.snap))
@@ -151,7 +155,7 @@ func (w *specWriter) add(seat core.Seat, action string, fields ...func(*Line)) {
 
 func num(name string, v int) func(*Line) { return func(l *Line) { l.num(name, v) } }
 
-// tick lets the time pass that has passed since the line before that looks at it.
+// tick appends a Tick line for the time that has elapsed since the previous Tick, if any time has.
 func (w *specWriter) tick(ev *Event) {
 	units := ev.At / (w.t.Period() / Units)
 	if units > w.units {
@@ -162,14 +166,15 @@ func (w *specWriter) tick(ev *Event) {
 	}
 }
 
-// masters writes a Master line: the spec proposes again in the same step.
-func (w *specWriter) masters(i int, ev *Event) error {
+// writeMaster appends a Master line. The line includes the re-proposed values, because the
+// specification re-proposes them in the same step as the election.
+func (w *specWriter) writeMaster(i int, ev *Event) error {
 	e := &ev.Event
 	again := int(e.Instance - e.Commit - 1)
 	var vals []int
 	for k := 1; k <= again; k++ {
 		if i+k >= len(w.t.Events) || w.t.Events[i+k].Event.Action != core.ActPropose || w.t.Events[i+k].Seat != ev.Seat {
-			return fmt.Errorf("sim: n%d proposes more than a window again at %s: this spec can't tell it", ev.Seat, cluster.FormatTime(ev.At))
+			return fmt.Errorf("sim: n%d re-proposes more than one window of entries at %s, which TLogCore cannot represent", ev.Seat, cluster.FormatTime(ev.At))
 		}
 		vals = append(vals, w.value(w.t.Events[i+k].Event.ValueHash))
 	}

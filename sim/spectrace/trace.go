@@ -6,66 +6,67 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Trace is what a run looks like to the spec: the spec actions of all nodes in
-// their true order, with what nodes found on their disks at starts, what they served
-// and which checkpoints became durable. It decides nothing.
+// Trace records the events of a run that are relevant to the specification, in the order in which
+// they occurred across all nodes. These are protocol actions, the state recovered at each start,
+// reads served under a lease, and durable checkpoints. Recording does not affect the run.
 type Trace struct {
 	w      *cluster.World
 	Events []Event
-	snaps  [config.MaxNodes]core.Instance // newest checkpoint noted, by seat
+	snaps  [config.MaxNodes]core.Instance // most recent checkpoint recorded for each node
 }
 
-// Kind says what a Event is of.
+// Kind is the type of an [Event].
 type Kind uint8
 
-// The sorts of events of a Trace.
+// The kinds of events in a Trace.
 const (
-	Action     Kind = iota // of the core
-	Read                   // a read under a lease showed the state after Event.Instance
-	Checkpoint             // the store durably is the state after Event.Instance
+	Action     Kind = iota // a protocol action reported by package core
+	Read                   // a read under a lease observed the state after Event.Instance
+	Checkpoint             // the state after Event.Instance became durable in the store file
 )
 
-// Event is one line in the making.
+// Event is a recorded event that has not yet been converted to a [Line].
 type Event struct {
-	At    int64 // true time, ns since the run began
+	At    int64 // simulated time in nanoseconds since the start of the run
 	Seat  core.Seat
 	Life  uint32
-	Sort  Kind
+	Kind  Kind
 	Event core.Event
 }
 
-// Record lets the run keep its spec actions. To be called before Run.
+// Record starts recording the events of w and returns the Trace that collects them. It must be
+// called before the simulation runs.
 func Record(w *cluster.World) *Trace {
 	t := &Trace{w: w}
 	w.Checks = recorder{w.Checks, t}
 	return t
 }
 
-// recorder notes what a world tells its observer.
+// recorder wraps the simulation's Observer and adds events to a Trace before forwarding them.
 type recorder struct {
 	cluster.Observer
 	trace *Trace
 }
 
-// Started notes what a process has found on its disk.
+// Started records the state that a node has recovered from its disk.
 func (r recorder) Started(n *cluster.Node) {
 	r.trace.started(n)
 	r.Observer.Started(n)
 }
 
-// Checkpointed notes how far a store durably reaches.
+// Checkpointed records that a checkpoint of a node has become durable.
 func (r recorder) Checkpointed(n *cluster.Node) {
 	r.trace.checkpointed(n)
 	r.Observer.Checkpointed(n)
 }
 
-// LeaseRead notes that a read was served.
+// LeaseRead records that a node has served a read at instance i.
 func (r recorder) LeaseRead(n *cluster.Node, i core.Instance) {
 	r.trace.note(n, Read, core.Event{Instance: i})
 	r.Observer.LeaseRead(n, i)
 }
 
-// Traced notes a step of the protocol.
+// Traced records a protocol action.
 func (r recorder) Traced(n *cluster.Node, e *core.Event) {
 	r.trace.note(n, Action, *e)
 	r.Observer.Traced(n, e)
@@ -75,14 +76,14 @@ func (t *Trace) note(n *cluster.Node, sort Kind, e core.Event) {
 	t.Events = append(t.Events, Event{t.w.Now, n.Seat, n.Life, sort, e})
 }
 
-// started takes in what a node that starts has found on its disk.
 func (t *Trace) started(n *cluster.Node) {
 	for _, e := range n.Replica.Restarted() {
 		t.note(n, Action, e)
 	}
 }
 
-// checkpointed takes in that a job has changed a node's store.
+// checkpointed records a Checkpoint event if the node's latest checkpoint is newer than the last
+// one recorded.
 func (t *Trace) checkpointed(n *cluster.Node) {
 	if n.Replica == nil {
 		return
@@ -94,11 +95,11 @@ func (t *Trace) checkpointed(n *cluster.Node) {
 	}
 }
 
-// Voters returns the seats that vote in this run.
+// Voters returns the set of nodes that vote in this run.
 func (t *Trace) Voters() core.SeatSet { return t.w.Opts.Voters() }
 
-// Nodes returns how many seats there are.
+// Nodes returns the number of nodes, including learners.
 func (t *Trace) Nodes() int { return t.w.Opts.Nodes }
 
-// Period returns the lease period of all nodes, ns.
+// Period returns the lease period in nanoseconds. It is the same on all nodes.
 func (t *Trace) Period() int64 { return int64(t.w.Opts.Lease) }

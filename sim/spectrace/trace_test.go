@@ -14,7 +14,7 @@ import (
 
 // A sample of traces must have what traces are there to check; TLC checks the rest
 // (tlacheck --traces).
-func TestTracesTellWhatHappened(t *testing.T) {
+func TestSampledTracesContainEveryAction(t *testing.T) {
 	var all spectrace.Run
 	names := map[string]int{}
 	sizes := map[[2]int]bool{}

@@ -57,7 +57,7 @@ func readFile(t *testing.T, name string) string {
 
 func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 	m := newManaged(t, "__tainted_max_value_size = 1024", "")
-	m.expect(exitConfig, "--node stranger -daemonize", "not known in config")
+	m.expect(exitConfig, "--node nosuchnode -daemonize", "not known in config")
 	require.NoError(t, exec.Command("arakoon", "--node", "n0", "-daemonize").Run())
 	m.awaitLog(0, "node started")
 	pid, err := strconv.Atoi(regexp.MustCompile(`(\d+)/0000`).FindStringSubmatch(m.log(0))[1])
@@ -85,7 +85,7 @@ func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
 	m.start(0)
 	m.expect(0, "--benchmark -max_n 12 -tx_size 5 -n_clients 2", "^master\nset\nset_tx\nget\nmulti_get\nrange\nrange_entries\n$")
 	require.Regexp(t, `(?s)^master: 12 in .*\nrange_entries: 12 in `, readFile(t, "c2"))
-	m.expect(2, "--benchmark -scenario walk", "no phase is called")
+	m.expect(2, "--benchmark -scenario walk", "unknown phase")
 	m.expect(0, "--set k v", "")
 	m.stop(0)
 

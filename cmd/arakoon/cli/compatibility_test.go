@@ -50,8 +50,8 @@ func arakoonNames(t *testing.T) map[string][]string {
 func refusedByCode(kind, name string) (why string, known bool) {
 	switch kind {
 	case "option":
-		places := map[config.SectionKind]string{config.SectionGlobal: "global", config.SectionNode: "node", config.SectionLog: "log", config.SectionBatch: "batch", config.SectionNursery: "nursery"}
-		k := slices.IndexFunc(config.Options, func(o config.Option) bool { return places[o.Section]+"."+o.Key == name })
+		sections := map[config.SectionKind]string{config.SectionGlobal: "global", config.SectionNode: "node", config.SectionLog: "log", config.SectionBatch: "batch", config.SectionNursery: "nursery"}
+		k := slices.IndexFunc(config.Options, func(o config.Option) bool { return sections[o.Section]+"."+o.Key == name })
 		if k >= 0 && config.Options[k].Effect == config.Inert {
 			why = config.Options[k].Description
 		}

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
@@ -14,15 +16,33 @@ func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 			m.services[machineOf(n)] += " --node arakoon_" + machineOf(n)[2:]
 		}
 	}
-	m.replay("A first node")
+	m.replay("Install a package")
 	m.services["m10"] += " --node arakoon_0"
 	m.ok("m10", `sed -i '/^cluster_id/a lease_period = 1' /var/lib/arakoon/arakoon.ini`)
-	m.replay("Three out of one")
-	m.replay("Upgrade")
+	m.replay("Grow a single node into a cluster")
+	m.replay("Upgrade the binary")
 	m.survives("m11")
 }
 
-func TestInstall_ThreeAtOnce(t *testing.T) {
+func TestInstall_SetUpACluster(t *testing.T) {
 	t.Parallel()
-	newMachines(t).replay("Three at once")
+	m := newMachines(t)
+	m.replay("Step 1: Generate the configuration and certificates")
+	// init writes the real default directory and ports. Setting them again in a command lets m
+	// replace them with those of the test.
+	m.ok("m10", `sed -i -e 's,^home.*,home = /var/lib/arakoon,' -e 's/^client_port.*/client_port = 4000/' `+
+		`-e 's/^messaging_port.*/messaging_port = 4010/' -e 's/^admin_port.*/admin_port = 4020/' /etc/arakoon.ini`)
+	m.ok("m10", `sed -i '/^cluster_id/a lease_period = 1' /etc/arakoon.ini`)
+	m.replay("Step 2: Copy the files to each machine")
+	m.replay("Step 3: Start the nodes")
+	m.replay("Step 4: Verify the cluster")
+	m.replay("Step 5: Pin the cluster incarnation")
+
+	incarnation := m.ok("m10", "arakoon status | grep ^cluster_incarnation")
+	for n := range 3 {
+		require.Equal(t, incarnation, m.ok(machineOf(n), "grep ^cluster_incarnation /etc/arakoon.ini"))
+	}
+	m.restart("m12")
+	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
+	m.survives("m11")
 }

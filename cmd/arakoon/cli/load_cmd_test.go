@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Limit: line of a file for `arakoon load`
+// Limit: Line length for `arakoon load`
 func TestLoad_KeepsNoEndlessLine(t *testing.T) {
 	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: time.Second}}
 	endless := io.MultiReader(strings.NewReader("a\t1\n"), forever('x'))

@@ -79,7 +79,7 @@ func (m *machines) writeConfig(file string, nodes ...int) {
 	}
 }
 
-// boot starts nodes with a file, and waits until they answer.
+// boot starts nodes with a configuration file, and waits until they respond.
 func (m *machines) boot(file string, nodes ...int) {
 	m.writeConfig(file, nodes...)
 	for _, n := range nodes {
@@ -165,7 +165,7 @@ func (m *machines) restart(machine string) {
 	m.startService(machine)
 }
 
-// startService returns when the node answers, as a service manager does that is notified.
+// startService returns when the node responds, as a service manager does that is notified.
 func (m *machines) startService(machine string) {
 	node := "arakoon_" + strings.TrimPrefix(machine, "m1")
 	m.start(machine, cmp.Or(m.services[machine], "arakoon server --node "+node))

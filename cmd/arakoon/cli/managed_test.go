@@ -46,7 +46,7 @@ func newManaged(t *testing.T, global string, sections ...string) *managed {
 	return m
 }
 
-// addNode makes a node's folders, and writes the file anew.
+// addNode makes a node's folders, and rewrites the configuration file.
 func (m *managed) addNode(section string) {
 	for _, dir := range []string{"db", "log", "tlf", "head"} {
 		require.NoError(m.t, os.MkdirAll(fmt.Sprintf("n%d/%s", len(m.sections), dir), 0o700))
@@ -65,7 +65,7 @@ func (m *managed) addNode(section string) {
 	require.NoError(m.t, os.WriteFile(managedFile, []byte(text), 0o600))
 }
 
-// start starts a node, and waits until its client port answers.
+// start starts a node, and waits until its client port responds.
 func (m *managed) start(k int, more ...string) {
 	m.t.Helper()
 	node := exec.Command("arakoon", append([]string{"--node", fmt.Sprint("n", k), "-config", managedFile, "-start"}, more...)...)

@@ -63,7 +63,8 @@ func (d *day) after(written int64) content {
 	return content{d.imported.Keys + written, sum.String()}
 }
 
-// write writes until stop is called. It repeats only what was refused or not answered for lack of a master.
+// write writes until stop is called. It repeats only updates that were refused or got no response
+// because there was no master.
 func (d *day) write() (stop func() error) {
 	more, cancel := context.WithCancel(d.t.Context())
 	ended := make(chan error, 1)

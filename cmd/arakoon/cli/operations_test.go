@@ -92,7 +92,7 @@ func threeMachines(t *testing.T, file string) *machines {
 	return m
 }
 
-// survives shows that the new votes count: the cluster goes on without a founder.
+// survives shows that the new votes count: the cluster goes on without one of the original voters.
 func (m *machines) survives(machine string) {
 	m.powerOff(machine)
 	require.Equal(m.t, "green\n", m.ok("m10", "arakoon get colour"))
@@ -116,7 +116,8 @@ func TestOperations_AnotherAddress(t *testing.T) {
 
 func TestOperations_MoreMembers(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.replay("Add and remove members")
+	m.replay("Add members")
+	m.replay("Remove a member")
 	m.survives("m12")
 }
 

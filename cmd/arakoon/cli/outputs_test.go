@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestANodeOutlivesItsOutputs: whoever takes what a node prints may go, stop or run out
-// of room; the node starts, serves, and ends cleanly all the same.
+// TestANodeOutlivesItsOutputs: the reader of a node's output may exit, stall or run out of space.
+// The node still starts, serves requests, and exits cleanly.
 func TestANodeOutlivesItsOutputs(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -25,7 +25,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 			return w
 		}},
 		{name: "the reader has stopped", out: fullPipe},
-		{name: "no room", out: func(t *testing.T) *os.File {
+		{name: "no space", out: func(t *testing.T) *os.File {
 			f, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 			require.NoError(t, err)
 			return f

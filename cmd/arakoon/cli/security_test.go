@@ -16,7 +16,8 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	m.replay("Enable TLS on a new cluster")
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
 
-	m.replay("Rotate certificates")
+	m.replay("Renew certificates")
+	m.replay("Replace the CA")
 	require.Contains(t, m.exits(exitDenied, "m10", "until arakoon get colour --tls-cert old/admin.crt --timeout 1s 2>&1 | grep -q 'no connection'; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
 		"does not trust the CA of the local certificate")
 

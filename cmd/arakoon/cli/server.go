@@ -250,7 +250,7 @@ func admitNewNodes(server *realnet.Server, started *config.Config) {
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
-		if nodes := peerNodes(cfg); !reflect.DeepEqual(nodes, admitted) && server.Welcome(nodes) == nil {
+		if nodes := peerNodes(cfg); !reflect.DeepEqual(nodes, admitted) && server.AdmitNodes(nodes) == nil {
 			admitted = nodes
 		}
 	}

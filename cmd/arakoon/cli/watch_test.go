@@ -26,5 +26,5 @@ func TestWatch_TheProgramAndTheCommandOfItsPage(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 
 	m.ok("m10", "touch ../m11/seen ../m12/seen")
-	m.replay("The program, and the same as one command")
+	m.replay("Watch from the command line")
 }

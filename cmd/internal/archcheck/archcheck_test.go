@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatLiesAboutInTheRootIsNamed(t *testing.T) {
+func TestUnexpectedRootEntriesAreReported(t *testing.T) {
 	entries := fstest.MapFS{"core/a.go": {}, ".ci/run": {}, "bin/x": {}, "a.prof": {}, "go.mod": {}, "left.out": {}}
 	top, err := entries.ReadDir(".")
 	require.NoError(t, err)
@@ -33,32 +33,32 @@ func snippet(t *testing.T, name, text string) *source {
 func TestEachRuleCanFail(t *testing.T) {
 	own := `import _ "` + modulePath + "/"
 	for _, c := range []struct{ name, file, body, want string }{
-		{"core knows nobody", "core/a.go", own + `core/tlog"`, "the protocol is a pure function"},
-		{"tlog knows no replica", "core/tlog/a.go", own + `core/replica"`, "the log writes the core's records"},
-		{"store knows no log", "kvstore/a.go", own + `core/tlog"`, "the state machine needs"},
-		{"model shares no store", "model/explore/a.go", own + `kvstore"`, "judges nothing"},
-		{"sim meets realnet", "sim/a.go", own + `realnet/wire"`, "never meet"},
-		{"sim's test meets realnet", "sim/a_test.go", own + `realnet"`, "never meet"},
-		{"realnet meets sim", "realnet/a.go", own + `sim"`, "never meet"},
-		{"wire knows no store", "realnet/wire/a.go", own + `kvstore"`, "frames carry"},
-		{"client links no server", "realnet/client/a.go", own + `realnet"`, "links neither"},
-		{"client links no core", "realnet/client/a.go", own + `core"`, "links neither"},
+		{"core imports the log", "core/a.go", own + `core/tlog"`, "the protocol is a pure function"},
+		{"tlog knows no replica", "core/tlog/a.go", own + `core/replica"`, "the log only stores protocol records"},
+		{"store knows no log", "kvstore/a.go", own + `core/tlog"`, "the state machine depends only"},
+		{"model shares no store", "model/explore/a.go", own + `kvstore"`, "must not share code"},
+		{"sim meets realnet", "sim/a.go", own + `realnet/wire"`, "must not depend on each other"},
+		{"sim's test meets realnet", "sim/a_test.go", own + `realnet"`, "must not depend on each other"},
+		{"realnet meets sim", "realnet/a.go", own + `sim"`, "must not depend on each other"},
+		{"wire knows no store", "realnet/wire/a.go", own + `kvstore"`, "only encodes messages"},
+		{"client links no server", "realnet/client/a.go", own + `realnet"`, "must not link in the server"},
+		{"client links no core", "realnet/client/a.go", own + `core"`, "must not link in the server"},
 		{"only its examples import simtest", "sim/internal/replay/a.go", own + `sim/simtest"`, "only its examples"},
 		{"simtest has no sockets", "sim/simtest/a.go", own + `realnet/peer"`, "may not import"},
-		{"nobody imports cmd", "realnet/a.go", own + `cmd/arakoon"`, "nobody imports cmd"},
+		{"import of cmd", "realnet/a.go", own + `cmd/arakoon"`, "must not import cmd"},
 		{"folder without a rule", "util/a.go", own + `core"`, "has no rule"},
-		{"client is std only", "realnet/client/a.go", `import _ "golang.org/x/sys/unix"`, "not in the table"},
-		{"module not in the table", "sim/a.go", `import _ "github.com/tidwall/btree"`, "not in the table"},
-		{"test module in production code", "core/a.go", `import _ "github.com/stretchr/testify/require"`, "not in the table"},
-		{"file", "core/tlog/a.go", `import _ "os"`, "files come through core/disk"},
-		{"process", "core/a.go", `import _ "os/exec"`, "starts processes"},
+		{"client is std only", "realnet/client/a.go", `import _ "golang.org/x/sys/unix"`, "is not listed"},
+		{"module not in the table", "sim/a.go", `import _ "github.com/tidwall/btree"`, "is not listed"},
+		{"test module in production code", "core/a.go", `import _ "github.com/stretchr/testify/require"`, "is not listed"},
+		{"file", "core/tlog/a.go", `import _ "os"`, "access files through core/disk"},
+		{"process", "core/a.go", `import _ "os/exec"`, "must not start processes"},
 		{"socket", "sim/a.go", `import _ "net/http"`, "through Step"},
-		{"lock", "kvstore/a.go", `import _ "sync"`, "one owner per node"},
-		{"atomic", "core/a.go", `import _ "sync/atomic"`, "one owner per node"},
+		{"lock", "kvstore/a.go", `import _ "sync"`, "a single goroutine owns each node"},
+		{"atomic", "core/a.go", `import _ "sync/atomic"`, "a single goroutine owns each node"},
 		{"old random numbers", "sim/a.go", `import _ "math/rand"`, "named streams"},
 		{"global random numbers", "sim/a.go", `import "math/rand/v2"; var x = rand.IntN(3)`, "named streams"},
-		{"hidden clock", "core/a.go", `import "time"; var x = time.Now()`, "comes in as a core.Time"},
-		{"renamed clock", "core/a.go", `import ti "time"; var x = ti.Since`, "comes in as a core.Time"},
+		{"hidden clock", "core/a.go", `import "time"; var x = time.Now()`, "as a core.Time argument"},
+		{"renamed clock", "core/a.go", `import ti "time"; var x = ti.Since`, "as a core.Time argument"},
 		{"goroutine", "core/a.go", `func f() { go f() }`, "go statement"},
 		{"channel", "core/a.go", `var c chan int`, "channel"},
 		{"send", "core/a.go", `func f[C any](c C) { g(c) <- 1 }`, "channel send"},
@@ -69,14 +69,14 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"map order", "core/a.go", `func f(m map[int]int) { for range m { f(m) } }`, "range over a map"},
 		{"named map order", "core/a.go", "type m map[int]int\nfunc f(m m) {\nfor range m { f(m) } }", "range over a map"},
 		{"map keys order", "core/a.go", `import "maps"; func f(m map[int]int) { for range maps.Keys(m) { f(m) } }`, "range over a map"},
-		{"skip", "core/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "guards nothing"},
+		{"skip", "core/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "must not be skipped"},
 		{"race unseen", "core/a_test.go", `func f() { go f() }`, "race detector"},
-		{"short", "realnet/a_test.go", `import "testing"; var x = testing.Short()`, "guards nothing"},
-		{"skip in an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "guards nothing"},
-		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "never meet"},
-		{"unfinished", "README.md", "TO" + "DO: more", "is finished"},
-		{"planted bug", "core/a.go", "func f() bool { return Injected(Bu" + "gVoteBeforeSync) }", "sources have none"},
-		{"machine path", "docs/a.md", "see /wor" + "k/main", "means nothing on another"},
+		{"short", "realnet/a_test.go", `import "testing"; var x = testing.Short()`, "must not be skipped"},
+		{"skip in an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "must not be skipped"},
+		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "must not depend on each other"},
+		{"unfinished", "README.md", "TO" + "DO: more", "finish the work"},
+		{"injected bug", "core/a.go", "func f() bool { return Injected(Bu" + "gVoteBeforeSync) }", "not in production code"},
+		{"machine path", "docs/a.md", "see /wor" + "k/main", "specific to one machine"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := c.body
@@ -118,22 +118,23 @@ func TestRulesLetGoodCodePass(t *testing.T) {
 	}
 }
 
-// TestEveryLimitHasItsTest shows that a row without a test is found, and a test without a row.
+// TestEveryLimitHasItsTest checks that rows without a test and tests without a row are reported.
 func TestEveryLimitHasItsTest(t *testing.T) {
-	page := snippet(t, limitsPage, "## Limits\n\n| what | how much | beyond it |\n|---|---|---|\n| keys | 3 | refused |\n\n## More\n\n| values | 1 | |\n")
+	const header = "| Resource | Limit |\n|---|---|\n"
+	page := snippet(t, limitsPage, "# Limits\n\n"+header+"| keys | 3 |\n\n## More\n\n"+header+"| values | 1 |\n")
 	test := func(row string) *source {
 		return snippet(t, "core/a_test.go", "package core\n\n"+limitMark+row+"\nfunc TestX() {}\n")
 	}
-	require.Empty(t, checkLimitRows([]*source{page, test("keys")}))
-	found := checkLimitRows([]*source{page, test("values")})
+	require.Empty(t, checkLimitRows([]*source{page, test("keys"), test("values")}))
+	found := checkLimitRows([]*source{page, test("keys"), test("leases")})
 	require.Len(t, found, 2)
-	require.Contains(t, found[0].String(), "docs/reference/limits.md:5: limits: no test goes beyond")
-	require.Contains(t, found[1].String(), "core/a_test.go:3: limits: the table of limits")
+	require.Contains(t, found[0].String(), "docs/reference/limits.md:11: limits: no test exceeds")
+	require.Contains(t, found[1].String(), "core/a_test.go:3: limits: docs/reference/limits.md has no table row")
 }
 
-// TestCitationsLeadSomewhere shows what counts as a citation, and where it may lead.
-func TestCitationsLeadSomewhere(t *testing.T) {
-	c := &cited{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "LVMUT_x": true, "core/tlog": true}, tests: " TestAccept_Replaces"}
+// TestCitationsMustExist checks which references are recognized and which targets are accepted.
+func TestCitationsMustExist(t *testing.T) {
+	c := &repoIndex{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "LVMUT_x": true, "core/tlog": true}, tests: " TestAccept_Replaces"}
 	page := snippet(t, "docs/x.md", "# Two words, one heading\n")
 	c.texts = map[string]*source{"docs/x.md": page, "Makefile": snippet(t, "Makefile", "\nbuild: ## compile\n")}
 	for _, alive := range []string{"core/a.go", "a.go", "../core/a.go", "TestAccept", "LVMUT_x", "[x](x.md#two-words-one-heading)", "NAME.cfg", "core/tlog", "`make build`", "make sure"} {

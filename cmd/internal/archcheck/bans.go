@@ -9,50 +9,52 @@ import (
 	"strings"
 )
 
-// pureTrees run in the simulator byte for byte as in production, so nothing in
-// them may depend on anything but its inputs.
+// pureTrees lists the directory trees whose code runs inside the deterministic simulator. The
+// behaviour of this code must depend only on its inputs.
 var pureTrees = []string{"core", "kvstore", "model", "sim"}
 
-// bannedImports with the reason; "x/" bans all below x as well.
+// bannedImports lists the packages that deterministic code must not import. A path that ends in a
+// slash matches all packages below it.
 var bannedImports = []struct{ path, reason string }{
-	{"os", "files come through core/disk, the environment through a Config"},
-	{"os/", "a pure package neither starts processes nor takes signals"},
-	{"net", "messages come through Step"},
-	{"net/", "messages come through Step"},
-	{"syscall", "the host talks to the kernel"},
-	{"golang.org/x/sys", "the host talks to the kernel"},
-	{"io/ioutil", "files come through core/disk"},
-	{"log", "the host decides what is logged; trace events say what happened"},
-	{"log/", "the host decides what is logged; trace events say what happened"},
-	{"math/rand", "random numbers are named streams of the seed"},
-	{"crypto/rand", "random numbers are named streams of the seed; true randomness comes through a Config"},
-	{"runtime", "a decision that depends on the runtime can't be replayed"},
-	{"context", "nothing below the hosts waits, so nothing is cancelled"},
-	{"sync", "one owner per node; views are immutable"},
-	{"sync/", "one owner per node; views are immutable"},
+	{"os", "access files through core/disk, and pass settings in a Config"},
+	{"os/", "deterministic code must not start processes or handle signals"},
+	{"net", "deterministic code receives messages only through Step"},
+	{"net/", "deterministic code receives messages only through Step"},
+	{"syscall", "deterministic code must not make system calls"},
+	{"golang.org/x/sys", "deterministic code must not make system calls"},
+	{"io/ioutil", "access files through core/disk"},
+	{"log", "deterministic code must emit trace events and leave logging to its caller"},
+	{"log/", "deterministic code must emit trace events and leave logging to its caller"},
+	{"math/rand", "use named streams derived from the seed"},
+	{"crypto/rand", "use named streams derived from the seed, or pass a source of true randomness in a Config"},
+	{"runtime", "behaviour that depends on the runtime cannot be replayed"},
+	{"context", "deterministic code never blocks, so it has nothing to cancel"},
+	{"sync", "a single goroutine owns each node, and shared views are immutable"},
+	{"sync/", "a single goroutine owns each node, and shared views are immutable"},
 }
 
-// allowedImports are the exceptions to bannedImports.
+// allowedImports lists the exceptions to bannedImports.
 var allowedImports = []struct{ dir, path, reason string }{
-	{"core/replica", "sync/atomic", "many goroutines read the published pair"},
-	{"kvstore", "sync/atomic", "counts of immutable views that many goroutines hold"},
-	{"kvstore/function", "context", "a call passes it on to the client"},
+	{"core/replica", "sync/atomic", "many goroutines read the published view and lease"},
+	{"kvstore", "sync/atomic", "reference counts of immutable views that are shared between goroutines"},
+	{"kvstore/function", "context", "a call forwards its context to the client"},
 }
 
-// bannedFuncs may not be called or named.
+// bannedFuncs lists the functions that deterministic code must not call or reference.
 var bannedFuncs = []struct {
 	pkg    string
 	names  []string
 	reason string
 }{
 	{"time", []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"},
-		"time comes in as a core.Time"},
+		"take the current time as a core.Time argument"},
 	{"math/rand/v2", []string{"Int", "IntN", "Int32", "Int32N", "Int64", "Int64N", "Uint", "UintN", "Uint32", "Uint32N",
 		"Uint64", "Uint64N", "Float32", "Float64", "NormFloat64", "ExpFloat64", "N", "Perm", "Shuffle"},
-		"random numbers are named streams of the seed"},
+		"use named streams derived from the seed"},
 }
 
-// pure reports whether the file belongs to one of the pureTrees.
+// pure reports whether the file must be deterministic. This applies to all files in pureTrees
+// except for simtest, the simulator's command line and the mutation switches.
 func (s *source) pure() bool {
 	if below(s.Dir(), simtest) || below(s.Dir(), simCLI) || below(s.Dir(), mutantSwitches) {
 		return false
@@ -62,10 +64,10 @@ func (s *source) pure() bool {
 
 func checkBans(s *source) []finding {
 	if s.isTest() || !s.pure() {
-		return checkTestHabits(s)
+		return checkTestFile(s)
 	}
-	names := map[string]string{} // local name of an import -> its path
-	explained := token.NoPos     // up to here an outer loop has said why order can't matter
+	names := map[string]string{} // maps the local name of each import to its path
+	explained := token.NoPos     // end of the last map range loop, whose check covers nested loops
 	var all []finding
 	for _, spec := range s.AST.Imports {
 		used, _ := strconv.Unquote(spec.Path.Value)
@@ -107,28 +109,29 @@ func (s *source) checkBannedImport(p token.Pos, used string) []finding {
 	return nil
 }
 
-// checkNode looks for what is banned as syntax.
+// checkNode reports n if it is a construct that deterministic code must not use, such as a
+// goroutine, a channel or floating point.
 func (s *source) checkNode(n ast.Node, names map[string]string) []finding {
 	switch n := n.(type) {
 	case *ast.GoStmt:
-		return s.at(n.Pos(), "pure", "go statement: the host runs Jobs")
+		return s.at(n.Pos(), "pure", "go statement: deterministic code must return background work to its caller as a Job")
 	case *ast.SelectStmt:
-		return s.at(n.Pos(), "pure", "select: the host waits, a pure package is called")
+		return s.at(n.Pos(), "pure", "select statement: deterministic code must not block")
 	case *ast.ChanType:
-		return s.at(n.Pos(), "pure", "channel: inputs and outputs are values")
+		return s.at(n.Pos(), "pure", "channel: deterministic code must use arguments and return values instead")
 	case *ast.SendStmt:
-		return s.at(n.Pos(), "pure", "channel send: inputs and outputs are values")
+		return s.at(n.Pos(), "pure", "channel send: deterministic code must use arguments and return values instead")
 	case *ast.UnaryExpr:
 		if n.Op == token.ARROW {
-			return s.at(n.Pos(), "pure", "channel receive: inputs and outputs are values")
+			return s.at(n.Pos(), "pure", "channel receive: deterministic code must use arguments and return values instead")
 		}
 	case *ast.BasicLit:
 		if n.Kind == token.FLOAT {
-			return s.at(n.Pos(), "float", "floating point: machines may round differently; use integers")
+			return s.at(n.Pos(), "float", "floating point: use integers, because rounding may differ between machines")
 		}
 	case *ast.Ident:
 		if n.Name == "float64" || n.Name == "float32" {
-			return s.at(n.Pos(), "float", "floating point: machines may round differently; use integers")
+			return s.at(n.Pos(), "float", "floating point: use integers, because rounding may differ between machines")
 		}
 	case *ast.SelectorExpr:
 		return s.checkBannedFunc(n, names)
@@ -142,7 +145,7 @@ func (s *source) checkBannedFunc(n *ast.SelectorExpr, names map[string]string) [
 		return nil
 	}
 	if s.Dir() == "kvstore/function/functiontest" && n.Sel.Name == "Sleep" {
-		return nil // it moves the virtual clock of a test
+		return nil // in functiontest, Sleep only advances the virtual clock of a test
 	}
 	for _, b := range bannedFuncs {
 		if names[pkg.Name] == b.pkg && slices.Contains(b.names, n.Sel.Name) {
@@ -152,13 +155,13 @@ func (s *source) checkBannedFunc(n *ast.SelectorExpr, names map[string]string) [
 	return nil
 }
 
-// checkRange wants a comment wherever the order of a map could leak. One comment
-// speaks for the loops inside as well.
+// checkRange reports a range loop over a map unless it has a comment, which should explain why the
+// iteration order does not matter. A comment on an outer loop also covers the loops nested in it.
 func (s *source) checkRange(n *ast.RangeStmt) []finding {
 	if s.hasComment(s.line(n.Pos())) {
 		return nil
 	}
-	return s.at(n.Pos(), "maporder", "range over a map: sort the keys, or say in a comment why the order can't matter")
+	return s.at(n.Pos(), "maporder", "range over a map: sort the keys, or explain in a comment why the order does not matter")
 }
 
 func (s *source) rangesOverMap(x ast.Expr) bool {
@@ -181,10 +184,11 @@ func (s *source) rangesOverMap(x ast.Expr) bool {
 	return isMap
 }
 
-// hasComment reports whether a comment stands on the line or ends just above.
+// hasComment reports whether a comment starts on the given line or ends on the line above.
 func (s *source) hasComment(line int) bool {
 	for _, group := range s.AST.Comments {
-		first, last := s.line(group.Pos()), s.line(group.End())
+		first := s.line(group.Pos())
+		last := s.line(group.End())
 		if first == line || last == line-1 {
 			return true
 		}
@@ -192,13 +196,13 @@ func (s *source) hasComment(line int) bool {
 	return false
 }
 
-// checkTestHabits looks for tests that skip, everywhere, and for those of pure
-// packages that the race detector must watch without knowing them.
-func checkTestHabits(s *source) []finding {
+// checkTestFile reports skipped tests, and concurrent tests in deterministic packages that "make
+// test" would not run with the race detector.
+func checkTestFile(s *source) []finding {
 	if !s.isTest() {
 		return nil
 	}
-	all := s.checkRaced()
+	all := s.checkConcurrentTestName()
 	ast.Inspect(s.AST, func(n ast.Node) bool {
 		sel, ok := n.(*ast.SelectorExpr)
 		if !ok {
@@ -209,20 +213,21 @@ func checkTestHabits(s *source) []finding {
 			return true
 		}
 		skips := slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && len(x.Name) <= 2
-		// End-to-end tests have a short form. They skip only through their harness, which turns
-		// a skip into a failure in the nightly run.
+		// End-to-end tests may use testing.Short. They may skip only through their harness, which
+		// turns a skip into a failure in the nightly run.
 		shortens := x.Name == "testing" && sel.Sel.Name == "Short" && !below(s.Dir(), e2eTests)
 		if skips || shortens {
-			all = append(all, s.at(n.Pos(), "noskip", "%s.%s: a test that doesn't run guards nothing", x.Name, sel.Sel.Name)...)
+			all = append(all, s.at(n.Pos(), "noskip", "%s.%s: tests must not be skipped or shortened, because that hides failures", x.Name, sel.Sel.Name)...)
 		}
 		return true
 	})
 	return all
 }
 
-// checkRaced wants a name that "make test" knows where a test of a pure package
-// starts goroutines: the others run without the race detector, ten times faster.
-func (s *source) checkRaced() []finding {
+// checkConcurrentTestName reports a test file in a deterministic package that starts goroutines but
+// has no test with "Beside" in its name. In these packages, "make test" enables the race detector
+// only for such tests, because it makes them ten times slower.
+func (s *source) checkConcurrentTestName() []finding {
 	started := token.NoPos
 	named := false
 	ast.Inspect(s.AST, func(n ast.Node) bool {
@@ -241,5 +246,5 @@ func (s *source) checkRaced() []finding {
 	if started == token.NoPos || named || !s.pure() {
 		return nil
 	}
-	return s.at(started, "raced", "a goroutine, and no test in this file has Beside in its name: the race detector watches only those")
+	return s.at(started, "raced", "this file starts a goroutine, so its concurrent tests need Beside in their names to be run with the race detector")
 }

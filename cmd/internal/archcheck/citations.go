@@ -8,32 +8,33 @@ import (
 	"strings"
 )
 
-// Comments and documents cite files, tests, models of the spec and headings. Each must be
-// in the repository: a reader who doesn't find it has lost the reason that it was to give.
+// citations lists the kinds of references that comments and documents may contain, such as file
+// names, test names, TLA+ models and links. The target of every reference must exist in the
+// repository, because readers cannot follow a stale reference.
 var citations = []struct {
-	pattern *regexp.Regexp // its first group is what is cited
-	leads   func(c *cited, from *source, what string) bool
+	pattern *regexp.Regexp // the first capture group is the reference
+	exists  func(c *repoIndex, from *source, what string) bool
 }{
-	{regexp.MustCompile(`([\w./-]*[a-zA-Z]\w*\.(?:go|md|tla|cfg|schedule))\b`), (*cited).file},
-	{regexp.MustCompile(`\b(Test[A-Z]\w*)`), (*cited).test},
-	{regexp.MustCompile(`\b([A-Z]{0,2}MUT_\w+)`), (*cited).model},
-	{regexp.MustCompile(`\]\(([^)\s]+)\)`), (*cited).link},
-	{regexp.MustCompile(`(?:^|[\s"(\x60])(?:\./)?((?:cmd|core|docs|kvstore|model|realnet|sim)(?:/[a-z][\w-]*)+)(?:$|[^\w/.*-]|[./](?:$|\W))`), (*cited).path},
+	{regexp.MustCompile(`([\w./-]*[a-zA-Z]\w*\.(?:go|md|tla|cfg|schedule))\b`), (*repoIndex).file},
+	{regexp.MustCompile(`\b(Test[A-Z]\w*)`), (*repoIndex).test},
+	{regexp.MustCompile(`\b([A-Z]{0,2}MUT_\w+)`), (*repoIndex).model},
+	{regexp.MustCompile(`\]\(([^)\s]+)\)`), (*repoIndex).link},
+	{regexp.MustCompile(`(?:^|[\s"(\x60])(?:\./)?((?:cmd|core|docs|kvstore|model|realnet|sim)(?:/[a-z][\w-]*)+)(?:$|[^\w/.*-]|[./](?:$|\W))`), (*repoIndex).path},
 	// A make target counts as cited in quotes, in backquotes, or at the start of an indented line.
-	{regexp.MustCompile(`(?:["\x60]|^(?://\t| {4}|\$ )(?:\$ )?)make ([a-z][a-z0-9-]*)`), (*cited).target},
-	// Numbers of lists that aren't here, such as the chapters of a design.
-	{regexp.MustCompile(`\b((?:DESIGN|FAULTS|PRACTICE) \d[\d.]*|[KM]\d{1,3})\b`), nowhere},
+	{regexp.MustCompile(`(?:["\x60]|^(?://\t| {4}|\$ )(?:\$ )?)make ([a-z][a-z0-9-]*)`), (*repoIndex).target},
+	// Section and item numbers that refer to documents outside the repository are always reported.
+	{regexp.MustCompile(`\b((?:DESIGN|FAULTS|PRACTICE) \d[\d.]*|[KM]\d{1,3})\b`), neverExists},
 }
 
-// cited is what the repository has that can be cited.
-type cited struct {
-	files map[string]bool // by path, by name, and by name without ending
-	tests string          // all names, each after a space
+// repoIndex indexes the files, tests and documents that a citation may refer to.
+type repoIndex struct {
+	files map[string]bool // keyed by path, by base name, and by base name without extension
+	tests string          // names of all tests, each preceded by a space
 	texts map[string]*source
 }
 
-func newCited(root string, tree []*source) (*cited, error) {
-	c := &cited{files: map[string]bool{}, texts: map[string]*source{}}
+func newRepoIndex(root string, tree []*source) (*repoIndex, error) {
+	c := &repoIndex{files: map[string]bool{}, texts: map[string]*source{}}
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)`)
 	for _, s := range tree {
 		c.texts[s.Path] = s
@@ -49,41 +50,43 @@ func newCited(root string, tree []*source) (*cited, error) {
 			return filepath.SkipDir
 		}
 		rel, err := filepath.Rel(root, name)
-		c.files[filepath.ToSlash(rel)], c.files[d.Name()] = true, true
+		c.files[filepath.ToSlash(rel)] = true
+		c.files[d.Name()] = true
 		c.files[strings.TrimSuffix(d.Name(), path.Ext(name))] = true
 		return err
 	})
 }
 
-// file is true of NAME.cfg and _test.go, which stand for many, of what is built, and of the files of
-// shop, the module that a reader of the documents writes.
-func (c *cited) file(from *source, what string) bool {
+// file reports whether the cited file exists. It also accepts placeholders such as NAME.cfg and
+// _test.go, build outputs, and files in shop, the example module that readers of the guides create.
+func (c *repoIndex) file(from *source, what string) bool {
 	name := strings.TrimSuffix(path.Base(what), path.Ext(what))
 	return c.files[what] || c.files[path.Join(from.Dir(), what)] ||
 		name == strings.ToUpper(name) || name[0] == '_' || strings.HasPrefix(what, "bin/") || strings.HasPrefix(what, "sim-out/") ||
 		strings.HasPrefix(what, "shop/")
 }
 
-// test takes the beginning of a name, too: what follows may be left out.
-func (c *cited) test(_ *source, what string) bool {
-	return what == "TestAndSet" || strings.Contains(c.tests, " "+what) // a verb of clients
+// test reports whether the cited name is the name of a test or a prefix of one.
+func (c *repoIndex) test(_ *source, what string) bool {
+	return what == "TestAndSet" || strings.Contains(c.tests, " "+what) // TestAndSet is a client operation, not a test
 }
 
-func (c *cited) model(_ *source, what string) bool { return c.files[what] }
+func (c *repoIndex) model(_ *source, what string) bool { return c.files[what] }
 
 // path reports whether a path from the root of the repository exists.
-func (c *cited) path(_ *source, what string) bool { return c.files[what] }
+func (c *repoIndex) path(_ *source, what string) bool { return c.files[what] }
 
 // target reports whether the Makefile defines a target.
-func (c *cited) target(_ *source, what string) bool {
+func (c *repoIndex) target(_ *source, what string) bool {
 	makefile := c.texts["Makefile"]
 	return makefile != nil && strings.Contains(makefile.Text, "\n"+what+":")
 }
 
-func nowhere(*cited, *source, string) bool { return false }
+func neverExists(*repoIndex, *source, string) bool { return false }
 
-// link leads to a file, a folder, or a heading.
-func (c *cited) link(from *source, what string) bool {
+// link reports whether a Markdown link points to an existing file, directory or heading. External
+// URLs are not checked.
+func (c *repoIndex) link(from *source, what string) bool {
 	if strings.Contains(what, "://") {
 		return true
 	}
@@ -97,7 +100,8 @@ func (c *cited) link(from *source, what string) bool {
 
 var notInAnchors = regexp.MustCompile(`[^\w -]`)
 
-// headings returns the anchors of a page, as GitHub makes them.
+// headings returns the set of anchors that GitHub generates for the headings of a Markdown
+// document.
 func headings(text string) map[string]bool {
 	all := map[string]bool{}
 	for line := range strings.Lines(text) {
@@ -109,13 +113,13 @@ func headings(text string) map[string]bool {
 	return all
 }
 
-// checkCitations returns the citations that lead nowhere.
-func (c *cited) checkCitations(s *source) (dead []finding) {
+// checkCitations reports the references in s whose targets do not exist.
+func (c *repoIndex) checkCitations(s *source) (dead []finding) {
 	for _, line := range s.prose() {
 		for _, kind := range citations {
 			for _, m := range kind.pattern.FindAllStringSubmatch(line.text, -1) {
-				if !kind.leads(c, s, m[1]) && !s.allowed(line.number, "citations") {
-					dead = append(dead, finding{s.Path, line.number, "citations", m[1] + " isn't in the repository: say the reason itself"})
+				if !kind.exists(c, s, m[1]) && !s.allowed(line.number, "citations") {
+					dead = append(dead, finding{s.Path, line.number, "citations", m[1] + " does not exist in the repository: update the reference, or replace it with an explanation"})
 				}
 			}
 		}

@@ -1,17 +1,18 @@
-// Command archcheck checks the repository against its architecture. Run it in the root directory;
-// "make lint" does so. It prints one line for each violation and exits with status 1 if there is any.
+// Command archcheck verifies that the repository follows its architectural rules. Run it in the
+// root directory, or use "make lint". It prints one line for each violation and exits with status 1
+// if there are any.
 //
-// Each rule is a row of a table that also gives its reason, and the tests show that each rule can
-// fail. The rules are in these files:
+// Most rules are rows of a table that also gives the reason for the rule. The tests verify that
+// each rule can fail. The rules are in these files:
 //
-//	imports.go    which package may import which; start here
+//	imports.go    allowed dependencies between packages; start here
 //	bans.go       constructs that would make the simulated code nondeterministic
 //	packages.go   package comments, and the location of main packages
-//	citations.go  files, directories, tests, make targets and links that the text refers to
+//	citations.go  references to files, directories, tests, make targets and headings
 //	limits.go     each limit in the documentation has a test
 //	words.go      text that must not be committed
 //
-// A line that has a good reason to break a rule carries this comment, on the line or above it:
+// To exempt a line from a rule, add this comment on that line or on the line above:
 //
 //	//archcheck:allow RULE because REASON
 package main

@@ -5,16 +5,15 @@ import (
 	"strings"
 )
 
-// The table of limits is in limitsPage, below limitsTitle. A test that goes one beyond a
-// limit has the comment limitMark and the row's first column.
+// Every table row in limitsPage documents one limit. The test that exceeds the limit has a comment
+// line that consists of limitMark followed by the first column of the row.
 const (
-	limitsPage  = "docs/reference/limits.md"
-	limitsTitle = "# Limits"
-	limitMark   = "// Limit: "
+	limitsPage = "docs/reference/limits.md"
+	limitMark  = "// Limit: "
 )
 
-// checkLimitRows wants a test for every row of the table of limits, and a row for every
-// such test: a bound that nobody goes beyond is a promise that nobody keeps.
+// checkLimitRows reports documented limits that have no test, and limit tests that have no row in
+// the documentation. Without a test, a documented limit might not be enforced.
 func checkLimitRows(tree []*source) (all []finding) {
 	rows, tests := map[string]finding{}, map[string]finding{}
 	for _, s := range tree {
@@ -27,30 +26,31 @@ func checkLimitRows(tree []*source) (all []finding) {
 			rows = limitRows(s)
 		}
 	}
-	all = append(all, unmatched(rows, tests, "no test goes beyond this limit: write one with the comment %q")...)
-	return append(all, unmatched(tests, rows, "the table of limits in "+limitsPage+" has no row for %q")...)
+	all = append(all, unmatched(rows, tests, "no test exceeds this limit: write one with the comment %q")...)
+	return append(all, unmatched(tests, rows, limitsPage+" has no table row for %q")...)
 }
 
-// limitRows returns the first columns of the table of limits.
+// limitRows returns the first column of every table row in s, excluding table headers.
 func limitRows(s *source) map[string]finding {
 	rows := map[string]finding{}
-	inside := false
+	inBody := false // whether the separator line of the current table has been passed
 	for i, line := range strings.Split(s.Text, "\n") {
-		if strings.HasPrefix(line, "# ") {
-			inside = line == limitsTitle
+		switch {
+		case !strings.HasPrefix(line, "|"):
+			inBody = false
+		case strings.Trim(line, "|-: ") == "":
+			inBody = true
+		case inBody:
+			name, _, _ := strings.Cut(line[1:], "|")
+			rows[strings.TrimSpace(name)] = finding{Path: s.Path, Line: i + 1, Rule: "limits"}
 		}
-		cells := strings.Split(line, "|")
-		if !inside || len(cells) < 4 || strings.HasPrefix(line, "|---") || strings.TrimSpace(cells[1]) == "what" {
-			continue
-		}
-		rows[strings.TrimSpace(cells[1])] = finding{Path: s.Path, Line: i + 1, Rule: "limits"}
 	}
 	return rows
 }
 
-// unmatched lists the names of a that b lacks.
+// unmatched returns a finding for each name that is in a but not in b.
 func unmatched(a, b map[string]finding, text string) (all []finding) {
-	for name, f := range a { // in any order: findings are sorted by place
+	for name, f := range a { // the findings are sorted later
 		if _, ok := b[name]; !ok {
 			f.Text = fmt.Sprintf(text, limitMark+name)
 			all = append(all, f)

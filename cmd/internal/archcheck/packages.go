@@ -18,11 +18,11 @@ func checkMainPackage(s *source) []finding {
 	if strings.Contains(dir, "/internal/") || below(dir, releaseTools) {
 		return nil
 	}
-	return s.at(s.AST.Package, "main", "%s is a main package that users would install; move it to cmd/internal", dir)
+	return s.at(s.AST.Package, "main", "%s is a main package that users would install: move it to cmd/internal", dir)
 }
 
-// checkPackageComments wants a package comment in each folder with Go files that is
-// a package: one whose path has a part that begins with "_" is none for the go command.
+// checkPackageComments reports packages that have no package comment. It skips paths with an
+// element that starts with "_", because the go command ignores those directories.
 func checkPackageComments(tree []*source) []finding {
 	documented := map[string]bool{}
 	var dirs []string
@@ -39,7 +39,7 @@ func checkPackageComments(tree []*source) []finding {
 	var all []finding
 	for _, dir := range dirs {
 		if !documented[dir] {
-			all = append(all, finding{path.Join(dir, "doc.go"), 1, "doc", "the package has no comment that a newcomer can start from"})
+			all = append(all, finding{path.Join(dir, "doc.go"), 1, "doc", "the package has no package comment"})
 		}
 	}
 	return all

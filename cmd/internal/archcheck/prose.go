@@ -5,16 +5,18 @@ import (
 	"strings"
 )
 
-// proseLine is a line that is written for people.
+// proseLine is one line of a comment or a document.
 type proseLine struct {
 	number int
 	text   string
 }
 
-// prose returns the comments of a Go file, a Makefile, a script or a YAML file, and every line of a page.
+// prose returns every line of a Markdown file, or the comments of a Go file, Makefile, script or
+// YAML file.
 func (s *source) prose() (all []proseLine) {
 	switch {
-	case path.Ext(s.Path) == ".md", s.Path == ".ci/run": // that script selects tests by name
+	case path.Ext(s.Path) == ".md", s.Path == ".ci/run":
+		// All of .ci/run is checked, because that script selects tests by name.
 		return proseLines(1, s.Text)
 	case path.Base(s.Path) == "Makefile", s.Dir() == ".ci", path.Ext(s.Path) == ".yml", path.Ext(s.Path) == ".yaml":
 		for _, line := range proseLines(1, s.Text) {

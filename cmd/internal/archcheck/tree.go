@@ -14,10 +14,10 @@ import (
 	"strings"
 )
 
-// modulePath is what our own imports begin with.
+// modulePath is the import path prefix of the packages in this repository.
 const modulePath = "github.com/openvstorage/arakoon-go"
 
-// finding is one place where the tree breaks a rule.
+// finding is a violation of a rule at a specific line of a file.
 type finding struct {
 	Path string
 	Line int
@@ -29,23 +29,25 @@ func (f finding) String() string {
 	return fmt.Sprintf("%s:%d: %s: %s", f.Path, f.Line, f.Rule, f.Text)
 }
 
-// source is one file of the tree. AST is nil for a file that isn't Go.
+// source is a text file in the repository. AST is nil unless it is a Go file.
 type source struct {
-	Path string // relative to the root, slash separated
+	Path string // slash-separated path relative to the repository root
 	Text string
 	Fset *token.FileSet
 	AST  *ast.File
-	Info *types.Info // nil where types are not needed
+	Info *types.Info // nil if the file was not type-checked, for example a test file
 }
 
-// Dir is the package's folder relative to the root; "." at the root.
+// Dir returns the directory of the file relative to the repository root, or "." for the root
+// itself.
 func (s *source) Dir() string { return path.Dir(s.Path) }
 
 func (s *source) isTest() bool { return strings.HasSuffix(s.Path, "_test.go") }
 
 func (s *source) line(p token.Pos) int { return s.Fset.Position(p).Line }
 
-// at makes a finding, or none where a comment allows it.
+// at returns a finding for position p, or nil if an archcheck:allow comment exempts that line from
+// the rule.
 func (s *source) at(p token.Pos, rule, format string, args ...any) []finding {
 	line := s.line(p)
 	if s.allowed(line, rule) {
@@ -54,7 +56,8 @@ func (s *source) at(p token.Pos, rule, format string, args ...any) []finding {
 	return []finding{{s.Path, line, rule, fmt.Sprintf(format, args...)}}
 }
 
-// allowed reports whether the line, or the one above, carries the permission.
+// allowed reports whether the given line or the line above has an archcheck:allow comment for the
+// rule.
 func (s *source) allowed(line int, rule string) bool {
 	mark := "//archcheck:allow " + rule + " because "
 	lines := strings.Split(s.Text, "\n")
@@ -66,7 +69,8 @@ func (s *source) allowed(line int, rule string) bool {
 	return false
 }
 
-// skippedDirs hold nothing that we wrote by hand.
+// skippedDirs lists the names of directories that are not checked, because they contain generated
+// files or test data.
 var skippedDirs = map[string]bool{".git": true, "bin": true, "testdata": true, "demo-data": true, "sim-out": true}
 
 const (
@@ -107,7 +111,7 @@ func loadTree(root string) ([]*source, error) {
 	return tree, err
 }
 
-// newSource parses a file if it is Go.
+// newSource returns a source for the named file, and parses the text if it is a Go file.
 func newSource(fset *token.FileSet, name, text string) (*source, error) {
 	s := &source{Path: name, Text: text, Fset: fset}
 	if !strings.HasSuffix(name, ".go") {
@@ -127,7 +131,8 @@ func isText(name string) bool {
 	return base == "Makefile" || filepath.Base(filepath.Dir(name)) == ".ci"
 }
 
-// checkTree runs every rule over the tree at root.
+// checkTree checks the repository at root against all rules and returns the findings sorted by file
+// and line.
 func checkTree(root string) ([]finding, error) {
 	tree, err := loadTree(root)
 	if err != nil {
@@ -150,7 +155,7 @@ func checkTree(root string) ([]finding, error) {
 	}
 	all = append(all, checkPackageComments(tree)...)
 	all = append(all, checkLimitRows(tree)...)
-	c, err := newCited(root, tree)
+	c, err := newRepoIndex(root, tree)
 	if err != nil {
 		return nil, err
 	}
@@ -168,23 +173,24 @@ func checkTree(root string) ([]finding, error) {
 	return all, nil
 }
 
-// topLevel is all that the root holds, beside names that begin with a dot.
+// topLevel lists the entries that are allowed in the repository root, in addition to names that
+// start with a dot.
 var topLevel = []string{"LICENSE", "Makefile", "README.md", "cmd", "core", "docs", "go.mod", "go.sum", "kvstore", "model", "realnet", "sim", "tla"}
 
-// checkTop reports what lies about in the root, unless git ignores it: its entries are the
-// parts of the project.
+// checkTop reports unexpected entries in the repository root, unless they match one of the
+// .gitignore patterns in ignored.
 func checkTop(entries []fs.DirEntry, ignored []string) (all []finding) {
 	for _, e := range entries {
 		name := e.Name()
 		passes := func(pattern string) bool { ok, _ := path.Match(strings.Trim(pattern, "/"), name); return ok }
 		if name[0] != '.' && !slices.Contains(topLevel, name) && !slices.ContainsFunc(ignored, passes) {
-			all = append(all, finding{Path: name, Line: 1, Rule: "top level", Text: "no part of the project; move it where it belongs, or remove it"})
+			all = append(all, finding{Path: name, Line: 1, Rule: "top level", Text: "unexpected entry in the repository root: move it to a subdirectory or remove it"})
 		}
 	}
 	return all
 }
 
-// checkSource runs the rules that look at one file.
+// checkSource runs the rules that apply to a single file.
 func checkSource(s *source) []finding {
 	all := checkWords(s)
 	if s.AST == nil || below(s.Dir(), etcdTests) {

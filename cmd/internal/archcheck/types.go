@@ -15,8 +15,8 @@ import (
 	"runtime"
 )
 
-// listed is what "go list" tells about a package.
-type listed struct {
+// listedPackage holds the fields of the "go list -json" output that archcheck uses.
+type listedPackage struct {
 	ImportPath string
 	Dir        string
 	GoFiles    []string
@@ -24,8 +24,8 @@ type listed struct {
 	Standard   bool
 }
 
-// addTypes gives all files but tests their types, from the
-// compiler's export data. A package that doesn't compile is left without.
+// addTypes type-checks all non-test files in tree and sets their Info fields, using the compiler's
+// export data for imports. Type information may be incomplete for packages that do not compile.
 func addTypes(root string, tree []*source) error {
 	abs, err := filepath.Abs(root)
 	if err != nil {
@@ -62,8 +62,8 @@ func addTypes(root string, tree []*source) error {
 	return nil
 }
 
-// listPackages asks the go command for our packages and what they use.
-func listPackages(root string) ([]listed, error) {
+// listPackages runs "go list" to get the packages of this module and their dependencies.
+func listPackages(root string) ([]listedPackage, error) {
 	args := []string{"list", "-e", "-export", "-deps", "-json=ImportPath,Dir,GoFiles,Export,Standard", "./..."}
 	cmd := exec.Command("go", args...)
 	cmd.Dir = root
@@ -73,9 +73,9 @@ func listPackages(root string) ([]listed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w: %s", err, stderr.Bytes())
 	}
-	var all []listed
+	var all []listedPackage
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listed
+		var p listedPackage
 		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
@@ -85,7 +85,8 @@ func listPackages(root string) ([]listed, error) {
 	}
 }
 
-// checkTypes type-checks one package as far as it goes.
+// checkTypes type-checks the files of one package, ignoring errors, and stores the result in their
+// Info fields.
 func checkTypes(pkg string, files []*source, exports map[string]string) {
 	if len(files) == 0 {
 		return
@@ -100,7 +101,7 @@ func checkTypes(pkg string, files []*source, exports map[string]string) {
 	}
 	conf := types.Config{
 		Importer: importer.ForCompiler(fset, "gc", lookup),
-		Error:    func(error) {}, // the compiler says it better
+		Error:    func(error) {}, // type errors are left for the compiler to report
 		Sizes:    types.SizesFor("gc", runtime.GOARCH),
 	}
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
@@ -109,5 +110,5 @@ func checkTypes(pkg string, files []*source, exports map[string]string) {
 		asts = append(asts, s.AST)
 		s.Info = info
 	}
-	_, _ = conf.Check(pkg, fset, asts, info) // errors were taken above
+	_, _ = conf.Check(pkg, fset, asts, info) // partial type information is sufficient
 }

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// badWords may not stand in any text of the tree. The patterns are written so
-// that they do not match themselves.
+// badWords lists patterns that must not appear in any text file. Each pattern contains a redundant
+// character class so that it does not match its own source.
 var badWords = []struct {
 	pattern *regexp.Regexp
 	reason  string
 }{
-	{regexp.MustCompile(`\b(TO[D]O|FIX[M]E|XX[X])\b`), "an unfinished thing is finished, or an issue"},
-	{regexp.MustCompile(`(^|[\s"'(=])/(wor[k]|roo[t]|hom[e]/\w+|User[s]/\w+)/`), "a path of one machine means nothing on another"},
-	{regexp.MustCompile(`\bInjected\(Bu[g]`), "a planted bug stays in sim/mutants: sources have none"},
-	{regexp.MustCompile(`(?i)\bbash_job[s]\b`), "a path of one machine means nothing on another"},
+	{regexp.MustCompile(`\b(TO[D]O|FIX[M]E|XX[X])\b`), "finish the work or file an issue instead"},
+	{regexp.MustCompile(`(^|[\s"'(=])/(wor[k]|roo[t]|hom[e]/\w+|User[s]/\w+)/`), "this path is specific to one machine"},
+	{regexp.MustCompile(`\bInjected\(Bu[g]`), "injected bugs belong in the patches in sim/mutants, not in production code"},
+	{regexp.MustCompile(`(?i)\bbash_job[s]\b`), "this path is specific to one machine"},
 }
 
 func checkWords(s *source) []finding {

@@ -16,24 +16,24 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/mutants/mutant"
 )
 
-// campaign hunts a sample of the changes.
+// campaign holds the parameters for testing a random sample of mutations.
 type campaign struct {
 	sample int
 	seed   uint64
-	only   *regexp.Regexp // of the change's line
+	only   *regexp.Regexp // selects mutations by their description
 	each   time.Duration
 	jobs   int
 }
 
-// verdict is what became of one change.
+// verdict is the result of testing one mutation.
 type verdict struct {
 	change *change
-	check  string // that fired first; "": none did
+	check  string // name of the first check that failed, or empty if the mutation survived
 	took   time.Duration
 }
 
-// draw returns the changes to be made, in the order of the draw: a larger sample of
-// the same seed begins with the smaller one.
+// draw returns a random sample of the mutations that match c.only. For a given seed, a smaller
+// sample is a prefix of any larger one.
 func (c *campaign) draw(all []change) (drawn []*change) {
 	for _, k := range rand.New(rand.NewPCG(c.seed, 0)).Perm(len(all)) {
 		if s := &all[k]; len(drawn) < c.sample && c.only.MatchString(s.String()) {
@@ -43,8 +43,9 @@ func (c *campaign) draw(all []change) (drawn []*change) {
 	return drawn
 }
 
-// run hunts them all, and tells of each at once.
-func (c *campaign) run(ctx context.Context, drawn []*change, tell func(verdict)) error {
+// run tests the mutations in drawn, c.jobs at a time, and calls onVerdict as each result becomes
+// available. The calls of onVerdict are serialized.
+func (c *campaign) run(ctx context.Context, drawn []*change, onVerdict func(verdict)) error {
 	todo := make(chan *change)
 	var jobs sync.WaitGroup
 	var mu sync.Mutex
@@ -52,14 +53,15 @@ func (c *campaign) run(ctx context.Context, drawn []*change, tell func(verdict))
 	for range c.jobs {
 		jobs.Go(func() {
 			for s := range todo {
-				v, err := c.hunt(ctx, s)
+				v, err := c.evaluate(ctx, s)
 				mu.Lock()
 				switch {
-				case ctx.Err() != nil: // it was cut off
+				case ctx.Err() != nil:
+					// The run was interrupted, so its result is meaningless.
 				case err != nil:
 					failed = errors.Join(failed, err)
 				default:
-					tell(v)
+					onVerdict(v)
 				}
 				mu.Unlock()
 			}
@@ -78,10 +80,11 @@ func (c *campaign) run(ctx context.Context, drawn []*change, tell func(verdict))
 
 var firstCheck = regexp.MustCompile(`(?m)^FAILED +(\S+)`)
 
-// hunt lets the simulator look for one change, and then the tests of its package.
-func (c *campaign) hunt(ctx context.Context, s *change) (verdict, error) {
-	cmd := exec.CommandContext(ctx, binary, "hunt", "--profile", "ci", "--from", "1", "--out", "", "--for", c.each.String(), "--limit", (2 * c.each).String())
-	cmd.Env = changeOn(s)
+// evaluate runs the simulator with one mutation enabled. If the simulator does not detect the
+// mutation, evaluate also runs the tests of the mutated package.
+func (c *campaign) evaluate(ctx context.Context, s *change) (verdict, error) {
+	cmd := exec.CommandContext(ctx, binary, "fuzz", "--profile", "ci", "--from", "1", "--out", "", "--for", c.each.String(), "--limit", (2 * c.each).String())
+	cmd.Env = envFor(s)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	start := time.Now()
 	out, err := cmd.Output()
@@ -94,40 +97,42 @@ func (c *campaign) hunt(ctx context.Context, s *change) (verdict, error) {
 		v.check = string(m[1])
 		return v, nil
 	}
-	if code := cmd.ProcessState.ExitCode(); code != 0 && code != tooTame {
-		return v, fmt.Errorf("%s ended with %d: %s", s, code, ended.Stderr)
+	if code := cmd.ProcessState.ExitCode(); code != 0 && code != exitLowCoverage {
+		return v, fmt.Errorf("testing mutation %s: the simulator exited with status %d: %s", s, code, ended.Stderr)
 	}
 	if !c.passes(ctx, s) {
-		v.check = ownTests
+		v.check = packageTests
 	}
 	return v, nil
 }
 
-// ownTests is the check of a change that only the tests of its package notice.
-const ownTests = "TEST"
+// packageTests is the check name that is reported for a mutation that only the tests of its package
+// detect.
+const packageTests = "TEST"
 
-// passes reports whether the tests of its package miss a change as well.
+// passes reports whether the tests of the mutated package pass with the mutation enabled.
 func (c *campaign) passes(ctx context.Context, s *change) bool {
 	cmd := exec.CommandContext(ctx, "go", "test", "-overlay", overlayFile, "-vet=off", "-count=1", "-failfast", "-timeout=2m", "./"+filepath.Dir(s.File))
-	cmd.Env = changeOn(s)
+	cmd.Env = envFor(s)
 	return cmd.Run() == nil
 }
 
-// changeOn is the environment in which a change is made.
-func changeOn(s *change) []string {
+// envFor returns the process environment that enables mutation s.
+func envFor(s *change) []string {
 	return append(os.Environ(), fmt.Sprintf("%s=%d", mutant.Variable, s.Number))
 }
 
-// tooTame is the exit code of a hunt that found nothing, and saw little.
-const tooTame = 13
+// exitLowCoverage is the exit status of arakoon-sim when no seed failed but the runs missed their
+// coverage targets.
+const exitLowCoverage = 13
 
-// report prints what is left when all verdicts are told.
+// report prints a one-line summary of all verdicts.
 func report(w io.Writer, all []verdict) {
-	bySeeds, byTests := 0, 0
+	var bySeeds, byTests int
 	for _, v := range all {
 		switch v.check {
 		case "":
-		case ownTests:
+		case packageTests:
 			byTests++
 		default:
 			bySeeds++

@@ -15,27 +15,28 @@ import (
 
 const modulePath = "github.com/openvstorage/arakoon-go"
 
-// Where the copies of the sources go, and what is built of them.
+// Paths of the instrumented sources and of the simulator binary that is built from them.
 const (
 	copies = "bin/.mutated"
 	binary = "bin/arakoon-sim-mutated"
-	// overlayFile lets go build take the copies for the sources.
+	// overlayFile is passed to "go build -overlay" to replace the sources with the instrumented
+	// copies.
 	overlayFile = copies + "/overlay.json"
 )
 
-// packages are those whose changes the simulator should notice.
+// packages lists the packages to mutate. The simulator is expected to detect bugs in all of them.
 var packages = []string{"core", "core/connorder", "core/frame", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/tree"}
 
-// build writes the switches into a copy of the sources and builds the simulator of
-// it. What the compiler refuses is left out, and it is tried again.
+// build instruments a copy of the sources, builds the simulator from it, and returns the available
+// mutations. If some mutations do not compile, build excludes them and tries again.
 func build() ([]change, error) {
 	files, err := goFiles()
 	if err != nil {
 		return nil, err
 	}
-	leave := map[string]bool{}
+	excluded := map[string]bool{}
 	for {
-		changes, err := copyAll(files, leave)
+		changes, err := copyAll(files, excluded)
 		if err != nil {
 			return nil, err
 		}
@@ -43,13 +44,14 @@ func build() ([]change, error) {
 		if err == nil {
 			return changes, nil
 		}
-		if !leaveOut(leave, changes, out) {
-			return nil, fmt.Errorf("the copy with switches does not build: %s", bytes.TrimSpace(out))
+		if !excludeBroken(excluded, changes, out) {
+			return nil, fmt.Errorf("cannot build the instrumented sources: %s", bytes.TrimSpace(out))
 		}
 	}
 }
 
-// goFiles lists the files of all packages, from the root of the repository.
+// goFiles returns the non-test Go files of the packages to mutate, as paths relative to the
+// repository root.
 func goFiles() ([]string, error) {
 	root, err := os.Getwd()
 	if err != nil {
@@ -60,11 +62,11 @@ func goFiles() ([]string, error) {
 		args = append(args, "./"+p)
 	}
 	list := exec.Command("go", args...)
-	var trouble bytes.Buffer // go also tells there what it downloads
-	list.Stderr = &trouble
+	var stderr bytes.Buffer // kept separate because go also prints download progress there
+	list.Stderr = &stderr
 	out, err := list.Output()
 	if err != nil {
-		return nil, fmt.Errorf("the sources can't be listed; run this in the root of the repository: %w: %s", err, bytes.TrimSpace(trouble.Bytes()))
+		return nil, fmt.Errorf("cannot list the source files (mutate must run in the root of the repository): %w: %s", err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	var files []string
 	for _, f := range strings.Fields(string(out)) {
@@ -77,15 +79,16 @@ func goFiles() ([]string, error) {
 	return files, nil
 }
 
-// copyAll writes the copies, and what lets go build take them for the sources.
-func copyAll(files []string, leave map[string]bool) (changes []change, err error) {
+// copyAll writes the instrumented copies of files and the overlay file, omitting the excluded
+// mutations. It returns the mutations that the copies contain.
+func copyAll(files []string, excluded map[string]bool) (changes []change, err error) {
 	replace := map[string]string{}
 	for _, name := range files {
 		src, err := os.ReadFile(name)
 		if err != nil {
 			return nil, err
 		}
-		in := &instrumenter{name: name, src: src, next: len(changes) + 1, leave: leave}
+		in := &instrumenter{name: name, src: src, next: len(changes) + 1, excluded: excluded}
 		text, err := in.instrument()
 		if err != nil {
 			return nil, err
@@ -103,20 +106,21 @@ func copyAll(files []string, leave map[string]bool) (changes []change, err error
 	return changes, os.WriteFile(overlayFile, list, 0o644)
 }
 
-// errorAt is where the compiler finds an error; it names no column in a very long line.
+// errorAt matches the position of a compiler error. The column is optional, because the compiler
+// omits it for very long lines.
 var errorAt = regexp.MustCompile(`(?m)^(?:\./)?([^\s:]+\.go):(\d+):(?:\d+:)? `)
 
-// leaveOut notes the changes of all lines that the compiler complains of. False: there
-// is none that was not noted before.
-func leaveOut(leave map[string]bool, changes []change, complaints []byte) (found bool) {
-	for _, m := range errorAt.FindAllSubmatch(complaints, -1) {
+// excludeBroken adds to excluded every mutation on a line for which compilerOutput contains an
+// error. It reports whether it added any new entries.
+func excludeBroken(excluded map[string]bool, changes []change, compilerOutput []byte) (found bool) {
+	for _, m := range errorAt.FindAllSubmatch(compilerOutput, -1) {
 		line, err := strconv.Atoi(string(m[2]))
 		if err != nil {
 			continue
 		}
 		for k := range changes {
-			if s := &changes[k]; s.Line == line && strings.HasSuffix(string(m[1]), s.File) && !leave[s.String()] {
-				leave[s.String()] = true
+			if s := &changes[k]; s.Line == line && strings.HasSuffix(string(m[1]), s.File) && !excluded[s.String()] {
+				excluded[s.String()] = true
 				found = true
 			}
 		}

@@ -1,35 +1,48 @@
-// Command mutate weakens copies of the sources, so that checks can be shown to notice.
+// Command mutate introduces bugs into copies of the sources, to verify that the simulator and the
+// tests detect them.
 //
-//	mutate overlay       copies and patches, and prints the path of the overlay
-//	mutate edit FILE...  adds copies of sources that have no guard yet
-//	mutate save          writes the patches anew, from what was edited in the copies
-//	mutate random        changes random places a little, and asks which check notices
+//	mutate overlay       apply the patches to copies of the sources and print the overlay's path
+//	mutate edit FILE...  add copies of source files that no patch modifies yet
+//	mutate save          regenerate the patches from the edited copies
+//	mutate random        apply random mutations and report which check detects each one
 //
-// # Planted bugs
+// # Injected bugs
 //
-// A planted bug is a rule left out on purpose, behind a switch. The sources of
-// production have none of it. What a planted build has besides stands in sim/mutants:
-// one patch per directory, which puts the guards ("unless this bug is planted") into
-// copies of the sources, and _files, which are whole (the table of bugs, and the switches).
-// "go build -overlay" then takes the copies in place of the sources.
+// An injected bug deliberately disables one rule of the implementation and can be enabled at run
+// time. The production sources contain no injected bugs. The code for them is in sim/mutants, in
+// two forms:
 //
-// So to plant a bug: overlay, edit the copies under bin/.mutants, add its line to
-// sim/mutants/_files/core/bugs.go, save, and let "arakoon-sim-mutants mutants --seek 1000 NAME"
-// find the seed that shows it. Where a change of a source breaks a patch, overlay
-// says which, and leaves what has no place any more beside the copies (.rej): put that
-// in by hand, remove the .rej files, and save.
+//   - One patch per package adds guards, which are conditions that test whether a bug is enabled.
+//   - The _files directory contains complete source files: the table of bugs and the functions that
+//     enable them.
 //
-// # Random changes
+// The overlay command applies the patches to copies of the sources, and "go build -overlay"
+// compiles the copies instead of the originals.
 //
-// The planted bugs were thought of by people who also wrote the checks. Those of
-// "mutate random" were not: each is one of a few small mutations (a condition that is
-// always true or never, < for <=, a forgotten +1, a statement that is missing)
-// somewhere in the packages that decide and store. The simulator looks for each, then
-// the tests of its package. A change that survives is a check that is missing, a
-// situation that no seed makes, or code that changes nothing that a client or an
-// operator could see; which of them, a person has to say.
+// To add an injected bug:
 //
-// All changes are in one binary, which ARAKOON_MUTANT tells which of them to make:
-// package mutant has the switches, and a copy of the sources (bin/.mutated) calls
-// them.
+//  1. Run "mutate overlay".
+//  2. Add a guard to the copies in bin/.mutants. Use "mutate edit" if the file has no copy yet.
+//  3. Add the bug to the table in sim/mutants/_files/core/bugs.go.
+//  4. Run "mutate save".
+//  5. Run "arakoon-sim-mutants mutants --seek 1000 NAME" to find a seed that detects the bug.
+//
+// If a patch no longer applies after a change to the sources, overlay reports the patch and writes
+// the rejected hunks to .rej files next to the copies. Apply those hunks manually, remove the .rej
+// files, and run "mutate save".
+//
+// # Random mutations
+//
+// The injected bugs were chosen by the authors of the checks, so they may share the same blind
+// spots. "mutate random" avoids that bias by making small mechanical changes to the consensus and
+// storage packages. It forces a condition to true or false, exchanges < and <=, drops a +1 or -1,
+// or removes a statement. Each mutation is tested with the simulator first, and then with the tests
+// of its package.
+//
+// A mutation that survives indicates a missing check, a situation that no seed produces, or code
+// without an observable effect. Each survivor must be reviewed manually.
+//
+// All mutations are compiled into a single binary from instrumented copies of the sources in
+// bin/.mutated. The copies call package sim/mutants/mutant, which enables the mutation that the
+// environment variable ARAKOON_MUTANT selects.
 package main

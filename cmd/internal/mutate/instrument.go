@@ -11,40 +11,40 @@ import (
 	"strings"
 )
 
-// change is one small change of the sources.
+// change describes a single mutation of the sources.
 type change struct {
 	Number int
 	File   string
 	Line   int
-	What   string // what is wrong then
-	Source string // the code that it is about
+	What   string // kind of mutation, for example "always true"
+	Source string // the original code that is mutated
 }
 
 func (s *change) String() string {
 	return fmt.Sprintf("%s:%d: %s: %s", s.File, s.Line, s.What, s.Source)
 }
 
-// insertion is text that goes in front of an offset of a file. Of several at one
-// offset, what closes comes before what opens, inner closings before outer ones and
-// outer openings before inner ones.
+// insertion is text to insert at byte offset at of a file. Insertions at the same offset are sorted
+// by order, so that the wrappers around syntax nodes nest correctly: closing text comes first,
+// innermost first, followed by opening text, outermost first.
 type insertion struct {
 	at, order int
 	text      string
 }
 
-// instrumenter writes the switches of all changes into one file.
+// instrumenter rewrites one file so that each possible mutation can be enabled at run time.
 type instrumenter struct {
-	name    string
-	src     []byte
-	set     *token.FileSet
-	next    int             // number of the next change
-	leave   map[string]bool // what can't be compiled, by change.String
-	changes []change
-	into    []insertion
+	name       string
+	src        []byte
+	set        *token.FileSet
+	next       int             // number to assign to the next mutation
+	excluded   map[string]bool // mutations that do not compile, keyed by change.String
+	changes    []change
+	insertions []insertion
 }
 
-// instrument returns the file with its switches, and the changes they make. The lines
-// stay where they are.
+// instrument returns the instrumented source and records its mutations in in.changes. Line numbers
+// are preserved.
 func (in *instrumenter) instrument() ([]byte, error) {
 	in.set = token.NewFileSet()
 	file, err := parser.ParseFile(in.set, in.name, in.src, parser.SkipObjectResolution)
@@ -60,7 +60,7 @@ func (in *instrumenter) instrument() ([]byte, error) {
 		return in.src, nil
 	}
 	in.insert(in.offset(file.Name.End()), 0, `; import "`+modulePath+`/sim/mutants/mutant"`)
-	return in.written(), nil
+	return in.render(), nil
 }
 
 func (in *instrumenter) visit(n ast.Node) bool {
@@ -82,7 +82,7 @@ func (in *instrumenter) visit(n ast.Node) bool {
 			}
 		}
 	case *ast.BinaryExpr:
-		in.step(n)
+		in.offByOne(n)
 	case *ast.BlockStmt:
 		in.statements(n.List)
 	case *ast.CaseClause:
@@ -91,13 +91,13 @@ func (in *instrumenter) visit(n ast.Node) bool {
 	return true
 }
 
-// isCondition reports whether an expression is a bool by its operator.
+// isCondition reports whether e is a comparison or a logical AND or OR expression.
 func isCondition(e ast.Expr) bool {
 	b, ok := ast.Unparen(e).(*ast.BinaryExpr)
 	return ok && (b.Op.Precedence() <= token.EQL.Precedence())
 }
 
-// condition makes each part of a condition always true, or never.
+// condition adds mutations that force each operand of the condition e to true or to false.
 func (in *instrumenter) condition(e ast.Expr) {
 	b, binary := ast.Unparen(e).(*ast.BinaryExpr)
 	if binary && (b.Op == token.LAND || b.Op == token.LOR) {
@@ -105,42 +105,45 @@ func (in *instrumenter) condition(e ast.Expr) {
 		in.condition(b.Y)
 		return
 	}
-	if always, never := in.change(e, "always true"), in.change(e, "never true"); always > 0 && never > 0 {
+	always := in.change(e, "always true")
+	never := in.change(e, "always false")
+	if always > 0 && never > 0 {
 		in.around(e, fmt.Sprintf("((mutant.On(%d) || ", always), fmt.Sprintf(") && mutant.Not(%d))", never))
 	}
 	if binary {
-		in.bound(b)
+		in.boundary(b)
 	}
 }
 
-// bound takes < for <=, and the like.
-func (in *instrumenter) bound(b *ast.BinaryExpr) {
+// boundary adds a mutation that exchanges < with <=, or > with >=.
+func (in *instrumenter) boundary(b *ast.BinaryExpr) {
 	equal := in.text(b.X) + " == " + in.text(b.Y)
 	switch b.Op {
 	case token.LSS, token.GTR:
-		if n := in.change(b, "true for equals, too"); n > 0 {
+		if n := in.change(b, "also true if equal"); n > 0 {
 			in.around(b, "(", fmt.Sprintf(" || mutant.On(%d) && %s)", n, equal))
 		}
 	case token.LEQ, token.GEQ:
-		if n := in.change(b, "not for equals"); n > 0 {
+		if n := in.change(b, "false if equal"); n > 0 {
 			in.around(b, "(", fmt.Sprintf(" && !(mutant.On(%d) && %s))", n, equal))
 		}
 	default:
 	}
 }
 
-// step forgets a + 1 or - 1.
-func (in *instrumenter) step(b *ast.BinaryExpr) {
+// offByOne adds a mutation that drops the constant from x + 1 or x - 1.
+func (in *instrumenter) offByOne(b *ast.BinaryExpr) {
 	one, ok := b.Y.(*ast.BasicLit)
 	if !ok || one.Value != "1" || b.Op != token.ADD && b.Op != token.SUB {
 		return
 	}
-	if n := in.change(b, "without the 1"); n > 0 {
+	if n := in.change(b, "offset of 1 dropped"); n > 0 {
 		in.around(one, fmt.Sprintf("mutant.One(%d, %s)*", n, in.text(b.X)), "")
 	}
 }
 
-// statements leaves out one that only has an effect.
+// statements adds a mutation that skips a statement, for each assignment, call, increment and
+// decrement in list. Declarations, assignments to the blank identifier and panics are not mutated.
 func (in *instrumenter) statements(list []ast.Stmt) {
 	for _, s := range list {
 		switch s := s.(type) {
@@ -156,17 +159,18 @@ func (in *instrumenter) statements(list []ast.Stmt) {
 		default:
 			continue
 		}
-		if n := in.change(s, "left out"); n > 0 {
+		if n := in.change(s, "statement removed"); n > 0 {
 			in.around(s, fmt.Sprintf("if mutant.Not(%d) { ", n), " }")
 		}
 	}
 }
 
-// change notes one and returns its number, 0 if it can't be compiled.
+// change records a mutation of n and returns its number. It returns 0 if the mutation is excluded
+// because it does not compile.
 func (in *instrumenter) change(n ast.Node, what string) int {
 	source := strings.Join(strings.Fields(in.text(n)), " ")
 	s := change{in.next, in.name, in.set.Position(n.Pos()).Line, what, source}
-	if in.leave[s.String()] {
+	if in.excluded[s.String()] {
 		return 0
 	}
 	in.next++
@@ -174,15 +178,16 @@ func (in *instrumenter) change(n ast.Node, what string) int {
 	return s.Number
 }
 
-// around puts text before and behind a node. Outer nodes are visited first.
-func (in *instrumenter) around(n ast.Node, before, behind string) {
-	k := len(in.into) + 1
+// around inserts text before and after the node n. It must be called for outer nodes before inner
+// ones.
+func (in *instrumenter) around(n ast.Node, before, after string) {
+	k := len(in.insertions) + 1
 	in.insert(in.offset(n.Pos()), k, before)
-	in.insert(in.offset(n.End()), -k, behind)
+	in.insert(in.offset(n.End()), -k, after)
 }
 
 func (in *instrumenter) insert(at, order int, text string) {
-	in.into = append(in.into, insertion{at, order, text})
+	in.insertions = append(in.insertions, insertion{at, order, text})
 }
 
 func (in *instrumenter) offset(p token.Pos) int { return in.set.Position(p).Offset }
@@ -191,11 +196,11 @@ func (in *instrumenter) text(n ast.Node) string {
 	return string(in.src[in.offset(n.Pos()):in.offset(n.End())])
 }
 
-func (in *instrumenter) written() []byte {
-	slices.SortFunc(in.into, func(a, b insertion) int { return cmp.Or(a.at-b.at, a.order-b.order) })
+func (in *instrumenter) render() []byte {
+	slices.SortFunc(in.insertions, func(a, b insertion) int { return cmp.Or(a.at-b.at, a.order-b.order) })
 	var out bytes.Buffer
 	done := 0
-	for _, i := range in.into {
+	for _, i := range in.insertions {
 		out.Write(in.src[done:i.at])
 		out.WriteString(i.text)
 		done = i.at

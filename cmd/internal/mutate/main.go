@@ -9,7 +9,7 @@ import (
 const usage = `usage: mutate [--patches DIR] [--out DIR] overlay | edit FILE... | save
        mutate random [FLAGS]
 
-Run it in the root of the repository. "overlay" prints a path for
+Run mutate in the root of the repository. "overlay" prints a path for
 "go build -tags mutants -overlay PATH ./cmd/arakoon-sim". --patches is the directory
 of the patches (default sim/mutants). --out is the directory for the patched copies
 (default bin/.mutants). "random --help" lists its flags.`
@@ -27,7 +27,8 @@ func run(args []string) error {
 	}
 	t := tree{root: ".", patches: "sim/mutants", copies: "bin/.mutants"}
 	if len(args) > 2 && args[0] == "--patches" {
-		t.patches, t.copies = args[1], filepath.Join("bin", "."+filepath.Base(args[1]))
+		t.patches = args[1]
+		t.copies = filepath.Join("bin", "."+filepath.Base(args[1]))
 		args = args[2:]
 	}
 	if len(args) > 2 && args[0] == "--out" {

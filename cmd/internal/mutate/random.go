@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// random changes random places, one at a time, and prints which check notices each.
+// random implements "mutate random". It tests a random sample of mutations, one per simulator run,
+// and prints the check that detects each.
 func random(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	c, err := campaignOf(args)
+	c, err := parseCampaign(args)
 	if err != nil {
 		return err
 	}
@@ -24,7 +25,7 @@ func random(args []string) error {
 		return err
 	}
 	drawn := c.draw(changes)
-	fmt.Fprintf(os.Stderr, "%d changes of %d\n", len(drawn), len(changes))
+	fmt.Fprintf(os.Stderr, "testing %d of %d possible mutations\n", len(drawn), len(changes))
 	var all []verdict
 	err = c.run(ctx, drawn, func(v verdict) {
 		all = append(all, v)
@@ -38,19 +39,19 @@ func random(args []string) error {
 	return err
 }
 
-func campaignOf(args []string) (*campaign, error) {
+func parseCampaign(args []string) (*campaign, error) {
 	c := &campaign{}
 	flags := flag.NewFlagSet("random", flag.ExitOnError)
-	flags.IntVar(&c.sample, "sample", 200, "how many changes to make, one after the other")
-	flags.Uint64Var(&c.seed, "seed", 1, "of the draw")
-	only := flags.String("only", "", "draw only changes whose line matches this `pattern`, such as core/tlog or \"read.go:17|left out\"")
-	flags.DurationVar(&c.each, "for", 10*time.Second, "how long to look for each")
-	flags.IntVar(&c.jobs, "jobs", 1, "how many at a time")
+	flags.IntVar(&c.sample, "sample", 200, "number of mutations to test")
+	flags.Uint64Var(&c.seed, "seed", 1, "seed for choosing the sample")
+	only := flags.String("only", "", "test only mutations whose description matches this `regexp`, for example core/tlog or \"read.go:17|statement removed\"")
+	flags.DurationVar(&c.each, "for", 10*time.Second, "how long to run the simulator for each mutation")
+	flags.IntVar(&c.jobs, "jobs", 1, "number of mutations to test concurrently")
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
 	if flags.NArg() > 0 || c.sample < 1 || c.jobs < 1 || c.each <= 0 {
-		return nil, fmt.Errorf("random wants no arguments, and at least one change, one job and some time; see --help")
+		return nil, fmt.Errorf("random takes no positional arguments, and --sample, --jobs and --for must be positive (see --help)")
 	}
 	var err error
 	if c.only, err = regexp.Compile(*only); err != nil {

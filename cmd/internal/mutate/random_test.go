@@ -34,18 +34,18 @@ func f(a, b int) bool {
 `
 	require.Equal(t, want, string(got))
 	require.Equal(t, "p.go:4: always true: a < b", in.changes[0].String())
-	require.Equal(t, "p.go:7: not for equals: a >= b", in.changes[len(in.changes)-1].String())
+	require.Equal(t, "p.go:7: false if equal: a >= b", in.changes[len(in.changes)-1].String())
 }
 
-// What the compiler refuses loses its switches, and only that.
-func TestLeaveOut(t *testing.T) {
+// Only the mutations on lines that do not compile are excluded.
+func TestExcludeBroken(t *testing.T) {
 	in := &instrumenter{name: "core/p.go", src: []byte(before), next: 1}
 	_, err := in.instrument()
 	require.NoError(t, err)
-	leave := map[string]bool{}
-	require.True(t, leaveOut(leave, in.changes, []byte("# pkg\ncore/p.go:5:9: cannot use that\n")))
-	require.False(t, leaveOut(leave, in.changes, []byte("core/p.go:5: cannot use that\n")), "the same again leads nowhere")
-	again := &instrumenter{name: in.name, src: in.src, next: 1, leave: leave}
+	excluded := map[string]bool{}
+	require.True(t, excludeBroken(excluded, in.changes, []byte("# pkg\ncore/p.go:5:9: cannot use that\n")))
+	require.False(t, excludeBroken(excluded, in.changes, []byte("core/p.go:5: cannot use that\n")), "the same again leads nowhere")
+	again := &instrumenter{name: in.name, src: in.src, next: 1, excluded: excluded}
 	got, err := again.instrument()
 	require.NoError(t, err)
 	require.Contains(t, string(got), "\n\t\ta = b + 1\n")
@@ -56,11 +56,11 @@ func TestLeaveOut(t *testing.T) {
 func TestDraw(t *testing.T) {
 	all := make([]change, 50)
 	for k := range all {
-		all[k] = change{Number: k + 1, File: "core/p.go", What: "left out"}
+		all[k] = change{Number: k + 1, File: "core/p.go", What: "statement removed"}
 	}
 	any := regexp.MustCompile("")
 	few, many := (&campaign{sample: 5, seed: 3, only: any}).draw(all), (&campaign{sample: 20, seed: 3, only: any}).draw(all)
 	require.Len(t, many, 20)
 	require.Equal(t, few, many[:5])
-	require.Empty(t, (&campaign{sample: 5, only: regexp.MustCompile("kvstore|never")}).draw(all))
+	require.Empty(t, (&campaign{sample: 5, only: regexp.MustCompile("kvstore|always")}).draw(all))
 }

@@ -13,19 +13,22 @@ import (
 	"strings"
 )
 
-// tree is where sources, patches and patched copies are. Paths in patches are
-// relative to root.
+// tree holds the directories of the original sources, the patches and the patched copies. File
+// names in the patches are relative to root.
 type tree struct{ root, patches, copies string }
 
-// wholeFiles is the folder, beside the patches, of files that are no patches.
+// wholeFiles is the subdirectory of the patch directory that contains complete source files to add
+// to the build.
 const wholeFiles = "_files"
 
-// overlayName is the file among the copies that go build takes.
+// overlayName is the name of the file for "go build -overlay", which is written to the directory of
+// the copies.
 const overlayName = "overlay.json"
 
-// overlay makes the copies anew and returns the path of the file for go build.
+// overlay recreates the patched copies and returns the path of the file for "go build -overlay". It
+// fails if the existing copies have unsaved edits.
 func (t *tree) overlay() (string, error) {
-	if err := t.unedited(); err != nil {
+	if err := t.checkUnedited(); err != nil {
 		return "", err
 	}
 	if err := os.RemoveAll(t.copies); err != nil {
@@ -35,7 +38,8 @@ func (t *tree) overlay() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, p := range patches { // all of them, so that save has everything that they are about
+	// Continue after a failure, because save needs a copy of every file that any patch modifies.
+	for _, p := range patches {
 		err = errors.Join(err, t.apply(p))
 	}
 	if err != nil {
@@ -44,8 +48,8 @@ func (t *tree) overlay() (string, error) {
 	return t.writeOverlay()
 }
 
-// unedited returns an error if a copy was changed behind the overlay, and not saved.
-func (t *tree) unedited() error {
+// checkUnedited returns an error if a copy was modified after the last overlay or save command.
+func (t *tree) checkUnedited() error {
 	made, err := os.Stat(filepath.Join(t.copies, overlayName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -61,13 +65,13 @@ func (t *tree) unedited() error {
 			return err
 		}
 		if info.ModTime().After(made.ModTime()) {
-			return fmt.Errorf("%s was edited and isn't saved: mutate save keeps it, removing %s forgets it", path, t.copies)
+			return fmt.Errorf("%s has unsaved edits: run \"mutate save\" to keep them, or remove %s to discard them", path, t.copies)
 		}
 	}
 	return nil
 }
 
-// apply copies the files that a patch is about, and patches the copies.
+// apply copies the files that the patch modifies and applies the patch to the copies.
 func (t *tree) apply(patch string) error {
 	b, err := os.ReadFile(patch)
 	if err != nil {
@@ -79,13 +83,13 @@ func (t *tree) apply(patch string) error {
 	c := t.git("apply", "--whitespace=nowarn", "--reject", "-")
 	c.Stdin = bytes.NewReader(b)
 	if _, err := c.CombinedOutput(); err != nil {
-		rejected, _ := t.rejected() // none, if git can't say which
-		return fmt.Errorf("%s no longer fits the sources: %w; put in by hand what %v say, remove these files, then mutate save", patch, err, rejected)
+		rejected, _ := t.rejected() // the list is only used in the error message
+		return fmt.Errorf("%s no longer applies to the sources: %w. Next: apply the rejected hunks in %v manually, remove those files, and run \"mutate save\"", patch, err, rejected)
 	}
 	return nil
 }
 
-// rejected lists what of the patches has no place in the copies any more.
+// rejected returns the paths of the .rej files, which contain the hunks that could not be applied.
 func (t *tree) rejected() (files []string, err error) {
 	err = filepath.WalkDir(t.copies, func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".rej") {
@@ -96,7 +100,8 @@ func (t *tree) rejected() (files []string, err error) {
 	return files, err
 }
 
-// git returns a call of git in the copies, which are no repository for it.
+// git returns a git command that runs in the directory of the copies. The command is prevented from
+// discovering the enclosing repository, so that paths are relative to that directory.
 func (t *tree) git(args ...string) *exec.Cmd {
 	c := exec.Command("git", args...)
 	c.Dir = t.copies
@@ -108,7 +113,7 @@ func (t *tree) git(args ...string) *exec.Cmd {
 	return c
 }
 
-// touched returns the files that a patch is about.
+// touched returns the names of the files that the patch modifies.
 func touched(patch []byte) (files []string) {
 	for line := range strings.Lines(string(patch)) {
 		if name, ok := strings.CutPrefix(line, "--- a/"); ok {
@@ -118,7 +123,8 @@ func touched(patch []byte) (files []string) {
 	return files
 }
 
-// edit copies sources. A copy that is there stays: it has guards.
+// edit copies the named source files to the directory of the copies. Existing copies are kept,
+// because they may already be patched.
 func (t *tree) edit(files []string) error {
 	for _, name := range files {
 		if _, err := os.Stat(filepath.Join(t.copies, name)); err == nil {
@@ -139,7 +145,8 @@ func (t *tree) edit(files []string) error {
 	return nil
 }
 
-// writeOverlay names for every source what takes its place.
+// writeOverlay writes the file for "go build -overlay", which maps each source path to its
+// replacement, and returns the path of that file.
 func (t *tree) writeOverlay() (string, error) {
 	replace := map[string]string{}
 	for _, dir := range []string{t.copies, filepath.Join(t.patches, wholeFiles)} {
@@ -168,7 +175,7 @@ func (t *tree) writeOverlay() (string, error) {
 	return path, os.WriteFile(path, b, 0o644)
 }
 
-// sources returns the Go files below dir, relative to it, ascending.
+// sources returns the sorted paths of the Go files below dir, relative to dir.
 func sources(dir string) (files []string, err error) {
 	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || !strings.HasSuffix(path, ".go") {
@@ -182,20 +189,21 @@ func sources(dir string) (files []string, err error) {
 	return files, err
 }
 
-// save writes one patch per directory of sources, and removes those of others.
+// save regenerates the patches from the copies, one patch per source directory. It removes the
+// patches of directories that no longer have any changes.
 func (t *tree) save() error {
 	files, err := sources(t.copies)
 	if err != nil {
-		return fmt.Errorf("there are no copies to save (mutate overlay makes them): %w", err)
+		return fmt.Errorf("cannot read the copies (run \"mutate overlay\" to create them): %w", err)
 	}
 	rejected, err := t.rejected()
 	if err != nil {
 		return err
 	}
 	if len(rejected) > 0 {
-		return fmt.Errorf("%v are still to be put in by hand, and then removed", rejected)
+		return fmt.Errorf("cannot save while there are rejected hunks: apply %v manually and remove those files", rejected)
 	}
-	if err := t.complete(files); err != nil {
+	if err := t.checkComplete(files); err != nil {
 		return err
 	}
 	patches := map[string][]byte{}
@@ -216,7 +224,7 @@ func (t *tree) save() error {
 			err = errors.Join(err, os.Remove(p))
 		}
 	}
-	for name, b := range patches { // each goes to its own file
+	for name, b := range patches { // the order does not matter, because each patch has its own file
 		if len(b) > 0 {
 			err = errors.Join(err, os.WriteFile(filepath.Join(t.patches, name), b, 0o644))
 		}
@@ -227,9 +235,9 @@ func (t *tree) save() error {
 	return err
 }
 
-// complete returns an error if a patch is about a file that has no copy: its guards would
-// be forgotten.
-func (t *tree) complete(copies []string) error {
+// checkComplete returns an error if an existing patch modifies a file that is not in copies. Saving
+// in that state would silently drop the changes to that file from the patch.
+func (t *tree) checkComplete(copies []string) error {
 	patches, err := filepath.Glob(filepath.Join(t.patches, "*.patch"))
 	for _, p := range patches {
 		b, err := os.ReadFile(p)
@@ -238,14 +246,14 @@ func (t *tree) complete(copies []string) error {
 		}
 		for _, name := range touched(b) {
 			if !slices.Contains(copies, name) {
-				return fmt.Errorf("%s has no copy of %s, which %s is about: mutate overlay makes it", t.copies, name, p)
+				return fmt.Errorf("%s has no copy of %s, which %s modifies: run \"mutate overlay\" to create it", t.copies, name, p)
 			}
 		}
 	}
 	return err
 }
 
-// diff returns what was changed in one copy.
+// diff returns the unified diff between the named source file and its copy.
 func (t *tree) diff(name string) ([]byte, error) {
 	source, err := filepath.Abs(filepath.Join(t.root, name))
 	if err != nil {
@@ -254,17 +262,17 @@ func (t *tree) diff(name string) ([]byte, error) {
 	c := t.git("diff", "--no-index", "--no-color", "--no-ext-diff", "--unified=2", "--", source, name)
 	out, err := c.Output()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 {
-		err = nil // they differ
+		err = nil // git diff exits with status 1 if the files differ
 	}
 	if err != nil {
 		return nil, fmt.Errorf("git diff of %s: %w", name, err)
 	}
-	return named(out, name), nil
+	return normalizeHeader(out, name), nil
 }
 
-// named gives the header of a diff the paths that it is applied by, and leaves out
-// what changes with every save.
-func named(diff []byte, name string) []byte {
+// normalizeHeader rewrites the header of a diff to use paths relative to the repository root. It
+// removes the "diff --git" and "index" lines, whose contents would change with every save.
+func normalizeHeader(diff []byte, name string) []byte {
 	var b bytes.Buffer
 	for line := range bytes.Lines(diff) {
 		switch {

@@ -35,7 +35,7 @@ func read(t *testing.T, path string) string {
 }
 
 // planted returns a tree with a guard in one source, and one file of its own.
-func planted(t *testing.T) *tree {
+func patchedTree(t *testing.T) *tree {
 	dir := t.TempDir()
 	tr := &tree{root: filepath.Join(dir, "root"), patches: filepath.Join(dir, "patches"), copies: filepath.Join(dir, "copies")}
 	write(t, filepath.Join(tr.root, "a/b/sum.go"), source)
@@ -46,8 +46,8 @@ func planted(t *testing.T) *tree {
 	return tr
 }
 
-func TestWhatIsSavedIsPutInAgain(t *testing.T) {
-	tr := planted(t)
+func TestSavedEditsAreReapplied(t *testing.T) {
+	tr := patchedTree(t)
 	want := read(t, filepath.Join(tr.copies, "a/b/sum.go"))
 	patch := read(t, filepath.Join(tr.patches, "a-b.patch"))
 	require.NoError(t, os.RemoveAll(tr.copies))
@@ -61,7 +61,7 @@ func TestWhatIsSavedIsPutInAgain(t *testing.T) {
 }
 
 func TestAPatchSurvivesChangesElsewhere(t *testing.T) {
-	tr := planted(t)
+	tr := patchedTree(t)
 	write(t, filepath.Join(tr.root, "a/b/sum.go"), "// Package a sums.\n"+source+"\nvar more int\n")
 	_, err := tr.overlay()
 	require.NoError(t, err)
@@ -71,10 +71,10 @@ func TestAPatchSurvivesChangesElsewhere(t *testing.T) {
 }
 
 func TestAPatchThatDoesNotFitIsNamed(t *testing.T) {
-	tr := planted(t)
+	tr := patchedTree(t)
 	write(t, filepath.Join(tr.root, "a/b/sum.go"), "package a\n")
 	_, err := tr.overlay()
-	require.ErrorContains(t, err, "a-b.patch no longer fits")
+	require.ErrorContains(t, err, "a-b.patch no longer applies")
 	require.ErrorContains(t, tr.save(), "sum.go.rej", "saved now, its guard would be lost")
 	require.Contains(t, read(t, filepath.Join(tr.patches, "a-b.patch")), "guard")
 	require.NoError(t, os.Remove(filepath.Join(tr.copies, "a/b/sum.go.rej")))
@@ -82,36 +82,36 @@ func TestAPatchThatDoesNotFitIsNamed(t *testing.T) {
 }
 
 // Copies that miss a file would take its guards out of the patches.
-func TestSaveWantsAllThatThePatchesAreAbout(t *testing.T) {
-	tr := planted(t)
+func TestSaveRequiresAllPatchedFiles(t *testing.T) {
+	tr := patchedTree(t)
 	require.NoError(t, os.Remove(filepath.Join(tr.copies, "a/b/sum.go")))
 	require.ErrorContains(t, tr.save(), "has no copy of a/b/sum.go")
 	require.FileExists(t, filepath.Join(tr.patches, "a-b.patch"))
 }
 
-func TestWhatIsNotSavedIsNotOverwritten(t *testing.T) {
-	tr := planted(t)
+func TestUnsavedEditsAreNotOverwritten(t *testing.T) {
+	tr := patchedTree(t)
 	_, err := tr.overlay()
 	require.NoError(t, err)
 	edited := filepath.Join(tr.copies, "a/b/sum.go")
 	require.NoError(t, os.Chtimes(edited, time.Time{}, time.Unix(1<<33, 0)))
 	_, err = tr.overlay()
-	require.ErrorContains(t, err, "isn't saved")
+	require.ErrorContains(t, err, "has unsaved edits")
 	require.NoError(t, os.RemoveAll(tr.copies))
 	_, err = tr.overlay()
 	require.NoError(t, err)
 }
 
-func TestAPatchOfNothingIsRemoved(t *testing.T) {
-	tr := planted(t)
+func TestAnEmptyPatchIsRemoved(t *testing.T) {
+	tr := patchedTree(t)
 	write(t, filepath.Join(tr.copies, "a/b/sum.go"), source)
 	require.NoError(t, tr.save())
 	require.NoFileExists(t, filepath.Join(tr.patches, "a-b.patch"))
 }
 
-// Who wants to edit a file that has guards already gets it with them.
+// Editing a file that is already patched keeps the patched copy.
 func TestACopyWithGuardsStays(t *testing.T) {
-	tr := planted(t)
+	tr := patchedTree(t)
 	require.NoError(t, tr.edit([]string{"a/b/sum.go"}))
 	require.Contains(t, read(t, filepath.Join(tr.copies, "a/b/sum.go")), "if guard {")
 }

@@ -9,15 +9,19 @@ import (
 	"strings"
 )
 
-// checkedSum keeps, beside the specs, the sum of what the last run checked in which every
-// short model was as expected: as long as it is right, another run can't say anything new.
+// checkedSum is the name of the file, next to the specifications, that stores the fingerprint of
+// the last successful run of the short tier. While the fingerprint matches, another run would give
+// the same result.
 const checkedSum = "checked.sum"
 
-// sumOf is of all that decides what TLC says of the short models: the specs, the models, the
-// table of what is expected, and TLC itself. Nothing of the core is in it, for TLC reads
-// none. What holds the core to the spec runs for every change: the check spec-step in each
-// simulated run, and this command's tests, one of which runs TLC.
-func sumOf(dir string) (string, error) {
+// fingerprintInputs returns a hash of everything that determines the results of the models: the
+// specifications, the model configurations, models.txt and the TLC jar. The files are hashed byte
+// for byte, including comments.
+//
+// The hash does not cover package core, because TLC does not read it. Conformance of the core to
+// the specification is checked on every change by the spec-step check of the simulator and by the
+// tests of this command, one of which runs TLC.
+func fingerprintInputs(dir string) (string, error) {
 	files := []string{filepath.Join(dir, "models.txt")}
 	for _, pattern := range []string{"*.tla", "models/*.cfg"} {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -39,9 +43,10 @@ func sumOf(dir string) (string, error) {
 	return fmt.Sprintf("%x", h.Sum(nil)), nil
 }
 
-// isChecked reports whether nothing has changed since the last run that was as expected.
+// isChecked reports whether the inputs are unchanged since the last successful run of the short
+// tier.
 func isChecked(dir string) (bool, error) {
-	now, err := sumOf(dir)
+	now, err := fingerprintInputs(dir)
 	if err != nil {
 		return false, err
 	}
@@ -49,9 +54,10 @@ func isChecked(dir string) (bool, error) {
 	return err == nil && strings.TrimSpace(string(then)) == now, nil
 }
 
-// noteChecked writes the sum, which belongs into the commit.
-func noteChecked(dir string) error {
-	sum, err := sumOf(dir)
+// writeFingerprint stores the current fingerprint in checked.sum, which should be committed
+// together with the specifications.
+func writeFingerprint(dir string) error {
+	sum, err := fingerprintInputs(dir)
 	if err != nil {
 		return err
 	}

@@ -6,39 +6,42 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/spectrace"
 )
 
-// corruption is one way in which a trace may lie. It returns the trace that does and
-// the index of the line that TLC must refuse; false if the trace has no place for it.
+// corruption is a modification that makes a valid trace invalid. Its apply function returns the
+// modified trace and the index of the line that TLC must reject. It returns false if the trace
+// contains no suitable line.
 type corruption struct {
-	name string
-	lie  func(lines []spectrace.Line) ([]spectrace.Line, int, bool)
+	name  string
+	apply func(lines []spectrace.Line) ([]spectrace.Line, int, bool)
 }
 
-// corruptions are the lies that a check must see. Each stands for a way in which the
-// core could break its protocol, or its trace the truth.
+// corruptions lists the modifications that trace validation must detect. Each represents a way in
+// which the core could violate the protocol or report its actions incorrectly.
 var corruptions = []corruption{
 	{"a line is dropped", dropLine},
 	{"a commit before its votes", earlyCommit},
 	{"a vote before its sync", voteBeforeSync},
 	{"a wrong value is proposed again", change("Master", "vals", func(l *spectrace.Line) bool { return len(l.List("vals")) > 0 })},
-	{"another value is accepted", change("Accept", "v", always)},
-	{"a minority elects", change("Master", "q", byOthers)},
+	{"a wrong value is accepted", change("Accept", "v", always)},
+	{"a minority elects a master", change("Master", "q", hasMultiNodeQuorum)},
 	{"a ballot is used twice", startsAgain},
 	{"a lease before its grants", earlyHold},
-	{"a read at another node", readElsewhere},
-	{"a read of an older state", staleRead},
-	{"a restart knows too much", restartAhead},
-	{"a catch-up brings another value", change("Take", "v", always)},
+	{"a read served by a non-master", readElsewhere},
+	{"a stale read", staleRead},
+	{"restart with too high a commit index", restartAhead},
+	{"catch-up copies a wrong value", change("Take", "v", always)},
 	{"a grant is dropped without a release", dropUnreleased},
 	{"a candidacy before a grant has ended", earlyStart},
 }
 
 func always(*spectrace.Line) bool { return true }
 
-// byOthers: a cluster of one elects itself, truly.
-func byOthers(l *spectrace.Line) bool { return len(l.List("q")) > 1 }
+// hasMultiNodeQuorum reports whether a Master line has more than one node in its quorum. It
+// excludes single-voter clusters, in which a node legitimately elects itself.
+func hasMultiNodeQuorum(l *spectrace.Line) bool { return len(l.List("q")) > 1 }
 
-// change alters the numbers of a field in the last line of an action that fits, to what
-// nobody proposed; a quorum becomes the node alone.
+// change returns a corruption that modifies a field in the last line that has the given action and
+// satisfies fits. A quorum is replaced by the acting node alone. Any other field is set to a value
+// that was never proposed.
 func change(action, field string, fits func(*spectrace.Line) bool) func([]spectrace.Line) ([]spectrace.Line, int, bool) {
 	return func(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 		for i := len(lines) - 1; i >= 0; i-- {
@@ -68,7 +71,8 @@ func replaced(lines []spectrace.Line, i int, l spectrace.Line) []spectrace.Line 
 	return c
 }
 
-// dropLine drops a Learn: the node's next line tells of a commit index that it can't have.
+// dropLine removes a Learn line, so that the node's next line reports a commit index that the node
+// cannot have reached.
 func dropLine(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Learn" {
@@ -87,13 +91,14 @@ func dropLine(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// move puts line i right before line k.
+// move returns a copy of lines in which the line at index i has been moved to index k.
 func move(lines []spectrace.Line, i, k int) []spectrace.Line {
 	l := lines[i]
 	return slices.Insert(slices.Delete(slices.Clone(lines), i, i+1), k, l)
 }
 
-// earlyCommit moves a Commit right behind the Propose of its instance.
+// earlyCommit moves a Commit line to directly after the Propose line of its instance, before any
+// votes.
 func earlyCommit(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		l := &lines[i]
@@ -109,8 +114,9 @@ func earlyCommit(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// voteBeforeSync moves the sync of a master's own vote behind the Commit, where at most
-// one other node had accepted: of three voters, its own was needed.
+// voteBeforeSync moves the Sync of a master's own vote to after the Commit. It picks a commit that
+// at most one other node had accepted, so that with three voters the master's own vote was
+// required.
 func voteBeforeSync(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := 1; i < len(lines); i++ {
 		l := &lines[i]
@@ -130,7 +136,7 @@ func voteBeforeSync(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// startsAgain lets a candidate stand in its ballot a second time.
+// startsAgain duplicates a Start line, so that a candidate campaigns twice in the same ballot.
 func startsAgain(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action == "Start" {
@@ -140,7 +146,7 @@ func startsAgain(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// earlyHold moves a Hold right behind the request of its round.
+// earlyHold moves a Hold line to directly after the lease request of its round, before any grants.
 func earlyHold(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		for k := i + 1; k < len(lines) && lines[i].Action == "LeaseReq"; k++ {
@@ -152,7 +158,7 @@ func earlyHold(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// readElsewhere lets another node answer a read.
+// readElsewhere attributes a read to a node other than the master that served it.
 func readElsewhere(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Read" {
@@ -170,7 +176,7 @@ func readElsewhere(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// restartAhead lets a node come back with a commit index that it never had.
+// restartAhead makes a node restart with a commit index that it never reached.
 func restartAhead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if l := &lines[i]; l.Action == "Crash" {
@@ -180,7 +186,8 @@ func restartAhead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// dropUnreleased drops the HandOver: the first Release has nothing to rest on.
+// dropUnreleased removes a HandOver line, so that the following Release drops a grant that the
+// master never released.
 func dropUnreleased(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "HandOver" {
@@ -195,8 +202,8 @@ func dropUnreleased(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// earlyStart lets no time pass from a node's last grant to its own candidacy, which had
-// to wait for its end.
+// earlyStart removes the time between a node's last grant and its own candidacy, so that the node
+// campaigns before the grant has expired.
 func earlyStart(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Start" {
@@ -217,8 +224,9 @@ func earlyStart(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// lastGrant is where the node of line i last granted, if nothing between could have
-// ended that grant and nobody else stood or promised; -1 if there is no such line.
+// lastGrant returns the index of the most recent Grant line of the node that acts in line i. It
+// returns -1 if there is none, if a line in between could have ended that grant, or if any node
+// campaigned or promised in between.
 func lastGrant(lines []spectrace.Line, i int) int {
 	for k := i - 1; k >= 0; k-- {
 		mine := lines[k].Node == lines[i].Node
@@ -238,7 +246,7 @@ func lastGrant(lines []spectrace.Line, i int) int {
 	return -1
 }
 
-// staleRead lets a read show an older state than one before it.
+// staleRead makes a read observe an older instance than the preceding read.
 func staleRead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	shown := 0
 	for i := range lines {

@@ -1,21 +1,22 @@
-// Command tlacheck checks the bounded models of the spec in tla/ with TLC, and holds
-// each against what it is there to show (tla/models.txt): that it holds, with so
-// many states; that it is refuted, because a rule was left out; that it reaches
-// what a model that is too small would not.
+// Command tlacheck runs TLC on the bounded models of the TLA+ specifications in tla/ and compares
+// each result with the expectation in tla/models.txt. A model is expected to hold with a given
+// number of states, to be refuted because it omits a protocol rule, or to reach a state that shows
+// that the model is large enough.
 //
-// TLC comes from Maven Central (mvn dependency:get) and is checked by its sha256;
-// TLA2TOOLS_JAR names another jar instead. It writes nothing beside the specs.
+// TLC is downloaded from Maven Central (mvn dependency:get) and verified by its SHA-256 hash. Set
+// TLA2TOOLS_JAR to use a different jar. TLC writes only to a temporary directory. A successful run
+// of the short tier updates tla/checked.sum.
 //
-//	go run ./cmd/internal/tlacheck                            the short tier, two models at a time
-//	go run ./cmd/internal/tlacheck --changed                  nothing, if the last run was good and tla/ is as it was
-//	go run ./cmd/internal/tlacheck --tier all                 everything
+//	go run ./cmd/internal/tlacheck                            check the short tier, two models at a time
+//	go run ./cmd/internal/tlacheck --changed                  the same, but only if tla/ has changed
+//	go run ./cmd/internal/tlacheck --tier all                 check all models
 //	go run ./cmd/internal/tlacheck --only MCtiny --output json
-//	go run ./cmd/internal/tlacheck --only MCtiny --measure    the line for models.txt
-//	go run ./cmd/internal/tlacheck --traces 100               runs of the simulator, step by step
-//	go run ./cmd/internal/tlacheck --oracle                   the state graphs of model/spec are TLC's
+//	go run ./cmd/internal/tlacheck --only MCtiny --measure    print the line for models.txt
+//	go run ./cmd/internal/tlacheck --traces 100               validate simulator runs against the specification
+//	go run ./cmd/internal/tlacheck --oracle                   compare the state graphs of model/spec and TLC
 //
-// It ends with "models=N passed=N failed=N seconds=S", and with 1 if a model
-// failed, 2 if nothing could be checked.
+// The last line of output is "models=N passed=N failed=N seconds=S". The exit status is 1 if a
+// model failed and 2 if the check could not be run.
 package main
 
 import (
@@ -31,7 +32,8 @@ import (
 	"time"
 )
 
-// manyModels is from when on it pays to prepare TLC's start.
+// manyModels is the number of models above which it is worth building a class data archive to speed
+// up the start of TLC.
 const manyModels = 10
 
 const (
@@ -52,19 +54,19 @@ type settings struct {
 
 func main() {
 	var s settings
-	flag.StringVar(&s.dir, "dir", "tla", "`folder` of the specs")
-	flag.StringVar(&s.tier, "tier", tierShort, "short, long or all")
-	flag.StringVar(&s.only, "only", "", "check just these `models`, parted by commas")
-	flag.StringVar(&s.output, "output", "text", "text or json")
-	flag.IntVar(&s.jobs, "jobs", 2, "models at a time")
-	flag.IntVar(&s.heapMB, "heap", 2048, "`MiB` of heap per model")
-	flag.DurationVar(&s.limit, "limit", time.Hour, "most that one model may take")
-	flag.BoolVar(&s.measure, "measure", false, "print what was seen as lines of models.txt")
-	flag.BoolVar(&s.changed, "changed", false, "check nothing if specs and models are as they were when all short ones were last as expected")
-	flag.IntVar(&s.traces, "traces", 0, "validate so many `runs` of the simulator instead, and lies in them")
-	flag.Uint64Var(&s.seed, "seed", 1, "first `seed` of those runs")
-	flag.BoolVar(&s.oracle, "oracle", false, "compare the state graphs of model/spec with TLC's instead")
-	flag.StringVar(&s.models, "models", "quick", "with --oracle: quick, all, or `names`, parted by commas")
+	flag.StringVar(&s.dir, "dir", "tla", "`directory` that contains the specifications")
+	flag.StringVar(&s.tier, "tier", tierShort, "tier of models to check: short, long or all")
+	flag.StringVar(&s.only, "only", "", "check only these comma-separated `models`")
+	flag.StringVar(&s.output, "output", "text", "output format: text or json")
+	flag.IntVar(&s.jobs, "jobs", 2, "number of models to check in parallel")
+	flag.IntVar(&s.heapMB, "heap", 2048, "Java heap size per model, in `MiB`")
+	flag.DurationVar(&s.limit, "limit", time.Hour, "time limit per model")
+	flag.BoolVar(&s.measure, "measure", false, "print the measured results in the format of models.txt")
+	flag.BoolVar(&s.changed, "changed", false, "skip the check if the specifications and models are unchanged since the short tier last passed")
+	flag.IntVar(&s.traces, "traces", 0, "instead of checking models, validate this many simulator `runs` and corrupted copies of them")
+	flag.Uint64Var(&s.seed, "seed", 1, "first simulator `seed` for --traces")
+	flag.BoolVar(&s.oracle, "oracle", false, "instead of checking models, compare the state graphs of model/spec and TLC")
+	flag.StringVar(&s.models, "models", "quick", "models for --oracle: quick, all, or comma-separated `names`")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	failed, err := run(ctx, s)
@@ -78,10 +80,11 @@ func main() {
 	}
 }
 
-// run checks the models that were asked for and returns whether one failed.
+// run performs the check selected by s and reports whether it failed. An error means that the check
+// could not be run.
 func run(ctx context.Context, s settings) (bool, error) {
 	if s.output != "text" && s.output != "json" || s.jobs < 1 || flag.NArg() > 0 {
-		return false, fmt.Errorf("unknown arguments: see --help")
+		return false, fmt.Errorf("invalid arguments. Next: run with --help for usage")
 	}
 	if s.traces > 0 {
 		return validateTraces(ctx, s)
@@ -95,7 +98,7 @@ func run(ctx context.Context, s settings) (bool, error) {
 	}
 	if s.changed {
 		if same, err := isChecked(s.dir); same || err != nil {
-			fmt.Printf("models=0: %s has the sum of these specs and models\n", checkedSum)
+			fmt.Printf("models=0: the specifications and models match the fingerprint in %s\n", checkedSum)
 			return false, err
 		}
 	}
@@ -116,12 +119,13 @@ func run(ctx context.Context, s settings) (bool, error) {
 	c.checkAll(ctx, models, s.jobs, p.add)
 	p.sum(time.Since(start))
 	if p.failed == 0 && ctx.Err() == nil && s.only == "" && s.tier != tierLong {
-		return false, noteChecked(s.dir)
+		return false, writeFingerprint(s.dir)
 	}
 	return p.failed > 0, nil
 }
 
-// validateTraces returns whether spec and core disagree.
+// validateTraces validates simulator runs against the specification. It returns true if TLC rejects
+// a valid trace or fails to detect a corrupted one.
 func validateTraces(ctx context.Context, s settings) (bool, error) {
 	c, err := newChecker(ctx, s)
 	if err != nil {
@@ -129,7 +133,7 @@ func validateTraces(ctx context.Context, s settings) (bool, error) {
 	}
 	defer os.RemoveAll(c.work)
 	err = runTraces(ctx, &tracer{c: c, out: os.Stdout}, s.seed, s.traces)
-	if errors.Is(err, errRefused) || errors.Is(err, errBlind) {
+	if errors.Is(err, errRejected) || errors.Is(err, errUndetected) {
 		fmt.Fprintf(os.Stderr, "tlacheck: %v\n", err)
 		return true, nil
 	}

@@ -11,44 +11,49 @@ import (
 	"strings"
 )
 
-// expectation is what a model is there to show.
+// expectation is the result that TLC should produce for a model.
 type expectation string
 
 const (
-	// expectHolds: every reachable state satisfies every property.
+	// expectHolds means that every reachable state satisfies every property.
 	expectHolds expectation = "holds"
-	// expectRefuted: the named property fails, because a rule was left out.
+	// expectRefuted means that the named property is violated because the model omits a protocol
+	// rule.
 	expectRefuted expectation = "refuted"
-	// expectReached: the named "never" fails, so the model is large enough to show it.
+	// expectReached means that the named "Never..." property is violated, which shows that the
+	// model is large enough to reach the behaviour in question.
 	expectReached expectation = "reached"
-	// expectSampled: random walks through a space too large to exhaust find nothing.
+	// expectSampled means that random simulation finds no violation. It is used for state spaces
+	// that are too large to check exhaustively.
 	expectSampled expectation = "sampled"
 )
 
-// The tiers: short ones run for every change, long ones when a person wants all.
+// Models in the short tier are checked on every change to the specifications. Models in the long
+// tier are checked only on request.
 const (
 	tierShort = "short"
 	tierLong  = "long"
 )
 
-// model is one line of the table of models.
+// model describes a bounded model and its expected result. It corresponds to one line of
+// models.txt.
 type model struct {
-	Name     string // of models/NAME.cfg
-	Module   string // of MODULE.tla
+	Name     string // the configuration is in models/NAME.cfg
+	Module   string // the specification is in MODULE.tla
 	Tier     string
 	Expect   expectation
-	Property string // that fails; "-" where none does
-	States   int64  // distinct states; of a sampled one, walks to take
-	Depth    int    // longest shortest path, in states; 0 is not compared
-	Seconds  int    // of processor time, as measured: the long ones start first
-	Fault    string // the rule that is left out; "-" where none is
+	Property string // property expected to fail, or "-" for none
+	States   int64  // number of distinct states, or of random walks for a sampled model
+	Depth    int    // depth of the graph or counterexample in states, or 0 to skip the comparison
+	Seconds  int    // measured CPU time, used to start the slowest models first
+	Fault    string // name of the injected bug, or "-" for none
 }
 
-// columns of the table, in order.
+// columns is the number of columns in models.txt.
 const columns = 9
 
-// readModels reads the table: one model a line, columns parted by blanks, "#"
-// begins a comment.
+// readModels parses models.txt. Each line describes one model in whitespace-separated columns, and
+// "#" starts a comment.
 func readModels(r io.Reader) ([]model, error) {
 	var all []model
 	lines := bufio.NewScanner(r)
@@ -63,7 +68,7 @@ func readModels(r io.Reader) ([]model, error) {
 			return nil, fmt.Errorf("line %d: %w", n, err)
 		}
 		if slices.ContainsFunc(all, func(o model) bool { return o.Name == m.Name }) {
-			return nil, fmt.Errorf("line %d: %s is there twice", n, m.Name)
+			return nil, fmt.Errorf("line %d: model %s is listed twice", n, m.Name)
 		}
 		all = append(all, m)
 	}
@@ -72,22 +77,22 @@ func readModels(r io.Reader) ([]model, error) {
 
 func parseModel(fields []string) (model, error) {
 	if len(fields) != columns {
-		return model{}, fmt.Errorf("%d columns, %d are wanted", len(fields), columns)
+		return model{}, fmt.Errorf("got %d columns, want %d", len(fields), columns)
 	}
 	m := model{Name: fields[0], Module: fields[1], Tier: fields[2], Expect: expectation(fields[3]),
 		Property: fields[4], Fault: fields[8]}
 	if m.Tier != tierShort && m.Tier != tierLong {
-		return model{}, fmt.Errorf("%s: no tier %q", m.Name, m.Tier)
+		return model{}, fmt.Errorf("%s: unknown tier %q", m.Name, m.Tier)
 	}
 	fails := m.Expect == expectRefuted || m.Expect == expectReached
 	if !fails && m.Expect != expectHolds && m.Expect != expectSampled {
-		return model{}, fmt.Errorf("%s: no expectation %q", m.Name, m.Expect)
+		return model{}, fmt.Errorf("%s: unknown expectation %q", m.Name, m.Expect)
 	}
 	if fails != (m.Property != "-") {
-		return model{}, fmt.Errorf("%s: a property is named if and only if it fails", m.Name)
+		return model{}, fmt.Errorf("%s: a property must be given if and only if the expectation is refuted or reached", m.Name)
 	}
 	if (m.Expect == expectRefuted) && m.Fault == "-" {
-		return model{}, fmt.Errorf("%s: the fault has no name", m.Name)
+		return model{}, fmt.Errorf("%s: a refuted model must name its injected bug", m.Name)
 	}
 	var err error
 	if m.States, err = strconv.ParseInt(fields[5], 10, 64); err != nil {
@@ -102,13 +107,13 @@ func parseModel(fields []string) (model, error) {
 	return m, nil
 }
 
-// line writes m as the table has it.
+// line formats m as a line of models.txt.
 func (m model) line() string {
 	return fmt.Sprintf("%-26s %-13s %-5s %-8s %-20s %9d %5d %5d %s",
 		m.Name, m.Module, m.Tier, m.Expect, m.Property, m.States, m.Depth, m.Seconds, m.Fault)
 }
 
-// loadModels reads dir's table and holds it against the files that are there.
+// loadModels reads models.txt from dir and verifies that it matches the files in that directory.
 func loadModels(dir string) ([]model, error) {
 	f, err := os.Open(filepath.Join(dir, "models.txt"))
 	if err != nil {
@@ -126,8 +131,8 @@ func loadModels(dir string) ([]model, error) {
 	return all, matchFiles(dir, all, files)
 }
 
-// matchFiles wants a line for each file, and a file for each line: a model that
-// nobody runs guards nothing.
+// matchFiles verifies that the files of every listed model exist, and that every configuration file
+// is listed. An unlisted model would never be checked.
 func matchFiles(dir string, all []model, files []string) error {
 	listed := map[string]bool{}
 	for _, m := range all {
@@ -140,7 +145,7 @@ func matchFiles(dir string, all []model, files []string) error {
 	}
 	for _, path := range files {
 		if name := strings.TrimSuffix(filepath.Base(path), ".cfg"); !listed[name] {
-			return fmt.Errorf("%s: models.txt has no line for it", path)
+			return fmt.Errorf("%s is not listed in models.txt", path)
 		}
 	}
 	return nil
@@ -148,8 +153,9 @@ func matchFiles(dir string, all []model, files []string) error {
 
 func (m model) config(dir string) string { return filepath.Join(dir, "models", m.Name+".cfg") }
 
-// choose returns the models of a tier ("all" for both), or just the named ones,
-// the longest first so that the last to end is a short one.
+// choose returns the models named in only or, if only is empty, the models of the given tier ("all"
+// selects both tiers). The slowest models come first, so that the parallel workers finish at about
+// the same time.
 func choose(all []model, tier string, only []string) ([]model, error) {
 	var chosen []model
 	for _, m := range all {

@@ -12,9 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// compareGraphs holds the state graphs that package model/spec walks against those that
-// TLC makes of tla/TLogPaxos.tla: the same states, the same transitions, by the same
-// actions. It returns whether one differs.
+// compareGraphs implements --oracle. It compares the state graphs that package model/spec
+// enumerates with those that TLC generates from tla/TLogPaxos.tla, which must have the same states,
+// transitions and action labels. It returns true if any graph differs or if no model was selected.
 func compareGraphs(ctx context.Context, s settings) (bool, error) {
 	c, err := newChecker(ctx, s)
 	if err != nil {
@@ -42,7 +42,8 @@ func wanted(m *spec.Model, which string) bool {
 	return which == "all" || which == "quick" && m.Quick || strings.Contains(","+which+",", ","+m.Name+",")
 }
 
-// compare runs TLC on a model, and walks it.
+// compare generates the state graph of m with both TLC and model/spec, and returns an error if they
+// differ.
 func (c *checker) compare(ctx context.Context, m *spec.Model) error {
 	began := time.Now()
 	dump := filepath.Join(c.work, m.Name+".dot")
@@ -64,16 +65,17 @@ func (c *checker) compare(ctx context.Context, m *spec.Model) error {
 		return err
 	}
 	if more, less := differ(ours.states, tlc.states); more+less > 0 {
-		return fmt.Errorf("%d states that TLC doesn't have, and it has %d others", more, less)
+		return fmt.Errorf("state graphs differ: %d states only in model/spec, %d only in TLC", more, less)
 	}
 	if more, less := differ(ours.edges, tlc.edges); more+less > 0 {
-		return fmt.Errorf("%d transitions that TLC doesn't have, and it has %d others", more, less)
+		return fmt.Errorf("state graphs differ: %d transitions only in model/spec, %d only in TLC", more, less)
 	}
 	fmt.Printf("%s equal %v seconds=%.0f\n", m.Name, found, time.Since(began).Seconds())
 	return nil
 }
 
-// differ counts what only one of two sets has.
+// differ returns the number of elements that are only in a (more) and the number that are only in b
+// (less).
 func differ[T comparable](a, b map[T]bool) (more, less int) {
 	for x := range a {
 		if !b[x] {
@@ -88,7 +90,7 @@ func differ[T comparable](a, b map[T]bool) (more, less int) {
 	return more, less
 }
 
-// dumpGraph has TLC write a model's graph.
+// dumpGraph runs TLC on m and writes the state graph to the file dump in DOT format.
 func (c *checker) dumpGraph(ctx context.Context, m *spec.Model, dump string) error {
 	cfg := filepath.Join(c.work, m.Name+".cfg")
 	if err := os.WriteFile(cfg, []byte(m.Config.TLC()), 0o644); err != nil {

@@ -11,33 +11,34 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// print is a state's fingerprint: of its canonical text.
-type print [16]byte
+// fingerprint is a hash of the canonical text of a state.
+type fingerprint [16]byte
 
 type transition struct {
-	from   print
+	from   fingerprint
 	action string
-	to     print
+	to     fingerprint
 }
 
-// graph is a state graph; steps that change nothing are left out.
+// graph is a state graph without stuttering steps, that is, without transitions from a state to
+// itself.
 type graph struct {
-	states map[print]bool
+	states map[fingerprint]bool
 	edges  map[transition]bool
 }
 
-func newGraph() graph { return graph{map[print]bool{}, map[transition]bool{}} }
+func newGraph() graph { return graph{map[fingerprint]bool{}, map[transition]bool{}} }
 
-func printOf(value func(name string) (string, error)) (print, error) {
+func fingerprintOf(value func(name string) (string, error)) (fingerprint, error) {
 	h := sha256.New()
 	for _, name := range spec.Variables {
 		v, err := value(name)
 		if err != nil {
-			return print{}, fmt.Errorf("%s: %w", name, err)
+			return fingerprint{}, fmt.Errorf("%s: %w", name, err)
 		}
 		fmt.Fprintf(h, "%s=%s\n", name, v)
 	}
-	return print(h.Sum(nil)[:16]), nil
+	return fingerprint(h.Sum(nil)[:16]), nil
 }
 
 var (
@@ -45,10 +46,10 @@ var (
 	edgeLine = regexp.MustCompile(`^(-?\d+) -> (-?\d+) \[label="(\w+)"`)
 )
 
-// readDump reads what TLC wrote with -dump dot,actionlabels.
+// readDump parses a state graph that TLC wrote with the option -dump dot,actionlabels.
 func readDump(r io.Reader) (graph, error) {
 	g := newGraph()
-	names := map[string]print{}
+	names := map[string]fingerprint{}
 	type edge struct{ from, action, to string }
 	var edges []edge
 	lines := bufio.NewScanner(r)
@@ -61,7 +62,7 @@ func readDump(r io.Reader) (graph, error) {
 		}
 		m := nodeLine.FindStringSubmatch(strings.ReplaceAll(line, `\"`, "'"))
 		if m == nil {
-			continue // how to draw it
+			continue // layout directive
 		}
 		p, err := stateOf(m[2])
 		if err != nil {
@@ -78,25 +79,27 @@ func readDump(r io.Reader) (graph, error) {
 	return g, lines.Err()
 }
 
-// stateOf reads a label: "/\\ variable = value", escaped as dot wants it.
-func stateOf(label string) (print, error) {
+// stateOf returns the fingerprint of the state in a DOT node label. The label consists of escaped
+// lines of the form "/\\ variable = value".
+func stateOf(label string) (fingerprint, error) {
 	text := strings.NewReplacer(`\n`, "\n", `\\`, `\`, "'", `"`).Replace(label)
 	values := map[string]string{}
 	for _, part := range strings.Split("\n"+text, "\n/\\ ")[1:] {
 		name, value, _ := strings.Cut(part, " = ")
 		values[name] = value
 	}
-	return printOf(func(name string) (string, error) { return canonical(values[name]) })
+	return fingerprintOf(func(name string) (string, error) { return canonical(values[name]) })
 }
 
-// walk is the same graph as model/spec walks it.
+// walk enumerates the states of m using model/spec. It returns the graph in the same form as
+// readDump, together with its statistics.
 func walk(m *spec.Model) (graph, spec.Graph, error) {
 	g := newGraph()
-	var prints []print
+	var prints []fingerprint
 	var failed error
-	note := func(s *spec.State) print {
+	note := func(s *spec.State) fingerprint {
 		v := s.TLA()
-		p, err := printOf(func(name string) (string, error) { return v[name], nil })
+		p, err := fingerprintOf(func(name string) (string, error) { return v[name], nil })
 		if err != nil {
 			failed = err
 		}
@@ -113,8 +116,8 @@ func walk(m *spec.Model) (graph, spec.Graph, error) {
 	return g, found, failed
 }
 
-// labels are TLC's where they aren't the action's name: what Next quantifies over a set
-// of messages is labelled Next.
+// labels contains the edge labels that TLC uses where they differ from the action's name. TLC uses
+// the label "Next" for actions that Next quantifies over a set of messages.
 var labels = map[*spec.Action]string{spec.BecomeMaster: "BecomeMasterBy", spec.Promise: "Next", spec.Accept: "Next",
 	spec.LearnCommit: "Next", spec.LeaseGrant: "Next"}
 

@@ -6,25 +6,25 @@ import (
 	"strings"
 )
 
-// canonical brings a TLA+ value as TLC prints it into the form of spec.State.TLA: no
-// spaces, the elements of sets in the order of their text.
+// canonical converts a TLA+ value as printed by TLC to the form that spec.State.TLA returns. That
+// form has no whitespace, and the elements of sets are sorted by their text.
 func canonical(text string) (string, error) {
 	p := parser{rest: strings.TrimSpace(text)}
 	v := p.value()
-	if p.wrong || p.rest != "" {
-		return "", fmt.Errorf("no TLA+ value that this command knows: %.60q", text)
+	if p.failed || p.rest != "" {
+		return "", fmt.Errorf("cannot parse TLA+ value %.60q", text)
 	}
 	return v, nil
 }
 
 type parser struct {
-	rest  string
-	wrong bool
+	rest   string
+	failed bool
 }
 
 func (p *parser) skip() { p.rest = strings.TrimLeft(p.rest, " \n\t") }
 
-// take cuts off a token if it comes next.
+// take consumes token if it is next in the input, and reports whether it did.
 func (p *parser) take(token string) bool {
 	p.skip()
 	rest, ok := strings.CutPrefix(p.rest, token)
@@ -51,28 +51,29 @@ func (p *parser) value() string {
 	}
 }
 
-// list reads values up to a closing token; in records each is "name |-> value".
+// list parses comma-separated values up to the closing token end. The elements of a record have the
+// form "name |-> value".
 func (p *parser) list(end string) (parts []string) {
-	for !p.take(end) && !p.wrong {
+	for !p.take(end) && !p.failed {
 		v := p.value()
 		if p.take("|->") {
 			v += "|->" + p.value()
 		}
 		parts = append(parts, v)
 		if !p.take(",") && !strings.HasPrefix(p.rest, end) {
-			p.wrong = true
+			p.failed = true
 		}
 	}
 	return parts
 }
 
-// atom reads a number, a name or a string.
+// atom parses a number, an identifier or a string.
 func (p *parser) atom() string {
 	n := strings.IndexAny(p.rest, " \n\t,>}]|")
 	if n < 0 {
 		n = len(p.rest)
 	}
-	p.wrong = p.wrong || n == 0
+	p.failed = p.failed || n == 0
 	v := p.rest[:n]
 	p.rest = p.rest[n:]
 	return v

@@ -9,17 +9,17 @@ import (
 	"strings"
 )
 
-// outcome is what one run of TLC said.
+// outcome is the parsed result of one run of TLC.
 type outcome struct {
 	End      ending
-	Property string // that failed
-	States   int64  // distinct states found
-	Depth    int    // of the graph; of a run that failed, states of the counterexample
+	Property string // name of the violated property, if any
+	States   int64  // number of distinct states found
+	Depth    int    // depth of the state graph, or number of states in the counterexample
 	Trace    []string
-	Error    string // TLC's own words, when it could not check
+	Error    string // TLC's error message if it could not check the model
 }
 
-// ending is how a run of TLC ended.
+// ending classifies the way in which a run of TLC ended.
 type ending string
 
 const (
@@ -30,8 +30,8 @@ const (
 	endError    ending = "error"
 )
 
-// What TLC's message numbers mean. With -tool it wraps each message in lines
-// that name its number; the texts of these few have not changed in years.
+// TLC message codes. With the -tool option, TLC wraps each message in marker lines that contain its
+// code. The text of the messages used here has been stable for years.
 const (
 	msgInvariantAtStart = 2107
 	msgInvariant        = 2110
@@ -56,7 +56,7 @@ var (
 	actionOfState  = regexp.MustCompile(`^(\d+): <(\w+)`)
 )
 
-// parseOutput reads what "tlc2.TLC -tool" printed.
+// parseOutput parses the output of "tlc2.TLC -tool".
 func parseOutput(r io.Reader) (outcome, error) {
 	o := outcome{End: endUnknown}
 	lines := bufio.NewScanner(r)
@@ -80,7 +80,7 @@ func parseOutput(r io.Reader) (outcome, error) {
 	return o, lines.Err()
 }
 
-// errorSeverity is TLC's number for a message that is an error.
+// errorSeverity is the severity level that TLC assigns to error messages.
 const errorSeverity = 1
 
 func (o *outcome) message(number, severity int, text string) {
@@ -108,7 +108,8 @@ func (o *outcome) message(number, severity int, text string) {
 	case msgState, msgStuttering:
 		o.state(text)
 	default:
-		// What comes after a violation only describes it.
+		// Record only an error that precedes the verdict. Errors after a violation merely describe
+		// that violation.
 		if severity == errorSeverity && o.End == endUnknown {
 			o.End = endError
 			o.Error = text
@@ -125,7 +126,7 @@ func (o *outcome) violated(property string) {
 	o.Error = ""
 }
 
-// state notes the action that led to a state of the counterexample.
+// state records the action that led to one state of the counterexample.
 func (o *outcome) state(text string) {
 	if m := actionOfState.FindStringSubmatch(text); m != nil {
 		o.Depth++
@@ -140,8 +141,9 @@ func submatch(re *regexp.Regexp, text string) string {
 	return ""
 }
 
-// judge says what is wrong about o, where m expects something else; "" if nothing.
-func judge(m model, o outcome) string {
+// mismatch describes how outcome o differs from the expected result of model m. It returns "" if
+// they match.
+func mismatch(m model, o outcome) string {
 	wanted := map[expectation]ending{expectHolds: endHolds, expectRefuted: endViolated,
 		expectReached: endViolated, expectSampled: endSampled}[m.Expect]
 	property := o.Property
@@ -152,17 +154,17 @@ func judge(m model, o outcome) string {
 	case o.End == endError:
 		return "TLC: " + o.Error
 	case o.End != wanted && wanted == endViolated:
-		return fmt.Sprintf("%s was to be %s, and TLC ended with: %s", m.Property, m.Expect, o.End)
+		return fmt.Sprintf("expected %s to be %s, but TLC reported: %s", m.Property, m.Expect, o.End)
 	case o.End != wanted:
-		return fmt.Sprintf("it was to be %s, and TLC ended with: %s %s", wanted, o.End, property)
+		return fmt.Sprintf("expected the result %q, but TLC reported: %s %s", wanted, o.End, property)
 	case property != m.Property:
-		return fmt.Sprintf("%s was violated, %s was to be", property, m.Property)
+		return fmt.Sprintf("%s was violated, but a violation of %s was expected", property, m.Property)
 	case m.Expect == expectSampled:
 		return ""
 	case o.States != m.States && m.States != 0:
-		return fmt.Sprintf("%d distinct states, %d were expected: read why, then note the new number", o.States, m.States)
+		return fmt.Sprintf("found %d distinct states, expected %d. Next: find out why the number changed, then update models.txt", o.States, m.States)
 	case o.Depth != m.Depth && m.Depth != 0:
-		return fmt.Sprintf("depth %d, %d was expected", o.Depth, m.Depth)
+		return fmt.Sprintf("found depth %d, expected %d", o.Depth, m.Depth)
 	}
 	return ""
 }

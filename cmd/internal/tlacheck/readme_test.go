@@ -18,7 +18,7 @@ var (
 )
 
 // coreFunctions returns the functions of the core, each with the actions that it names:
-// those are the events that it can tell.
+// those are the events that it can emit.
 func coreFunctions(t *testing.T) map[string]map[string]bool {
 	found := map[string]map[string]bool{}
 	for _, pattern := range []string{"../../../core/*.go", "../../../core/replica/*.go"} {
@@ -85,32 +85,32 @@ func tableOf(t *testing.T, text, header string) [][][]string {
 	return rows[1:] // the first only parts the header from the rest
 }
 
-// What the map says of spec, code and trace is there: the action in a spec, the function
-// in the core, and an event is told by one of the functions of its row.
+// Every name in the tables of tla/README.md exists: the action in a spec, the function
+// in the core, and each event is emitted by one of the functions of its row.
 func TestTheMapOfSpecAndCodeIsTrue(t *testing.T) {
 	readme, err := os.ReadFile("../../../tla/README.md")
 	require.NoError(t, err)
 	functions, actions := coreFunctions(t), specDefinitions(t)
-	rows := tableOf(t, string(readme), "| TLogPaxos | core | event of the trace |")
+	rows := tableOf(t, string(readme), "| Action | Functions in core | Trace events |")
 	require.Greater(t, len(rows), 15)
 	for _, row := range rows {
 		require.NotEmpty(t, row[0])
 		for _, a := range row[0] {
 			require.True(t, actions[a], "no spec defines %s", a)
 		}
-		told := map[string]bool{}
+		counts := map[string]bool{}
 		for _, f := range row[1] {
 			events, ok := functions[f]
 			require.True(t, ok, "the core has no function %s", f)
 			for event := range events {
-				told[event] = true
+				counts[event] = true
 			}
 		}
 		for _, event := range row[2] {
-			require.True(t, told[event], "none of %v tells of %s", row[1], event)
+			require.True(t, counts[event], "none of %v emits %s", row[1], event)
 		}
 	}
-	lines := tableOf(t, string(readme), "| line | TLogCore | core |")
+	lines := tableOf(t, string(readme), "| Trace line | TLogCore action | Functions in core |")
 	require.Greater(t, len(lines), 8)
 	for _, row := range lines {
 		for _, a := range row[1] {

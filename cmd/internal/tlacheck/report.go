@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// report prints results as they come, and the sum.
+// report prints each result as it arrives, followed by a summary.
 type report struct {
 	out            io.Writer
 	json           bool
-	measure        bool // print lines for models.txt instead
+	measure        bool // print results in the format of models.txt
 	passed, failed int
 }
 
-// jsonResult is one line of --output json.
+// jsonResult is the format of one line of output with --output json.
 type jsonResult struct {
 	Model    string   `json:"model"`
 	Passed   bool     `json:"passed"`
@@ -33,16 +33,16 @@ type jsonResult struct {
 }
 
 func (p *report) add(r result) {
-	if r.Wrong == "" {
+	if r.Failure == "" {
 		p.passed++
 	} else {
 		p.failed++
 	}
 	switch {
 	case p.json:
-		p.encode(jsonResult{Model: r.Name, Passed: r.Wrong == "", Expect: string(r.Expect), End: string(r.Outcome.End),
+		p.encode(jsonResult{Model: r.Name, Passed: r.Failure == "", Expect: string(r.Expect), End: string(r.Outcome.End),
 			Property: r.Outcome.Property, States: r.Outcome.States, Depth: r.Outcome.Depth,
-			Seconds: r.Took.Seconds(), CPU: r.CPU.Seconds(), Fault: strings.TrimPrefix(r.Fault, "-"), Wrong: r.Wrong, Trace: r.Outcome.Trace})
+			Seconds: r.Took.Seconds(), CPU: r.CPU.Seconds(), Fault: strings.TrimPrefix(r.Fault, "-"), Wrong: r.Failure, Trace: r.Outcome.Trace})
 	case p.measure && r.Outcome.End != endUnknown && r.Outcome.End != endError:
 		fmt.Fprintln(p.out, measured(r))
 	default:
@@ -50,10 +50,11 @@ func (p *report) add(r result) {
 	}
 }
 
-// text is the line of one model; after it, when it failed, what was wrong.
+// text formats a result as one line. For a failed model, it appends the reason and the
+// counterexample on further lines.
 func text(r result) string {
 	verdict := "ok    "
-	if r.Wrong != "" {
+	if r.Failure != "" {
 		verdict = "FAILED"
 	}
 	what := string(r.Expect)
@@ -62,17 +63,17 @@ func text(r result) string {
 	}
 	line := fmt.Sprintf("%s %-26s %-34s states=%d depth=%d seconds=%.1f cpu=%.1f", verdict, r.Name, what,
 		r.Outcome.States, r.Outcome.Depth, r.Took.Seconds(), r.CPU.Seconds())
-	if r.Wrong == "" {
+	if r.Failure == "" {
 		return line
 	}
-	line += "\n  " + strings.ReplaceAll(r.Wrong, "\n", "\n  ")
+	line += "\n  " + strings.ReplaceAll(r.Failure, "\n", "\n  ")
 	if len(r.Outcome.Trace) > 0 {
-		line += "\n  by: " + strings.Join(r.Outcome.Trace, " ")
+		line += "\n  counterexample: " + strings.Join(r.Outcome.Trace, " ")
 	}
 	return line
 }
 
-// measured is the model's line of the table with what was seen.
+// measured returns the model's line for models.txt, updated with the measured values.
 func measured(r result) string {
 	m := r.model
 	if m.Expect != expectSampled {
@@ -86,7 +87,7 @@ func measured(r result) string {
 	return m.line()
 }
 
-// sum prints the last line.
+// sum prints the final summary line.
 func (p *report) sum(took time.Duration) {
 	if p.json {
 		p.encode(struct {
@@ -101,6 +102,6 @@ func (p *report) sum(took time.Duration) {
 }
 
 func (p *report) encode(v any) {
-	// An error of the writer shows in the exit status of the reader.
+	// Write errors are ignored, because the process that reads the output reports its own failure.
 	_ = json.NewEncoder(p.out).Encode(v)
 }

@@ -12,27 +12,27 @@ import (
 	"time"
 )
 
-// checker runs models with TLC.
+// checker runs TLC on bounded models.
 type checker struct {
 	java, jar string
-	dir       string // of the specs
-	work      string // where TLC keeps its states; nothing is written beside the specs
+	dir       string // directory that contains the specifications
+	work      string // temporary directory for TLC's working files
 	heapMB    int
-	limit     time.Duration // for one model
-	classes   string        // TLC's classes as a start leaves them; "" if there is no such file
+	limit     time.Duration // time limit per model
+	classes   string        // path of the JVM class data archive, or "" if there is none
 }
 
-// result is one model with what came of it.
+// result is the outcome of checking one model.
 type result struct {
 	model
 	Outcome outcome
 	Took    time.Duration
-	CPU     time.Duration // what the models cost, on a machine that does other things too
-	Wrong   string        // "" if the model did what it is there for
+	CPU     time.Duration // CPU time, which unlike Took does not depend on machine load
+	Failure string        // why the check failed, or "" if the model behaved as expected
 }
 
-// checkAll runs the models, jobs at a time, and gives each result to done in the
-// order in which they end.
+// checkAll checks the models using the given number of parallel jobs. It calls done with each
+// result in order of completion, on the calling goroutine.
 func (c *checker) checkAll(ctx context.Context, models []model, jobs int, done func(result)) {
 	next := make(chan model)
 	results := make(chan result)
@@ -48,7 +48,7 @@ func (c *checker) checkAll(ctx context.Context, models []model, jobs int, done f
 		defer close(results)
 		for _, m := range models {
 			if ctx.Err() != nil {
-				break // what was asked to stop starts nothing more
+				break // start no further models after cancellation
 			}
 			next <- m
 		}
@@ -60,21 +60,22 @@ func (c *checker) checkAll(ctx context.Context, models []model, jobs int, done f
 	}
 }
 
-// check runs one model.
+// check runs TLC on one model and compares the outcome with the expectation.
 func (c *checker) check(ctx context.Context, m model) result {
 	start := time.Now()
 	o, cpu, err := c.run(ctx, m)
 	r := result{model: m, Outcome: o, Took: time.Since(start), CPU: cpu}
 	if err != nil {
-		r.Wrong = err.Error()
+		r.Failure = err.Error()
 	} else {
-		r.Wrong = judge(m, o)
+		r.Failure = mismatch(m, o)
 	}
 	return r
 }
 
-// run starts TLC in a folder of its own: it unpacks the standard modules where
-// java.io.tmpdir points, and two runs at once would write over each other's.
+// run executes TLC on a model and returns the outcome and the CPU time used. Each run gets its own
+// directory, because TLC unpacks its standard modules into java.io.tmpdir and concurrent runs would
+// overwrite each other's files.
 func (c *checker) run(ctx context.Context, m model) (outcome, time.Duration, error) {
 	folder := filepath.Join(c.work, m.Name)
 	if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -102,32 +103,34 @@ func (c *checker) run(ctx context.Context, m model) (outcome, time.Duration, err
 		return outcome{}, 0, err
 	}
 	if o.End == endUnknown {
-		// TLC's exit status tells nothing that its messages don't, but for this.
-		return o, cpu, fmt.Errorf("TLC ended without a verdict: %v: %s", ran, tail(text))
+		// TLC's exit status is of interest only when its output contains no verdict.
+		return o, cpu, fmt.Errorf("TLC exited without a verdict: %v: %s", ran, tail(text))
 	}
 	return o, cpu, nil
 }
 
-// shareClasses keeps what Java makes of TLC's classes for all starts to come: most models
-// take hardly longer than reading them does. A Java without that (before 13) goes on as it was.
+// shareClasses runs TLC once to create a class data sharing archive, which speeds up later runs.
+// For most models, loading the classes takes about as long as the check itself. Java versions
+// before 13 cannot create the archive, and later runs then proceed without it.
 func (c *checker) shareClasses(ctx context.Context, m model) {
 	file := filepath.Join(c.work, "tlc.jsa")
 	args := append([]string{"-XX:ArchiveClassesAtExit=" + file}, c.arguments(m, c.work)...)
 	cmd := exec.CommandContext(ctx, c.java, args...)
 	cmd.Dir = c.dir
-	_ = cmd.Run() // the model is checked in its turn: here, only the file counts
+	_ = cmd.Run() // only the archive matters here, and the model is checked again later
 	if _, err := os.Stat(file); err == nil {
 		c.classes = file
 	}
 }
 
-// quickSeconds is how long a model may take for which the optimising compiler
-// costs more than it gives: half of the time of a short one, as measured.
+// quickSeconds is the CPU time up to which a model runs without the JVM's optimising compiler. For
+// such short runs, the compiler was measured to take half of the total time.
 const quickSeconds = 10
 
-// arguments fixes whatever TLC would draw, so that a model that fails has the
-// same counterexample each time. One worker: breadth-first order is exact, and
-// two models at once use two cores better than one with two workers.
+// arguments returns the java command line for checking m. It fixes TLC's random seed and
+// fingerprint function, so that a failing model always gives the same counterexample. It uses a
+// single worker, because that keeps the search strictly breadth-first and because two parallel
+// models use two cores better than one model with two workers.
 func (c *checker) arguments(m model, folder string) []string {
 	compiler := "-XX:TieredStopAtLevel=4"
 	if m.Seconds <= quickSeconds {
@@ -138,7 +141,8 @@ func (c *checker) arguments(m model, folder string) []string {
 		args = append(args, "-XX:SharedArchiveFile="+c.classes)
 	}
 	args = append(args, "-Xmx"+strconv.Itoa(c.heapMB)+"m", "-XX:+UseSerialGC",
-		"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UseTransparentHugePages", // a sixth less time, where there are any
+		// Transparent huge pages reduce the run time by about a sixth where they are available.
+		"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UseTransparentHugePages",
 		"-Djava.io.tmpdir="+folder, "-cp", c.jar, "tlc2.TLC", "-tool", "-workers", "1", "-fp", "0", "-seed", "0",
 		"-nowarning", "-metadir", folder, "-config", filepath.Join("models", m.Name+".cfg"))
 	if m.Expect == expectSampled {
@@ -147,7 +151,7 @@ func (c *checker) arguments(m model, folder string) []string {
 	return append(args, m.Module+".tla")
 }
 
-// tail is the end of what TLC printed, for a run that ended in no known way.
+// tail returns the last 2000 bytes of TLC's output, for use in error messages.
 func tail(text []byte) string {
 	const enough = 2000
 	text = bytes.TrimSpace(text)

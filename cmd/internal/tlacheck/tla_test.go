@@ -47,25 +47,25 @@ func TestOutput_CutShortIsNoVerdict(t *testing.T) {
 	require.Equal(t, endUnknown, o.End)
 }
 
-// A model passes only with the very outcome that its line foretells: whatever
-// else TLC says, also something that looks better, is a failure.
-func TestJudge_OnlyWhatWasForetold(t *testing.T) {
+// A model passes only with exactly the expected outcome. Any other outcome is a failure, even if it
+// looks better.
+func TestMismatch_OnlyTheExpectedOutcomePasses(t *testing.T) {
 	holds := model{Expect: expectHolds, Property: "-", States: 10, Depth: 3}
 	refuted := model{Expect: expectRefuted, Property: "Agreement", States: 10, Depth: 3}
 	good := outcome{End: endHolds, States: 10, Depth: 3}
 	bad := outcome{End: endViolated, Property: "Agreement", States: 10, Depth: 3}
-	require.Empty(t, judge(holds, good))
-	require.Empty(t, judge(refuted, bad))
-	require.Contains(t, judge(holds, bad), "violated Agreement")
-	require.Contains(t, judge(refuted, good), "was to be refuted")
-	require.Contains(t, judge(holds, outcome{End: endHolds, States: 9, Depth: 3}), "9 distinct states")
-	require.Contains(t, judge(holds, outcome{End: endHolds, States: 10, Depth: 4}), "depth 4")
+	require.Empty(t, mismatch(holds, good))
+	require.Empty(t, mismatch(refuted, bad))
+	require.Contains(t, mismatch(holds, bad), "violated Agreement")
+	require.Contains(t, mismatch(refuted, good), "expected Agreement to be refuted")
+	require.Contains(t, mismatch(holds, outcome{End: endHolds, States: 9, Depth: 3}), "9 distinct states")
+	require.Contains(t, mismatch(holds, outcome{End: endHolds, States: 10, Depth: 4}), "depth 4")
 	other := bad
 	other.Property = "TypeOK"
-	require.Contains(t, judge(refuted, other), "TypeOK was violated")
-	require.Contains(t, judge(refuted, outcome{End: endError, Error: "parse"}), "parse")
-	require.Contains(t, judge(holds, outcome{End: endUnknown}), "unfinished")
-	require.Empty(t, judge(model{Expect: expectSampled, Property: "-", States: 5}, outcome{End: endSampled}))
+	require.Contains(t, mismatch(refuted, other), "TypeOK was violated")
+	require.Contains(t, mismatch(refuted, outcome{End: endError, Error: "parse"}), "parse")
+	require.Contains(t, mismatch(holds, outcome{End: endUnknown}), "unfinished")
+	require.Empty(t, mismatch(model{Expect: expectSampled, Property: "-", States: 5}, outcome{End: endSampled}))
 }
 
 const header = "# a table\n"
@@ -123,10 +123,10 @@ func TestReport_LastLineCounts(t *testing.T) {
 	var out bytes.Buffer
 	p := report{out: &out}
 	p.add(result{model: model{Name: "a", Expect: expectHolds, Property: "-"}, Outcome: outcome{States: 7, Depth: 2}})
-	p.add(result{model: model{Name: "b", Expect: expectHolds, Property: "-"}, Wrong: "no", Outcome: outcome{Trace: []string{"Init", "Sync"}}})
+	p.add(result{model: model{Name: "b", Expect: expectHolds, Property: "-"}, Failure: "no", Outcome: outcome{Trace: []string{"Init", "Sync"}}})
 	p.sum(3 * time.Second)
 	require.Contains(t, out.String(), "states=7 depth=2")
-	require.Contains(t, out.String(), "by: Init Sync")
+	require.Contains(t, out.String(), "counterexample: Init Sync")
 	require.True(t, strings.HasSuffix(out.String(), "models=2 passed=1 failed=1 seconds=3\n"))
 }
 
@@ -172,14 +172,14 @@ func TestTLC_ASmallModelAndItsFault(t *testing.T) {
 	chosen, err := choose(all, "", []string{"RCtiny", "MUT_CollapseUncommitted"})
 	require.NoError(t, err)
 	c := &checker{java: java, jar: jar, dir: dir, work: t.TempDir(), heapMB: 512, limit: 10 * time.Minute}
-	c.checkAll(context.Background(), chosen, 2, func(r result) { require.Empty(t, r.Wrong, r.Name) })
+	c.checkAll(context.Background(), chosen, 2, func(r result) { require.Empty(t, r.Failure, r.Name) })
 }
 
 // A run may be left out only as long as nothing that TLC reads has changed.
 func TestChecked_AnyChangeCounts(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
-	require.NoError(t, noteChecked(dir))
+	require.NoError(t, writeFingerprint(dir))
 	for _, name := range []string{"models.txt", "TLogPaxos.tla", "models/MCtiny.cfg"} {
 		same, err := isChecked(dir)
 		require.NoError(t, err)

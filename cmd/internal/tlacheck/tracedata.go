@@ -11,18 +11,19 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/spectrace"
 )
 
-// shape is what all runs of one start of TLC have in common: the spec's constants.
-type shape struct{ nodes, voters int }
+// clusterSize is the number of nodes and voters in a run. These are constants of the specification,
+// so all runs in one invocation of TLC must have the same size.
+type clusterSize struct{ nodes, voters int }
 
-func (s shape) String() string { return fmt.Sprintf("%d nodes, %d voters", s.nodes, s.voters) }
+func (s clusterSize) String() string { return fmt.Sprintf("%d nodes, %d voters", s.nodes, s.voters) }
 
-// batch are the traces that one start of TLC walks, one behind the other.
+// batch is a sequence of runs that a single invocation of TLC validates.
 type batch struct {
-	shape
+	clusterSize
 	runs []*sampled
 }
 
-// lines returns how many lines TLC walks: a Reset goes before each run.
+// lines returns the total number of trace lines, including the Reset line that precedes each run.
 func (b *batch) lines() int {
 	n := len(b.runs)
 	for _, r := range b.runs {
@@ -31,11 +32,12 @@ func (b *batch) lines() int {
 	return n
 }
 
-// tupleLines is how many records one tuple of the data module has: TLC reads a tuple
-// by recursion.
+// tupleLines is the maximum number of records per tuple in the generated module. It is limited
+// because TLC parses tuples recursively.
 const tupleLines = 500
 
-// module is the trace as a TLA+ module: a tuple of records.
+// module returns the source of the TLA+ module TLogCoreTraceData, which defines the batch as a
+// sequence of records.
 func (b *batch) module() string {
 	var out strings.Builder
 	ballots, instances := 1, 1
@@ -61,7 +63,7 @@ func (b *batch) module() string {
 	return out.String()
 }
 
-// record is a line as a TLA+ record.
+// record formats a trace line as a TLA+ record.
 func record(l *spectrace.Line) string {
 	parts := []string{fmt.Sprintf("a |-> %q", l.Action), fmt.Sprintf("n |-> %d", l.Node)}
 	for i := range l.Fields {
@@ -77,8 +79,8 @@ func record(l *spectrace.Line) string {
 
 var constantOf = regexp.MustCompile(`(?m)^  (Node|Voter|Crasher|Standing) = .*$`)
 
-// config is the configuration with the constants of a shape.
-func (s shape) config(text string) string {
+// config returns the TLC configuration in text with its node constants set for cluster size s.
+func (s clusterSize) config(text string) string {
 	set := func(n int) string {
 		var all []string
 		for i := 1; i <= n; i++ {
@@ -93,7 +95,8 @@ func (s shape) config(text string) string {
 	})
 }
 
-// write lays the specs out in a folder, with the batch as their trace.
+// write copies the specifications into folder and generates the configuration and trace module for
+// the batch.
 func (b *batch) write(specs, folder string) error {
 	files, err := filepath.Glob(filepath.Join(specs, "TLog*.tla"))
 	if err != nil {

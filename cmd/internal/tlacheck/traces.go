@@ -16,26 +16,27 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/spectrace"
 )
 
-// Sampled runs of the simulator, each held against TLogCore by TLC, step by step; and
-// the same with lies in them, each of which must be refused at its very line.
+// Trace validation uses TLC to check sampled simulator runs against TLogCore, step by step. It then
+// repeats the check with corrupted traces, each of which TLC must reject at exactly the corrupted
+// line.
 
-// sampled is one run.
+// sampled is the trace of one simulator run, together with its seed.
 type sampled struct {
 	spectrace.Run
 	seed uint64
 }
 
-// actions are the names that the lines of a sample must have, all of them.
+// actions lists the trace actions. Each must occur at least once in a sample.
 var actions = strings.Fields("Hand Sync Start Promise Master Propose Accept Commit Learn Follow GiveUp HandOver Release Take Install Collapse Crash LeaseReq Grant Hold Read Tick")
 
-// tracer validates traces.
+// tracer validates simulator traces using TLC.
 type tracer struct {
 	c   *checker
 	out io.Writer
-	cpu time.Duration // of TLC, so far
+	cpu time.Duration // total CPU time used by TLC so far
 }
 
-// sample runs so many seeds.
+// sample simulates count consecutive seeds, starting at from, and returns their traces.
 func sample(from uint64, count int) ([]*sampled, error) {
 	var runs []*sampled
 	for seed := from; seed < from+uint64(count); seed++ {
@@ -48,28 +49,31 @@ func sample(from uint64, count int) ([]*sampled, error) {
 	return runs, nil
 }
 
-// batches sorts runs by what TLC must be told once.
+// batches groups runs by cluster size, so that each group can be validated in one invocation of
+// TLC.
 func batches(runs []*sampled) []*batch {
 	var all []*batch
 	for _, r := range runs {
-		s := shape{r.Nodes, r.Voters}
-		k := slices.IndexFunc(all, func(b *batch) bool { return b.shape == s })
+		s := clusterSize{r.Nodes, r.Voters}
+		k := slices.IndexFunc(all, func(b *batch) bool { return b.clusterSize == s })
 		if k < 0 {
-			all, k = append(all, &batch{shape: s}), len(all)
+			k = len(all)
+			all = append(all, &batch{clusterSize: s})
 		}
 		all[k].runs = append(all[k].runs, r)
 	}
 	return all
 }
 
-// Why a validation failed.
+// These errors indicate that trace validation ran and failed.
 var (
-	errRefused = errors.New("a trace was refused: the spec and the core disagree")
-	errBlind   = errors.New("not every lie was refused where it is")
+	errRejected   = errors.New("TLC rejected a trace: the core does not conform to the specification")
+	errUndetected = errors.New("TLC did not reject every corrupted trace at the corrupted line")
 )
 
-// validate walks a batch. A line that no step of the spec fits is a deadlock: the
-// number of states is its number. 0: all lines fit.
+// validate runs TLC on a batch. It returns 0 if all lines are accepted. Otherwise it returns the
+// number of the first rejected line and the violated property. TLC reports a line that matches no
+// action as a deadlock, and the number of states found equals the line number.
 func (t *tracer) validate(ctx context.Context, b *batch) (refused int, why string, err error) {
 	folder, err := os.MkdirTemp(t.c.work, "trace-")
 	if err != nil {
@@ -101,13 +105,14 @@ func (t *tracer) validate(ctx context.Context, b *batch) (refused int, why strin
 	case o.End != endHolds:
 		return 0, "", fmt.Errorf("TLC: %v %s %s", ran, o.Error, tail(text))
 	case int(o.States) != b.lines()+1:
-		return 0, "", fmt.Errorf("%d states for %d lines: a line has more than one step, or none was looked at", o.States, b.lines())
+		return 0, "", fmt.Errorf("TLC found %d states for %d lines: either a line matches more than one step, or the trace was not checked", o.States, b.lines())
 	}
 	return 0, "", nil
 }
 
-// accept wants every run of the sample to be a behaviour of the spec.
-func (t *tracer) accept(ctx context.Context, runs []*sampled) error {
+// requireAccepted verifies that every run is a behaviour of the specification. It returns
+// errRejected otherwise.
+func (t *tracer) requireAccepted(ctx context.Context, runs []*sampled) error {
 	for _, b := range batches(runs) {
 		start := time.Now()
 		refused, why, err := t.validate(ctx, b)
@@ -115,17 +120,18 @@ func (t *tracer) accept(ctx context.Context, runs []*sampled) error {
 			return err
 		}
 		if refused > 0 {
-			fmt.Fprintf(t.out, "refused (%s): %s\n", why, b.tell(refused))
-			return errRefused
+			fmt.Fprintf(t.out, "rejected (%s): %s\n", why, b.describeLine(refused))
+			return errRejected
 		}
 		took := time.Since(start)
-		fmt.Fprintf(t.out, "accepted: %d traces of %v, %d lines, %d states, %.1fs\n", len(b.runs), b.shape, b.lines(), b.lines()+1, took.Seconds())
+		fmt.Fprintf(t.out, "accepted: %d traces of %v, %d lines, %d states, %.1fs\n", len(b.runs), b.clusterSize, b.lines(), b.lines()+1, took.Seconds())
 	}
 	return nil
 }
 
-// tell names the run of a line, and prints it with those before it.
-func (b *batch) tell(line int) string {
+// describeLine identifies the run that contains the given line of the batch. The result includes
+// that line and up to five preceding lines.
+func (b *batch) describeLine(line int) string {
 	for _, r := range b.runs {
 		line--
 		if line <= len(r.Lines) {
@@ -138,5 +144,5 @@ func (b *batch) tell(line int) string {
 		}
 		line -= len(r.Lines)
 	}
-	return "no line"
+	return "line number out of range"
 }

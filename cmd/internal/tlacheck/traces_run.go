@@ -18,11 +18,12 @@ func runTraces(ctx context.Context, t *tracer, from uint64, count int) error {
 		return err
 	}
 	start := time.Now()
-	if err := t.accept(ctx, runs); err != nil {
+	if err := t.requireAccepted(ctx, runs); err != nil {
 		return err
 	}
-	each, cpu := time.Since(start).Seconds()/float64(len(runs)), t.cpu.Seconds()/float64(len(runs))
-	refused, err := t.refuse(ctx, runs)
+	each := time.Since(start).Seconds() / float64(len(runs))
+	cpu := t.cpu.Seconds() / float64(len(runs))
+	refused, err := t.requireRejected(ctx, runs)
 	lines := 0
 	for _, r := range runs {
 		lines += len(r.Lines)
@@ -32,7 +33,8 @@ func runTraces(ctx context.Context, t *tracer, from uint64, count int) error {
 	return err
 }
 
-// describe says what is in the sample, and wants each action somewhere.
+// describe prints statistics about the sample. It returns an error if some action does not occur in
+// any run.
 func (t *tracer) describe(runs []*sampled) error {
 	names := map[string]int{}
 	var crashes, elections, handOvers, snapshots tally
@@ -45,22 +47,22 @@ func (t *tracer) describe(runs []*sampled) error {
 			names[r.Lines[i].Action]++
 		}
 	}
-	var told, missing []string
+	var counts, missing []string
 	for _, a := range actions {
-		told = append(told, fmt.Sprintf("%s=%d", a, names[a]))
+		counts = append(counts, fmt.Sprintf("%s=%d", a, names[a]))
 		if names[a] == 0 {
 			missing = append(missing, a)
 		}
 	}
-	fmt.Fprintf(t.out, "sample: crashes=%v, elections=%v, hand-overs=%v, snapshots=%v\nactions: %s\n",
-		crashes, elections, handOvers, snapshots, strings.Join(told, " "))
+	fmt.Fprintf(t.out, "sample: crashes=%v, elections=%v, transfers=%v, snapshots=%v\nactions: %s\n",
+		crashes, elections, handOvers, snapshots, strings.Join(counts, " "))
 	if len(missing) > 0 {
-		return fmt.Errorf("no line of the sample is a %s: take more seeds", strings.Join(missing, ", "))
+		return fmt.Errorf("the sample contains no %s action. Next: increase --traces", strings.Join(missing, ", "))
 	}
 	return nil
 }
 
-// tally is how often something happened, and in how many runs.
+// tally counts the occurrences of an event, and the number of runs in which it occurred.
 type tally struct{ times, runs int }
 
 func (t *tally) add(times int) {
@@ -70,43 +72,44 @@ func (t *tally) add(times int) {
 
 func (t tally) String() string { return fmt.Sprintf("%d in %d runs", t.times, t.runs) }
 
-// refuse wants each lie to be refused at its line. The shortest run that has a place
-// for one is taken.
-func (t *tracer) refuse(ctx context.Context, runs []*sampled) (refused int, err error) {
+// requireRejected verifies that TLC rejects each corruption at the corrupted line, and returns the
+// number of corruptions for which it did. Each corruption is applied to the shortest suitable run.
+func (t *tracer) requireRejected(ctx context.Context, runs []*sampled) (refused int, err error) {
 	short := slices.Clone(runs)
 	slices.SortStableFunc(short, func(a, b *sampled) int { return len(a.Lines) - len(b.Lines) })
 	for _, c := range corruptions {
-		lied, at, ok := c.of(short)
+		corrupted, at, ok := c.applyToFirst(short)
 		if !ok {
-			return refused, fmt.Errorf("no run has a place for %q: take more seeds", c.name)
+			return refused, fmt.Errorf("no run is suitable for the corruption %q. Next: increase --traces", c.name)
 		}
-		b := &batch{shape: shape{lied.Nodes, lied.Voters}, runs: []*sampled{lied}}
+		b := &batch{clusterSize: clusterSize{corrupted.Nodes, corrupted.Voters}, runs: []*sampled{corrupted}}
 		got, why, err := t.validate(ctx, b)
 		if err != nil {
 			return refused, fmt.Errorf("%s: %w", c.name, err)
 		}
-		wanted := at + 2 // a Reset goes before the first line
-		verdict := "as it must be"
+		wanted := at + 2 // lines are numbered from 1, and line 1 is the Reset
+		verdict := "as expected"
 		if got == wanted {
 			refused++
 		} else {
-			verdict = fmt.Sprintf("line %d must be", wanted)
+			verdict = fmt.Sprintf("expected line %d", wanted)
 		}
-		fmt.Fprintf(t.out, "corrupted: %-38s seed %d, line %d of %d refused (%s): %s\n", c.name, lied.seed, got, b.lines(), why, verdict)
+		fmt.Fprintf(t.out, "corrupted: %-38s seed %d, line %d of %d rejected (%s): %s\n", c.name, corrupted.seed, got, b.lines(), why, verdict)
 	}
 	if refused < len(corruptions) {
-		return refused, errBlind
+		return refused, errUndetected
 	}
 	return refused, nil
 }
 
-// of makes the first run that can lie in this way do so.
-func (c *corruption) of(runs []*sampled) (*sampled, int, bool) {
+// applyToFirst applies c to the first run that contains a suitable line. It returns a corrupted
+// copy of that run and the index of the corrupted line, or false if no run is suitable.
+func (c *corruption) applyToFirst(runs []*sampled) (*sampled, int, bool) {
 	for _, r := range runs {
-		if lines, at, ok := c.lie(r.Lines); ok {
-			lied := *r
-			lied.Lines = lines
-			return &lied, at, true
+		if lines, at, ok := c.apply(r.Lines); ok {
+			corrupted := *r
+			corrupted.Lines = lines
+			return &corrupted, at, true
 		}
 	}
 	return nil, 0, false

@@ -10,20 +10,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/spectrace"
 )
 
-func TestEachLieHasAPlaceInASampleAndChangesIt(t *testing.T) {
+func TestEachCorruptionAppliesToASampleAndChangesIt(t *testing.T) {
 	runs, err := sample(1, 40)
 	require.NoError(t, err)
 	for _, c := range corruptions {
-		lied, at, ok := c.of(runs)
+		corrupted, at, ok := c.applyToFirst(runs)
 		require.True(t, ok, c.name)
-		require.Less(t, at, len(lied.Lines), c.name)
+		require.Less(t, at, len(corrupted.Lines), c.name)
 		var truth *sampled
 		for _, r := range runs {
-			if r.seed == lied.seed {
+			if r.seed == corrupted.seed {
 				truth = r
 			}
 		}
-		require.NotEqual(t, inJSON(truth.Lines), inJSON(lied.Lines), c.name)
+		require.NotEqual(t, inJSON(truth.Lines), inJSON(corrupted.Lines), c.name)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestRecordsAreTLA(t *testing.T) {
 func TestTheConfigurationHasTheConstantsOfTheRuns(t *testing.T) {
 	cfg, err := os.ReadFile("../../../tla/TLogCoreTrace.cfg")
 	require.NoError(t, err)
-	got := shape{nodes: 4, voters: 3}.config(string(cfg))
+	got := clusterSize{nodes: 4, voters: 3}.config(string(cfg))
 	for _, want := range []string{"  Node = {1, 2, 3, 4}\n", "  Voter = {1, 2, 3}\n", "  Crasher = {1, 2, 3, 4}\n", "  Standing = 3\n"} {
 		require.Contains(t, got, want)
 	}
@@ -55,6 +55,6 @@ func TestARefusedLineIsFoundInItsRun(t *testing.T) {
 	runs, err := sample(1, 2)
 	require.NoError(t, err)
 	b := &batch{runs: runs} // whatever the sizes of their clusters
-	require.Contains(t, b.tell(len(runs[0].Lines)+1+1+4), "seed 2, line 4 ")
-	require.Contains(t, b.tell(2), "seed 1, line 1 ")
+	require.Contains(t, b.describeLine(len(runs[0].Lines)+1+1+4), "seed 2, line 4 ")
+	require.Contains(t, b.describeLine(2), "seed 1, line 1 ")
 }

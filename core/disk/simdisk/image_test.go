@@ -16,11 +16,11 @@ func TestImagesThatShareChunksAreAlone(t *testing.T) {
 			plain []byte
 		}
 		all := []*pair{{}}
-		place := rapid.OneOf(rapid.Int64Range(0, 3*chunkBytes), rapid.SampledFrom([]int64{0, chunkBytes, 2 * chunkBytes}))
+		position := rapid.OneOf(rapid.Int64Range(0, 3*chunkBytes), rapid.SampledFrom([]int64{0, chunkBytes, 2 * chunkBytes}))
 		t.Repeat(map[string]func(*rapid.T){
 			"write": func(t *rapid.T) {
 				p := rapid.SampledFrom(all).Draw(t, "image")
-				off, n := place.Draw(t, "off"), place.Draw(t, "n")
+				off, n := position.Draw(t, "off"), position.Draw(t, "n")
 				b := bytes.Repeat([]byte{rapid.Byte().Draw(t, "byte")}, int(n))
 				p.writeAt(b, off)
 				p.plain = append(p.plain, make([]byte, max(0, off+n-int64(len(p.plain))))...)
@@ -28,7 +28,7 @@ func TestImagesThatShareChunksAreAlone(t *testing.T) {
 			},
 			"resize": func(t *rapid.T) {
 				p := rapid.SampledFrom(all).Draw(t, "image")
-				size := place.Draw(t, "size")
+				size := position.Draw(t, "size")
 				p.resize(size)
 				p.plain = append(bytes.Clone(p.plain[:min(int(size), len(p.plain))]), make([]byte, max(0, size-int64(len(p.plain))))...)
 			},

@@ -21,6 +21,11 @@ contents:
   - {src: bin/stage/zsh, dst: /usr/share/zsh/vendor-completions/_arakoon, packager: deb}
   - {src: bin/stage/zsh, dst: /usr/share/zsh/site-functions/_arakoon, packager: rpm}
   - {src: docs/*.md, dst: /usr/share/doc/arakoon/}
+  - {src: docs/getting-started/*.md, dst: /usr/share/doc/arakoon/getting-started/}
+  - {src: docs/guides/*.md, dst: /usr/share/doc/arakoon/guides/}
+  - {src: docs/operations/*.md, dst: /usr/share/doc/arakoon/operations/}
+  - {src: docs/reference/*.md, dst: /usr/share/doc/arakoon/reference/}
+  - {src: docs/internals/*.md, dst: /usr/share/doc/arakoon/internals/}
   - {src: LICENSE, dst: /usr/share/doc/arakoon/copyright}
 scripts:
   postinstall: docs/deploy/package/postinstall.sh

@@ -86,7 +86,8 @@ func (m *modelled) checkAround(t *rapid.T, key string, rng *rand.Rand) {
 	}
 }
 
-// randomKey makes keys that begin with each other, end in zeros, and differ before, in and behind their heads.
+// randomKey makes keys that begin with each other, end in zeros, and differ before, in and after
+// their heads.
 func randomKey(rng *rand.Rand) string {
 	parts := []string{"\x00", "\x00\x00\x00", "\x01", "\x08", "a", "b", "\xff", "123456", "/registry/pods/"}
 	key := ""

@@ -10,7 +10,7 @@
 //	                              v
 //	owner:      leases by deadline, ages of revisions -> Due, Updates -> log
 //	                              ^
-//	            Replica.Consult(KeepAlive or TimeToLive) -> Answer -> LeaseStatus
+//	            Replica.QueryLeader(KeepAlive or TimeToLive) -> Query -> LeaseStatus
 //
 // Every node tracks the leases, but only a master that holds its read lease handles keep-alives and
 // proposes updates.

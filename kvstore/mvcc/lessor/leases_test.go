@@ -21,9 +21,9 @@ func TestRestart_SetsDeadlinesInSlicesAndAllAsOfItsMoment(t *testing.T) {
 	require.Equal(t, leasesPerSweep, ls.byDeadline.Len())
 
 	now, asked, kept := began.Add(time.Second), int64(many-10), int64(many-11)
-	status, _ := le.Answer(now, TimeToLive{ID: asked})
+	status, _ := le.Query(now, TimeToLive{ID: asked})
 	require.Equal(t, (ttl-1)*time.Second, status.(LeaseStatus).Remaining, "of a lease that the sweep has not reached")
-	le.Answer(now, KeepAlive{ID: kept})
+	le.Query(now, KeepAlive{ID: kept})
 	for le.Due() <= now {
 		before := ls.byDeadline.Len()
 		require.Empty(t, le.Updates(now), "a lease ends by the deadline that it had at a follower")

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Query types for Replica.Consult. The response to each is a LeaseStatus. The caller is responsible
-// for authorization.
+// Query types for Replica.QueryLeader. The response to each is a LeaseStatus. The caller is
+// responsible for authorization.
 type (
 	// KeepAlive resets a lease to its full TTL.
 	KeepAlive struct{ ID int64 }
@@ -145,12 +145,12 @@ func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
 	return updates
 }
 
-// Answer implements core.LeaderTasks. It panics if the query is neither a KeepAlive nor a
+// Query implements core.LeaderTasks. It panics if the query is neither a KeepAlive nor a
 // TimeToLive.
-func (le *Lessor) Answer(now core.Time, question any) (answer any, ready bool) {
-	q, keeps := question.(KeepAlive)
+func (le *Lessor) Query(now core.Time, query any) (result any, ready bool) {
+	q, keeps := query.(KeepAlive)
 	if !keeps {
-		q.ID = question.(TimeToLive).ID
+		q.ID = query.(TimeToLive).ID
 	}
 	status := LeaseStatus{Revision: le.counters.Revision}
 	if l, found := le.leases.find(q.ID); found {

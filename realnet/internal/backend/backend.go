@@ -71,10 +71,10 @@ type Config struct {
 // Node is the interface through which a Port accesses its node. Its methods are safe for concurrent
 // use.
 type Node interface {
-	// Ask calls give on the event loop goroutine, and calls done on the same goroutine when the
-	// Replica responds to the tag. Neither function may block. If the node is overloaded
-	// (replica.ErrBusy) or has stopped, Ask returns an error and calls neither function.
-	Ask(give func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
+	// CallReplica runs call on the event loop goroutine, and calls done on the same goroutine when
+	// the Replica responds to the tag. Neither function may block. If the node is overloaded
+	// (replica.ErrBusy) or has stopped, CallReplica returns an error and calls neither function.
+	CallReplica(call func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
 	// Admit validates an update. It returns an error if the update can never be executed.
 	Admit(update []byte) error
 	// Reads returns the ReadView that provides access to the published state.

@@ -44,7 +44,7 @@ func TestPort_CertificatesThatSignEachOtherAreNotFollowed(t *testing.T) {
 	require.NoError(t, err)
 	chain := tls.Certificate{PrivateKey: key}
 	for range 7 {
-		c := &x509.Certificate{Subject: pkix.Name{CommonName: "stranger"}, DNSNames: []string{rand.Text()},
+		c := &x509.Certificate{Subject: pkix.Name{CommonName: "outsider"}, DNSNames: []string{rand.Text()},
 			IsCA: true, BasicConstraintsValid: true, NotAfter: time.Now().Add(time.Hour)}
 		der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
 		require.NoError(t, err)

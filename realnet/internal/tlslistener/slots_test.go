@@ -47,7 +47,7 @@ func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *
 	return near, accepted.(*Conn)
 }
 
-// Limit: TLS handshakes under way
+// Limit: TLS handshakes in progress
 func TestPort_StalledHandshakesHoldNoCPUAndEvictNoAdmittedConnection(t *testing.T) {
 	_, l, d := smallPort(t)
 	near, far := connect(t, l, d)
@@ -74,7 +74,7 @@ func TestPort_StalledHandshakesHoldNoCPUAndEvictNoAdmittedConnection(t *testing.
 	require.Equal(t, "still here", string(last), "the last words are encrypted like all others")
 }
 
-// Limit: TLS handshakes that compute at a time
+// Limit: TLS handshakes using the CPU concurrently
 func TestPort_AHandshakeWaitsForTheCPUSemaphore(t *testing.T) {
 	p, l, d := smallPort(t)
 	p.cfg.CPU <- struct{}{}

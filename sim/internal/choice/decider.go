@@ -1,33 +1,33 @@
 package choice
 
-// Million is how many parts odds are counted in.
+// Million is the denominator of all probabilities, which are given in parts per million (ppm).
 const Million = 1_000_000
 
-// Odds is the law of one decision: in PPM of a million cases something else than
-// choice 0 happens, and then each of 1..Ways is equally likely.
+// Odds is the probability distribution of one decision. With a probability of PPM parts per
+// million, the choice is drawn uniformly from 1 to Outcomes. Otherwise it is 0, the default.
 type Odds struct {
 	PPM      int
 	Outcomes int
 }
 
-// Always draws evenly from 1..ways.
+// Always returns the uniform distribution over 1 to n, which excludes the default choice 0.
 func Always(n int) Odds { return Odds{PPM: Million, Outcomes: n} }
 
-// Evenly draws evenly from 0..n-1.
+// Uniform returns the uniform distribution over 0 to n-1.
 func Uniform(n int) Odds { return Odds{PPM: Million - Million/n, Outcomes: n - 1} }
 
-// Decider makes the decisions of a run. The same identity gets the same choice,
-// whatever else was asked before.
+// A Decider makes the decisions of a run. It returns the same choice for the same identity,
+// regardless of which decisions were requested earlier.
 type Decider interface {
-	// Choose returns 0..odds.Ways.
+	// Choose returns a choice between 0 and odds.Outcomes, inclusive.
 	Choose(id Identity, odds Odds) int
 }
 
-// Random decides by the seed's named streams: the stream of the decision's kind,
-// at the place of the decision's identity.
+// Random is a Decider that derives choices from a seed. Each kind of decision has its own key,
+// which is hashed together with the identity of the decision.
 type Random struct{ keys [DecisionEnd]uint64 }
 
-// NewRandom returns the decider of a seed.
+// NewRandom returns a Decider for the given seed.
 func NewRandom(seed uint64) *Random {
 	r := &Random{}
 	for k := DecisionKind(1); k < DecisionEnd; k++ {
@@ -48,10 +48,11 @@ func (r *Random) Choose(id Identity, odds Odds) int {
 	return 1 + int(Mix(x)>>32*uint64(odds.Outcomes)>>32)
 }
 
-// Schedule decides by a list: what is not in it takes its default.
+// Schedule is a Decider that replays recorded choices. Decisions that are not in the schedule get
+// the default choice 0.
 type Schedule map[Identity]uint32
 
-// NewSchedule makes a schedule of decisions.
+// NewSchedule returns a Schedule that contains the given decisions.
 func NewSchedule(decisions []Decision) Schedule {
 	s := make(Schedule, len(decisions))
 	for _, d := range decisions {
@@ -60,14 +61,14 @@ func NewSchedule(decisions []Decision) Schedule {
 	return s
 }
 
-// Choose implements Decider. A choice that the law doesn't know (of a schedule
-// from other options) is cut down to the nearest.
+// Choose implements Decider. A recorded choice can be out of range if the schedule was recorded
+// with different options. In that case it is clamped to odds.Outcomes.
 func (s Schedule) Choose(id Identity, odds Odds) int {
 	return min(int(s[id]), max(odds.Outcomes, 0))
 }
 
-// Override decides by its table where it has an entry and else by Next. It lets
-// a search change single decisions of a seed.
+// Override is a Decider that uses Table for the decisions listed there and Next for all others. It
+// allows a search to change individual decisions of a seed.
 type Override struct {
 	Table Schedule
 	Next  Decider
@@ -81,17 +82,18 @@ func (o Override) Choose(id Identity, odds Odds) int {
 	return o.Next.Choose(id, odds)
 }
 
-// Recorder notes every choice that isn't the default.
+// Recorder wraps a Decider and logs every non-default choice.
 type Recorder struct {
 	Next Decider
 	Log  []Decision
 }
 
-// Choose asks the decider, and records what is not the default.
+// Choose returns the choice of r.Next and, unless it is 0, logs it with the timestamp now. It
+// panics if the choice is out of range.
 func (r *Recorder) Choose(id Identity, odds Odds, now int64) int {
 	c := r.Next.Choose(id, odds)
 	if c < 0 || c > max(odds.Outcomes, 0) {
-		panic("sim: decider chose outside the law: " + id.String())
+		panic("sim: decider returned an out-of-range choice for " + id.String())
 	}
 	if c > 0 {
 		r.Log = append(r.Log, Decision{Identity: id, Choice: uint32(c), Time: now})

@@ -6,94 +6,95 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// DecisionKind says what is being decided. Each kind has a stream of its own.
+// DecisionKind identifies the subject of a decision. Each kind has its own random stream.
 type DecisionKind uint8
 
-// The kinds of decisions. Wherever one is asked for, choice 0 is the default:
-// nothing happens, the shortest delay, everything survives.
+// The kinds of decisions. Choice 0 is always the default: no fault, the shortest delay, or no data
+// loss. A, B, Msg, N and M refer to the fields of [Identity]. A decision about a message applies to
+// the N-th message of kind Msg from node A to node B.
 const (
-	DecideLose               DecisionKind = 1 + iota // a message, from A to B, Msg, its N-th
-	DecideDuplicate                                  // likewise: deliver it twice
-	DecideDelay                                      // likewise: index into the delay law
-	DecideCopyDelay                                  // likewise: of the second copy
-	DecideLoopDelay                                  // node A takes its time before its N-th turn
-	DecideJobTime                                    // node A's N-th job of kind B
-	DecideStall                                      // the same job stalls
-	DecideJobCrash                                   // node A dies after the choice-th disk operation of it
-	DecideOpenCrash                                  // node A dies after the choice-th disk operation of its N-th start
-	DecideCrashPower                                 // node A's N-th death is a power loss
-	DecideCrashOps                                   // running jobs get that many more disk operations before A's N-th death
-	DecideImage                                      // the M-th pending operation of A's N-th power loss: 0 kept, else lost
-	DecideTorn                                       // the same operation is torn
-	DecideDown                                       // how long A stays down after its N-th death
-	DecideFault                                      // whether the N-th fault slot brings a fault of class A
-	DecideFaultAt                                    // when in its slot
-	DecideFaultTarget                                // whom
-	DecideFaultDuration                              // for how long
-	DecideClockRate                                  // clock of node A, its N-th piece
-	DecideClockRateDuration                          // how long that piece lasts
-	DecideLoopPause                                  // node A stops after its N-th turn
-	DecideReadPause                                  // node A stops between the pair and the clock of its N-th read
-	DecideLeaveOut                                   // the N-th node that never comes back, and how
-	DecideClientOp                                   // client A's N-th operation: what
-	DecideClientKey                                  // its M-th key
-	DecideClientArg                                  // its M-th other argument
-	DecideClientNode                                 // whom it asks when it doesn't know
-	DecideClientDelay                                // way there (M=0) and back (M=1)
-	DecideClientLose                                 // the request or the answer gets lost
-	DecideClientThink                                // pause before it
-	DecideSyncFault                                  // in which way syncs of node A go wrong
-	DecideSyncLost                                   // the M-th write of A's N-th failed sync never reaches the platter
-	DecideWritebackError                             // A's N-th crash: writing back fails (M=0), for the M-th pending write
-	DecideEvict                                      // A's N-th failure to write: when memory is dropped (M=0), whether the M-th write is
-	DecideBulk                                       // the N-th update of the bulk load, its M-th part
-	DecideAdminRequest                               // what the N-th slot for operators' orders brings
-	DecideAdminTarget                                // whom
-	DecideFull                                       // how much room the full disk of node A has left, the N-th time
-	DecideLoseKind                                   // a message whose kind is in disfavour, from A to B, Msg, its N-th
-	DecideBurst                                      // likewise: a bad patch of the link begins with it, and how long it is
-	DecideBurstLose                                  // likewise: the bad patch swallows it
-	DecideFrameDamage                                // the frame of the message is damaged on its way, how and where
-	DecideReset                                      // the connection breaks behind that frame, and who sees it
-	DecideResetLoss                                  // how much of what is under way from A to B the N-th break takes
-	DecideRedial                                     // how long there is no connection then
-	DecideReplay                                     // a message comes again, and when
-	DecideLeftOutMode                                // how the N-th node that is left out stays broken (M=0), and its rhythm (M=1)
-	DecideLeftOutPeer                                // which member of the core it reaches
-	DecideLeftOutLoss                                // a message on a link that stays lossy for good, from A to B, Msg, its N-th
-	DecideReadHold                                   // how long client A keeps the view that its N-th request is answered from
-	DecideWeakRead                                   // what state client A's N-th operation wants, if it is a query
-	DecideRetry                                      // client A does what it doesn't know the outcome of again, its N-th request
-	DecideCorrupt                                    // node A's disk is damaged for the N-th time (see rot.go)
-	DecideCorruptFile                                // which of its files has it
-	DecideCorruptOffset                              // where, in 65536ths of the file
-	DecideCorruptBit                                 // which bit flips
-	DecideAfterCorruption                            // what the node does then
-	DecideImages                                     // which image A's N-th power loss leaves (M=0), or by which rule, from where on (M=1)
-	DecideTimersFirst                                // node A, going on the N-th time, looks at its clock before its inputs
-	DecideLeaseReplay                                // a message about a lease comes again the M-th time, and when
-	DecideCorruptBatchHeader                         // that place is in the header of a batch, and which byte
-	DecideReadAlone                                  // a stop within node A's N-th read is the reader's alone
-	DecideStaleResponse                              // the M-th answer kept for node A comes again when its N-th ballot begins or is won, and when
-	DecideSlowJob                                    // node A's N-th job of kind B, which only applies or reads, takes long
-	DecideSyncTarget                                 // which sync is A's N-th that goes wrong
-	DecideRequestBatch                               // how many requests client A sends together, from its N-th on
-	DecideLateRequests                               // how many of the requests on connections came too late for node A's N-th turn
-	DecideLockOp                                     // client A's N-th operation is one that others ask for in the same bytes
-	DecideResultDelay                                // the result of node A's N-th job of kind B comes home late
-	DecideMixed                                      // client A's N-th operation is a sequence of any steps
-	DecideRenameCrash                                // node A dies right behind its N-th renaming of a file
-	DecidePartialWrite                               // how much is there of the write in which node A ends for the N-th time
-	DecideMisread                                    // one read of node A's N-th job of kind B is wrong, and how; kind JobKinds: of its N-th start
-	DecideMisreadAt                                  // which one
-	DecideMisreadAgain                               // it is one that looks again
-	DecideLoseSite                                   // a datacentre never comes back, the N-th time that it might
-	DecideDiverge                                    // in slot N a store diverges, and whose
-	DecideCorruptFileHeader                          // that place is in the beginning of the file, and which byte of which copy
-	DecideOldVersion                                 // node A's N-th process is of the build before
-	DecideInject                                     // a fault of class M strikes a message from A to B, Msg, its N-th
-	DecideMidChange                                  // a fault strikes node A at its N-th step in a change of members, and which
-	DecideUsers                                      // client A's N-th operation is about users
+	DecideLose               DecisionKind = 1 + iota // whether the message is dropped
+	DecideDuplicate                                  // whether the message is delivered twice
+	DecideDelay                                      // the network delay of the message
+	DecideCopyDelay                                  // the network delay of the duplicate message
+	DecideLoopDelay                                  // the delay before node A's N-th event loop iteration
+	DecideJobTime                                    // the duration of node A's N-th job of kind B
+	DecideStall                                      // how long node A's N-th job of kind B stalls
+	DecideJobCrash                                   // the disk operation at which node A crashes during a job
+	DecideOpenCrash                                  // the disk operation at which node A crashes during startup
+	DecideCrashPower                                 // whether node A's N-th crash is a power loss
+	DecideCrashOps                                   // how many more disk operations complete before a crash
+	DecideImage                                      // whether a power loss discards the M-th unsynced operation
+	DecideTorn                                       // where a power loss tears the M-th unsynced operation
+	DecideDown                                       // the downtime of node A after its N-th crash
+	DecideFault                                      // whether a fault of class A is injected in time slot N
+	DecideFaultAt                                    // when the fault starts within its time slot
+	DecideFaultTarget                                // which node the fault affects
+	DecideFaultDuration                              // how long the fault lasts
+	DecideClockRate                                  // the rate of node A's clock during its N-th interval
+	DecideClockRateDuration                          // how long node A's clock keeps its N-th rate
+	DecideLoopPause                                  // how long node A pauses after its N-th event loop iteration
+	DecideReadPause                                  // how long node A pauses before the lease check of a read
+	DecideLeaveOut                                   // which node is excluded permanently, and how
+	DecideClientOp                                   // the type of client A's N-th operation
+	DecideClientKey                                  // the M-th key of client A's N-th operation
+	DecideClientArg                                  // the M-th non-key argument of client A's N-th operation
+	DecideClientNode                                 // which node a client contacts if the master is unknown
+	DecideClientDelay                                // the delay of a request (M=0) or its response (M=1)
+	DecideClientLose                                 // whether a request (M=0) or its response (M=1) is lost
+	DecideClientThink                                // client A's think time before its next operation
+	DecideSyncFault                                  // the failure mode of node A's fsync calls
+	DecideSyncLost                                   // whether node A's N-th failed fsync loses its M-th write
+	DecideWritebackError                             // whether writeback fails after a crash, and for which writes
+	DecideEvict                                      // when pages that failed writeback are evicted, and which
+	DecideBulk                                       // the M-th argument of the N-th update of the bulk load
+	DecideAdminRequest                               // which admin request is sent in time slot N
+	DecideAdminTarget                                // which node the admin request targets
+	DecideFull                                       // the bytes left when node A's disk fills for the N-th time
+	DecideLoseKind                                   // whether the message is dropped because of its kind
+	DecideBurst                                      // the length of a loss burst that starts at the message
+	DecideBurstLose                                  // whether the current loss burst drops the message
+	DecideFrameDamage                                // how and where the message's frame is corrupted
+	DecideReset                                      // whether the connection resets, and which end detects it
+	DecideResetLoss                                  // how much in-flight data a connection reset discards
+	DecideRedial                                     // the time to reconnect after a connection reset
+	DecideReplay                                     // whether and when the message is replayed
+	DecideLeftOutMode                                // an excluded node's fault (M=0) and flap interval (M=1)
+	DecideLeftOutPeer                                // which healthy node remains linked to an excluded node
+	DecideLeftOutLoss                                // whether a permanently lossy link drops the message
+	DecideReadHold                                   // how long client A's N-th request holds its read view
+	DecideWeakRead                                   // the consistency level of client A's N-th operation
+	DecideRetry                                      // whether a client retries an update with an unknown outcome
+	DecideCorrupt                                    // whether the N-th corruption of node A's disk is injected
+	DecideCorruptFile                                // which file is corrupted
+	DecideCorruptOffset                              // the offset of the corruption, in 65536ths of the file size
+	DecideCorruptBit                                 // which bit the corruption flips
+	DecideAfterCorruption                            // whether the node restarts or loses power after a corruption
+	DecideImages                                     // the disk image that a power loss leaves behind
+	DecideTimersFirst                                // whether a resumed node handles timers before its inputs
+	DecideLeaseReplay                                // whether and when a lease message is replayed the M-th time
+	DecideCorruptBatchHeader                         // which byte of a batch header is corrupted, if any
+	DecideReadAlone                                  // whether a pause during a read affects only the reader
+	DecideStaleResponse                              // whether and when an old response is replayed in a new ballot
+	DecideSlowJob                                    // the extra delay of an apply or read job
+	DecideSyncTarget                                 // which fsync node A's N-th fsync failure affects
+	DecideRequestBatch                               // how many pipelined requests client A sends at once
+	DecideLateRequests                               // how many requests miss node A's N-th event loop iteration
+	DecideLockOp                                     // whether client A's N-th operation is a lock or unlock
+	DecideResultDelay                                // the delay of the result of node A's N-th job of kind B
+	DecideMixed                                      // whether client A's N-th operation is a random sequence
+	DecideRenameCrash                                // whether node A crashes right after its N-th file rename
+	DecidePartialWrite                               // how many bytes of a write complete before a crash
+	DecideMisread                                    // whether and how a read in a job or at startup is corrupted
+	DecideMisreadAt                                  // which read returns corrupt data
+	DecideMisreadAgain                               // whether the corrupted read is the first repeated read
+	DecideLoseSite                                   // which datacentre fails permanently, if any
+	DecideDiverge                                    // which node's state machine diverges in time slot N, if any
+	DecideCorruptFileHeader                          // which byte of a log file's header is corrupted, if any
+	DecideOldVersion                                 // whether node A's N-th process runs the previous version
+	DecideInject                                     // whether a fault of class M is injected on the message
+	DecideMidChange                                  // the fault at node A's N-th step of a membership change
+	DecideUsers                                      // whether client A's N-th operation manages users
 	DecisionEnd
 )
 
@@ -108,32 +109,35 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 
-// Identity names one decision of a run by what it is about, not by when it was
-// asked for: deleting one from a schedule renames none of the others.
+// Identity identifies one decision of a run by its subject rather than by its position in a
+// sequence. Deleting a decision from a schedule therefore does not change the identity of any other
+// decision.
 type Identity struct {
 	Kind DecisionKind
-	A, B uint8            // nodes, clients, kinds of jobs: by kind
-	Msg  core.MessageKind // of a message; else 0
-	N    uint32           // which one of that sort, from 1 on
-	M    uint32           // which part of it
+	A, B uint8            // node, client or job kind, depending on Kind
+	Msg  core.MessageKind // zero unless the decision is about a message
+	N    uint32           // sequence number, starting at 1
+	M    uint32           // index of a part of a compound decision
 }
 
-// String prints the identity as schedules store it.
+// String formats the identity as it is stored in a schedule.
 func (id Identity) String() string {
 	return fmt.Sprintf("%s %d %d %d %d %d", id.Kind, id.A, id.B, id.Msg, id.N, id.M)
 }
 
-// Decision is a choice that was made. Choice 0 is never stored.
+// Decision records a choice that was made. The default choice 0 is never recorded.
 type Decision struct {
 	Identity
 	Choice uint32
-	Time   int64 // when the run asked for it, ns of true time; for readers only
+	// Time is the simulated time of the decision in nanoseconds. It is informational and does not
+	// affect replay.
+	Time int64
 }
 
-// String prints "kind a b msg n m = choice", one line of a schedule.
+// String formats the decision as one line of a schedule: "kind a b msg n m = choice".
 func (d Decision) String() string { return fmt.Sprintf("%s = %d", d.Identity, d.Choice) }
 
-// ParseDecision reads what String printed.
+// ParseDecision parses a line in the format of [Decision.String].
 func ParseDecision(line string) (Decision, error) {
 	var d Decision
 	var kind string
@@ -146,5 +150,5 @@ func ParseDecision(line string) (Decision, error) {
 			return d, nil
 		}
 	}
-	return Decision{}, fmt.Errorf("sim: decision %q: no such kind", line)
+	return Decision{}, fmt.Errorf("sim: decision %q: unknown kind", line)
 }

@@ -1,12 +1,18 @@
 // Package choice makes every random choice of a simulated run.
 //
-// Each choice has an identity that says what it is about ("lose the 3rd Accept from n2 to n1",
-// "how long the 5th sync of n0 takes"), not when it was asked for. [Random] looks it up in the
-// seed's named stream for that kind of choice, so that a new fault leaves the other choices of
-// old seeds as they were. Choice 0 is always the default: no fault, the shortest delay. A
-// [Schedule] lists the choices of a run that were others; a run replays from it, and a search
-// for the smallest failure changes single lines of it.
+// Each decision has an [Identity] that describes its subject, for example "drop the 3rd Accept from
+// n2 to n1" or "the duration of the 5th sync of n0". The identity does not depend on when the
+// decision is requested. [Random] derives the choice from the seed, the kind of decision and the
+// identity, so adding a new fault does not change the other choices of existing seeds.
 //
-// stream.go has the random numbers, decision.go the identities, decider.go who decides, law.go
-// how long things take.
+// Choice 0 is always the default, which means no fault or the shortest delay. A [Schedule] lists
+// the non-default choices of a run. It is sufficient to replay the run, and the shrinker minimizes
+// a failure by editing individual entries.
+//
+// # Reading order
+//
+//	stream.go         pseudo-random number generator
+//	decision.go       kinds and identities of decisions
+//	decider.go        sources of choices: seeds, schedules and overrides
+//	distribution.go   distributions of delays and durations
 package choice

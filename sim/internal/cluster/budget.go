@@ -10,32 +10,32 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// gap is something that production can't repair by itself yet, or not at once.
+// An exemption is a kind of data loss that a production node cannot repair by itself, or cannot
+// repair immediately. It relaxes the liveness requirements for the affected node.
 type exemption uint8
 
-// gaps is the one table of them: a node is excused from converging for these
-// reasons and no other, and everything that loses durable data is judged by it.
+// exemptions lists the only reasons for which a node may fail to converge. Every fault that
+// destroys durable data is classified according to this table.
 //
-// What is not in it is not excused. Some losses are excused by nothing and are
-// therefore never injected, in either campaign, because nobody notices them in time
-// and a cluster that met one might lie:
+// Two kinds of loss have no exemption and are never injected, in either campaign mode. They cannot
+// be detected in time, so even a correct cluster could return wrong results:
 //
-//   - a disk replaced by an older image of itself, where others don't know what it has
-//     forgotten, or where an old message may come again that it had refused. They remind
-//     the node at its start (core, rollback.go), and its member id is void; but an election that
-//     it takes part in before may lose what it had voted for. Where they know, and nothing
-//     comes again, it is injected (rollback.go).
-//   - the newest batch of a log, synced but with nothing intact behind it, is damaged and
-//     the process starts before a later batch or the seal is durable: by design that
-//     is a torn tail. A newest segment that loses its end is the same.
+//   - A disk is rolled back to an older image, and either the peers do not hold the lost state or
+//     the network may redeliver a message that the node had rejected. Peers report the rollback to
+//     the node when it starts, which invalidates its member ID (see core/rollback.go). However, an
+//     election that the node joins before then can lose values that it had voted for. Rollbacks
+//     without these risks are injected (see rollback.go in package fault).
+//   - The newest synced batch of a log is corrupted, and the process restarts before a later batch
+//     or the seal is durable. By design, recovery treats this as a torn tail. The same applies if
+//     the newest segment is truncated.
 var exemptions = [...]struct{ name, consequence string }{
 	NotExempt:         {"", ""},
-	ExemptNeedsRepair: {"repair of damaged files and pages", "a node whose log has lost more than records ends with an error, and a damaged page ends it when it is needed"},
-	ExemptLostRecords: {"the vote of a damaged log", "the node has none until it has learned what is gone; it must converge, and vote again"},
-	ExemptRolledBack:  {"the vote of an older image of a disk", "once reminded the node has none until it gets a new member id; it must converge, and vote again"},
+	ExemptNeedsRepair: {"corrupt files or pages that need manual repair", "the node exits with an error if its log has lost more than records, or when it reads a corrupt page"},
+	ExemptLostRecords: {"lost log records", "the node cannot vote until it has fetched the lost entries, but must converge and vote again"},
+	ExemptRolledBack:  {"a rolled-back disk", "after the rollback is detected, the node cannot vote until it gets a new member ID, but must converge and vote again"},
 }
 
-// Behind NotExempt, the worst comes first.
+// The exemptions after NotExempt are ordered from most to least severe.
 const (
 	NotExempt exemption = iota
 	ExemptNeedsRepair
@@ -45,14 +45,16 @@ const (
 
 func (g exemption) String() string { return exemptions[g].name }
 
-// LossBudget decides what may be lost: it knows, from the ledgers and the
-// bytes that are durable, who holds what intact, whatever the nodes say.
+// LossBudget limits the injected data loss to an amount that a correct cluster can survive. It
+// determines which nodes hold intact copies from the ledgers and the durable bytes on disk, and
+// does not rely on the status that nodes report.
 type LossBudget struct {
 	W        *World
-	Exceeded bool // something was injected that the cluster can't stand
+	Exceeded bool // an injected fault destroyed more than the cluster can survive
 }
 
-// Out returns the nodes that don't vote now, or may not, and those whose store is wrong.
+// Unavailable returns the nodes that recovery cannot count on: exempt nodes, voters with a replaced
+// disk, and nodes with a diverged store.
 func (b *LossBudget) Unavailable() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
 
 func (b *LossBudget) diverged() (set core.SeatSet) {
@@ -64,10 +66,11 @@ func (b *LossBudget) diverged() (set core.SeatSet) {
 	return set
 }
 
-// heals reports whether the node comes through by itself, though not as a voter all the time.
+// recoversByItself reports whether a node with this exemption must recover without manual repair.
+// It may lose its vote temporarily.
 func (g exemption) recoversByItself() bool { return g != ExemptNeedsRepair }
 
-// excused returns the nodes that need not converge, or not at once.
+// exempt returns the nodes that have an exemption.
 func (b *LossBudget) exempt() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
 		if n.Exemption != NotExempt {
@@ -77,20 +80,21 @@ func (b *LossBudget) exempt() (set core.SeatSet) {
 	return set
 }
 
-// Recoverable reports whether the cluster still recovers if this node is out, and
-// loses besides the entries for which lost is true: enough voters are left that
-// know their promises, in roles and places that can lead and get updates chosen,
-// and they hold every chosen instance, in the log or under a checkpoint, and the
-// genesis with it, which every segment repeats.
+// Recoverable reports whether the cluster can recover without the nodes in out, if node at also
+// loses the entries for which lost returns true.
+//
+// The remaining voters must have intact promises, and roles and locations that allow them to elect
+// a master and choose values. Together they must hold every chosen instance in a log or a
+// checkpoint. They then also hold the genesis, which every log segment repeats.
 func (b *LossBudget) Recoverable(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
 	return b.Viable(out) && b.allChosenHeld(out, at, lost)
 }
 
-// held reports whether the nodes that are not out hold every chosen instance.
+// allChosenHeld reports whether every chosen instance is held by some node that is not in out.
 func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
 	w := b.W
 	if w.Truth.Ghost.Prefix == 0 {
-		return false // before the first entry nobody may be missing
+		return false // bootstrapping needs every node
 	}
 	held := make([]bool, w.Truth.Ghost.Prefix+1)
 	for _, n := range w.Nodes {
@@ -112,13 +116,14 @@ func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.In
 	return true
 }
 
-// LosesNothing is for a node that is out as a whole, and loses no entries besides.
+// LosesNothing is the argument to Recoverable for a fault that makes a node unavailable but
+// destroys no individual log entries.
 func LosesNothing(core.Instance) bool { return false }
 
-// allows decides about a loss at a node. One that the node comes through as a voter
-// is allowed as long as what it takes is held elsewhere; any other excuses the node,
-// if the rest can do without. In a refusal campaign what is forbidden is done now and
-// then.
+// allows reports whether a fault with impact h may be injected at n. If n remains a voter, the lost
+// entries must be held elsewhere. If n becomes exempt, the cluster must be able to recover without
+// it. In refusal mode (config.CampaignRefusal), allows occasionally permits a fault that exceeds
+// the budget.
 func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	out := b.Unavailable()
 	if h.Exemption != NotExempt {
@@ -137,31 +142,35 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	return true
 }
 
-// overdraws is how often a refusal campaign does what is forbidden, of a million.
+// exceedBudgetPPM is the probability, in parts per million, that a run in refusal mode injects a
+// fault that exceeds the loss budget.
 const exceedBudgetPPM = 200_000
 
-// Excuse notes that a node need not converge any more, or not at once, and why.
+// Exempt records that the node need not converge, or not immediately, for reason g. If the node is
+// already exempt, the more severe reason is kept.
 func (n *Node) Exempt(g exemption) {
 	if g != NotExempt && (n.Exemption == NotExempt || g < n.Exemption) {
 		n.Exemption = g
-		n.W.Line(trace.Fault, n.Id(), "is excused: production lacks %v", g)
+		n.W.Line(trace.Fault, n.Id(), "is exempt from liveness because of %v", g)
 	}
 }
 
-// While members change, a loss must be one that the cluster survives with the voters that it has, and
-// with all that it may get without another word: a change can't be taken back once it is proposed.
+// During a membership change, a loss must be survivable both with the current voters and with every
+// configuration that can follow without a further request, because a proposed change cannot be
+// withdrawn.
 
-// Voters returns the seats that decide the first instance that is not chosen.
+// Voters returns the voters of the first instance that is not yet chosen.
 func (w *World) Voters() core.SeatSet {
 	return w.Truth.Ghost.Configuration(w.Truth.Ghost.Prefix + 1).Seats
 }
 
-// Voters returns the seats that decide the instance behind the commit index of the node's process.
+// Voters returns the voters of the instance after the node's commit index.
 func (n *Node) Voters() core.SeatSet {
 	return n.W.Truth.Ghost.Configuration(n.W.Truth.Commits.Of(n.Seat) + 1).Seats
 }
 
-// configurations lists the one that has chosen last, and those that may follow it.
+// configurations returns the configuration of the last chosen instance and all configurations that
+// may follow it.
 func (b *LossBudget) configurations() []*oracle.Configuration {
 	g := b.W.Truth.Ghost
 	all := []*oracle.Configuration{g.Configuration(g.Prefix)}
@@ -184,7 +193,8 @@ func (b *LossBudget) configurations() []*oracle.Configuration {
 	return all
 }
 
-// changeOf is the change by which one node gets a vote for its present disk, and another one leaves.
+// changeOf returns the change that makes node in a voter with its current disk and removes node
+// out. Either name may be empty.
 func (w *World) changeOf(in, out string) core.Change {
 	if in == "" {
 		return core.Change{Removed: out}
@@ -192,18 +202,21 @@ func (w *World) changeOf(in, out string) core.Change {
 	return core.Change{Removed: out, Added: core.Member{Name: in, Incarnation: w.Named(in).Ledger.Incarnation}}
 }
 
-// Named returns the node of that name.
+// Named returns the node with the given name.
 func (w *World) Named(name string) *Node { return w.Nodes[config.SeatOf(name)] }
 
-// Viable says whether the cluster can lead, and get updates chosen, with these nodes gone for good.
+// Viable reports whether the cluster can elect a master and choose values if the nodes in out are
+// permanently lost.
 func (b *LossBudget) Viable(out core.SeatSet) bool {
 	return !slices.ContainsFunc(b.configurations(), func(c *oracle.Configuration) bool { return !b.W.Opts.Viable(c.Seats, out) })
 }
 
-// Steady reports whether the voters stay as they are, and nothing is wrong with a disk.
+// Steady reports whether no change of voters is in progress and no node is unavailable because of
+// its disk or store.
 func (b *LossBudget) Steady() bool { return len(b.configurations()) == 1 && b.Unavailable() == 0 }
 
-// exchanged returns the nodes whose vote belongs to another disk than they have, or may be given to one.
+// replacedDisks returns the voters whose vote is, or may become, registered for a different disk
+// than their current one.
 func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 	if b.W.Truth.Ghost.Prefix == 0 {
 		return 0
@@ -218,10 +231,12 @@ func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 	return set
 }
 
-// MayLoseDisk reports whether the cluster recovers if a node loses its promises and all its entries. The
-// only voter of a datacentre may, if nothing else is wrong: the master does without it meanwhile.
+// MayLoseDisk reports whether the cluster can recover if n loses all of its promises and entries.
+// The only voter of a datacentre may lose its disk if the cluster is otherwise healthy, because the
+// master proceeds without that voter in the meantime.
 func (b *LossBudget) MayLoseDisk(n *Node) bool {
-	w, out := b.W, b.Unavailable().With(n.Seat)
+	w := b.W
+	out := b.Unavailable().With(n.Seat)
 	waived := w.Truth.Ghost.MayChange() && b.Steady() && w.Opts.CanElect(w.Voters(), out)
 	return !w.Nemesis.Swapped().Has(n.Seat) && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
 }

@@ -11,20 +11,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Bulk is load that gives the stores something to page: many keys beside those of
-// the clients, of all sizes, written in sequences and removed by prefix. Nobody
-// reads them (ranges would: then there is none), so no history has them; what comes of them is compared between the
-// nodes, and with the chosen values, by digest.
+// Bulk is a background workload that makes the stores large enough to exercise paging. It writes
+// many keys with values of varying size, mostly in sequences, and deletes them by prefix.
+//
+// Clients never read these keys, so the keys do not appear in the history. Their effect is verified
+// by comparing each node's digest with those of its peers and with the chosen values. The workload
+// is disabled in runs with range queries, which would return its keys.
 type Bulk struct {
 	W        *World
-	n        uint32 // updates so far
+	n        uint32 // updates sent so far
 	inFlight bool
 }
 
-// bulkSizes are what values have, in bytes: within a leaf, most of one, pages.
+// bulkSizes lists the value sizes in bytes. They range from a small part of a leaf page to more
+// than one page.
 var bulkSizes = [...]int{8, 8, 8, 60, 60, 60, 60, 200, 200, 900, 1500, 5000}
 
-// Begin starts the load.
+// Begin starts the workload if the options enable it.
 func (b *Bulk) Begin() {
 	if b.W.Opts.Bulk > 0 && !b.W.Opts.Ranges {
 		b.scheduleTick()
@@ -36,7 +39,7 @@ func (b *Bulk) scheduleTick() {
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: b.tick})
 }
 
-// tick hands one update to the master, unless one is under way.
+// tick sends one update to the master, unless the previous update is still in flight.
 func (b *Bulk) tick() {
 	w := b.W
 	if w.Healed {
@@ -59,20 +62,20 @@ func (b *Bulk) tick() {
 	w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 }
 
-// draw returns a number in [0, n): the m-th of this update.
+// draw returns a random number in [0, n). m distinguishes the draws that belong to the same update.
 func (b *Bulk) draw(m uint32, n int) int {
 	return b.W.Choose(choice.Identity{N: b.n, M: m}, choice.DecideBulk, choice.Odds{PPM: choice.Million - choice.Million/n, Outcomes: n - 1})
 }
 
 func (b *Bulk) key(m uint32) string { return bulkName(b.draw(m, b.W.Opts.Bulk)) }
 
-// bulkName returns key number n, without the zeros at its end: p12 is also the beginning
-// of all from p1200 to p1299.
+// bulkName returns the name of key n. Trailing zeros are dropped so that some keys are prefixes of
+// others. For example, p12 is a prefix of p1201 to p1299.
 func bulkName(n int) string { return strings.TrimRight(fmt.Sprintf("p%04d", n), "0") }
 
 func (b *Bulk) update() command.Update {
 	switch b.draw(1, 12) {
-	case 0: // ten to a thousand neighbours, or everything
+	case 0: // delete 10 to 1,000 adjacent keys, or all of them
 		key := fmt.Sprintf("p%04d", b.draw(2, b.W.Opts.Bulk))
 		return command.DeletePrefix{Prefix: key[:len(key)-1-b.draw(3, 4)]}
 	case 1:

@@ -13,22 +13,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Check bounded-resources, the half about the log's length: what a node removes, no peer needs that it
-// is feeding; and at rest it keeps no segment that neither a restart, nor a peer, nor the
-// retention of its configuration file wants.
+// This file implements the part of the bounded-resources check that covers log retention. A node
+// must not remove a segment from which a peer is catching up. An idle node must remove every
+// segment that is not needed for a restart, by a peer, or by the configured retention.
 
-// fed is what a process knows to be needed by one peer.
+// peerFetch records the latest catch-up request that a process received from one peer.
 type peerFetch struct {
-	From          core.Instance // what it was asked for last
-	receivedAt    int64         // when; 0: never
-	receivedClock core.Time     // the node's clock then, which stands still while it is suspended
-	whilePaused   bool          // the process was stopped then, and takes it in when it goes on
-	servedAt      int64         // when it answered that with entries; 0: it has not
-	lowest        core.Instance // that it was asked for since it was last left in peace for as long as that counts
+	From          core.Instance // first instance requested
+	receivedAt    int64         // simulated time of arrival, or 0 if there was no request
+	receivedClock core.Time     // arrival on the local clock, which stops during a suspend
+	whilePaused   bool          // the request arrived while the process was paused
+	servedAt      int64         // time at which entries were sent in response, or 0
+	lowest        core.Instance // lowest instance requested while the peer has pinned the log
 }
 
-// Feeds takes in that a node sends chosen entries to a peer: what it sends last holds the log. A
-// question that came twice may be answered before a later one.
+// RecordEntriesSent records that the node sent chosen entries to a peer. Only the most recent
+// response pins the log. That response may belong to a duplicate of an older request, in which case
+// the latest request does not count as served.
 func (n *Node) RecordEntriesSent(to core.Seat, m *core.Entries) {
 	f := &n.Fetches[to]
 	switch {
@@ -40,18 +41,19 @@ func (n *Node) RecordEntriesSent(to core.Seat, m *core.Entries) {
 	}
 }
 
-// Asked takes in that a peer asks a node for chosen entries.
+// RecordFetch records that a peer has requested chosen entries from the node.
 func (n *Node) RecordFetch(from core.Seat, m *core.Fetch) {
 	f := &n.Fetches[from]
 	least := m.From
 	if n.mayPinLog(f) {
-		least = min(least, f.lowest) // what it asks for now may be answered with nothing
+		least = min(least, f.lowest) // the earlier pin remains if the new request gets no entries
 	}
 	n.prevFetches[from] = *f
 	*f = peerFetch{From: m.From, receivedAt: n.W.Now, receivedClock: n.Clk.At(n.W.Now), whilePaused: n.PausedUntil > n.W.Now, lowest: least}
 }
 
-// restampFetches takes in that a process goes on: what peers asked for meanwhile, it learns only now.
+// restampFetches is called when a paused process resumes. It sets the local arrival time of the
+// requests that arrived during the pause to now, because the process sees them only now.
 func (n *Node) restampFetches() {
 	for seat := range n.Fetches {
 		if f := &n.Fetches[seat]; f.whilePaused {
@@ -61,27 +63,28 @@ func (n *Node) restampFetches() {
 	}
 }
 
-// RecordSnapshotOffer takes in that a node has a peer take a snapshot: nothing of what that asked for
-// is to be kept for it.
+// RecordSnapshotOffer records that the node responded to a peer's request with a snapshot offer, so
+// the requested entries need not be retained.
 func (n *Node) RecordSnapshotOffer(to core.Seat) {
 	n.Fetches[to] = n.prevFetches[to]
-	n.Fetches[to].From, n.Fetches[to].servedAt = 0, 0 // what still comes answers an earlier question
+	n.Fetches[to].From = 0
+	n.Fetches[to].servedAt = 0 // entries sent from now on belong to an earlier request
 }
 
-// ResetFetches forgets what peers asked for.
+// ResetFetches discards the recorded catch-up requests of all peers.
 func (n *Node) ResetFetches() {
 	n.Fetches = [config.MaxNodes]peerFetch{}
 	n.prevFetches = [config.MaxNodes]peerFetch{}
 }
 
-// mayPinLog reports whether a peer held the log when the node last had to look at it, or
-// later.
+// mayPinLog reports whether the request f may still have pinned the log the last time the node was
+// required to check its retention.
 func (n *Node) mayPinLog(f *peerFetch) bool {
 	return f.receivedAt > 0 && int64(n.Clk.At(n.W.Now).Sub(f.receivedClock)) < n.pinDuration()*n.W.slowestClockPPM()/choice.Million+cleanupDelay
 }
 
-// pinDuration returns for how long a peer holds the log, in ns of true time; with clocks
-// that err, a little less or more.
+// pinDuration returns how long a catch-up request pins the log, in nanoseconds. Clock drift can
+// make the actual time slightly shorter or longer.
 func (n *Node) pinDuration() int64 {
 	if n.W.Opts.Hold == 0 {
 		return int64(time.Minute)
@@ -89,31 +92,33 @@ func (n *Node) pinDuration() int64 {
 	return int64(n.W.Opts.Lease) * int64(n.W.Opts.Hold) / 10
 }
 
-// Removes judges that a node removes a segment of its log, in a job that was given out at
-// a true time: what it was asked for since then comes too late.
+// CheckSegmentRemoval checks that no peer is catching up from a log segment that the node is
+// removing. given is the simulated time at which the removal job was issued. Requests served after
+// that time are ignored.
 func (n *Node) CheckSegmentRemoval(segment uint64, given int64) *oracle.Violation {
 	if !n.Up || n.Replica == nil || n.Damaged {
-		return nil // a start clears up what the last one left
+		return nil // recovery may remove the leftovers of the previous process
 	}
 	if n.FullUntil > 0 && given < n.FullUntil+cleanupDelay {
-		return nil // peers keep no log for which updates are refused
+		return nil // peers cannot pin the log while a full disk blocks updates
 	}
 	hold := n.pinDuration()
 	if slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.collapses }) {
-		hold = min(hold, int64(n.Period()/2)) // an operator doesn't wait for a peer that has stopped asking
+		// A collapse request does not wait the full time for a peer that has stopped fetching.
+		hold = min(hold, int64(n.Period()/2))
 	}
 	hold = hold * choice.Million / n.W.slowestClockPPM()
 	for seat := range n.Fetches {
 		f := &n.Fetches[seat]
 		if f.servedAt > 0 && f.servedAt < given && n.W.Now-f.receivedAt < hold && n.Ledger.HasAt(segment, f.From) && !n.Ledger.HasAbove(segment, f.From) {
-			return oracle.Violated("bounded-resources", "n%d removed segment %d of its log, which n%d still needs: it is being sent the instances from %d on", n.Seat, segment, seat, f.From)
+			return oracle.Violated("bounded-resources", "n%d removed log segment %d while n%d is still fetching entries from instance %d", n.Seat, segment, seat, f.From)
 		}
 	}
 	return nil
 }
 
-// recordRetentionChange notes that a job may have changed what there is to do: it made a checkpoint,
-// put a snapshot in place, or removed something.
+// recordRetentionChange records the current time if a completed job may have changed which segments
+// are removable. That is the case after a checkpoint, a snapshot import or the removal of a file.
 func (n *Node) recordRetentionChange(kind replica.JobKind) {
 	removed := n.Disk.Counters().Removed
 	if kind == replica.JobCheckpoint || kind == replica.JobImport || removed != n.removed {
@@ -122,25 +127,27 @@ func (n *Node) recordRetentionChange(kind replica.JobKind) {
 	}
 }
 
-// exports notes whether a peer's snapshot holds the log: what is behind it can go only
-// when that is over.
+// recordExports postpones the retention check while a peer is reading a snapshot, because the
+// export pins the log entries that follow the snapshot.
 func (n *Node) recordExports() {
 	if n.Up && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Exports > 0 {
 		n.retentionChangedAt = n.W.Now
 	}
 }
 
-// The log is looked at once a second at least: when nothing has changed for a little
-// longer, all is done.
+// cleanupDelay is the time within which a node must remove unneeded log segments. A node checks its
+// log at least once per second, so a slightly longer delay suffices.
 const cleanupDelay = int64(1500 * time.Millisecond)
 
-// Retains judges the segments of a node that is at rest.
+// CheckRetention checks that an idle node has removed the log segments that it no longer needs.
 func (n *Node) CheckRetention() *oracle.Violation {
 	if !n.Up || n.Damaged || n.Diverged || n.W.Now-n.retentionChangedAt < cleanupDelay || !n.hasCheckpointed() {
 		return nil
 	}
-	if e := n.Replica.Status(n.Clk.At(n.W.Now)).UpkeepError; e != "" && !strings.Contains(e, disk.ErrFull.Error()) {
-		return nil // after a failed sync this process removes nothing more, and says so; a full disk it tries again
+	if e := n.Replica.Status(n.Clk.At(n.W.Now)).MaintenanceError; e != "" && !strings.Contains(e, disk.ErrFull.Error()) {
+		// After a failed sync, a process stops removing segments and reports the error. A full disk
+		// is no excuse, because the process retries in that case.
+		return nil
 	}
 	keep := n.CheckpointCover() + 1
 	for seat := range n.Fetches {
@@ -152,24 +159,26 @@ func (n *Node) CheckRetention() *oracle.Violation {
 	if len(segments) < 2 || segments[0].Top >= keep {
 		return nil
 	}
-	if n.W.Now-segments[1].began < cleanupDelay { // until then the oldest was the newest as well, which stays
+	// Until recently, the oldest segment was also the newest, which is never removed.
+	if n.W.Now-segments[1].began < cleanupDelay {
 		return nil
 	}
-	spare := 0 // entries that would still be there, below what is needed
+	spare := 0 // unneeded entries that would remain without the oldest segment
 	for _, s := range segments[1:] {
 		if s.Top < keep {
 			spare += s.entries
 		}
 	}
 	if spare >= n.W.Opts.Retain {
-		return oracle.Violated("bounded-resources", "n%d is at rest and keeps segment %d of its log, which ends at instance %d: from %d on it is needed, and %d entries are to stay, of %d behind it",
+		return oracle.Violated("bounded-resources", "n%d is idle but retains log segment %d, which ends at instance %d: the log is needed from instance %d, the retention is %d entries, and later segments hold %d unneeded entries",
 			n.Seat, segments[0].Number, segments[0].Top, keep, n.W.Opts.Retain, spare)
 	}
 	return nil
 }
 
-// Changes notes since when a node at rest has changes that no freeze point has. A new master may
-// bring up one that was chosen long ago.
+// RecordDirty records when an idle node was first seen with changes that no freeze point covers.
+// This can happen after the workload has stopped, because a new master may commit a value that was
+// chosen long ago.
 func (n *Node) RecordDirty() {
 	if !n.Up || n.Machine == nil || !n.Machine.Dirty() {
 		n.dirtySince = 0
@@ -178,24 +187,25 @@ func (n *Node) RecordDirty() {
 	}
 }
 
-// Freezes judges a node at the end of its rest: changes wait for a checkpoint no longer than the
-// configuration file says, with one try that came to nothing.
+// CheckCheckpointDelay checks that the changes on an idle node have not waited for a checkpoint for
+// longer than the configured period allows. The limit is three periods, which leaves time for one
+// failed attempt.
 func (n *Node) CheckCheckpointDelay() *oracle.Violation {
 	most := 3 * int64(n.W.Opts.Period) * int64(n.W.Opts.Lease) / 10
 	if most == 0 || n.dirtySince == 0 || n.W.Now-n.dirtySince < most {
 		return nil
 	}
-	return oracle.Violated("bounded-resources", "n%d is at rest and has changes that no checkpoint will have, though they may wait for %d tenths of a lease period", n.Seat, n.W.Opts.Period)
+	return oracle.Violated("bounded-resources", "n%d is idle but has changes that were not checkpointed, although the checkpoint period is %d tenths of a lease period", n.Seat, n.W.Opts.Period)
 }
 
-// rewritten reports whether this process has made a checkpoint: the one that it found
-// lets nothing go.
+// hasCheckpointed reports whether the current process has written a checkpoint. The checkpoint
+// found at startup does not allow any segment to be removed.
 func (n *Node) hasCheckpointed() bool {
 	newest, _ := n.Machine.Checkpoints()
 	return newest != n.openedCheckpoint
 }
 
-// segmentInfo is what a segment durably holds.
+// segmentInfo summarizes the durable contents of a log segment.
 type segmentInfo struct {
 	Number  uint64
 	Top     core.Instance
@@ -203,7 +213,7 @@ type segmentInfo struct {
 	began   int64
 }
 
-// Segments returns those that a node has files of, from the oldest on.
+// Segments returns the log segments on the node's disk, oldest first.
 func (n *Node) Segments() []segmentInfo {
 	names, err := n.Disk.List(LogDir)
 	if err != nil {

@@ -12,31 +12,37 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 )
 
-// Check liveness, the part about snapshots: a node that needs one takes what it is offered, asks again
-// soon where nobody answers, and leaves a peer that has none it can read.
+// This file implements the part of the liveness check that covers snapshot transfers. A node that
+// needs a snapshot must accept an offer, retry promptly if the source does not respond, and move on
+// from a peer that has no readable snapshot.
 
-// deliver hands a message to the process.
+// deliver passes a message to the replica and checks how it reacts to snapshot and identity
+// messages.
 func (n *Node) deliver(now core.Time, env core.Envelope) {
 	if _, news := env.Msg.(*core.ReportReply); news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
-		n.Source.Failed = n.Source.Failed && env.From != n.Source.From // a node that tells of more may be asked out of turn
+		// A peer that reports newer state may be contacted again, even if its last snapshot
+		// transfer failed.
+		n.Source.Failed = n.Source.Failed && env.From != n.Source.From
 	}
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
 		if n.closing || slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.stops }) {
 			n.Replica.Deliver(now, env)
-			return // an operator wants it to end
+			return // a process that is shutting down may ignore the offer
 		}
 		before := n.Replica.Status(now)
 		n.Replica.Deliver(now, env)
 		after := n.Replica.Status(now)
-		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc { // a stranger's counts only as an answer
+		// Only offers from known voters must be accepted. An offer from any other node counts only
+		// as the response to a request.
+		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc {
 			n.W.Report(rules.CheckOfferAccepted(n.Seat, m, &before, &after))
 		}
 	case *core.SnapshotChunk:
 		if m.Gone {
 			n.transfer.Unavailable |= n.transfer.AskedNewest & core.SeatSet(0).With(env.From)
 			if in := n.Replica.Status(now).Install; in.Running && in.From == config.NodeName(env.From) {
-				n.Chunk.FirstRequest = 0 // a source that has something else isn't silent
+				n.Chunk.FirstRequest = 0 // the source responded, so restart its timeout
 			}
 		}
 		n.Replica.Deliver(now, env)
@@ -48,8 +54,10 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 	}
 }
 
-// reminded judges what a node is told that its disk has acknowledged. It must believe its voters, and nodes
-// of a later configuration; what it did under an earlier member id is over.
+// checkReminder checks an Identity message in which a peer reports the ballot and entries that this
+// node has acknowledged, which is how a rolled-back disk is detected. The node must trust its own
+// voters and nodes of a later configuration. Acknowledgements made under an earlier member ID are
+// ignored.
 func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity) *oracle.Violation {
 	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation {
 		return nil
@@ -62,18 +70,22 @@ func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity
 		return nil
 	}
 	held := core.Acknowledged{B: s.Promised, Through: s.Last}
-	if n.Ledger.RolledBack && s.Vote == core.VoteDamaged { // what damage took from this very image isn't forgotten
+	// Entries that corruption removed from this disk image are not evidence of a rollback.
+	if n.Ledger.RolledBack && s.Vote == core.VoteDamaged {
 		held.Through = max(held.Through, n.Ledger.Last)
 	}
 	return n.W.Truth.Sends.CheckAcknowledged(n.Seat, id, m.Acked, held)
 }
 
-// Asks judges the questions for snapshots that leave with a turn.
+// CheckSnapshotRequests checks the snapshot requests that the process sends in one event loop
+// iteration.
 func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle.Violation {
 	found := n.CheckFetchTarget(now, out)
 	takes := slices.ContainsFunc(out.Jobs, func(j *replica.Job) bool { return j.Kind == replica.JobImport })
 	if takes {
-		n.Chunk.Received(now.Add(time.Duration(n.iterationDelay()))) // the first turn of a start takes that long, and counts to the process
+		// On a slow node, the process includes the delay of its first iteration in the latency that
+		// it measures.
+		n.Chunk.Received(now.Add(time.Duration(n.iterationDelay())))
 	}
 	for i := range out.Send {
 		m, ok := out.Send[i].Msg.(*core.SnapshotFetch)
@@ -81,12 +93,13 @@ func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle
 			continue
 		}
 		install := n.Replica.Status(now).Install
-		if out.Send[i].To != n.Source.From { // the last one was given up in this very turn, if at all
+		// The source has changed, so any previous transfer was abandoned in this iteration.
+		if out.Send[i].To != n.Source.From {
 			n.Chunk = rules.PendingChunk{LastLatency: n.Chunk.LastLatency}
 		}
 		n.Source.Requested(out.Send[i].To, install.Done)
 		found = oracle.Earlier(found, n.transfer.CheckRequest(n.Seat, out.Send[i].To, m))
-		if takes { // it was asked for what has come by now
+		if takes { // the requested chunk has already arrived
 			continue
 		}
 		found = oracle.Earlier(found, n.checkSourceTimeout(now))
@@ -106,8 +119,9 @@ func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle
 	return found
 }
 
-// checkSourceTimeout judges that a process asks its source again for a piece. Once that has been silent for three lease
-// periods another peer has its turn, or for six if all have fallen silent before.
+// checkSourceTimeout is called for each chunk request. It checks that the process switches to
+// another peer once its source has been unresponsive for three lease periods, or about six if
+// transfers from all peers have already failed.
 func (n *Node) checkSourceTimeout(now core.Time) *oracle.Violation {
 	a := &n.Chunk
 	if a.FirstRequest == 0 {
@@ -119,19 +133,22 @@ func (n *Node) checkSourceTimeout(now core.Time) *oracle.Violation {
 	if n.Source.Failures >= n.Voters().Len()-1 {
 		turns = 31
 	}
-	stopped := n.ResumedAt >= a.FirstRequestTrue // it could not know that time went by
+	stopped := n.ResumedAt >= a.FirstRequestTrue // a paused process cannot act on the timeout
 	return rules.CheckSourceTimeout(n.Seat, now.Sub(a.FirstRequest), n.Period()/5*time.Duration(turns), stopped)
 }
 
-// Check liveness, the part about whom a node asks that is behind: a peer whose snapshot came to
-// nothing isn't asked next. It may be out of reach for good, and the others have their turn.
+// After a failed snapshot transfer, a lagging node must contact a different peer next, because the
+// failed source may be permanently unreachable.
 
-// Fetches judges whom a process asks for entries in a turn.
+// CheckFetchTarget checks that the process does not send its next Fetch to the peer whose snapshot
+// transfer has just failed.
 func (n *Node) CheckFetchTarget(now core.Time, out *replica.Output) (found *oracle.Violation) {
 	if !n.Source.Failed || n.Ledger.Genesis == nil {
 		return nil
 	}
-	if now >= n.Source.Deadline.Add(rules.NextPeerDelay) { // it stood still when another peer's turn was
+	// The process was paused or delayed during the time in which it should have contacted another
+	// peer.
+	if now >= n.Source.Deadline.Add(rules.NextPeerDelay) {
 		n.Source.Failed = false
 		return nil
 	}

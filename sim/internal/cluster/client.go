@@ -16,77 +16,77 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Client has one operation under way at a time, unless it sends several on one
-// connection (pipeline.go). It asks whom it believes to be master, and goes on to the
-// next node when it hears "not the master".
+// Client is a simulated client. It has one operation in flight at a time, unless the run enables
+// pipelining (see pipeline.go). It sends requests to the node that it assumes to be master, and
+// picks a node at random when a request is rejected.
 type Client struct {
 	w       *World
 	Id      uint8
-	n       uint32                    // operations so far
-	tries   uint32                    // requests so far
-	master  uint8                     // as far as it knows
-	Current *Request                  // the oldest without an answer
-	seen    map[string]command.Option // what it last wrote or read
-	stamp   core.Instance             // the newest instance it heard of
-	Done    uint32                    // operations that succeeded
-	failed  uint32                    // answers "not the master"
+	n       uint32                    // operations started so far
+	tries   uint32                    // requests sent so far, including retries
+	master  uint8                     // node assumed to be master
+	Current *Request                  // oldest request in flight, or nil
+	seen    map[string]command.Option // last value written or read, by key
+	stamp   core.Instance             // highest instance seen in a response
+	Done    uint32                    // successful operations
+	failed  uint32                    // rejected requests
 
-	// Of one that sends several:
+	// The following fields are used only with pipelining.
 	conn        *Conn
-	scheduled   bool                 // it is about to send more
-	reconnectAt int64                // until then it makes no new connection
-	retry       []workload.Operation // to be sent first
+	scheduled   bool                 // an event to send more requests is scheduled
+	reconnectAt int64                // earliest time for opening a new connection
+	retry       []workload.Operation // operations to resend before any new ones
 }
 
-// Request is one message of a client to a node, and what became of it.
+// Request is a request from a client or operator to a node, together with its outcome.
 type Request struct {
-	Client    *Client // nil: of the liveness phase or a scenario
+	Client    *Client // nil unless the request belongs to the client workload
 	try       uint32
 	Op        workload.Operation
-	Admin     AdminOp // of an operator, instead of op
-	stops     bool    // the order ends the process
-	collapses bool    // the order shortens the log
+	Admin     AdminOp // set instead of Op for an admin request
+	stops     bool    // the admin request shuts the process down
+	collapses bool    // the admin request collapses the log
 	Encoded   []byte
 	Node      uint8
-	Sent      int64 // true time, ns
-	Taken     int64 // when a process took it in
+	Sent      int64 // simulated time at which the request was sent
+	Taken     int64 // simulated time at which a process accepted the request
 
-	ended          bool // nobody waits for it any more
+	ended          bool // the client is no longer waiting for a response
 	Outcome        outcome
 	Instance       core.Instance
 	result         command.Result
-	Applied        any // what the store gave for an update
+	Applied        any // raw result of applying the update to the store
 	Reply          command.QueryResult
-	Refused        string // why it was
-	versionRefused bool   // refused for the builds that nodes have
-	err            error  // that an order was answered with
+	Refused        string // error text, if the request was rejected
+	versionRefused bool   // rejected because of a node's version or user functions
+	err            error  // error returned for an admin request
 	OnResponse     func(*Request)
 
-	// On a pipe:
+	// The following fields are used only on a pipelined connection.
 	Conn           *Conn
-	next           *Request // sent together with it, or read together
-	position       uint64   // in the session's line
-	refusalImplied bool     // its client was told that nothing happened, by the refusal of another
+	next           *Request // next request in the same batch
+	position       uint64   // position in the session's pipeline
+	refusalImplied bool     // rejected implicitly, because an earlier request was rejected
 }
 
-// outcome says what a client may conclude.
+// outcome is the result of a request from the client's point of view.
 type outcome uint8
 
 const (
 	Pending outcome = iota
 	Success
-	NothingHappened // not the master, busy, connection refused: safe to try again
-	Unknown         // connection reset, mastership lost, no answer in time
+	NothingHappened // safe to retry: not master, busy, or connection refused
+	Unknown         // may have taken effect: connection reset, leadership lost, or timeout
 )
 
-// AddClient adds a client that has not begun yet.
+// AddClient adds a client to the World. The client stays idle until its Begin method is called.
 func (w *World) AddClient() *Client {
 	c := &Client{w: w, Id: uint8(len(w.Clients)), seen: map[string]command.Option{}}
 	w.Clients = append(w.Clients, c)
 	return c
 }
 
-// Begin lets a client do its first operation.
+// Begin schedules the client's first operation.
 func (c *Client) Begin() {
 	if c.w.Opts.Pipeline > 1 {
 		c.sendSoon(choice.Identity{A: c.Id})
@@ -95,7 +95,7 @@ func (c *Client) Begin() {
 	c.schedule()
 }
 
-// schedule makes the next operation come after a pause.
+// schedule schedules the client's next operation after a random think time.
 func (c *Client) schedule() {
 	w := c.w
 	if w.Healed || int(c.n) >= w.Opts.Ops {
@@ -106,7 +106,7 @@ func (c *Client) schedule() {
 	w.Push(Event{At: w.Now + d, Kind: evClient, Node: c.Id})
 }
 
-// issue sends the operation: drawn when it is new, as it was when it is a retry.
+// issue generates the client's next operation and sends it, unless a request is still in flight.
 func (c *Client) issue() {
 	w := c.w
 	if w.Opts.Pipeline > 1 {
@@ -120,12 +120,13 @@ func (c *Client) issue() {
 	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: c.Current})
 }
 
-// draw draws the client's next operation.
+// draw generates a random operation for the client.
 func (c *Client) draw() workload.Operation {
 	return workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen)
 }
 
-// Send sends a request to the node that the client believes in.
+// Send sends r to the node that the client assumes to be master, or to a random node if r is a weak
+// read. The request may be lost or delayed.
 func (c *Client) Send(r *Request) {
 	w := c.w
 	c.tries++
@@ -146,7 +147,7 @@ func (c *Client) Send(r *Request) {
 		return
 	}
 	d := w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
-	if w.Net.UnreachableUntil[r.Node] > w.Now { // no connection comes about
+	if w.Net.UnreachableUntil[r.Node] > w.Now { // the node is unreachable, so connecting fails
 		r.Outcome = NothingHappened
 		w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10 + d, Kind: EvResponse, Node: r.Node, Req: r})
 		return
@@ -154,7 +155,7 @@ func (c *Client) Send(r *Request) {
 	w.Push(Event{At: w.Now + d, Kind: EvRequest, Node: r.Node, Life: w.Nodes[r.Node].Life, N: r.try, Req: r})
 }
 
-// timedOut gives up on an operation.
+// timedOut abandons r if it has not completed yet.
 func (c *Client) timedOut(r *Request) {
 	if r.Conn != nil && !r.ended {
 		r.Conn.end(Unknown)
@@ -169,7 +170,8 @@ func (c *Client) timedOut(r *Request) {
 	c.end(r)
 }
 
-// answered takes an answer in.
+// handleResponse completes r, or retries it on a random node if it was rejected. c is nil for
+// requests that do not belong to a workload client.
 func (c *Client) handleResponse(r *Request) {
 	if r.OnResponse != nil {
 		r.OnResponse(r)
@@ -200,7 +202,7 @@ func (c *Client) handleResponse(r *Request) {
 	}})
 }
 
-// end closes an operation: it goes into the history, and the next one may come.
+// end records the finished operation r, and then either repeats it or schedules the next one.
 func (c *Client) end(r *Request) {
 	r.ended = true
 	c.Current = nil
@@ -210,7 +212,7 @@ func (c *Client) end(r *Request) {
 	}
 }
 
-// conclude takes in what became of an operation.
+// record adds a finished operation to the history and updates the client's state from its result.
 func (c *Client) record(r *Request) {
 	c.w.History.add(r)
 	if r.Outcome == Unknown {
@@ -223,8 +225,8 @@ func (c *Client) record(r *Request) {
 	}
 }
 
-// repeat does an update again whose outcome the client doesn't know, as programs do:
-// it may then be executed twice, and the history has both.
+// repeat may resend an update whose outcome is unknown, as real applications do, and reports
+// whether it did. The update can then be applied twice, so the history contains both attempts.
 func (c *Client) repeat(r *Request) bool {
 	w := c.w
 	if !c.shouldRepeat(r, c.tries) {
@@ -235,7 +237,8 @@ func (c *Client) repeat(r *Request) bool {
 	return true
 }
 
-// repeats decides whether it does; n says which request of the client it was.
+// shouldRepeat randomly decides whether to resend an update whose outcome is unknown. n is the
+// request's sequence number at this client.
 func (c *Client) shouldRepeat(r *Request, n uint32) bool {
 	w := c.w
 	if w.Healed || r.Outcome != Unknown || r.Op.Update == nil {
@@ -248,7 +251,8 @@ func (c *Client) shouldRepeat(r *Request, n uint32) bool {
 	return true
 }
 
-// learn remembers a value, for tests that may succeed later.
+// learn remembers the value that r wrote or read, so that later conditional updates have a chance
+// to succeed.
 func (c *Client) learn(r *Request) {
 	c.stamp = max(c.stamp, r.Instance)
 	_, update := command.Caller(r.Op.Update)
@@ -258,14 +262,14 @@ func (c *Client) learn(r *Request) {
 		c.seen[u.Key] = command.Some(u.Value)
 	case command.TestAndSet:
 		c.seen[u.Key] = r.result.Option
-	default: // the others teach nothing worth keeping
+	default: // other updates reveal no useful value
 	}
 	if q, ok := query.(command.Get); ok && r.Reply.Code == command.CodeOK {
 		c.seen[q.Key] = command.Some(r.Reply.Value)
 	}
 }
 
-// request takes a request in at a node.
+// request handles the arrival of a client or admin request at the node.
 func (n *Node) request(e *Event) {
 	w := n.W
 	r := e.Req
@@ -273,7 +277,7 @@ func (n *Node) request(e *Event) {
 	case r.Conn != nil && (!n.Up || e.Life != n.Life):
 		r.Conn.connectFailed()
 	case !n.Up || e.Life != n.Life:
-		n.Reply(r, NothingHappened) // it never reached a process
+		n.Reply(r, NothingHappened) // the request never reached a process
 	case n.PausedUntil > w.Now:
 		n.held = append(n.held, *e)
 	case r.Conn != nil:
@@ -295,8 +299,8 @@ func (n *Node) request(e *Event) {
 	}
 }
 
-// read serves a consistent read, and those behind it, from the published pair or,
-// without a lease, hands them to the replica.
+// read serves the consistent read r, and the reads batched with it, from the published view if the
+// node holds the lease. Otherwise it queues the reads for the replica.
 func (n *Node) read(r *Request) {
 	w := n.W
 	w.Stats.Reads++
@@ -310,7 +314,7 @@ func (n *Node) read(r *Request) {
 		return n.readClock()
 	})
 	if n.Life != life || !n.Up {
-		n.Reply(r, Unknown) // with the process its views are gone
+		n.Reply(r, Unknown) // the process died during the read
 		return
 	}
 	if !ok {
@@ -326,7 +330,7 @@ func (n *Node) read(r *Request) {
 	w.Stats.LeaseReads++
 	w.Checks.LeaseRead(n, at)
 	for next := r.next; next != nil; next = r.next {
-		view.Retain() // it can't be gone: r has it
+		view.Retain() // safe because r still holds a reference
 		r.next = nil
 		n.finish(r, view, at)
 		r = next
@@ -334,13 +338,14 @@ func (n *Node) read(r *Request) {
 	n.finish(r, view, at)
 }
 
-// readClock reads the clock for one read of a run of pipelined ones.
+// readClock returns the node's local time for the lease check of a read.
 func (n *Node) readClock() core.Time {
 	return n.Clk.At(n.W.Now)
 }
 
-// pauseWithinRead stops the process between the pair and the clock of a read, or only
-// the thread that reads, and lets the rest of the world go on meanwhile.
+// pauseWithinRead may pause a read after it has loaded the published view and before it reads the
+// clock. Either the whole process or only the reading goroutine is paused, while the rest of the
+// simulation continues.
 func (n *Node) pauseWithinRead() {
 	w := n.W
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadPause, choice.Odds{PPM: w.Opts.ReadPause, Outcomes: len(w.Durations.Fault) - 1})
@@ -350,9 +355,9 @@ func (n *Node) pauseWithinRead() {
 	w.Counts[config.FaultReadPause]++
 	until := w.Now + w.Durations.Fault[c]
 	if w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadAlone, choice.Odds{PPM: w.Opts.ReadAlone, Outcomes: 1}) == 0 {
-		n.Pause(until + 1) // the read goes on first
+		n.Pause(until + 1) // the read resumes before the rest of the process
 	}
-	w.inReadPause = true // one stop at a time, so that they don't nest
+	w.inReadPause = true // prevents nested pauses
 	w.loop(until)
 	w.inReadPause = false
 }
@@ -370,8 +375,8 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 	}
 }
 
-// answered ends a read. A damaged page gives an error that says so: then there is no
-// answer to hold anybody to.
+// respondToRead sends the response to a read. If the read failed on a node with known corruption,
+// it is treated as rejected, so that the history contains no result for it.
 func (n *Node) respondToRead(r *Request) {
 	if r.Reply.Code == command.CodeUnknownFailure && n.Exemption != NotExempt {
 		r.Refused = r.Reply.Message
@@ -381,7 +386,7 @@ func (n *Node) respondToRead(r *Request) {
 	n.Reply(r, Success)
 }
 
-// Answer passes a replica's answer on to its client.
+// HandleResponse forwards a response from the replica to the client that sent the request.
 func (n *Node) HandleResponse(a *replica.Response) {
 	r, own := a.Tag.(*Request)
 	if !own {
@@ -389,7 +394,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		return
 	}
 	if a.Progress != nil {
-		return // more is to come
+		return // only a progress report, the final response follows
 	}
 	n.removeWaiting(r)
 	switch {
@@ -397,7 +402,8 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.finishAdmin(r, a.Err)
 	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
-		r.Refused, r.versionRefused = a.Err.Error(), isVersionRefusal(a.Err)
+		r.Refused = a.Err.Error()
+		r.versionRefused = isVersionRefusal(a.Err)
 		n.W.Coverage.refused(r, a.Err)
 		if r.Op.Update != nil && !r.refusalImplied {
 			n.W.Truth.submissions.Refused(r.Encoded)
@@ -407,7 +413,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.W.Coverage.Hit(MarkStepDown)
 		n.Reply(r, Unknown)
 	case a.Err != nil:
-		n.W.Fail("answer-in-time", "n%d refused a request for a reason that no client should meet: %v", n.Seat, a.Err)
+		n.W.Fail("answer-in-time", "n%d rejected a request with an unexpected error: %v", n.Seat, a.Err)
 	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.finishLocal(r, a.View, a.Instance)
 	case r.Op.Query != nil:
@@ -423,7 +429,8 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	}
 }
 
-// Reply sends an answer on its way.
+// Reply sends the response to r with outcome o. The response may be lost or delayed. A success that
+// may be based on a diverged store is reported as Unknown.
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	if (n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt) && o == Success && r.Admin == nil {
@@ -442,11 +449,11 @@ func (n *Node) Reply(r *Request, o outcome) {
 		}
 		d = w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
 	}
-	w.Line(trace.Client, n.Id(), "answers %s", r)
+	w.Line(trace.Client, n.Id(), "responds to %s", r)
 	w.Push(Event{At: w.Now + d, Kind: EvResponse, Node: n.Id(), Req: r})
 }
 
-// obeyed ends an operator's order.
+// finishAdmin sends the response to an admin request.
 func (n *Node) finishAdmin(r *Request, err error) {
 	if err != nil {
 		r.Refused = err.Error()
@@ -465,10 +472,11 @@ func (n *Node) removeWaiting(r *Request) {
 			return
 		}
 	}
-	n.W.Fail("answer-in-time", "n%d answered a request that has its answer, or was never sent: %s", n.Seat, r)
+	n.W.Fail("answer-in-time", "n%d responded to a request that was already completed or never sent: %s", n.Seat, r)
 }
 
-// dropRequests resets the connections of a process that has died.
+// dropRequests fails all waiting requests with an unknown outcome, because the process has died and
+// its connections are reset.
 func (n *Node) dropRequests() {
 	for _, r := range n.Waiting {
 		n.Reply(r, Unknown)
@@ -476,21 +484,21 @@ func (n *Node) dropRequests() {
 	n.Waiting = nil
 }
 
-// String prints a request and what became of it, for traces.
+// String formats the request and its outcome for the trace.
 func (r *Request) String() string {
 	who := "probe"
 	if r.Client != nil {
 		who = fmt.Sprintf("c%d.%d", r.Client.Id, r.Client.n)
 	}
 	if r.Admin != nil {
-		return fmt.Sprintf("an operator: outcome %d %s", r.Outcome, r.Refused)
+		return fmt.Sprintf("admin request: outcome %d %s", r.Outcome, r.Refused)
 	}
 	what := r.Describe()
 	switch r.Outcome {
 	case Success:
 		return fmt.Sprintf("%s %s at %d", who, what, r.Instance)
 	case NothingHappened:
-		return fmt.Sprintf("%s %s: not here", who, what)
+		return fmt.Sprintf("%s %s: rejected", who, what)
 	case Unknown:
 		return fmt.Sprintf("%s %s: outcome unknown", who, what)
 	case Pending:
@@ -505,14 +513,14 @@ func (n *Node) offers() oracle.ReadState {
 	return oracle.ReadState{Applied: reads.Applied(), Leased: reads.Leased(n.ClockFn)}
 }
 
-// Words prints an operation and its result for people.
+// Describe returns a human-readable description of the operation and, if it succeeded, its result.
 func (r *Request) Describe() string {
 	var asked, got any = r.Op.Update, r.result
 	if r.Op.Query != nil {
 		asked = r.Op.Query
 		got = r.Reply
 	}
-	text := model.Words(asked)
+	text := model.Format(asked)
 	if r.Outcome == Success {
 		text += fmt.Sprintf(" = %v", got)
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Clock is one node's monotonic clock: pieces of constant rate over true time.
-// It errs by ppm parts in a million and is never set.
+// Clock is a node's monotonic clock, modelled as a piecewise linear function of simulated time. It
+// drifts by Ppm parts per million and never jumps.
 type Clock struct {
-	Base  core.Time // reading at since
-	Since int64     // true time, ns
+	Base  core.Time // clock reading at time Since
+	Since int64     // simulated time of the last rate change
 	Ppm   int64
 }
 
-// At reads the clock at true time t, which is not before the last piece began.
+// At returns the clock reading at simulated time t. It panics if t is before the last rate change.
 func (c *Clock) At(t int64) core.Time {
 	d := t - c.Since
 	if d < 0 {
@@ -24,8 +24,8 @@ func (c *Clock) At(t int64) core.Time {
 	return c.Base + core.Time(d+choice.MulDiv(d, c.Ppm, choice.Million))
 }
 
-// When returns the first true time at which the clock shows i or later, if its
-// rate stays as it is.
+// When returns the earliest simulated time at which the clock reads i or later, assuming that its
+// rate does not change.
 func (c *Clock) When(i core.Time) int64 {
 	if i <= c.Base {
 		return c.Since
@@ -34,7 +34,7 @@ func (c *Clock) When(i core.Time) int64 {
 		return Never
 	}
 	t := c.Since + choice.MulDiv(int64(i-c.Base), choice.Million, choice.Million+c.Ppm)
-	// Rounding may have left it a little to either side: nudge.
+	// Correct for rounding errors in either direction.
 	for c.At(t) < i {
 		t++
 	}
@@ -44,23 +44,24 @@ func (c *Clock) When(i core.Time) int64 {
 	return t
 }
 
-// SetRate begins a new piece at true time t.
+// SetRate changes the drift to ppm parts per million, starting at simulated time t.
 func (c *Clock) SetRate(t int64, ppm int64) {
 	c.Base = c.At(t)
 	c.Since = t
 	c.Ppm = ppm
 }
 
-// Never is later than everything in a run.
+// Never is a simulated time later than every event of a run.
 const Never = int64(1) << 62
 
-// Processes that don't keep step with the world: suspended with their clock, slow, or
-// started again and again before they have recovered.
+// The rest of this file injects timing faults: suspended machines, slow processes and restart
+// loops.
 
-// Suspend stops a machine together with its clock. A clock that stops runs slower than
-// any bound, which a lease doesn't survive at its holder, but does at the nodes that granted
-// it: there it only lasts longer. So the clock stops of nodes that don't lead and
-// don't try to; elsewhere it goes on, unless clocks may do what they want.
+// Suspend pauses the node until the given simulated time and may also stop its clock.
+//
+// A stopped clock violates any drift bound. That is unsafe on the lease holder, but harmless on a
+// node that granted the lease, where the grant only lasts longer. The clock is therefore stopped
+// only on followers and learners, unless Options.Drift allows unbounded drift.
 func (n *Node) Suspend(until int64) {
 	w := n.W
 	if !n.Up || n.Replica == nil || until <= n.PausedUntil || n.ClockStopped {
@@ -69,7 +70,7 @@ func (n *Node) Suspend(until int64) {
 	role := n.Replica.Status(n.Clk.At(w.Now)).Role
 	n.Pause(until)
 	if w.Opts.Drift || role == core.RoleFollower || role == core.RoleLearner {
-		w.Line(trace.Clock, n.Id(), "its clock stops, too")
+		w.Line(trace.Clock, n.Id(), "clock is suspended too")
 		n.ClockStopped = true
 		n.ClockStoppedAt = w.Now
 		n.ppmAfterResume = n.Clk.Ppm
@@ -77,16 +78,17 @@ func (n *Node) Suspend(until int64) {
 	}
 }
 
-// ResumeClock ends what suspend did to the clock.
+// ResumeClock restarts the node's clock if Suspend stopped it.
 func (n *Node) ResumeClock() {
 	if n.ClockStopped {
 		n.ClockStopped = false
 		n.Clk.SetRate(n.W.Now, n.ppmAfterResume)
-		n.MasterUntil += n.W.Now - n.ClockStoppedAt // to the process no time went by
+		n.MasterUntil += n.W.Now - n.ClockStoppedAt // no time has passed for the process
 	}
 }
 
-// SetRate lets the clock err by so much from now on; a stopped one, when it goes on.
+// SetRate changes the drift of the node's clock to ppm parts per million. If the clock is stopped,
+// the change takes effect when it resumes.
 func (n *Node) SetRate(ppm int64) {
 	if n.ClockStopped {
 		n.ppmAfterResume = ppm
@@ -96,8 +98,8 @@ func (n *Node) SetRate(ppm int64) {
 	n.moveTimer()
 }
 
-// iterationDelay is how much longer a turn of a slow node takes: with inputs gathering
-// meanwhile, and answers late.
+// iterationDelay returns the extra delay of each event loop iteration while the node is slowed
+// down. The delay makes inputs accumulate and responses late.
 func (n *Node) iterationDelay() int64 {
 	if n.SlowLoopUntil <= n.W.Now {
 		return 0
@@ -105,7 +107,7 @@ func (n *Node) iterationDelay() int64 {
 	return int64(n.W.Opts.Lease) / 40
 }
 
-// RestartLoop restarts a process again and again, faster than it can recover.
+// RestartLoop restarts n repeatedly for span nanoseconds, faster than it can recover.
 func (w *World) RestartLoop(n *Node, span int64) {
 	every := int64(w.Opts.Lease) / 8
 	for at := int64(0); at < span; at += every {
@@ -117,9 +119,9 @@ func (w *World) RestartLoop(n *Node, span int64) {
 	}
 }
 
-// timersFirst lets a process that goes on look at its clock before it takes in what
-// arrived while it was stopped: whatever has run out meanwhile has run out for good.
-// In the other order the messages come first.
+// timersFirst randomly makes a resumed process handle its expired timers before the messages that
+// arrived during the pause. Timeouts then fire even if a queued message would have reset them. By
+// default, the messages are handled first.
 func (n *Node) timersFirst() {
 	w := n.W
 	n.resumes++
@@ -128,7 +130,8 @@ func (n *Node) timersFirst() {
 	}
 	w.Counts[config.FaultTimersFirst]++
 	life := n.Life
-	n.Inbox, n.Deferred = nil, n.Inbox
+	n.Deferred = n.Inbox
+	n.Inbox = nil
 	n.iterations++
 	n.iterate()
 	if n.Up && n.Life == life {

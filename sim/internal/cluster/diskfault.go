@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// FailSync lets the next sync of the node's disk go wrong, in the way that the
-// disk of this node has in this run.
+// FailSync makes an upcoming sync on the node's disk fail. The failure mode is drawn once per node
+// and run, so each disk fails in a consistent way.
 func (n *Node) FailSync() {
 	w := n.W
 	n.MayStop = true
@@ -29,31 +29,32 @@ func (n *Node) FailSync() {
 	n.failSyncAs(mode, id)
 }
 
-// storeSyncFaultPPM is how often a sync that goes wrong is one of the store, of a million: the
-// log has nearly all the others.
+// storeSyncFaultPPM is the probability, in parts per million, that a sync fault targets the store
+// file. Untargeted faults almost always hit the log.
 const storeSyncFaultPPM = 300_000
 
-// syncTarget says which sync goes wrong.
+// syncTarget selects the sync that an injected fault hits.
 type syncTarget uint8
 
 const (
-	targetAny       syncTarget = iota // whatever it is for
-	targetStore                       // the next one of the store
-	targetMeta                        // the one behind its next meta page, on which the checkpoint rests
-	targetAfterMeta                   // the one behind that, which is to tell of what the first one hid
+	targetAny       syncTarget = iota // the next sync of any file
+	targetStore                       // the next sync of the store file
+	targetMeta                        // the sync after the next meta page write, which commits a checkpoint
+	targetAfterMeta                   // the sync after that, which should reveal any deferred error
 	targetEnd
 )
 
-// storeFault is a sync of the store that will go wrong.
+// storeFault is a pending sync fault for the store file.
 type storeFault struct {
-	target syncTarget // targetAny: none
+	target syncTarget // targetAny if no fault is pending
 	mode   simdisk.SyncFault
 	id     choice.Identity
-	// behind counts the syncs behind a meta page, itself the first; 0: none was written yet.
+	// progress tracks the syncs since the last meta page write. It is 0 until a meta page is
+	// written, is set to targetStore by the write, and increases with each sync.
 	progress syncTarget
 }
 
-// storeFile is the store's file as a process sees it.
+// storeFile wraps the store file in order to inject sync faults and observe truncations.
 type storeFile struct {
 	disk.File
 	n *Node
@@ -90,15 +91,17 @@ func (f *storeFile) Sync() error {
 	return f.File.Sync()
 }
 
-// failSyncAs lets the very next sync go wrong.
+// failSyncAs makes the next sync on the node's disk fail in the given mode.
 func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
 	w := n.W
 	n.MayStop = true
 	if mode == simdisk.SyncReverts && n.LostWriteUndetectable() {
-		mode = simdisk.SyncKeeps // else memory drops what an earlier sync only said to be durable, and nothing would tell
+		// Reverting the page cache would discard a write that an earlier sync falsely reported as
+		// durable, and the node could not detect the loss.
+		mode = simdisk.SyncKeeps
 	}
 	w.Counts[config.FaultSyncFails+config.Fault(mode)]++
-	w.Line(trace.Disk, n.Id(), "its next sync goes wrong: %v", mode)
+	w.Line(trace.Disk, n.Id(), "next sync will fail: %v", mode)
 	n.LateSyncError = n.LateSyncError || mode == simdisk.SyncLate
 	n.Disk.FailSyncAs(1, mode, func(op simdisk.Op) bool {
 		id.M++
@@ -109,20 +112,24 @@ func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
 	}
 }
 
-// oneSegment says that the log never rolls. A sync that lies is a loss of
-// acknowledged bytes, which a node can make good only if its memory still has
-// them and the next sync, of the same file, tells it to start anew. So such
-// faults happen only there, and power and memory last until the new start.
+// oneSegment reports whether the log never rolls over to a new segment, which is a precondition for
+// injecting a late sync error.
+//
+// A sync that falsely reports success loses acknowledged data. The node can recover only if the
+// page cache still holds the data and the next sync of the same file reports the error, which
+// forces a restart. The simulator also suppresses power losses and cache evictions until that
+// restart.
 func (n *Node) oneSegment() bool { return n.W.Opts.MaxEntries == 0 && n.W.Opts.Segment == 0 }
 
-// newDisk returns an empty disk of this run.
+// newDisk returns an empty disk configured with the options of this run.
 func (w *World) newDisk() *simdisk.Mem {
 	d := simdisk.NewMem(0)
 	d.ShowFreed(w.Opts.ExposeFreed)
 	return d
 }
 
-// eat lets the system fail to write back what a process left that crashed.
+// failWriteback may make the operating system fail to write back the dirty pages that a crashed
+// process left in the page cache.
 func (n *Node) failWriteback(id choice.Identity) {
 	w := n.W
 	odds := choice.Odds{PPM: w.Opts.WritebackError, Outcomes: 1}
@@ -130,7 +137,7 @@ func (n *Node) failWriteback(id choice.Identity) {
 		return
 	}
 	w.Counts[config.FaultWritebackError]++
-	w.Line(trace.Disk, n.Id(), "what it left in memory can't be written back")
+	w.Line(trace.Disk, n.Id(), "writeback of the crashed process's dirty pages fails")
 	each := id
 	n.Disk.FailWriteback(func(simdisk.Op) bool {
 		each.M++
@@ -139,7 +146,7 @@ func (n *Node) failWriteback(id choice.Identity) {
 	n.evictLater(id)
 }
 
-// evictLater lets memory drop, at some time, what will never be durable.
+// evictLater may schedule the eviction of cached writes that will never become durable.
 func (n *Node) evictLater(id choice.Identity) {
 	w := n.W
 	c := w.Choose(id, choice.DecideEvict, choice.Odds{PPM: w.Opts.Evict, Outcomes: len(w.Durations.Fault) - 1})
@@ -157,16 +164,16 @@ func (n *Node) evictLater(id choice.Identity) {
 		}
 		if gone > 0 {
 			w.Counts[config.FaultEvict]++
-			w.Line(trace.Disk, n.Id(), "memory drops %d writes that never became durable", gone)
+			w.Line(trace.Disk, n.Id(), "page cache evicts %d writes that never became durable", gone)
 		}
 	}})
 }
 
-// Fullness is how much room a full disk still has, in bytes.
+// FreeBytesWhenFull lists the amounts of free space, in bytes, that Fill may leave on a disk.
 var FreeBytesWhenFull = [...]int64{0, 100, 512, 4096, 4097, 8192, 20_000, 60_000}
 
-// Fill takes all room from the disk, or nearly all, for a while. The node must live
-// with it, and go on by itself afterwards.
+// Fill removes all or nearly all free space from the node's disk for span nanoseconds. The node
+// must tolerate the full disk and resume by itself afterwards.
 func (n *Node) Fill(span int64) {
 	w := n.W
 	n.fills++

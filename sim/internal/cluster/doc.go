@@ -1,15 +1,21 @@
-// Package cluster is a simulated cluster: nodes that run the code of production, on simulated
-// disks, links and clocks, with clients that ask them and faults that strike them.
+// Package cluster simulates a cluster. Its nodes run the production code on simulated disks,
+// network links and clocks, while clients send requests and a nemesis injects faults.
 //
-// [World] holds true time, an event queue with a total order, and everything that exists. It is
-// fully determined by its options and its source of random choices. An [Observer] is told what
-// happens and judges it; a [Listener] hears what the trace prints. Neither changes a run.
+// A [World] holds the simulated time, a totally ordered event queue, and all nodes and clients. A
+// run is fully determined by its options and its source of random decisions. An [Observer] checks
+// invariants as the run proceeds, and a [Listener] receives the trace. Neither affects the run.
 //
-//	world.go, queue.go      the loop and its events
-//	node.go, job.go         a process: inputs, turns, the work beside its loop
-//	client.go, pipeline.go  clients; session.go is a connection as its node sees it
-//	nemesis.go              when faults strike
-//	budget.go, harm.go      what may be lost at all, so that a correct cluster can always survive
-//	exchange.go, members.go other disks, and an operator that changes the members
-//	liveness.go             the end of a run: no more faults, and the cluster must recover
+// Simulated time is the global time of the World, in nanoseconds since the start of the run. Each
+// node also has a local [Clock], which drifts relative to simulated time. The types in this package
+// are not safe for concurrent use.
+//
+// # Reading order
+//
+//	world.go, queue.go         the main loop and its events
+//	node.go, job.go            a process: its inputs, event loop and background jobs
+//	client.go, pipeline.go     clients (session.go is the server side of a connection)
+//	nemesis.go                 fault scheduling
+//	budget.go, impact.go       limits on data loss, so that a correct cluster always survives
+//	diskchange.go, members.go  disk replacement and membership changes
+//	liveness.go                the final phase, in which faults stop and the cluster must recover
 package cluster

@@ -11,7 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// SegmentOf returns the number in the path of a segment, compressed or not.
+// SegmentOf parses the path of a log segment. It returns the segment number, whether the segment is
+// compressed (.tlx), and whether path names a segment at all.
 func SegmentOf(path string) (number uint64, tlx, ok bool) {
 	name, found := strings.CutPrefix(path, LogDir+"/")
 	digits, tlx := strings.CutSuffix(name, ".tlx")
@@ -22,38 +23,40 @@ func SegmentOf(path string) (number uint64, tlx, ok bool) {
 	return number, tlx, found && (tlx || ok) && err == nil
 }
 
-// SegmentPath names the file of a log segment.
+// SegmentPath returns the path of the uncompressed log segment with the given number.
 func SegmentPath(number uint64) string { return fmt.Sprintf("%s/%03d.tlog", LogDir, number) }
 
 func compressedPath(number uint64) string { return fmt.Sprintf("%s/%03d.tlx", LogDir, number) }
 
-// Files of a log directory whose bytes the budget knows, and how ID is laid out:
-// two copies, a page each.
+// Paths of the log's metadata files, and the page size. The ID file consists of two copies of one
+// page each.
 const (
 	IdPath   = LogDir + "/ID"
 	basePath = LogDir + "/BASE"
 	PageSize = 4096
 )
 
-// NewestSegment returns what the durable ID says; 0 if no copy is intact.
+// NewestSegment returns the number of the newest log segment according to the durable ID file, or 0
+// if neither copy is intact.
 func (n *Node) NewestSegment() uint64 {
 	for _, off := range []int64{0, PageSize} {
 		if b, err := n.Disk.DurableBytes(IdPath, off, PageSize); err == nil && len(b) == PageSize && n.Disk.Intact(IdPath, off, PageSize) {
 			if oracle.LittleEndian.Uint32(b[8:]) == 1 {
 				return oracle.LittleEndian.Uint64(b[36:])
 			}
-			return oracle.LittleEndian.Uint64(b[45:]) // later formats say first which version reads the log
+			return oracle.LittleEndian.Uint64(b[45:]) // later formats have extra version fields before this one
 		}
 	}
 	return 0
 }
 
-// intact reports whether a place of a segment can be read, from either of its files.
+// intact reports whether the batch p can be read from the segment, in either its plain or its
+// compressed form.
 func (n *Node) intact(segment uint64, p *oracle.Extent) bool {
 	return n.reader(segment)(p)
 }
 
-// reader returns intact for the places of one segment.
+// reader returns a function that reports whether a batch of the given segment is intact.
 func (n *Node) reader(segment uint64) func(*oracle.Extent) bool {
 	if path := SegmentPath(segment); n.hasFile(path) {
 		return func(p *oracle.Extent) bool { return n.Disk.Intact(path, p.Off, p.Size) }
@@ -69,8 +72,8 @@ func (n *Node) hasFile(path string) bool {
 	return ok
 }
 
-// InLog returns, by instance, whether the durable log holds an entry intact, in the
-// segments that count.
+// InLog returns a slice, indexed by instance, that is true where the durable log holds an intact
+// entry. Segments newer than the one recorded in the ID file are ignored.
 func (n *Node) InLog() []bool {
 	held := make([]bool, n.Ledger.Last+1)
 	newest := n.NewestSegment()
@@ -78,7 +81,8 @@ func (n *Node) InLog() []bool {
 		if segment > newest {
 			break
 		}
-		s, intact := n.Ledger.Extents[segment], n.reader(segment)
+		s := n.Ledger.Extents[segment]
+		intact := n.reader(segment)
 		for k := range s.List {
 			p := &s.List[k]
 			if len(p.Entries) == 0 || !intact(p) {
@@ -92,8 +96,9 @@ func (n *Node) InLog() []bool {
 	return held
 }
 
-// Cover returns the instance through which the durable store holds everything,
-// whichever of its two checkpoints a start finds; 0 if it is absent or damaged.
+// CheckpointCover returns the instance of the older of the store's two durable checkpoints. The
+// store covers this instance whichever checkpoint recovery uses. It returns 0 if the store is
+// missing or corrupt.
 func (n *Node) CheckpointCover() core.Instance {
 	const metaPages, magic = 3, "ARKTREE\n"
 	b, err := n.Disk.DurableBytes(StorePath, 0, 2*PageSize)
@@ -115,11 +120,10 @@ func (n *Node) CheckpointCover() core.Instance {
 	return cover
 }
 
-// pagesIntact reports whether nothing behind the first pages of the store was
-// damaged.
-func (n *Node) pagesIntact(behind int64) bool {
+// pagesIntact reports whether the store file is free of corruption after its first skip pages.
+func (n *Node) pagesIntact(skip int64) bool {
 	size := n.storeSize()
-	return size <= behind*PageSize || n.Disk.Intact(StorePath, behind*PageSize, size-behind*PageSize)
+	return size <= skip*PageSize || n.Disk.Intact(StorePath, skip*PageSize, size-skip*PageSize)
 }
 
 func (n *Node) storeSize() int64 {

@@ -7,34 +7,34 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// History is what clients saw, and check linearizable: it must be linearizable. An update
-// whose outcome the client doesn't know may take effect at any later time, or
-// never; a read without an answer says nothing.
+// History records the operations of all clients for the linearizability check. An update with an
+// unknown outcome may take effect at any later time, or never. A read without a response places no
+// constraint on the history.
 //
-// Two judges look at it that have nothing in common but the model of the store. One
-// follows the instances that answers name through the chosen values, in one pass. The
-// other searches for any order, and knows nothing of instances. They must agree:
-// check checkers-agree.
+// Two independent checkers verify the history, sharing only the model of the store. The log-order
+// checker replays the chosen values in one pass, using the instance numbers in the responses. The
+// search checker looks for any valid order and ignores instance numbers. The checkers-agree check
+// fails if their verdicts differ.
 type History struct {
 	W   *World
 	Ops []model.Op
 }
 
-// MaxSearchSteps bounds the search for an order of one part of a history. Where it takes
-// more, the first judge's word stands.
+// MaxSearchSteps limits the search for a linearization of one partition of a history. If the search
+// exceeds this limit, the result of the log-order checker is used.
 const MaxSearchSteps = 2_000_000
 
-// searchable is how many operations a history may have that is always searched;
-// of longer ones, one seed in searchShare is.
+// Histories of up to searchable operations are always searched for a linearization. Longer
+// histories are searched for one in every searchShare seeds.
 const (
 	searchable  = 2000
 	searchShare = 16
 )
 
-// add takes in an operation that has ended.
+// add appends a finished operation to the history.
 func (h *History) add(r *Request) {
 	op := model.Op{Client: int(r.Client.Id), Call: r.Sent, Return: h.W.Now, Update: r.Op.Update, Query: r.Op.Query,
-		Result: r.result, Answer: r.Reply, Unknown: r.Outcome != Success, Refused: r.Outcome == NothingHappened,
+		Result: r.result, Response: r.Reply, Unknown: r.Outcome != Success, Refused: r.Outcome == NothingHappened,
 		Instance: r.Instance, Weak: r.Op.Consistency != workload.Consistent || h.W.Opts.Drift}
 	if r.Outcome == Unknown {
 		h.W.Stats.Unknown++
@@ -42,7 +42,8 @@ func (h *History) add(r *Request) {
 	h.Ops = append(h.Ops, op)
 }
 
-// judge closes what is still open and lets both judges look.
+// check adds the requests that are still in flight to the history and then checks it for
+// linearizability.
 func (h *History) check() {
 	w := h.W
 	for _, c := range w.Clients {
@@ -57,27 +58,30 @@ func (h *History) check() {
 	w.Report(CheckHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, h.Ops, w.Truth.Ghost.Order(), search))
 }
 
-// CheckHistory asks the two judges, the second one only if search is set.
-func CheckHistory(c model.Checker, ops []model.Op, chosen model.Chosen, search bool) *oracle.Violation {
+// CheckHistory checks that ops is linearizable. It always runs the log-order checker, and also runs
+// the search checker if search is set.
+func CheckHistory(c model.Checker, ops []model.Op, chosen model.ChosenLog, search bool) *oracle.Violation {
 	if !search {
-		return linearizabilityViolation(c.Follow(ops, chosen))
+		return linearizabilityViolation(c.CheckLogOrder(ops, chosen))
 	}
-	report, followed := c.Judge(ops, chosen)
+	report, followed := c.CheckWithLog(ops, chosen)
 	if report.Verdict == model.Undecided {
 		return linearizabilityViolation(followed)
 	}
 	return CheckVerdictsAgree(followed, report.Err())
 }
 
-// Agree holds the two verdicts against each other; nil is a good one.
+// CheckVerdictsAgree combines the verdicts of the log-order checker and the search checker, each of
+// which is nil for a valid history. It returns a checkers-agree violation if they differ, and a
+// linearizable violation if both reject the history.
 func CheckVerdictsAgree(followed, searched error) *oracle.Violation {
 	switch {
 	case (followed == nil) == (searched == nil):
 		return linearizabilityViolation(followed)
 	case followed == nil:
-		return oracle.Violated("checkers-agree", "the instances explain a history in which the search finds no order: %v", searched)
+		return oracle.Violated("checkers-agree", "the log-order checker accepts a history for which the search finds no linearization: %v", searched)
 	default:
-		return oracle.Violated("checkers-agree", "there is an order for a history that contradicts its instances: %v", followed)
+		return oracle.Violated("checkers-agree", "the search finds a linearization of a history that the log-order checker rejects: %v", followed)
 	}
 }
 

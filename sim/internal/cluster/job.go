@@ -10,19 +10,19 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// RunningJob is a Job that a process has given out and that has not ended yet.
+// RunningJob is a background job that a process has issued and that has not completed yet.
 type RunningJob struct {
 	Job      *replica.Job
-	N        uint32 // the n-th of its kind at this node
-	issuedAt int64  // when
-	crash    int    // 1 + the operations it gets before its node dies; 0: it lives
-	// beside are the kinds of those that were out at any time while this one was.
+	N        uint32 // sequence number among the node's jobs of this kind
+	issuedAt int64  // simulated time at which the job was issued
+	crash    int    // if nonzero, the node crashes after crash-1 disk operations of the job
+	// Overlapped records the kinds of the jobs that were running at any time during this job.
 	Overlapped [replica.JobKinds]bool
 }
 
-func (j *RunningJob) String() string { return fmt.Sprintf("job %s #%d has run", j.Job.Kind, j.N) }
+func (j *RunningJob) String() string { return fmt.Sprintf("job %s #%d completed", j.Job.Kind, j.N) }
 
-// Writes says which kinds of jobs write to the disk, and sync.
+// Writes reports whether jobs of kind k write to the disk and sync it.
 func Writes(k replica.JobKind) bool {
 	switch k {
 	case replica.JobSync, replica.JobCheckpoint, replica.JobMaintenance, replica.JobImport:
@@ -30,12 +30,12 @@ func Writes(k replica.JobKind) bool {
 	case replica.JobApply, replica.JobRead, replica.JobExport:
 		return false
 	default:
-		panic("sim: job of kind " + k.String())
+		panic("sim: unexpected job kind " + k.String())
 	}
 }
 
-// run schedules the end of a Job. Its operations happen then, all at once, or,
-// where the node dies first, as many as the decider grants.
+// scheduleJob schedules the completion of j after a random delay. All of the job's disk operations
+// are executed at that instant, unless an injected crash interrupts them.
 func (n *Node) scheduleJob(j *replica.Job) {
 	w := n.W
 	n.JobN[j.Kind]++
@@ -62,21 +62,23 @@ func (n *Node) scheduleJob(j *replica.Job) {
 	w.Push(Event{At: w.Now + d, Kind: evJob, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
-// crashOdds is the law by which a node dies inside a job: after up to so many
-// operations. Jobs beside the log's syncs are rarer, and longer.
+// crashOdds returns the probability of a crash inside a job of kind k, and the range of disk
+// operations after which it can occur. Other jobs are rarer and longer than log syncs, so they get
+// a higher probability and a wider range.
 func (n *Node) crashOdds(k replica.JobKind) choice.Odds {
 	ppm := n.W.Opts.JobCrash
 	switch k {
 	case replica.JobSync:
 		return choice.Odds{PPM: ppm, Outcomes: 6}
 	case replica.JobImport:
-		return choice.Odds{PPM: min(20*ppm, choice.Million), Outcomes: 8} // few: the one that puts it in place must be met at each
+		// The range is small so that every step of installing the snapshot is hit often.
+		return choice.Odds{PPM: min(20*ppm, choice.Million), Outcomes: 8}
 	default:
 		return choice.Odds{PPM: min(4*ppm, choice.Million), Outcomes: 24}
 	}
 }
 
-// crawl returns how much longer a job takes that only applies or reads.
+// slowdown returns the extra delay injected into a job that does not write to the disk.
 func (n *Node) slowdown(id choice.Identity) int64 {
 	w := n.W
 	if w.Healed {
@@ -90,7 +92,7 @@ func (n *Node) slowdown(id choice.Identity) int64 {
 	return w.Durations.Crawl[c-1]
 }
 
-// stall returns how much longer a sync takes.
+// stall returns the extra delay injected into a job that syncs the disk.
 func (n *Node) stall(id choice.Identity) int64 {
 	w := n.W
 	c := w.Choose(id, choice.DecideStall, choice.Odds{PPM: w.Opts.Stall, Outcomes: len(w.Durations.Stall) - 1})
@@ -102,7 +104,8 @@ func (n *Node) stall(id choice.Identity) int64 {
 	return max(0, n.SlowDiskUntil-w.Now)
 }
 
-// ran ends a Job and brings its result home, unless its node dies inside.
+// completeJob executes a job and delivers its result to the process, unless the node crashes during
+// the job.
 func (n *Node) completeJob(r *RunningJob) {
 	if r.crash > 0 {
 		n.failAfter(r.crash - 1)
@@ -116,9 +119,9 @@ func (n *Node) completeJob(r *RunningJob) {
 	n.execute(r)
 	if r.crash > 0 || n.Disk.Crashed() {
 		n.W.Counts[crashIn(r.Job.Kind)]++
-		n.Jobs = n.Jobs[:0] // no other job gets another operation
+		n.Jobs = n.Jobs[:0] // the other jobs perform no further disk operations
 		n.W.Coverage.crashingJob = r.Job.Kind
-		n.die(fmt.Sprintf("inside %s #%d", r.Job.Kind, r.N))
+		n.die(fmt.Sprintf("during %s #%d", r.Job.Kind, r.N))
 		return
 	}
 	if r.Job.Kind == replica.JobSync {
@@ -139,11 +142,12 @@ func (n *Node) completeJob(r *RunningJob) {
 	n.deliverResult(r)
 }
 
-// lateResultPPM is how often the process goes on a while before it hears that a job has run.
-const lateResultPPM = 50_000 // ppm
+// lateResultPPM is the probability, in parts per million, that the result of a completed job
+// reaches the event loop with a delay.
+const lateResultPPM = 50_000
 
-// home brings a job's result to the owner: at once, or behind some of its turns. That of
-// a sync is judged at once.
+// deliverResult passes the result of a job to the event loop, either immediately or after a random
+// delay. The result of a log sync is never delayed, because the checks evaluate it immediately.
 func (n *Node) deliverResult(r *RunningJob) {
 	w := n.W
 	late := 0
@@ -169,12 +173,12 @@ func crashIn(k replica.JobKind) config.Fault {
 	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport:
 		return config.FaultJobCrash
 	default:
-		panic("sim: job of kind " + k.String())
+		panic("sim: unexpected job kind " + k.String())
 	}
 }
 
-// die ends the process, as a crash or as a power loss. Jobs under way get some
-// operations done first.
+// die kills the process, randomly by a crash or a power loss, and schedules its restart. Running
+// jobs may perform a few more disk operations first.
 func (n *Node) die(how string) {
 	w := n.W
 	if w.Script.Died != nil {
@@ -192,7 +196,8 @@ func (n *Node) die(how string) {
 	w.Push(Event{At: w.Now + d, Kind: EvStart, Node: n.Id()})
 }
 
-// DieAs ends the process; with power, what its disk has pending is up to the decider.
+// DieAs kills the process without scheduling a restart. how is the reason shown in the trace. If
+// power is set, the machine also loses power, and unsynced disk operations may be lost or torn.
 func (n *Node) DieAs(how string, power bool) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: n.Deaths}
@@ -212,16 +217,18 @@ func (n *Node) DieAs(how string, power bool) {
 	}
 }
 
-// Stopped handles that a process has stopped by itself, which only a disk that
-// failed it may bring about; one without room, only if it could not even start. It is started again after a while, as a supervisor
-// would.
+// Stopped handles a process that has exited with the fatal error err. If CheckFatalError accepts
+// the reason, the process is restarted after a delay, as a supervisor would do. Otherwise the run
+// fails.
 func (n *Node) Stopped(err error) {
 	w := n.W
-	if n.Disk.Crashed() { // it was to end in a job, and went on by itself before that
-		n.die("in its loop")
+	// A crash that was injected into a job has already disabled the disk, and the event loop ran
+	// into the resulting error.
+	if n.Disk.Crashed() {
+		n.die("in the event loop")
 		return
 	}
-	w.TraceExit(trace.FatalError, n.Id(), "stops by itself: %v", err)
+	w.TraceExit(trace.FatalError, n.Id(), "exits with an error: %v", err)
 	if v := n.CheckFatalError(err); v != nil {
 		w.Report(v)
 		return
@@ -233,7 +240,7 @@ func (n *Node) Stopped(err error) {
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/4, Kind: EvStart, Node: n.Id()})
 }
 
-// End forgets everything that was in the memory of the process.
+// End discards all in-memory state of the process and resets its client connections.
 func (n *Node) End() {
 	n.Up = false
 	n.IterationScheduled = false
@@ -272,11 +279,12 @@ func (n *Node) End() {
 	n.dropRequests()
 }
 
-// CrashOps is how many operations running jobs may still do: mostly less than a
-// whole sync, so that power losses find something pending.
+// CrashOps lists how many more disk operations running jobs may perform before a crash. Most values
+// are too small for a complete sync, so that a power loss usually finds unsynced writes.
 var CrashOps = [...]int{0, 1, 1, 1, 1, 2, 3, 5, 8, 13}
 
-// execute does what a job is about, in which checks may ask which one it is.
+// execute runs a job, possibly with an injected misread, and records it in n.running for the
+// checks.
 func (n *Node) execute(r *RunningJob) {
 	n.running = r
 	n.misread(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N})
@@ -284,7 +292,7 @@ func (n *Node) execute(r *RunningJob) {
 	n.endMisread()
 }
 
-// runJobsPartially gives the jobs under way a few more disk operations.
+// runJobsPartially lets the running jobs perform a few more disk operations before a crash.
 func (n *Node) runJobsPartially(id choice.Identity) {
 	if len(n.Jobs) == 0 {
 		return
@@ -297,8 +305,9 @@ func (n *Node) runJobsPartially(id choice.Identity) {
 	}
 }
 
-// dropUnsyncedReminder takes in that a process ends. What it was told is gone with it if the log had
-// something left to write, which may have been that.
+// dropUnsyncedReminder is called when a process exits. If the log still has queued writes, the
+// record of a detected rollback may be among them, so the ledger stops expecting the node to
+// remember the rollback.
 func (n *Node) dropUnsyncedReminder() {
 	if n.Ledger.HeldAtRollback != nil && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Log.Queued > 0 {
 		n.Ledger.HeldAtRollback = nil

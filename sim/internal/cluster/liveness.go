@@ -17,46 +17,53 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Liveness is check liveness: once all faults have ended, a new update must commit
-// and all nodes must come to the same state within a bounded time; otherwise it
-// names what is missing.
+// Liveness implements the liveness check. After all faults have stopped, a new update must commit
+// and all nodes must converge to the same state within a bounded time. Otherwise the run fails with
+// a list of the unmet conditions.
 type Liveness struct {
 	W          *World
-	from       int64         // when the last fault ended
-	Deadline   int64         // the bound
-	extended   bool          // it was put off
-	Obstructed bool          // since then a node that is left out kept the others from recovering, and might
-	lagBackoff time.Duration // such a node leads on so long at most, though the others learn nothing from it
+	from       int64         // simulated time at which the last fault ended
+	Deadline   int64         // simulated time by which the cluster must recover
+	extended   bool          // the deadline has already been extended
+	Obstructed bool          // an excluded or diverged node has legitimately delayed recovery
+	lagBackoff time.Duration // longest time that an excluded master may keep leading without progress
 	marker     *Request
 	acked      bool
-	Campaigns  uint64 // candidacies in the whole run
+	Campaigns  uint64 // election campaigns in the whole run
 	quiescence Quiescence
 
-	changedAt core.Instance // of the newest entry about members or the version
-	changes   int           // such entries since the last fault
+	changedAt core.Instance // instance of the latest membership or version entry
+	changes   int           // membership and version entries since the last fault
 
 	site     lostSite
-	Stopping int64 // since then all are told to stop; 0: not yet
+	Stopping int64 // start of the final shutdown, or 0 if it has not begun
 }
 
-// livenessBound is the bound, in lease periods after the last fault: quarantine,
-// an old grant, a give-up of two periods, and elections that lose a round each.
+// livenessBound is the number of lease periods after the last fault within which the cluster must
+// recover. It allows for the restart quarantine, the expiry of an old lease grant, two periods for
+// a master to step down, and elections that each lose a round.
 const livenessBound = 8
 
 func (l *Liveness) begin() {
-	l.from, l.changedAt = l.W.Now, l.W.Truth.Ghost.LastChange()
+	l.from = l.W.Now
+	l.changedAt = l.W.Truth.Ghost.LastChange()
 	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
 	l.scheduleProbe()
 }
 
-// spares puts the bound off, once: for a node that still catches up, and for a
-// cluster that was misled.
+// extendDeadline extends the deadline if recovery is legitimately slow, for example because a node
+// is still catching up or an excluded node is obstructing the others. It reports whether it did so.
+// The deadline is extended at most once.
 func (l *Liveness) extendDeadline() bool {
 	more := catchUpTime(&l.W.Opts, l.applyLag())
-	if l.Obstructed || l.W.Budget.diverged() != 0 { // what a store holds is compared at the next freeze point, behind the checkpoint under way
+	// Divergence is detected only at the next freeze point, which follows the checkpoint in
+	// progress.
+	if l.Obstructed || l.W.Budget.diverged() != 0 {
 		more += livenessBound * l.W.longestPeriod()
 	}
-	if l.unsettled() != nil { // a master must have led for two periods, and a checkpoint been compared
+	// Restoring a vote requires a master that has led for two periods, and a comparison of
+	// checkpoints.
+	if l.unsettled() != nil {
 		more += livenessBound * l.W.longestPeriod()
 	}
 	if l.lagBackoff > 0 {
@@ -70,8 +77,9 @@ func (l *Liveness) extendDeadline() bool {
 	return true
 }
 
-// observeExcluded notes when a node that is left out, or has a wrong store, misleads the cluster:
-// a node that waits for its snapshot asks nobody else, and nobody else can lead while a quorum hears it.
+// observeExcluded records whether an excluded or diverged node is delaying recovery. This happens
+// in two ways: a node that is downloading its snapshot contacts no other peer, and no other node
+// can become master while its heartbeats reach a quorum.
 func (l *Liveness) observeExcluded() {
 	for _, n := range l.present() {
 		from := l.W.Nodes[n.Source.From]
@@ -86,48 +94,55 @@ func (l *Liveness) observeExcluded() {
 	}
 }
 
-// Misleads reports whether such a leader may keep the others from recovering in the usual time:
-// what it says or is told gets lost now and then, or it waits for longer than a lease period until
-// it gives up, since elections before had come to nothing (core/DESIGN.md, 18).
+// Obstructs reports whether an excluded master may delay recovery beyond the usual bound. That is
+// the case if its links lose messages, or if failed elections have increased its stall timeout to
+// more than a lease period (see core/DESIGN.md, item 18).
 func Obstructs(lossy bool, stallTimeout, period time.Duration) bool {
 	return lossy || stallTimeout > period
 }
 
-// behind returns how many entries one node has applied and another hasn't.
+// applyLag returns the difference between the highest and the lowest applied index among the
+// running nodes that are not excluded.
 func (l *Liveness) applyLag() int64 {
 	top, last := core.Instance(0), ^core.Instance(0)
 	for _, n := range l.W.Nodes {
 		if n.Up && n.Machine != nil && !n.Excluded {
-			top, last = max(top, n.Machine.Applied()), min(last, n.Machine.Applied())
+			top = max(top, n.Machine.Applied())
+			last = min(last, n.Machine.Applied())
 		}
 	}
 	return int64(top - min(top, last))
 }
 
-// catchUpTime returns how long a node may need for so many missed entries, beside the usual.
+// catchUpTime returns the extra time, in nanoseconds, that a node may need to catch up on the given
+// number of entries.
 func catchUpTime(o *config.Options, entries int64) (more int64) {
-	more = freezes(o, entries) * int64(o.Lease) / 4 // a checkpoint for each, on the slowest disk for it
-	if o.Segment > 0 {                              // a small segment is read in small pieces: each entry may take a question, a read and an answer
+	more = freezes(o, entries) * int64(o.Lease) / 4 // one checkpoint per freeze point, on the slowest disk
+	// Small segments are read in small pieces, so each entry may need its own request, disk read
+	// and response.
+	if o.Segment > 0 {
 		more += entries * 3 * int64(o.Lease) / simnet.HealedDelay
 	}
-	if o.Batch > 0 && o.Batch <= 300 { // each entry may be written alone, and synced
+	if o.Batch > 0 && o.Batch <= 300 { // each entry may be written and synced separately
 		more += entries * choice.SyncTimes(o.Sync, o.Lease).Mean()
 	}
 	return more
 }
 
-// freezes returns how often so many entries fill a memory table.
+// freezes estimates how many times the given number of entries fills a memtable.
 func freezes(o *config.Options, entries int64) (n int64) {
 	if o.FreezeEntries > 0 {
 		n = entries / int64(o.FreezeEntries)
 	}
-	if o.FreezeBytes > 0 && o.Bulk > 0 { // every other entry is of the bulk, and has some 5,000 bytes
+	// Assume that every second entry comes from the bulk workload and has about 5,000 bytes.
+	if o.FreezeBytes > 0 && o.Bulk > 0 {
 		n = max(n, min(entries, entries*5_000/int64(o.FreezeBytes))/2)
 	}
 	return n
 }
 
-// Probe looks whether the cluster has recovered.
+// Probe advances the liveness phase. It runs four times per lease period, and waits first for the
+// cluster to recover, then for it to stay idle, and finally for it to shut down.
 func (l *Liveness) Probe() {
 	w := l.W
 	w.Checks.Overdue()
@@ -141,7 +156,8 @@ func (l *Liveness) Probe() {
 		return
 	}
 	l.observeExcluded()
-	missing, stalled := l.missing(), l.silentlyStalled()
+	missing := l.missing()
+	stalled := l.silentlyStalled()
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
 		w.traceCluster(trace.World, -1, "all nodes agree")
 		l.beginQuiescence()
@@ -158,12 +174,13 @@ func (l *Liveness) Probe() {
 	l.scheduleProbe()
 }
 
-// again has the cluster looked at a little later.
+// scheduleProbe schedules the next call to Probe in a quarter of a lease period.
 func (l *Liveness) scheduleProbe() {
 	l.W.Push(Event{At: l.W.Now + int64(l.W.Opts.Lease)/4, Kind: evProbe})
 }
 
-// pollQuiescence goes on until the cluster was at rest for long enough.
+// pollQuiescence waits until the idle cluster has been observed for long enough. It then runs the
+// idle checks and ends the quiet period or the run.
 func (l *Liveness) pollQuiescence() {
 	for _, n := range l.present() {
 		n.recordExports()
@@ -174,7 +191,7 @@ func (l *Liveness) pollQuiescence() {
 		return
 	}
 	l.checkIdleNodes()
-	l.W.traceCluster(trace.World, -1, "all is quiet")
+	l.W.traceCluster(trace.World, -1, "the cluster is idle")
 	if l.W.inQuietPeriod && l.W.Failure == nil {
 		l.W.endQuietPeriod()
 		return
@@ -186,7 +203,8 @@ func (l *Liveness) pollQuiescence() {
 	l.stopAll()
 }
 
-// tidy looks at what the nodes leave on their disks.
+// checkIdleNodes checks that the nodes of an idle cluster have no pending admin requests and have
+// cleaned up their disks.
 func (l *Liveness) checkIdleNodes() {
 	led := slices.ContainsFunc(l.present(), (*Node).leads)
 	for _, n := range l.present() {
@@ -194,7 +212,9 @@ func (l *Liveness) checkIdleNodes() {
 		l.W.Report(n.CheckNoLeftoverFiles())
 		l.W.Report(n.CheckRetention())
 		l.W.Report(n.checkStoreSize())
-		if led { // only a master proposes where to freeze, and one that is broken for good may not reach them
+		// Only a master proposes freeze points, and an excluded master may be unable to reach this
+		// node.
+		if led {
 			l.W.Report(n.CheckCheckpointDelay())
 		}
 	}
@@ -204,7 +224,7 @@ func (n *Node) leads() bool {
 	return n.Up && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Role == core.RoleMaster
 }
 
-// idle reports whether no client waits any more.
+// idle reports whether no client has a request in flight.
 func (l *Liveness) idle() bool {
 	for _, c := range l.W.Clients {
 		if c.Current != nil {
@@ -214,17 +234,17 @@ func (l *Liveness) idle() bool {
 	return true
 }
 
-// hangs reports whether a disk is still busy with what it was given before the last
-// fault ended: more to write may have gathered behind that.
+// hasOldJobs reports whether a node is still running a job that was issued before the last fault
+// ended. More writes may be queued after such a job.
 func (l *Liveness) hasOldJobs() bool {
 	return slices.ContainsFunc(l.present(), func(n *Node) bool {
 		return slices.ContainsFunc(n.Jobs, func(j *RunningJob) bool { return j.issuedAt < l.from })
 	})
 }
 
-// mark hands an update that changes nothing to the master, unless one is under
-// way or was acknowledged. A node that is left out may still lead: as long as it
-// reaches a quorum, nobody else can.
+// submitMarker sends a no-op update to a master, unless one is in flight or was already
+// acknowledged. The master may be an excluded node, because no other node can take over while it
+// reaches a quorum.
 func (l *Liveness) submitMarker() {
 	w := l.W
 	if l.acked || l.marker != nil && l.marker.Outcome == Pending {
@@ -241,7 +261,8 @@ func (l *Liveness) submitMarker() {
 	}
 }
 
-// missing says what keeps the cluster from being well; "" if nothing does.
+// missing describes the recovery conditions that the cluster does not meet yet. It returns "" if
+// the cluster has recovered.
 func (l *Liveness) missing() string {
 	w := l.W
 	lacks := l.unsettled()
@@ -261,7 +282,7 @@ func (l *Liveness) missing() string {
 			lacks = append(lacks, fmt.Sprintf("n%d has applied %d of %d", n.Seat, n.Machine.Applied(), top))
 		}
 		if n.vote() == core.VoteDamaged {
-			lacks = append(lacks, fmt.Sprintf("n%d has not got its vote back", n.Seat))
+			lacks = append(lacks, fmt.Sprintf("n%d has not regained its vote", n.Seat))
 		}
 	}
 	if lacks == nil {
@@ -275,9 +296,10 @@ func (l *Liveness) missing() string {
 	return strings.Join(lacks, "; ")
 }
 
-// owed returns how far they must come at least: clients were told of that, though maybe only
-// a node that is excused has executed it. One that is broken for good and leads on may take
-// longer to tell it, since most of what it says gets lost.
+// requiredApplied returns the applied index that all nodes must reach. This is the highest instance
+// reported to a client, even if only an exempt node has applied it. It returns 0 while an excluded
+// node with lossy links is master, because that master may need longer to propagate its commit
+// index.
 func (l *Liveness) requiredApplied() core.Instance {
 	for _, n := range l.W.Nodes {
 		if n.Excluded && n.leads() && n.lossy() {
@@ -287,7 +309,7 @@ func (l *Liveness) requiredApplied() core.Instance {
 	return l.W.Truth.Serving.Acknowledged
 }
 
-// present returns the nodes that must recover.
+// present returns the nodes that are required to recover.
 func (l *Liveness) present() []*Node {
 	var all []*Node
 	for _, n := range l.W.Nodes {
@@ -302,7 +324,8 @@ func (n *Node) present() bool {
 	return !n.Excluded && !n.Off && n.Exemption.recoversByItself() && !n.abandoned()
 }
 
-// disagreement compares the states of nodes that have applied as much.
+// disagreement compares the states of the nodes, which must all have the same applied index. It
+// describes the first difference, or returns "" if there is none.
 func (l *Liveness) disagreement() string {
 	nodes := l.present()
 	if len(nodes) == 0 {
@@ -314,7 +337,7 @@ func (l *Liveness) disagreement() string {
 		v := n.Machine.Newest()
 		defer v.Release()
 		if v.Content() != first.Content() || v.Chain() != first.Chain() || oracle.KeyCount(v) != oracle.KeyCount(first) {
-			return fmt.Sprintf("n%d and n%d have applied %d and differ", n.Seat, nodes[0].Seat, v.Applied())
+			return fmt.Sprintf("n%d and n%d have different states at applied index %d", n.Seat, nodes[0].Seat, v.Applied())
 		}
 	}
 	return ""

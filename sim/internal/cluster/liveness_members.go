@@ -8,20 +8,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Check liveness, the part about members: each voter votes again whatever became of its disk, what
-// an operator ordered comes to an end, and the log knows where each voter is.
+// This file implements the part of the liveness check that covers membership. Every voter must
+// regain its vote whatever happened to its disk, every membership request must complete, and the
+// log must record the current address of every voter.
 
-// maxChanges is how many entries about members a cluster may need to recover: a vote and an address
-// for each node. More are a storm, as when two disks take a seat from each other.
+// maxChanges is the number of membership entries that a cluster may need in order to recover: one
+// vote and one address per node. More entries indicate a livelock, such as two disks repeatedly
+// taking a vote from each other.
 const maxChanges = 2 * config.MaxNodes
 
-// unsettled says what is still to be done about members. A master that is broken for good may never
-// hear the node that it is about, and a cluster of the version before can't change them.
+// unsettled lists the membership conditions that the cluster does not meet yet. Most conditions are
+// waived if the master is excluded, because it may be unable to reach the affected node, or if the
+// cluster's protocol version does not support membership changes.
 func (l *Liveness) unsettled() (lacks []string) {
 	w := l.W
 	g := l.W.Truth.Ghost
 	if g.Changing() {
-		return []string{fmt.Sprintf("the voters from instance %d on have chosen nothing", g.Newest().From)}
+		return []string{fmt.Sprintf("the voters that take over at instance %d have not chosen any value", g.Newest().From)}
 	}
 	if !g.MayChange() || slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Excluded && n.IsMaster }) {
 		return nil
@@ -32,7 +35,7 @@ func (l *Liveness) unsettled() (lacks []string) {
 		}
 	}
 	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).present()) {
-		lacks = append(lacks, fmt.Sprintf("the order to %s has not ended: %s", o, o.Reason))
+		lacks = append(lacks, fmt.Sprintf("the request to %s has not completed: %s", o, o.Reason))
 	}
 	return lacks
 }
@@ -43,19 +46,21 @@ func (n *Node) unsettled() string {
 	switch {
 	case !g.Newest().Seats.Has(n.Seat):
 		if m.Joining == n.Name() {
-			return "has not got the vote that was ordered"
+			return "has not received the requested vote"
 		}
-	case n.vote() == core.VoteRetired && n.W.Nemesis.PendingChange != nil: // the operator does one thing at a time
+	case n.vote() == core.VoteRetired && n.W.Nemesis.PendingChange != nil:
+		// The operator promotes this node only after the pending change has completed.
 	case !n.Ledger.Votes() || n.vote() != core.VoteCounts:
-		return fmt.Sprintf("has not got its vote back (%v)", n.vote())
+		return fmt.Sprintf("has not regained its vote (%v)", n.vote())
 	case g.Address(n.Name()) != n.W.Opts.Address(n.Seat, n.Moves):
-		return "has another address than the log says"
+		return "has a different address than the one recorded in the log"
 	}
 	return ""
 }
 
-// assist has the operator do what no node can: let a disk vote that was replaced and is back, and give a
-// new file to a node without a vote that knows nobody to ask.
+// assist performs the recovery steps that require an operator. It promotes a retired disk that has
+// returned. It also restarts, with an updated configuration file, any non-voter that knows none of
+// the current voters.
 func (l *Liveness) assist() {
 	w := l.W
 	voting := core.SeatSet(0)
@@ -74,13 +79,15 @@ func (l *Liveness) assist() {
 	}
 }
 
-// Retired reports whether the node has a voter's seat, and says that its disk votes only by command.
+// Retired reports whether the node is configured as a voter but reports that its disk may vote only
+// after an operator promotes it.
 func (n *Node) Retired() bool {
 	return n.W.Truth.Ghost.Newest().Seats.Has(n.Seat) && n.vote() == core.VoteRetired
 }
 
-// followChanges lets the bound, and the rest, begin anew with each entry about members or the version:
-// changes come one at a time, each with a wait for the old disk and an election.
+// followChanges restarts the deadline and the idle observation after each new membership or version
+// entry. Changes are made one at a time, and each may involve a wait for the old disk and an
+// election.
 func (l *Liveness) followChanges() {
 	w := l.W
 	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
@@ -92,8 +99,8 @@ func (l *Liveness) followChanges() {
 	}
 }
 
-// abandoned reports whether the node has missed that it was removed, and no voter that it knows is one
-// any more. Nobody has a reason to call it.
+// abandoned reports whether the node was removed without learning of it, and none of the voters
+// that it knows is still an available voter. No member has a reason to contact such a node.
 func (n *Node) abandoned() bool {
 	w := n.W
 	g := n.W.Truth.Ghost

@@ -10,19 +10,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// A datacentre may be gone for good when all faults end, with every node in it. Under the
-// locality rule nothing is acknowledged then until an operator waives it. The rest must go on
-// from there by itself, also when all of it is restarted and nobody who heard the operator is
-// left: check liveness.
+// This file simulates the permanent loss of a whole datacentre at the start of the liveness phase.
+// Under the locality rule, no update is acknowledged until an operator waives that datacentre. The
+// remaining nodes must then make progress by themselves, even after all of them restart, which
+// verifies that the waiver is durable.
 
-// lostSite is such a datacentre.
+// lostSite describes a datacentre that is lost for the whole liveness phase.
 type lostSite struct {
-	name   string // "": none
-	waived bool   // an operator was told so
+	name   string // empty if no datacentre is lost
+	waived bool   // the cluster has acknowledged the operator's waiver
 }
 
-// loseSite takes a datacentre away for good, if the rest can still lead and has a majority.
-// The first boot needs them all.
+// loseSite may permanently isolate one datacentre, provided that the remaining nodes form a
+// majority and can elect a master. It does nothing before the first instance is chosen, because
+// bootstrapping needs every node.
 func (w *World) loseSite() {
 	if w.Opts.Rule != core.RuleLocality.String() || w.Truth.Ghost.Prefix == 0 {
 		return
@@ -37,7 +38,7 @@ func (w *World) loseSite() {
 		return
 	}
 	w.Live.site = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
-	w.traceCluster(trace.Fault, -1, "%s is lost for good", w.Live.site.name)
+	w.traceCluster(trace.Fault, -1, "%s is permanently lost", w.Live.site.name)
 	w.Counts[config.FaultLoseSite]++
 	for _, n := range w.Nodes {
 		n.Excluded = site.Has(n.Seat)
@@ -45,9 +46,9 @@ func (w *World) loseSite() {
 	w.cutPermanently(simnet.Around("left out", site, w.Seats()))
 }
 
-// waive has the operator ask the master to go on without the lost site. Once that is
-// done, all nodes that may have heard it are restarted, and nothing more is said, unless an earlier
-// order to restore the site comes up again, whose outcome he never heard.
+// waive asks the master to waive the lost datacentre. After the waiver is acknowledged, all
+// remaining nodes are restarted. The request is then repeated only if a master revives an earlier
+// request to restore the datacentre, whose outcome was unknown to the operator.
 func (l *Liveness) waive() {
 	w := l.W
 	if l.site.name == "" {
@@ -60,8 +61,8 @@ func (l *Liveness) waive() {
 	}
 }
 
-// restores reports whether a master says that updates wait for a datacentre which is waived
-// by all that is chosen: what waits is the order to restore it.
+// isRestoring reports whether the master is waiting for a datacentre that the chosen entries have
+// waived. In that case the blocked entry is a request to restore that datacentre.
 func (n *Node) isRestoring(datacentre string) bool {
 	s := n.Replica.Status(n.Clk.At(n.W.Now)).Protocol
 	return s.Setting.Has(datacentre) && slices.Contains(s.Awaited, datacentre)
@@ -82,7 +83,7 @@ func (l *Liveness) onWaived(done bool) {
 	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
 }
 
-// restoreSite has the operator let the site count again, some time after its return.
+// restoreSite withdraws the waiver for a lost datacentre shortly after the datacentre has returned.
 func (w *World) restoreSite(site lostSite) {
 	if !site.waived {
 		return

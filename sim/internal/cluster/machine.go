@@ -8,24 +8,24 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// machine is a node's state machine: the real store on the node's disk, watched
-// by the checks.
+// machine is a node's state machine. It wraps the production store and reports its operations to
+// the checks.
 type machine struct {
 	*kvstore.Store
 	n *Node
 }
 
-// StorePath is where a node keeps its store.
+// StorePath is the path of the store file on a node's disk.
 const StorePath = "store.db"
 
-// openStore opens the store on the node's disk, at its newest checkpoint. The memory for
-// its pages is that of the process before: a tree never finds those of another one.
+// openStore opens the store on the node's disk at its newest checkpoint. The page cache is reused
+// across restarts, which is safe because a tree never sees the cached pages of another tree.
 func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	if n.cache == nil {
 		n.cache = tree.NewCache(int64(n.W.Opts.Pages))
 	}
 	opts := StoreOptions(&n.W.Opts, d, n.cache)
-	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3 // some nodes have little memory
+	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3 // vary the memory limit between nodes
 	if change := n.W.Script.Store; change != nil {
 		change(&opts)
 	}
@@ -37,15 +37,15 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	return &machine{Store: s, n: n}, nil
 }
 
-// StoreOptions returns the options of a node's store that reads through a cache.
+// StoreOptions returns the options for opening a node's store on disk d with the given page cache.
 func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Options {
 	return kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
 		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes), VacuumPages: o.Vacuum, SlicePages: o.Slice,
 		Functions: config.Functions()}
 }
 
-// Apply implements core.StateMachine. It runs inside an apply job, whose process
-// may meanwhile have died: then it doesn't count.
+// Apply implements core.StateMachine. It runs inside an apply job. Divergence is injected only if
+// the process that issued the job is still running.
 func (m *machine) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	w := m.n.W
 	if m.n.Machine == m {
@@ -82,7 +82,8 @@ func (m *machine) Import(manifest []byte) (core.Import, error) {
 // Adopt implements core.StateMachine.
 func (m *machine) Adopt(i core.Import) error { return m.Store.Adopt(i.(watchedImport).Import) }
 
-// watchedImport is a snapshot on its way in.
+// watchedImport wraps a snapshot import in order to check that no conflicting job runs when it
+// finishes.
 type watchedImport struct {
 	core.Import
 	n *Node
@@ -94,5 +95,5 @@ func (i watchedImport) Finish() error {
 	return i.Import.Finish()
 }
 
-// Newest returns the present state; the caller releases it.
+// Newest returns a view of the current state. The caller must release the view.
 func (m *machine) Newest() *kvstore.View { return m.Store.View().(*kvstore.View) }

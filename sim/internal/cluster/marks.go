@@ -1,12 +1,11 @@
 package cluster
 
-// Mark is a rare situation in which a bug of a certain kind would
-// show. A campaign counts in how many of its seeds each came up, and fails when
-// one has become much rarer than it used to be: then the simulator tests less than it did.
-// Nothing in a run rests on marks.
+// Mark is a coverage mark: a rare situation in which a particular kind of bug would show up. A seed
+// sweep counts the seeds that hit each mark, and fails if a mark has become much rarer than its
+// baseline, because the simulator has then lost coverage. Marks do not affect a run.
 type Mark uint8
 
-// The marks, in the order of the table below.
+// The coverage marks. markTable describes each of them.
 const (
 	MarkAdoptsUnseen Mark = iota
 	MarkAdoptsOverOwn
@@ -71,8 +70,8 @@ const (
 	markEnd
 )
 
-// markInfo describes a mark. Usual is in how many of 1,000 seeds of the ci mix it
-// comes up, as measured; 0: too rare to ask for.
+// markInfo describes a coverage mark. usual is the measured number of seeds, out of 1,000 with the
+// ci profile, that hit the mark. It is 0 if the mark is too rare to be required.
 type markInfo struct {
 	name, meaning string
 	usual         uint64
@@ -80,74 +79,74 @@ type markInfo struct {
 
 var markTable = [markEnd]markInfo{
 	MarkAdoptsUnseen:       {"adopts-unseen", "a new master proposed a value that its own disk did not hold", 670},
-	MarkAdoptsOverOwn:      {"adopts-over-own", "a new master proposed another value than its own disk held, of a higher ballot", 75},
-	MarkRevivesUnchosen:    {"revives-unchosen", "a new master proposed a value again that was not chosen yet", 739},
-	MarkChosenAgain:        {"chosen-again", "a new master proposed a value again that was chosen in an older ballot", 811},
-	MarkVoteReplaced:       {"vote-replaced", "an acceptor's vote gave way to another value in a higher ballot", 450},
-	MarkThreeBallots:       {"three-ballots", "an instance got votes in three ballots", 661},
-	MarkThreeValues:        {"three-values", "an instance got votes for three values", 0},
-	MarkStrayValue:         {"stray-value", "a durable value lost against the one that was chosen", 471},
-	MarkLift:               {"lift", "a master heard that more is chosen than it knows, and left its ballot", 97},
-	MarkRaise:              {"raise", "a master went on in a higher ballot of its own", 649},
-	MarkTwoMasters:         {"two-masters", "a node became master while another still took itself for it", 316},
+	MarkAdoptsOverOwn:      {"adopts-over-own", "a new master replaced the value on its own disk with a value from a higher ballot", 75},
+	MarkRevivesUnchosen:    {"revives-unchosen", "a new master re-proposed a value that was not chosen yet", 739},
+	MarkChosenAgain:        {"chosen-again", "a new master re-proposed a value that was chosen in an older ballot", 811},
+	MarkVoteReplaced:       {"vote-replaced", "an acceptor's vote was replaced by a different value in a higher ballot", 450},
+	MarkThreeBallots:       {"three-ballots", "an instance received votes in three ballots", 661},
+	MarkThreeValues:        {"three-values", "an instance received votes for three values", 0},
+	MarkStrayValue:         {"stray-value", "a durably accepted value differed from the value that was chosen", 471},
+	MarkLift:               {"lift", "a master learned of a higher commit index than its own and abandoned its ballot", 97},
+	MarkRaise:              {"raise", "a master was re-elected with a higher ballot", 649},
+	MarkTwoMasters:         {"two-masters", "a node became master while another node still acted as master", 316},
 	MarkOldMaster:          {"old-master", "a master proposed in a ballot that had been superseded", 20},
-	MarkDuel:               {"duel", "two nodes stood for election at once", 491},
-	MarkBehind:             {"behind", "a candidate heard that it lacks chosen entries", 763},
-	MarkGrantHonoured:      {"grant-honoured", "an acceptor refused because of a live grant", 709},
-	MarkQuarantine:         {"quarantine", "an acceptor refused because it had just restarted", 649},
-	MarkQuarantineOver:     {"quarantine-over", "an acceptor that had refused so promised later", 593},
-	MarkHandOver:           {"hand-over", "a master released its ballot in favour of another node", 426},
-	MarkHandOverQuick:      {"hand-over-quick", "its successor led within half a lease period", 396},
-	MarkStepDown:           {"step-down", "a running master told a client that the outcome is unknown", 834},
-	MarkReadRefused:        {"read-refused", "a master without a live lease sent a read the long way", 446},
-	MarkCloseCall:          {"close-call", "a node served within an 8th of a lease period after another, without a hand-over", 64},
-	MarkMasterResumedLate:  {"overslept", "a master stopped, and another served when it went on", 146},
-	MarkLatePromise:        {"late-promise", "a promise came to a node that was no candidate in its ballot any more", 443},
-	MarkLateAccepted:       {"late-accepted", "a vote came to a node that was no master in its ballot any more", 720},
+	MarkDuel:               {"duel", "two nodes campaigned at the same time", 491},
+	MarkBehind:             {"behind", "a candidate was notified that it lacks chosen entries", 763},
+	MarkGrantHonoured:      {"grant-honoured", "an acceptor rejected a request because of an unexpired lease grant", 709},
+	MarkQuarantine:         {"quarantine", "an acceptor rejected a request during its restart quarantine", 649},
+	MarkQuarantineOver:     {"quarantine-over", "an acceptor made a promise after rejecting a request during its quarantine", 593},
+	MarkHandOver:           {"hand-over", "a master transferred leadership to another node", 426},
+	MarkHandOverQuick:      {"hand-over-quick", "a leadership transfer completed within half a lease period", 396},
+	MarkStepDown:           {"step-down", "a running master reported an unknown outcome to a client", 834},
+	MarkReadRefused:        {"read-refused", "a master without a valid lease sent a read through the slow path", 446},
+	MarkCloseCall:          {"close-call", "the lease moved to another node within an eighth of a lease period, without a leadership transfer", 64},
+	MarkMasterResumedLate:  {"overslept", "a paused master resumed after another node had acquired the lease", 146},
+	MarkLatePromise:        {"late-promise", "a promise arrived at a node that was no longer a candidate in that ballot", 443},
+	MarkLateAccepted:       {"late-accepted", "a vote arrived at a node that was no longer master in that ballot", 720},
 	MarkUnknownApplied:     {"unknown-applied", "an update of unknown outcome was chosen", 540},
 	MarkUnknownLost:        {"unknown-lost", "an update of unknown outcome was never chosen", 436},
-	MarkTornTail:           {"torn-tail", "an open cut a torn last batch off", 52},
-	MarkPowerTwice:         {"power-twice", "a node lost power twice and synced nothing in between", 379},
-	MarkPowerInStart:       {"power-in-start", "a node lost power inside its start", 213},
-	MarkAllDown:            {"dark", "no node was up, and the last had lost power", 378},
-	MarkHalfGenesis:        {"half-genesis", "a node died before it had adopted a genesis that another held", 0},
-	MarkStopsItself:        {"stops-itself", "a node stopped because its disk had failed it", 294},
+	MarkTornTail:           {"torn-tail", "recovery discarded a torn batch at the end of the log", 52},
+	MarkPowerTwice:         {"power-twice", "a node lost power twice without a log sync in between", 379},
+	MarkPowerInStart:       {"power-in-start", "a node lost power during startup", 213},
+	MarkAllDown:            {"dark", "the last running node lost power", 378},
+	MarkHalfGenesis:        {"half-genesis", "a node crashed before adopting a genesis that another node held", 0},
+	MarkStopsItself:        {"stops-itself", "a node exited because of a disk failure", 294},
 	MarkDiskRelieved:       {"disk-relieved", "a node whose disk had been full synced again", 154},
 	MarkCaughtUp:           {"caught-up", "a node caught up from a peer's log", 840},
 	MarkSnapshot:           {"snapshot", "a node that was far behind installed a snapshot", 404},
-	MarkSnapshotResumed:    {"snapshot-resumed", "a snapshot went on from another source", 0},
-	MarkSnapshotFaster:     {"snapshot-faster", "a node offered a snapshot in place of entries that its log had", 140},
-	MarkInstallWriting:     {"install-writing", "a node died while it wrote a snapshot down", 84},
-	MarkInstallRenamed:     {"install-renamed", "a node died with a snapshot in place, but not durably so", 0},
-	MarkInstallLog:         {"install-log", "a node died with a snapshot in place, before its log began above it", 0},
-	MarkCheckpointCut:      {"checkpoint-cut", "a node lost power inside a slice of a checkpoint", 248},
+	MarkSnapshotResumed:    {"snapshot-resumed", "a snapshot transfer resumed from another source", 0},
+	MarkSnapshotFaster:     {"snapshot-faster", "a node offered a snapshot although its log held the requested entries", 140},
+	MarkInstallWriting:     {"install-writing", "a node crashed while writing a snapshot to disk", 84},
+	MarkInstallRenamed:     {"install-renamed", "a node crashed after renaming a snapshot into place, before the rename was durable", 0},
+	MarkInstallLog:         {"install-log", "a node crashed after installing a snapshot, before its log restarted after the snapshot", 0},
+	MarkCheckpointCut:      {"checkpoint-cut", "a node lost power while writing a checkpoint", 248},
 	MarkWipedLearns:        {"wiped-learns", "a node that had lost its disk caught up", 56},
-	MarkWitnessDecides:     {"witness-decides", "a value was chosen that without a witness would not have been", 44},
+	MarkWitnessDecides:     {"witness-decides", "a witness's vote was needed to choose a value", 44},
 	MarkWaived:             {"waived", "a locality setting changed", 46},
-	MarkVacuum:             {"vacuum", "a store's file was made smaller", 803},
-	MarkBusy:               {"busy", "a request was refused because too many were waiting", 273},
-	MarkBusyMemory:         {"busy-memory", "updates were refused because memory had been full for a lease period", 226},
-	MarkRefusedBehind:      {"refused-behind", "the refusal of one request ended a connection with others behind it", 440},
-	MarkTogether:           {"together", "an instance held several updates of one connection", 331},
-	MarkSiteLost:           {"site-lost", "a lost datacentre was waived, and all others restarted", 33},
-	MarkDivergenceRepaired: {"mended", "a store that was wrong was found out, and got a snapshot", 170},
-	MarkMixed:              {"mixed", "nodes of two versions spoke to each other", 0},
-	MarkVersion:            {"version", "a cluster went on to a higher version", 0},
+	MarkVacuum:             {"vacuum", "a store file was shrunk", 803},
+	MarkBusy:               {"busy", "a request was rejected because too many requests were waiting", 273},
+	MarkBusyMemory:         {"busy-memory", "updates were rejected because memory had been full for a lease period", 226},
+	MarkRefusedBehind:      {"refused-behind", "a rejected request closed a connection with further requests in flight", 440},
+	MarkTogether:           {"together", "an instance contained several updates from one connection", 331},
+	MarkSiteLost:           {"site-lost", "a lost datacentre was waived and all remaining nodes were restarted", 33},
+	MarkDivergenceRepaired: {"mended", "a diverged store was detected and replaced by a snapshot", 170},
+	MarkMixed:              {"mixed", "nodes with different protocol versions exchanged messages", 0},
+	MarkVersion:            {"version", "a cluster moved to a higher protocol version", 0},
 	MarkUsersChanged:       {"users-changed", "a change of users, roles or tokens succeeded", 132},
 	MarkRoleRevoked:        {"role-revoked", "a user lost a role", 42},
 	MarkUpdateDenied:       {"update-denied", "an update was denied", 128},
 	MarkReadDenied:         {"read-denied", "a query was denied", 90},
-	MarkTooEarly:           {"too-early", "an update was refused because not all nodes speak its version", 30},
-	MarkQuietPeriod:        {"truce", "a cluster recovered, and the faults began again", 741},
+	MarkTooEarly:           {"too-early", "an update was rejected because not all nodes support the protocol version that it requires", 30},
+	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 
 // String returns the name of the mark.
 func (m Mark) String() string { return markTable[m].name }
 
-// Meaning says in a sentence what came up.
+// Meaning returns a one-sentence description of the situation that the mark represents.
 func (m Mark) Meaning() string { return markTable[m].meaning }
 
-// Marks lists all marks.
+// Marks returns all coverage marks.
 func Marks() []Mark {
 	all := make([]Mark, 0, markEnd)
 	for m := range markEnd {
@@ -156,22 +155,22 @@ func Marks() []Mark {
 	return all
 }
 
-// chanceMargin is how many seeds chance may take away beyond three quarters of
-// what is usual: with fewer expected, nothing is required.
+// chanceMargin is subtracted from the expected number of hits to allow for random variation. A mark
+// with fewer expected hits is not required at all.
 const chanceMargin = 10
 
-// Required is in how many of so many seeds a campaign must have hit the mark:
-// a quarter of what is usual, less what chance may do.
+// Required returns the minimum number of seeds that must hit the mark in a sweep of the given size.
+// It is a quarter of the expected number, after a margin for random variation is subtracted.
 func (m Mark) Required(seeds uint64) uint64 {
 	expected := markTable[m].usual * seeds / 1000
 	return (expected - min(expected, chanceMargin)) / 4
 }
 
-// MarkCounts says how often each mark was hit in a run or, of a campaign, in how
-// many seeds.
+// MarkCounts holds one counter per mark. For a single run it counts hits, and for a seed sweep it
+// counts the seeds with at least one hit.
 type MarkCounts [markEnd]uint64
 
-// AddSeed adds one seed's marks to a campaign's.
+// AddSeed increments the counter of every mark that was hit in the run with counts o.
 func (c *MarkCounts) AddSeed(o MarkCounts) {
 	for m := range c {
 		if o[m] > 0 {

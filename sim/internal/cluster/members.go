@@ -11,18 +11,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// MemberChange is a change of members that an operator waits for. It is repeated, to any node that
-// takes itself for the master, until one says that it is done, or refuses it.
+// MemberChange is a membership request from the simulated operator. The request is resent to any
+// node that acts as master until a node confirms or rejects it.
 type MemberChange struct {
 	core.MemberRequest
-	PowerOnAfter int64  // the old machine is switched on again after so long; 0: it stays off
-	Done         bool   // a node has said so
-	Reason       string // what it waits for, or why it was refused
-	waiting      bool   // for an answer
+	PowerOnAfter int64  // delay until the removed machine is powered on again, or 0 for never
+	Done         bool   // a node has confirmed the change
+	Reason       string // why the change is still pending, or why it was rejected
+	waiting      bool   // a request is in flight
 	tries        int
 }
 
-var opNames = map[core.MemberOp]string{ // never ranged over
+var opNames = map[core.MemberOp]string{ // used only for lookups, so map order does not matter
 	core.MemberOpAdd: "add", core.MemberOpAddLearner: "add learner", core.MemberOpPromote: "promote", core.MemberOpReplace: "replace", core.MemberOpRemove: "remove"}
 
 func (o *MemberChange) String() string {
@@ -32,7 +32,8 @@ func (o *MemberChange) String() string {
 	return opNames[o.Op] + " " + o.Node.Name
 }
 
-// voters names the node that gets a vote by the order, and the one that has none after it; "": nobody.
+// voters returns the names of the nodes that gain and lose a vote through the change. Either name
+// may be empty.
 func (o *MemberChange) voters() (in, out string) {
 	switch o.Op {
 	case core.MemberOpRemove:
@@ -44,10 +45,10 @@ func (o *MemberChange) voters() (in, out string) {
 	}
 }
 
-// Name is what the cluster calls the node.
+// Name returns the node's name in the cluster configuration.
 func (n *Node) Name() string { return config.NodeName(n.Seat) }
 
-// Order words an order about a node; old is the one that it replaces, else nil.
+// NewMemberChange returns a request that applies op to n. old is the node that n replaces, or nil.
 func (n *Node) NewMemberChange(op core.MemberOp, old *Node) *MemberChange {
 	opts := &n.W.Opts
 	o := &MemberChange{MemberRequest: core.MemberRequest{Op: op, Node: core.Member{Name: n.Name(), Datacentre: opts.Datacentre(n.Seat),
@@ -58,7 +59,8 @@ func (n *Node) NewMemberChange(op core.MemberOp, old *Node) *MemberChange {
 	return o
 }
 
-// MayChangeMembers reports whether the cluster survives an order, in the place of the one under way.
+// MayChangeMembers reports whether the cluster remains viable if o replaces the pending membership
+// change.
 func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 	m := &b.W.Nemesis
 	before := m.PendingChange
@@ -70,9 +72,10 @@ func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 	return b.Viable(b.Unavailable())
 }
 
-// ChangeMembers has the operator give an order. A machine that is to join is switched on first.
+// ChangeMembers submits the membership change o and retries it until it completes. A node that is
+// to join is powered on first.
 func (w *World) ChangeMembers(o *MemberChange) {
-	w.traceCluster(trace.Fault, int(config.SeatOf(o.Node.Name)), "an operator orders: %s", o)
+	w.traceCluster(trace.Fault, int(config.SeatOf(o.Node.Name)), "operator requests: %s", o)
 	if o.Op != core.MemberOpRemove {
 		w.Named(o.Node.Name).switchOn()
 	}
@@ -80,7 +83,8 @@ func (w *World) ChangeMembers(o *MemberChange) {
 	w.retryChange(o)
 }
 
-// repeat asks ten times in a lease period, but not while a cluster is watched at rest.
+// retryChange resends the pending change ten times per lease period. It sends nothing while the
+// cluster is being checked for quiescence.
 func (w *World) retryChange(o *MemberChange) {
 	if w.Nemesis.PendingChange != o {
 		return
@@ -96,7 +100,7 @@ func (w *World) retryChange(o *MemberChange) {
 	}
 }
 
-// ordered takes an answer in.
+// onChangeResponse handles the response to a membership request.
 func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 	o.waiting = false
 	switch {
@@ -113,10 +117,11 @@ func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 	}
 }
 
-// done takes a node at its word: the old machine loses power at that very instant.
+// onChangeDone handles the confirmation of a membership change. The removed machine, if any, loses
+// power immediately, to verify that the cluster no longer depends on it.
 func (w *World) onChangeDone(o *MemberChange, reporter core.Seat) {
 	in, out := o.voters()
-	w.traceCluster(trace.Fault, int(reporter), "n%d says that this is done: %s", reporter, o)
+	w.traceCluster(trace.Fault, int(reporter), "n%d confirms the change: %s", reporter, o)
 	w.Report(w.Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
 	if out == "" {
 		return
@@ -146,15 +151,16 @@ func (n *Node) switchOn() {
 	}
 }
 
-// A change of voters is over in a few round trips, and a fault that comes at any time hardly ever
-// meets one. So some strike a node at the moment at which it proposes a change, learns that one is
-// chosen, or crosses the boundary.
+// A change of voters completes within a few round trips, so randomly timed faults rarely hit one.
+// Some faults are therefore injected at the moment when a node proposes a change, learns that it is
+// chosen, or crosses the epoch boundary.
 
-// midChange are the classes that do.
+// midChange lists the fault classes that can be injected in the middle of a membership change.
 var midChange = []config.Fault{config.FaultIsolate, config.FaultIsolateInbound, config.FaultLink, config.FaultHalves, config.FaultPause,
 	config.FaultRestart, config.FaultPower, config.FaultPowerAll, config.FaultWipe}
 
-// MidChangeWords says in schedules which of them.
+// MidChangeWords returns the names under which schedules record the choice of a fault during a
+// membership change.
 func MidChangeWords(*config.Options, choice.Identity) []string {
 	words := []string{""}
 	for _, f := range midChange {
@@ -163,7 +169,7 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 	return words
 }
 
-// traced takes in an action of the node's process.
+// traced receives each spec action that the node's process performs.
 func (n *Node) traced(_ core.Time, e core.Event) {
 	n.W.Checks.Traced(n, &e)
 	if g := n.W.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
@@ -171,7 +177,9 @@ func (n *Node) traced(_ core.Time, e core.Event) {
 	}
 }
 
-// maybeFaultMidChange draws whether a fault strikes at this step of a change. A cut takes what the turn is about to send.
+// maybeFaultMidChange may inject a fault at the current step of a membership change. A partition
+// starts immediately, so that it drops the messages of the current event loop iteration. Other
+// faults are injected after the iteration.
 func (n *Node) maybeFaultMidChange() {
 	w := n.W
 	if w.Healed {

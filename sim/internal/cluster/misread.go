@@ -7,11 +7,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// What a process may meet that is over the next time: a read that gives other bytes, and
-// a write whose process is killed in the middle.
+// This file injects two transient faults: a read that returns wrong data once, and a write that is
+// cut short because its process is killed.
 
-// Misreadings are what a read may give, once: what stood there before the job, or what
-// stands beside it.
+// Misreadings lists the kinds of wrong data that a read can return: the contents from before the
+// current job (Shift 0), or the contents at an offset that differs by Shift bytes. Word is the name
+// used in schedules.
 var Misreadings = [...]struct {
 	Word  string
 	Shift int64
@@ -25,7 +26,7 @@ var Misreadings = [...]struct {
 	{"a-page-far-behind", 16 * PageSize},
 }
 
-// MisreadWords says in schedules how a read goes wrong.
+// MisreadWords returns the names under which schedules record the entries of Misreadings.
 func MisreadWords(*config.Options, choice.Identity) (words []string) {
 	for _, m := range Misreadings {
 		words = append(words, m.Word)
@@ -33,10 +34,11 @@ func MisreadWords(*config.Options, choice.Identity) (words []string) {
 	return words
 }
 
-// MisreadAt is which of the next reads it is.
+// MisreadAt lists the possible positions of the faulty read among the upcoming reads, counting from
+// 1.
 var MisreadAt = [...]int{1, 2, 3, 5, 8, 13, 21, 34}
 
-// misread makes one of the node's next reads wrong.
+// misread may make one of the node's upcoming reads return wrong data.
 func (n *Node) misread(id choice.Identity) {
 	w := n.W
 	c := w.Choose(id, choice.DecideMisread, choice.Odds{PPM: w.Opts.Misread, Outcomes: len(Misreadings) - 1})
@@ -45,15 +47,16 @@ func (n *Node) misread(id choice.Identity) {
 	}
 	if w.Choose(id, choice.DecideMisreadAgain, choice.Odds{PPM: 500_000, Outcomes: 1}) != 0 {
 		n.Disk.MisreadAgain(Misreadings[c].Shift)
-		w.Line(trace.Disk, n.Id(), "the next second look gives %s", Misreadings[c].Word)
+		w.Line(trace.Disk, n.Id(), "next repeated read will return wrong data: %s", Misreadings[c].Word)
 		return
 	}
 	at := MisreadAt[w.Choose(id, choice.DecideMisreadAt, choice.Always(len(MisreadAt)-1))]
 	n.Disk.Misread(at, Misreadings[c].Shift)
-	w.Line(trace.Disk, n.Id(), "read %d from now gives %s", at, Misreadings[c].Word)
+	w.Line(trace.Disk, n.Id(), "read %d from now will return wrong data: %s", at, Misreadings[c].Word)
 }
 
-// endMisread ends that. A node that got wrong bytes may end its process.
+// endMisread disarms the fault that misread set up. If a read did return wrong data, the process is
+// allowed to exit with an error.
 func (n *Node) endMisread() {
 	if n.Disk.MisreadOccurred() {
 		n.W.Counts[config.FaultMisread]++
@@ -62,10 +65,12 @@ func (n *Node) endMisread() {
 	n.Disk.Misread(0, 1)
 }
 
-// CutWrites is how many bytes are there of a write that its process was killed in.
+// CutWrites lists how many bytes of a write may take effect when the process is killed during that
+// write.
 var CutWrites = [...]int{0, 100, disk.SectorSize, PageSize, 3*PageSize + 1}
 
-// failAfter lets the process end after so many more operations, maybe inside a write.
+// failAfter makes the process crash after ops more disk operations, possibly in the middle of a
+// write.
 func (n *Node) failAfter(ops int) {
 	n.injectedCrashes++
 	n.Disk.FailAfter(ops)

@@ -8,30 +8,30 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Nemesis brings the faults that fill slots: every half lease period has a slot,
-// whose number is the identity of what the decider puts in, so that emptying one
-// slot leaves all others as they were.
+// Nemesis schedules the faults of a run. Time is divided into slots of half a lease period, and
+// each random decision is identified by its slot number. Removing a fault from one slot, as the
+// shrinker does, therefore leaves all other slots unchanged.
 type Nemesis struct {
 	W    *World
-	Cuts []*simnet.Cut // under way
-	// Ordered is the change of members that an operator waits for; nil: none.
+	Cuts []*simnet.Cut // partitions started so far
+	// PendingChange is the membership change that the operator is waiting for, or nil.
 	PendingChange *MemberChange
-	// sourcesDie is how many of the next sources of snapshots do.
+	// SourcesToKill is the number of upcoming snapshot senders to crash.
 	SourcesToKill int
-	LagCut        *simnet.Cut // of the node that the others leave behind; nil: none was
+	LagCut        *simnet.Cut // latest partition that forces a node to need a snapshot, or nil
 	swaps         int
-	swapped       *swapped // nil: none at present
+	swapped       *swapped // nil unless two disks are currently swapped
 }
 
-// Begin lets the first fault slot come.
+// Begin schedules all fault slots of the run.
 func (m *Nemesis) Begin() {
 	for n := range uint32(2 * m.W.Opts.Leases) {
 		m.W.Push(Event{At: int64(n+1) * int64(m.W.Opts.Lease) / 2, Kind: evFaultSlot, N: n + 1})
 	}
 }
 
-// slot draws, class by class, what a slot brings, and when in it: no class knows of
-// the others, so that a new one leaves them as they were.
+// slot decides which faults occur in slot n, and when. Each fault class is drawn independently, so
+// adding a class does not change the decisions for the others.
 func (m *Nemesis) slot(n uint32) {
 	w := m.W
 	w.Checks.Overdue()
@@ -51,16 +51,17 @@ func (m *Nemesis) slot(n uint32) {
 	}
 }
 
-// slotShare is how many classes a run has on average: together they fill a slot
-// with the odds of the option.
+// slotShare is the average number of fault classes enabled in a run. Dividing Options.Fault by it
+// gives the probability for a single class.
 const slotShare = 8
 
-// slotOdds is the law by which a class fills a slot.
+// slotOdds returns the probability that a fault of class f occurs in a slot.
 func (w *World) slotOdds(f config.Fault) choice.Odds {
 	return choice.Odds{PPM: min(w.Opts.Fault*max(w.faults[f].Weight, 1)/slotShare, choice.Million), Outcomes: 1}
 }
 
-// Strike lets the fault of a slot happen.
+// InjectSlotFault injects the fault of class f that was drawn for slot n, with a random target node
+// and duration.
 func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	w := m.W
 	if w.Healed {
@@ -72,18 +73,20 @@ func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	w.Inject(f, who, span)
 }
 
-// SlotFault is what a class that fills slots does: to which node, for how long.
+// SlotFault describes how to inject one fault class. Its Inject function receives the target node
+// and the duration in nanoseconds.
 type SlotFault struct {
 	Inject       func(w *World, n *Node, span int64)
-	AtMaster     bool // aims at the node that serves, while one does
-	CountsItself bool // counts itself, where it happens
-	Weight       int  // how often it comes, against the others; 0 means 1
+	AtMaster     bool // target the lease holder, if there is one
+	CountsItself bool // World.Inject does not update the fault counter, the fault does
+	Weight       int  // relative frequency, where 0 is treated as 1
 }
 
-// Faults has a line per class that fills slots.
+// Faults holds one SlotFault for each fault class that the nemesis schedules.
 type Faults [config.SlotFaults]SlotFault
 
-// Inject brings one fault of a class that fills slots.
+// Inject injects one fault of class what for span nanoseconds. The target is who, unless the class
+// targets the lease holder and there is one.
 func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	f := &w.faults[what]
 	if s := w.Truth.Leases.Holder; f.AtMaster && s != core.NoSeat {
@@ -96,14 +99,14 @@ func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	f.Inject(w, who, span)
 }
 
-// DropMaster has an operator tell a node to step down.
+// DropMaster sends n an admin request to step down, if n is running.
 func (w *World) DropMaster(n *Node) {
 	if n.Up {
 		w.SendAdmin(n, DropMaster, nil)
 	}
 }
 
-// But returns all nodes except one.
+// Except returns all nodes except the given one.
 func (w *World) Except(not *Node) []*Node {
 	var all []*Node
 	for _, n := range w.Nodes {
@@ -114,12 +117,13 @@ func (w *World) Except(not *Node) []*Node {
 	return all
 }
 
-// Kill ends processes; each comes back after a time of its own.
+// Kill crashes the processes of the given nodes and restarts each after a random delay. If power is
+// set, the machines also lose power, including those whose process is already down.
 func (w *World) Kill(power bool, nodes ...*Node) {
 	for _, n := range nodes {
 		if n.Up {
 			n.Deaths++
-			n.DieAs("a fault", power)
+			n.DieAs("injected fault", power)
 			d := w.Durations.Down[w.Choose(choice.Identity{A: n.Id(), N: n.Deaths}, choice.DecideDown, w.Durations.Down.Odds())]
 			w.Push(Event{At: w.Now + d, Kind: EvStart, Node: n.Id()})
 		} else if power && !n.LateSyncError && !n.LostWriteUndetectable() {
@@ -129,19 +133,19 @@ func (w *World) Kill(power bool, nodes ...*Node) {
 	}
 }
 
-// Restart ends a process and starts the next at once.
+// Restart crashes the node's process and starts a new one almost immediately.
 func (w *World) Restart(n *Node) {
 	if !n.Up {
 		return
 	}
 	n.Deaths++
-	n.DieAs("a fault", false)
+	n.DieAs("injected fault", false)
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/200, Kind: EvStart, Node: n.Id()})
 }
 
-// Forget keeps one node out of the reach of the node that serves until its grant is
-// over, and restarts those whose grants still count: what they granted must bind
-// them although they don't remember it.
+// RestartGrantors disconnects one node from the master until that node's lease grant has expired,
+// and then repeatedly restarts the other nodes, whose grants are still valid. A restarted node must
+// honour its earlier grant even though it no longer remembers it.
 func (w *World) RestartGrantors(master *Node, span int64) {
 	BothLinks(w, master, span)
 	every := int64(w.Opts.Lease) / 3
@@ -155,7 +159,7 @@ func (w *World) RestartGrantors(master *Node, span int64) {
 	}
 }
 
-// Seats is the set of all nodes.
+// Seats returns the set of all nodes.
 func (w *World) Seats() (all core.SeatSet) {
 	for _, n := range w.Nodes {
 		all = all.With(n.Seat)
@@ -163,7 +167,8 @@ func (w *World) Seats() (all core.SeatSet) {
 	return all
 }
 
-// healPermanently makes the liveness phase the last, if there is one by then.
+// healPermanently starts the final liveness phase. If a quiet period is in progress, that period
+// becomes the final phase.
 func (w *World) healPermanently() {
 	w.inQuietPeriod = false
 	if !w.Healed {
@@ -171,8 +176,8 @@ func (w *World) healPermanently() {
 	}
 }
 
-// Heal ends all faults, except that a minority may be left out, and begins
-// the liveness phase.
+// Heal stops all faults and starts the liveness phase. A minority of nodes may be excluded and stay
+// faulty.
 func (w *World) Heal() {
 	w.traceCluster(trace.World, -1, "all faults end")
 	w.Healed = true
@@ -203,7 +208,8 @@ func (w *World) Heal() {
 	w.Live.begin()
 }
 
-// Sees takes in a message that leaves a node.
+// ObserveSend inspects a message that n is sending and triggers the faults that are tied to
+// membership proposals and snapshot chunks.
 func (m *Nemesis) ObserveSend(n *Node, msg core.Message) {
 	w := m.W
 	if a, ok := msg.(*core.Accept); ok && len(a.Values) == 1 && a.Values[0].Kind() == core.KindMembers {

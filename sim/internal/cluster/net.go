@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// netRun is the world as its network sees it.
+// netRun adapts a World to the simnet.Run interface.
 type netRun struct{ w *World }
 
 // Now implements simnet.Run.
@@ -63,7 +63,7 @@ func (r netRun) Trace(node uint8, what string, env *core.Envelope) { r.w.TraceMe
 // Fail implements simnet.Run.
 func (r netRun) Fail(check, format string, args ...any) { r.w.Fail(check, format, args...) }
 
-// Connect gives the nodes a network in which nothing has happened yet.
+// Connect creates a new simulated network and attaches all nodes to it.
 func (w *World) Connect() {
 	w.Net = simnet.New(netRun{w}, &w.Opts)
 	for _, n := range w.Nodes {

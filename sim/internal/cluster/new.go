@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// New makes a world at true time 0 in which nothing has happened yet. judge returns the Observer
-// that holds what happens against the checks.
+// New returns a World at simulated time 0 with no events scheduled. It calls newObserver to create
+// the Observer that runs the checks.
 func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, newObserver func(*World) Observer) *World {
 	lease := opts.Lease
 	opts.Trim()
@@ -37,7 +37,8 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 	return w
 }
 
-// Begin lets every node start for the first time, clients ask, and the faults of the options come.
+// Begin schedules a standard run: the first start of every node, the client workload, the faults
+// that the options enable, and the final liveness phase.
 func (w *World) Begin() {
 	w.StartAll()
 	w.Nemesis.Begin()

@@ -18,8 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Node is one simulated machine: a disk and a clock that outlive processes, and
-// at most one process; its number is its life.
+// Node is one simulated machine. It has a disk and a clock, which survive restarts, and runs at
+// most one process at a time. Life numbers the successive processes.
 type Node struct {
 	W    *World
 	Seat core.Seat
@@ -36,41 +36,41 @@ type Node struct {
 	Ledger             *oracle.Ledger
 	Tap                *tap
 	Deaths             uint32
-	rates              uint32 // pieces of the clock so far
-	Excluded           bool   // out of reach in the liveness phase
-	StaysDown          bool   // and down
-	Off                bool   // no member any more, and switched off
-	closing            bool   // a clean stop has come to its end: close when no job is out
-	injectedCrashes    uint32 // of its processes inside an operation
+	rates              uint32 // sequence number of the next clock rate change
+	Excluded           bool   // stays faulty during the liveness phase
+	StaysDown          bool   // is not restarted during the liveness phase
+	Off                bool   // removed from the cluster and powered off
+	closing            bool   // graceful shutdown is waiting only for running jobs
+	injectedCrashes    uint32 // crashes injected into disk operations so far
 	iterations         uint32
-	upgraded           bool // it gets no older build any more
+	upgraded           bool // never runs an older binary again
 	Replica            *replica.Replica
 	Machine            *machine
 	cache              *tree.Cache
 	Inbox              []Input
-	Deferred           []Input // what it is to take in once it has looked at its clock
-	spareInbox         []Input // by the newest turn: memory for the next inbox
-	IterationScheduled bool    // a turn is scheduled
-	timer              uint32  // generation of the timer
+	Deferred           []Input // inputs set aside while expired timers are handled first
+	spareInbox         []Input // buffer to reuse for the next inbox
+	IterationScheduled bool
+	timer              uint32 // timer generation, used to ignore stale wake-ups
 	timerAt            int64
 	Jobs               []*RunningJob
-	renames            uint32 // of files
+	renames            uint32 // file renames so far
 	JobN               [replica.JobKinds]uint32
 	Reads              uint32
-	Waiting            []*Request    // requests that the process owes an answer
-	IsMaster           bool          // it is a master
-	MasterUntil        int64         // when it last ceased to be one
-	running            *RunningJob   // the job that runs, or ran last
-	openedCheckpoint   core.Instance // of the newest checkpoint at its start
-	skippedMeta        []byte        // the meta page of one that its start passed over: its pages are free
-	Installed          bool          // a snapshot, since the log's last sync
-	pendingResults     int           // results of jobs that are on their way
-	conns              []*Conn       // that have reached this process
-	connUpdates        []*Request    // updates that came on them, for the next turn
+	Waiting            []*Request    // requests that the process has not responded to yet
+	IsMaster           bool          // the process considers itself master
+	MasterUntil        int64         // simulated time at which it last stepped down
+	running            *RunningJob   // current or most recently executed job
+	openedCheckpoint   core.Instance // instance of the checkpoint found at startup
+	skippedMeta        []byte        // meta page of a checkpoint that recovery skipped
+	Installed          bool          // a snapshot was installed since the last log sync
+	pendingResults     int           // completed jobs whose results are delayed
+	conns              []*Conn       // pipelined connections that this process has accepted
+	connUpdates        []*Request    // updates from conns, to submit in the next iteration
 	ClockFn            func() core.Time
 }
 
-// inputKind says what waits in an inbox.
+// inputKind is the type of an Input.
 type inputKind uint8
 
 const (
@@ -84,7 +84,7 @@ const (
 	inCall
 )
 
-// Input is what waits for the next turn of a process.
+// Input is an item in a process's inbox, waiting for the next event loop iteration.
 type Input struct {
 	Kind inputKind
 	Env  core.Envelope
@@ -93,20 +93,20 @@ type Input struct {
 	call func(*replica.Replica, core.Time)
 }
 
-// NewNode makes a machine that has never run.
+// NewNode returns a node with an empty disk and no running process.
 func NewNode(w *World, seat core.Seat) *Node {
 	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Process: simnet.Process{MaxVersion: core.Version}, Ledger: oracle.NewLedger(seat), imageCheckState: imageCheckState{NextRecoveryCheck: RecoveryEvery}, running: new(RunningJob)}
 	n.ClockFn = func() core.Time { return n.Clk.At(w.Now) }
 	return n
 }
 
-// Id is the number by which events name the node.
+// Id returns the node's index, as used in Event.Node.
 func (n *Node) Id() uint8 { return uint8(n.Seat) }
 
-// LogDir is where a node keeps its TLog.
+// LogDir is the directory that holds a node's TLog.
 const LogDir = "tlog"
 
-// Config is what the node's process is told.
+// Config returns the replica configuration for the node's current process.
 func (n *Node) Config() replica.Config {
 	w := n.W
 	dice := choice.NamedStream(w.Seed, "process/"+config.NodeName(n.Seat))
@@ -128,7 +128,8 @@ func (n *Node) Config() replica.Config {
 	return cfg
 }
 
-// Start begins a new process. It may die inside, after any disk operation.
+// Start starts a new process on the node, unless one is running or the node must stay down. An
+// injected crash may interrupt the startup after any disk operation.
 func (n *Node) Start() {
 	w := n.W
 	if n.Up || n.StaysDown || n.Off {
@@ -137,7 +138,8 @@ func (n *Node) Start() {
 	n.Life++
 	n.LogMaintenanceJobs = 0
 	n.dirtySince = 0
-	// A clock means nothing to another process: let it start anywhere.
+	// Monotonic clock readings are not comparable between processes, so start at an arbitrary
+	// value.
 	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
 	n.Disk.FailAfter(-1)
 	ops := n.openCrash()
@@ -149,26 +151,26 @@ func (n *Node) Start() {
 	}
 	n.drawVersion()
 	n.updateConfigFile()
-	w.Line(trace.Process, n.Id(), "start, life %d, speaks %d", n.Life, n.MaxVersion)
+	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()
 	if errors.Is(err, disk.ErrCrashed) {
 		w.Counts[config.FaultOpenCrash]++
 		n.Up = true
-		n.die("inside its start")
+		n.die("during startup")
 		return
 	}
 	if n.upgradeIfTooOld(err) {
 		return
 	}
 	if err != nil {
-		n.Stopped(fmt.Errorf("at its start: %w", err))
+		n.Stopped(fmt.Errorf("during startup: %w", err))
 		return
 	}
 	if ops > 0 {
 		n.Disk.FailAfter(-1)
 	}
 	if w.Nemesis.Swapped().Has(n.Seat) {
-		w.Fail("answer-in-time", "n%d started on another node's disk, and should refuse it", n.Seat)
+		w.Fail("answer-in-time", "n%d started on another node's disk, but should have refused it", n.Seat)
 	}
 	n.Replica = r
 	n.Up = true
@@ -188,7 +190,7 @@ func (n *Node) Start() {
 	}
 }
 
-// open recovers store and log.
+// open recovers the store and the log from the node's disk.
 func (n *Node) open() (*replica.Replica, error) {
 	n.misread(choice.Identity{A: n.Id(), B: uint8(replica.JobKinds), N: n.Life})
 	defer n.endMisread()
@@ -204,7 +206,8 @@ func (n *Node) open() (*replica.Replica, error) {
 	return replica.Open(n.Config(), d, m, n.Clk.At(n.W.Now))
 }
 
-// openCrash decides whether this start dies inside: 1 + after how many operations.
+// openCrash decides whether the process crashes during startup. It returns 0 for no crash, or k for
+// a crash after k-1 disk operations.
 func (n *Node) openCrash() int {
 	w := n.W
 	if w.Healed {
@@ -213,14 +216,14 @@ func (n *Node) openCrash() int {
 	return w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOpenCrash, choice.Odds{PPM: w.Opts.OpenCrash, Outcomes: 24})
 }
 
-// maybeCrashAfterRename decides whether the process ends with a file in its new place, whose name
-// isn't durable yet. So much rests on names that one in a few dozen ends, drawn by the
-// number of operations alone, met this moment too rarely.
+// maybeCrashAfterRename may crash the process after it has renamed a file and before the rename is
+// durable. Recovery depends heavily on file names, and crashes after a random number of disk
+// operations hit this window too rarely.
 func (n *Node) maybeCrashAfterRename() {
 	w := n.W
 	ppm := min(4*n.W.Opts.JobCrash, choice.Million)
 	if !n.Up {
-		ppm = n.W.Opts.OpenCrash / 4 // it starts
+		ppm = n.W.Opts.OpenCrash / 4 // the process is still starting
 	}
 	n.renames++
 	if !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideRenameCrash, choice.Odds{PPM: ppm, Outcomes: 1}) != 0 {
@@ -228,16 +231,17 @@ func (n *Node) maybeCrashAfterRename() {
 	}
 }
 
-// Enqueue puts an input into the inbox and makes sure that a turn takes it.
+// Enqueue adds an input to the inbox and schedules an event loop iteration to process it.
 func (n *Node) Enqueue(in Input) {
 	n.Inbox = append(n.Inbox, in)
 	n.scheduleIteration()
 }
 
-// Call has the next turn of the process run f, for clients that are not the world's own.
+// Call runs f in the next event loop iteration of the process. It is meant for clients that are
+// implemented outside this package.
 func (n *Node) Call(f func(*replica.Replica, core.Time)) { n.Enqueue(Input{Kind: inCall, call: f}) }
 
-// scheduleIteration makes sure that there is a turn.
+// scheduleIteration schedules an event loop iteration, unless one is already scheduled.
 func (n *Node) scheduleIteration() {
 	if n.IterationScheduled {
 		return
@@ -249,7 +253,7 @@ func (n *Node) scheduleIteration() {
 	w.Push(Event{At: w.Now + w.Durations.Turn[c] + n.iterationDelay(), Kind: evIteration, Node: n.Id(), Life: n.Life})
 }
 
-// handle lets an event of this node's process happen.
+// handle processes an event that is addressed to this node's process.
 func (n *Node) handle(e *Event) {
 	w := n.W
 	if e.Kind == EvRequest {
@@ -276,27 +280,27 @@ func (n *Node) handle(e *Event) {
 		n.pendingResults--
 		n.Enqueue(Input{Kind: inFinish, job: e.job})
 	case evDie:
-		n.die("a fault")
+		n.die("injected fault")
 	default:
-		panic("sim: not an event of a node: " + e.Kind.String())
+		panic("sim: unexpected event kind for a node: " + e.Kind.String())
 	}
 }
 
-// Pause stops the process: nothing of it runs until then, and its clock goes on.
+// Pause suspends the process until the given simulated time, like SIGSTOP. Its clock keeps running.
 func (n *Node) Pause(until int64) {
 	if !n.Up || until <= n.PausedUntil {
 		return
 	}
 	n.PausedUntil = until
 	n.W.Coverage.paused(n)
-	n.W.Line(trace.Process, n.Id(), "stops until %s", FormatTime(until))
+	n.W.Line(trace.Process, n.Id(), "is paused until %s", FormatTime(until))
 	n.W.Push(Event{At: until, Kind: evResume, Node: n.Id()})
 }
 
-// Resume lets everything that happened meanwhile reach the process, in order.
+// Resume continues a paused process and redelivers the events that were held during the pause.
 func (n *Node) Resume() {
 	if n.PausedUntil > n.W.Now {
-		return // another pause has begun
+		return // the pause has been extended
 	}
 	n.ResumedAt = n.W.Now
 	n.ResumeClock()
@@ -304,7 +308,7 @@ func (n *Node) Resume() {
 	n.W.Coverage.resumed(n)
 	held := n.held
 	n.held = nil
-	for _, readers := range []bool{true, false} { // readers don't wait for the owner's turn
+	for _, readers := range []bool{true, false} { // requests go first, because reads bypass the event loop
 		for _, e := range held {
 			if (e.Kind == EvRequest) == readers {
 				e.At = n.W.Now
@@ -317,7 +321,8 @@ func (n *Node) Resume() {
 	}
 }
 
-// turn is the host's loop body: take what is there, flush, carry out in order.
+// iterate runs one event loop iteration. It passes all queued inputs to the replica, flushes the
+// replica, and executes the output.
 func (n *Node) iterate() {
 	w := n.W
 	n.IterationScheduled = false
@@ -326,7 +331,7 @@ func (n *Node) iterate() {
 	n.spareInbox = nil
 	for i := range inputs {
 		n.handleInput(&inputs[i])
-		w.Checks.AfterEvent() // readers may look at any time
+		w.Checks.AfterEvent() // concurrent reads can observe the state between any two inputs
 	}
 	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
@@ -342,7 +347,8 @@ func (n *Node) iterate() {
 	n.closeWhenIdle()
 }
 
-// emit does what a flush says, as a host does; false if the process ends.
+// emit executes the output of a flush, as the production host does. It returns false if the process
+// exits.
 func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	w := n.W
 	if out.Fatal != nil {
@@ -369,8 +375,8 @@ func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	return true
 }
 
-// pauseAfterIteration stops the process with its messages just out and the answers still
-// to come: to it they will seem to take that long.
+// pauseAfterIteration may pause the process right after it has sent its messages. To the process,
+// the responses then appear to be delayed by the length of the pause.
 func (n *Node) pauseAfterIteration() {
 	w := n.W
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLoopPause, choice.Odds{PPM: w.Opts.LoopPause, Outcomes: len(w.Durations.Fault) - 1})
@@ -383,7 +389,7 @@ func (n *Node) pauseAfterIteration() {
 // Period returns the lease period in the node's configuration file.
 func (n *Node) Period() time.Duration { return n.W.Opts.PeriodOf(n.Seat) }
 
-// take hands one input over, with a clock sample that was taken after it.
+// handleInput passes one input to the replica, with a clock reading taken after the input arrived.
 func (n *Node) handleInput(in *Input) {
 	now := n.Clk.At(n.W.Now)
 	switch in.Kind {
@@ -400,7 +406,9 @@ func (n *Node) handleInput(in *Input) {
 			n.storeResultAt = n.W.Now
 		}
 		n.Replica.Finish(now, in.job.Job)
-		if in.job.Job.Kind == replica.JobRead && !n.Damaged && !n.Diverged { // it may have found that the log lacks something
+		// The read may have found entries missing from the log, which makes the node wait for a
+		// snapshot.
+		if in.job.Job.Kind == replica.JobRead && !n.Damaged && !n.Diverged {
 			n.W.Report(rules.CheckSnapshotNeeded(n.Seat, n.Replica.Status(now)))
 		}
 	case inAdmin:
@@ -413,8 +421,8 @@ func (n *Node) handleInput(in *Input) {
 	}
 }
 
-// setTimer schedules the next flush. A wake that is due already comes a
-// microsecond later: time passes between two turns of any process.
+// setTimer schedules the next flush for local time wake. A wake-up that is already due is delayed
+// by one microsecond, so that time always advances between two iterations.
 func (n *Node) setTimer(wake core.Time) {
 	if wake == core.Never {
 		n.timer++
@@ -435,12 +443,13 @@ func (n *Node) setTimer(wake core.Time) {
 	n.W.Push(Event{At: at, Kind: evWake, Node: n.Id(), Life: n.Life, N: n.timer})
 }
 
-// changeRate begins the next piece of the clock.
+// changeRate draws a new drift for the node's clock and schedules the next change.
 func (n *Node) changeRate(piece uint32) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: piece}
 	rate := int64(w.Opts.ClockError)
-	// The order is from the smallest to the largest; an adversary ignores the draw.
+	// The choices start with no drift, which is the default. In adversarial mode, any nonzero draw
+	// is replaced by the worst case: the lease holder's clock runs slow and all others run fast.
 	ppm := [...]int64{0, -rate, rate, -rate / 2, rate / 2, rate / 3}[w.Choose(id, choice.DecideClockRate, choice.Always(5))]
 	if w.Opts.AdverseClocks && ppm != 0 {
 		ppm = rate
@@ -453,7 +462,7 @@ func (n *Node) changeRate(piece uint32) {
 	}
 	if ppm != n.Clk.Ppm {
 		w.Counts[config.FaultClockRate]++
-		w.Line(trace.Clock, n.Id(), "clock errs by %d ppm", ppm)
+		w.Line(trace.Clock, n.Id(), "clock drifts by %d ppm", ppm)
 		n.SetRate(ppm)
 	}
 	if w.Opts.ClockError == 0 {
@@ -463,8 +472,8 @@ func (n *Node) changeRate(piece uint32) {
 	w.Push(Event{At: w.Now + w.Durations.Rate[w.Choose(id, choice.DecideClockRateDuration, w.Durations.Rate.Odds())], Kind: evRate, Node: n.Id(), N: n.rates})
 }
 
-// moveTimer lets the process look again: its clock now reaches the wake at another
-// true time, and a flush too early does no harm.
+// moveTimer triggers an extra flush, so that the process sets its timer again after a change of
+// clock rate. An early flush is harmless.
 func (n *Node) moveTimer() {
 	if n.Up && !n.IterationScheduled {
 		n.Enqueue(Input{Kind: inTimer})

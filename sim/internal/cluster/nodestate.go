@@ -7,92 +7,99 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 )
 
-// pace is how a machine keeps step with the world: it may be stopped, with its clock or without, or be slow.
+// timingState is the part of Node that tracks pauses, clock suspensions and slowdowns. All times
+// are in simulated time.
 type timingState struct {
-	PausedUntil    int64   // stopped until this true time
-	held           []Event // what happened to the process while it was stopped
+	PausedUntil    int64   // the process does not run before this time
+	held           []Event // events deferred during the pause
 	ResumedAt      int64
-	SlowDiskUntil  int64  // syncs stall until this true time
-	SlowLoopUntil  int64  // its turns take long until this true time
-	resumes        uint32 // how often it went on
-	ClockStopped   bool   // with its machine; then it errs by ppmAfterResume
-	ClockStoppedAt int64  // since when it does
+	SlowDiskUntil  int64  // syncs stall until this time
+	SlowLoopUntil  int64  // event loop iterations are delayed until this time
+	resumes        uint32 // number of times that the process has resumed
+	ClockStopped   bool   // the machine is suspended together with its clock
+	ClockStoppedAt int64  // start of the suspension
 	ppmAfterResume int64
 }
 
-// losses is what has gone wrong with a disk, and what that excuses.
+// diskFaultState is the part of Node that tracks the injected disk faults and the resulting
+// exemption.
 type diskFaultState struct {
-	MayStop         bool   // its disk failed it, so that the process may stop by itself
-	badSyncs        uint32 // syncs that were made to go wrong
+	MayStop         bool   // a disk fault allows the process to exit with an error
+	badSyncs        uint32 // sync faults injected so far
 	storeFault      storeFault
-	FullUntil       int64       // its disk is full until this true time
-	fills           uint32      // how often it was
-	corruptionDraws uint32      // losses of durable bytes that were drawn
-	Damaged         bool        // there was one, or the disk is an older image
-	Corrupted       bool        // there was one
-	lostWrite       *Corruption // where a sync lied; nil: none did
-	Exemption       exemption   // why it need not converge
-	LateSyncError   bool        // one of them may have lied: its log must be opened anew
+	FullUntil       int64       // the disk is full until this simulated time
+	fills           uint32      // number of times that the disk was filled
+	corruptionDraws uint32      // random draws so far for corrupting the disk
+	Damaged         bool        // the disk was corrupted or rolled back
+	Corrupted       bool        // the disk was corrupted
+	lostWrite       *Corruption // location of a write that a sync silently lost, or nil
+	Exemption       exemption   // reason why the node need not converge
+	LateSyncError   bool        // a sync may have falsely succeeded since the log was opened
 }
 
-// strayed is about a store that has executed an update wrongly (astray.go).
+// divergenceState is the part of Node that tracks injected state divergence (see divergence.go).
 type divergenceState struct {
-	Diverged      bool          // its store has executed an update wrongly (see astray.go)
-	RepairedAt    int64         // when it last got a right one
-	DivergedBelow core.Instance // below it, what this process still exports is of the wrong one
-	WillDiverge   bool          // and will, the next one
+	Diverged      bool          // the store has applied an update incorrectly
+	RepairedAt    int64         // simulated time at which a snapshot last repaired the store
+	DivergedBelow core.Instance // exported snapshots below this instance hold diverged state
+	WillDiverge   bool          // the store will misapply the next suitable update
 }
 
-// Check exact-recovery, and no-log-gap where nothing pending is kept, by sample: after every so many syncs of a node, a copy of its
-// disk loses power with nothing pending kept, and the real store and log are opened
-// on it. Every page of the store must be in order, its content what the chosen
-// values make, and the log must give back exactly what the ledger says is durable
-// above it, so ledger and log also check each other.
-// A look costs what the disk holds, so at a long log a node is looked at when about
-// half as much was written again.
+// These constants set the sampling rate of the exact-recovery check. Every RecoveryEvery log syncs,
+// the check copies the node's disk, drops all unsynced operations, and opens the real store and log
+// on the copy. This also covers the no-log-gap check for that case.
+//
+// Every page of the store must be valid, and its contents must match the chosen values. Above the
+// checkpoint, the log must return exactly the entries that the ledger lists as durable, so the
+// ledger and the log also verify each other.
+//
+// The cost of a check grows with the size of the disk. A node with a long log is therefore checked
+// only after its disk has grown by about half.
 const (
 	RecoveryEvery = 40
-	SyncedBytes   = 8 << 10 // by a sync and what goes with it, about
+	SyncedBytes   = 8 << 10 // approximate number of bytes written per sync
 )
 
-// VerifiedStore is what a store file said that was found in order. It says so again as
-// long as its bytes are the same: what is chosen through an instance never changes.
+// VerifiedStore caches the result of verifying a store file. The result remains valid as long as
+// the file's bytes are unchanged, because chosen values never change.
 type VerifiedStore struct {
 	Known      bool
 	Version    simdisk.Version
-	Diverged   bool // only its pages were judged
+	Diverged   bool // only the pages were verified, not their contents
 	Checkpoint core.Instance
-	Store      core.StateMachine // on an image of the disk
+	Store      core.StateMachine // opened on an image of the disk
 }
 
-// looked is what the checks that open copies of a disk remember of a node: when each looks again.
+// imageCheckState is the part of Node that holds the sampling state of the checks that open copies
+// of its disk.
 type imageCheckState struct {
-	StoreTruncated    bool             // its store was cut shorter since no-log-gap looked
-	SkippedGapChecks  int              // removals since no-log-gap looked at one
-	KeepSizes         bool             // no-log-gap looked last at what is left if the sizes of files become durable, too
-	SkippedDirSyncs   int              // syncs of directories since exact-recovery looked before one
-	DirSyncChecks     int              // how often it did
-	WhatIfChecks      uint32           // how often it asked what damage would do
-	Images            int              // of its disk whose log was opened
-	GapCheckCounters  simdisk.Counters // of its disk when no-log-gap last looked, by job
-	Verified          VerifiedStore    // the last store that it was found to have
-	NextRecoveryCheck uint32           // by how many syncs of its log what it would recover is looked at
+	StoreTruncated    bool             // the store file was truncated since the last no-log-gap check
+	SkippedGapChecks  int              // opportunities skipped since the last no-log-gap check
+	KeepSizes         bool             // the next no-log-gap check also keeps unsynced file sizes
+	SkippedDirSyncs   int              // directory syncs since recovery was last checked before one
+	DirSyncChecks     int              // recovery checks made before a directory sync
+	WhatIfChecks      uint32           // recovery checks made with hypothetical corruption
+	Images            int              // disk images whose log was opened
+	GapCheckCounters  simdisk.Counters // disk counters last seen by the no-log-gap check
+	Verified          VerifiedStore    // most recently verified store file
+	NextRecoveryCheck uint32           // log sync count at which recovery is checked next
 }
 
-// judged is what checks remember of a process. It decides nothing about a run.
+// processCheckState is the part of Node that holds the state of the per-process checks. It does not
+// influence the run.
 type processCheckState struct {
-	Fetches            [config.MaxNodes]peerFetch // peers
-	prevFetches        [config.MaxNodes]peerFetch // before what each asked for last
-	storeResultAt      int64                      // when a job of its store last came back to it as a master
-	retentionChangedAt int64                      // when what there is to remove last changed
-	dirtySince         int64                      // since when it has changes that no freeze point has; 0: none were seen
-	removed            int                        // files, by then
-	transfer           rules.Transfer             // how it gets one
+	Fetches            [config.MaxNodes]peerFetch // latest catch-up request of each peer
+	prevFetches        [config.MaxNodes]peerFetch // previous catch-up request of each peer
+	storeResultAt      int64                      // when the node, as master, last received a store job result
+	retentionChangedAt int64                      // when the set of removable segments last changed
+	dirtySince         int64                      // when uncheckpointed changes were first seen, or 0
+	removed            int                        // count of removed files at retentionChangedAt
+	transfer           rules.Transfer             // state of the current snapshot transfer
 	Chunk              rules.PendingChunk
 	Source             rules.Source
-	StoreMaintenance   rules.StoreMaintenance // of its store
-	LogMaintenanceJobs int                    // pieces of work on its log since something was written
-	logFiles           int                    // files that it had then
-	LastLocal          core.Instance          // what weak reads of this process have shown
-	spins              int                    // turns in a row that asked for the next one at once
+	StoreMaintenance   rules.StoreMaintenance
+	LogMaintenanceJobs int           // maintenance jobs since the last write
+	logFiles           int           // number of log files at the first of those jobs
+	LastLocal          core.Instance // instance of the latest weak read served by this process
+	spins              int           // consecutive iterations that requested an immediate wake-up
 }

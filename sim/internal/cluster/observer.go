@@ -6,41 +6,63 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Observer is told what happens in a world, and judges it. It changes nothing.
+// Observer receives the events of a World and checks invariants. It must not change the course of
+// the run.
 type Observer interface {
-	Restarted(n *Node)                                              // a process has recovered what its disk holds
-	Started(n *Node)                                                // and is about to take its first turn
-	InsideJob(n *Node)                                              // a job is about to sync a directory
-	Synced(n *Node)                                                 // something has become durable
-	Changed(n *Node, r *RunningJob)                                 // a job has run
-	Checkpointed(n *Node)                                           // a job may have made a checkpoint durable
-	Sliced(n *Node)                                                 // a piece of work on the store has ended
-	Sent(env *core.Envelope)                                        // a message leaves
-	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte) // a state machine has executed an instance
-	Counted(n *Node, i core.Instance, dirty bool)                   // and this is where it is on its way to a freeze point
-	Marked(n *Node, m core.Digest)                                  // a store tells its digest
-	Answered(n *Node, i core.Instance)                              // a client hears of a success that rests on an instance
-	Acknowledged(n *Node, i core.Instance)                          // or of its update, done at it
-	LeaseRead(n *Node, i core.Instance)                             // a read under a lease shows the state after an instance
-	Served(n *Node, v *kvstore.View, i core.Instance)               // or reads a view as the state after it
-	ServedLocal(n *Node, v *kvstore.View, i core.Instance)          // which may be an old one
-	Traced(n *Node, e *core.Event)                                  // a node took an action of the spec
-	Overdue()                                                       // time has passed: who waits, and what has grown?
-	AfterEvent()                                                    // look at all nodes at this instant
-	Ended()                                                         // the run is over, and its history judged
+	// Restarted is called when a process has recovered its state from disk.
+	Restarted(n *Node)
+	// Started is called after Restarted, before the first event loop iteration.
+	Started(n *Node)
+	// InsideJob is called just before a node syncs a directory.
+	InsideJob(n *Node)
+	// Synced is called after a log sync has completed.
+	Synced(n *Node)
+	// Changed is called after any background job has completed.
+	Changed(n *Node, r *RunningJob)
+	// Checkpointed is called after a job that may have made a checkpoint durable.
+	Checkpointed(n *Node)
+	// Sliced is called after each slice of checkpoint or vacuum work on the store.
+	Sliced(n *Node)
+	// Sent is called for each message that a node sends.
+	Sent(env *core.Envelope)
+	// Applied is called after a state machine has applied instance i.
+	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte)
+	// Counted is called after Applied. dirty reports whether the store has changes that no freeze
+	// point covers yet.
+	Counted(n *Node, i core.Instance, dirty bool)
+	// Marked is called for each digest that a store reports.
+	Marked(n *Node, m core.Digest)
+	// Answered is called when the replica approves a consistent read at instance i.
+	Answered(n *Node, i core.Instance)
+	// Acknowledged is called when a node acknowledges an update that was applied at instance i.
+	Acknowledged(n *Node, i core.Instance)
+	// LeaseRead is called when a read of the state at instance i is served under the lease.
+	LeaseRead(n *Node, i core.Instance)
+	// Served is called when a consistent read uses v as the state at instance i.
+	Served(n *Node, v *kvstore.View, i core.Instance)
+	// ServedLocal is like Served, but for a weak read, whose view may be stale.
+	ServedLocal(n *Node, v *kvstore.View, i core.Instance)
+	// Traced is called for each spec action that a node performs.
+	Traced(n *Node, e *core.Event)
+	// Overdue is called periodically to check for overdue requests and excessive resource use.
+	Overdue()
+	// AfterEvent is called after each event and each input, to check invariants across all nodes.
+	AfterEvent()
+	// Ended is called at the end of the run, after the history has been checked.
+	Ended()
 }
 
-// script is what a scenario changes about a world: hooks that are nil in all
-// other runs.
+// script holds the hooks through which a scripted scenario customizes a World. They are nil in
+// randomized runs.
 type script struct {
-	// config changes what a process is told when it starts.
+	// Config modifies the configuration of a process before it starts.
 	Config func(*Node, *replica.Config)
-	// starts is called before a process opens its log, started after that.
+	// Starts is called before a process opens its store and log, and Started afterwards.
 	Starts, Started func(*Node)
-	// died takes over when a process has died inside a disk operation.
+	// Died replaces the default handling of a crash during a disk operation.
 	Died func(*Node)
-	// Store changes the options of a store that is opened.
+	// Store modifies the options of a store before it is opened.
 	Store func(*kvstore.Options)
-	// Answered takes the answers to what was asked through Node.Call.
+	// Answered receives the responses to requests that were submitted through Node.Call.
 	Answered func(*Node, replica.Response)
 }

@@ -8,54 +8,57 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Operators give orders beside everything else that goes on: every half lease
-// period has a slot for one. An order may be refused at any time; it must not break
-// anything, and those that end by themselves must be answered.
+// This file simulates an operator who sends admin requests concurrently with other faults, at most
+// one per half lease period. A node may reject an admin request at any time. The request must never
+// violate an invariant, and a request that can complete must eventually get a response.
 
-// Order is what an operator tells a node.
+// AdminOp submits an admin request to a replica. The replica's response must carry tag.
 type AdminOp func(r *replica.Replica, now core.Time, tag any)
 
-// The orders of the slots.
+// The admin requests that the nemesis can draw.
 const (
-	adminHandOver   = 1 + iota // to the node that fits best
-	adminHandOverTo            // to one node
-	adminWaive                 // a datacentre
-	adminRestore               // a datacentre
-	adminCollapse              // the log of one node
-	adminCheckpoint            // of one node
-	adminStop                  // one process, cleanly
+	adminHandOver   = 1 + iota // transfer leadership to the best candidate
+	adminHandOverTo            // transfer leadership to a random node
+	adminWaive                 // waive a datacentre
+	adminRestore               // withdraw the waiver of a datacentre
+	adminCollapse              // collapse the log of one node
+	adminCheckpoint            // write a checkpoint on one node
+	adminStop                  // shut down one process gracefully
 	adminEnd
 )
 
-// Give sends an order to a node, as a request that is neither update nor query.
+// SendAdmin sends an admin request to n and returns the request. If answered is not nil, it is
+// called when the response arrives.
 func (w *World) SendAdmin(n *Node, what AdminOp, answered func(*Request)) *Request {
 	r := &Request{Admin: what, Node: n.Id(), Sent: w.Now, OnResponse: answered}
 	w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 	return r
 }
 
-// HandOver orders a master to let a node lead, or any if to is empty.
+// HandOver returns an AdminOp that transfers leadership to the named node, or to any suitable node
+// if to is empty.
 func HandOver(to string) AdminOp {
 	return func(r *replica.Replica, now core.Time, tag any) { r.HandOver(now, to, tag) }
 }
 
-// DropMaster orders a master to step down.
+// DropMaster is an AdminOp that makes the master step down.
 func DropMaster(r *replica.Replica, now core.Time, tag any) { r.DropMaster(now, tag) }
 
-// Waive orders that updates no longer wait for a datacentre, or do again.
+// Waive returns an AdminOp that sets or clears the waiver of a datacentre. Updates do not wait for
+// a waived datacentre.
 func Waive(datacentre string, waived bool) AdminOp {
 	return func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) }
 }
 
-// Collapse orders a node to keep only so many segments of its log.
+// Collapse returns an AdminOp that collapses a node's log, keeping the newest leave segments.
 func Collapse(leave int) AdminOp {
 	return func(r *replica.Replica, _ core.Time, tag any) { r.Collapse(leave, tag) }
 }
 
-// CheckpointNow orders a checkpoint.
+// CheckpointNow is an AdminOp that makes a node write a checkpoint.
 func CheckpointNow(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) }
 
-// operate draws the order of a slot, if it has one.
+// drawAdminOp may send a random admin request in the given fault slot.
 func (m *Nemesis) drawAdminOp(slot uint32) {
 	w := m.W
 	id := choice.Identity{N: slot}
@@ -87,20 +90,20 @@ func (m *Nemesis) drawAdminOp(slot uint32) {
 	case adminCheckpoint:
 		w.SendAdmin(drawn, CheckpointNow, nil)
 	default:
-		panic("sim: unknown order")
+		panic("sim: unknown admin request")
 	}
 }
 
-// StopCleanly tells a process to stop: a master hands over, what is applied is
-// written, and then it closes its files. One that takes longer than two lease
-// periods is killed.
+// StopCleanly requests a graceful shutdown, in which the process transfers leadership if it is
+// master, checkpoints its applied state and closes its files. The process is killed if it is still
+// running after two lease periods.
 func (n *Node) StopCleanly() {
 	w := n.W
 	if !n.Up || n.Replica == nil {
 		return
 	}
 	w.Counts[config.FaultStop]++
-	w.Line(trace.Process, n.Id(), "is told to stop")
+	w.Line(trace.Process, n.Id(), "receives a shutdown request")
 	life := n.Life
 	w.SendAdmin(n, stop, nil).stops = true
 	w.Push(Event{At: w.Now + 2*int64(w.Opts.Lease), Kind: EvScript, Run: func() {
@@ -110,7 +113,7 @@ func (n *Node) StopCleanly() {
 	}})
 }
 
-// closeWhenIdle ends a process that was told to stop, once no job is out.
+// closeWhenIdle completes a graceful shutdown once no job is running, and schedules the restart.
 func (n *Node) closeWhenIdle() {
 	w := n.W
 	if !n.closing || !n.Up || len(n.Jobs)+n.pendingResults > 0 {
@@ -118,7 +121,7 @@ func (n *Node) closeWhenIdle() {
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "stops cleanly")
 	if err := n.Replica.Close(); err != nil {
-		w.Fail("liveness", "n%d can't close its files: %v", n.Seat, err)
+		w.Fail("liveness", "n%d failed to close its files: %v", n.Seat, err)
 	}
 	n.Deaths++
 	n.End()

@@ -7,25 +7,25 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// A Pipe is a connection on which a client has several requests under way: it sends
-// some together, and more before it has heard of all of them. This file is the
-// client's end; session.go is the node's.
+// A Conn is a pipelined client connection. The client sends requests in batches, without waiting
+// for the responses to earlier ones. This file implements the client side, and session.go the
+// server side.
 type Conn struct {
 	Client       *Client
 	Node         *Node
-	life         uint32     // of the process at the other end
-	number       uint32     // of all connections of the run, from 1 on
-	Sent         []*Request // without an answer, in order
-	lastArrival  int64      // when what was sent last arrives: nothing overtakes on a connection
-	lastResponse int64      // likewise: the last answer
-	accepted     bool       // a process has taken something in
-	lost         bool       // nothing arrives any more
-	abandoned    bool       // the client has given it up
+	life         uint32     // Node.Life of the process that the client connected to
+	number       uint32     // unique within the run, starting at 1
+	Sent         []*Request // requests awaiting a response, oldest first
+	lastArrival  int64      // arrival time of the latest request, used to preserve order
+	lastResponse int64      // arrival time of the latest response, used to preserve order
+	accepted     bool       // a process has received a request on this connection
+	lost         bool       // the network drops all further requests
+	abandoned    bool       // the client has closed the connection
 	session
 }
 
-// pipelined sends the next few requests together, and comes again as long as there is
-// room on the connection; then the next answer makes some.
+// pipelined sends the client's next batch of requests and schedules another batch. Once the
+// pipeline is full, sending resumes when a response arrives.
 func (c *Client) pipelined() {
 	w := c.w
 	c.scheduled = false
@@ -57,7 +57,8 @@ func (c *Client) pipelined() {
 	}
 }
 
-// nextOperation returns what was refused before, else something new.
+// nextOperation returns the oldest operation that needs a retry, or else a new one. The second
+// result is false if the client has no operations left.
 func (c *Client) nextOperation() (op workload.Operation, any bool) {
 	if len(c.retry) > 0 {
 		op = c.retry[0]
@@ -69,11 +70,11 @@ func (c *Client) nextOperation() (op workload.Operation, any bool) {
 	}
 	c.n++
 	op = c.draw()
-	op.Consistency = workload.Consistent // weak reads have connections of their own
+	op.Consistency = workload.Consistent // weak reads use separate connections
 	return op, true
 }
 
-// sendSoon lets the client send more after a pause.
+// sendSoon schedules the client's next batch after a random think time.
 func (c *Client) sendSoon(id choice.Identity) {
 	w := c.w
 	if c.scheduled || w.Healed {
@@ -87,7 +88,7 @@ func (c *Client) scheduleAt(t int64) {
 	c.w.Push(Event{At: t, Kind: evClient, Node: c.Id})
 }
 
-// connect makes a new connection to whom the client believes to be master.
+// connect opens a new connection to the node that the client assumes to be master.
 func (c *Client) connect() {
 	w := c.w
 	n := w.Nodes[c.master]
@@ -95,7 +96,7 @@ func (c *Client) connect() {
 	c.conn = &Conn{Client: c, Node: n, life: n.Life, number: w.connCount}
 }
 
-// send sends requests together. If they get lost, so does the connection.
+// send sends a batch of requests. If the batch is lost, the connection breaks.
 func (p *Conn) send(together []*Request) {
 	c := p.Client
 	w := c.w
@@ -120,15 +121,15 @@ func (p *Conn) send(together []*Request) {
 	w.Push(Event{At: p.lastArrival, Kind: EvRequest, Node: p.Node.Id(), Life: p.life, N: together[0].try, Req: together[0]})
 }
 
-// Heard takes an answer in. One that refuses its request ends the connection, and says
-// that nothing of what was sent behind it has happened either.
+// HandleResponse handles a response on the client side. A rejection closes the connection and
+// implies that none of the later requests on the connection was executed.
 func (p *Conn) HandleResponse(r *Request) {
 	if p.abandoned {
 		return
 	}
 	c := p.Client
 	if p.Sent[0] != r {
-		c.w.Fail("answer-in-time", "n%d answered %s before %s, which came first on the same connection", p.Node.Seat, r, p.Sent[0])
+		c.w.Fail("answer-in-time", "n%d responded to %s before %s, which was sent earlier on the same connection", p.Node.Seat, r, p.Sent[0])
 		return
 	}
 	if r.closesConn() && r.Outcome == Success {
@@ -154,7 +155,7 @@ func (p *Conn) HandleResponse(r *Request) {
 	}
 }
 
-// look notes which request is the oldest.
+// updateCurrent sets Client.Current to the oldest request in flight, or to nil.
 func (p *Conn) updateCurrent() {
 	p.Client.Current = nil
 	if len(p.Sent) > 0 {
@@ -162,7 +163,7 @@ func (p *Conn) updateCurrent() {
 	}
 }
 
-// inFlight returns the requests without an answer.
+// inFlight returns the client's requests that are awaiting a response.
 func (c *Client) inFlight() []*Request {
 	switch {
 	case c.Current == nil:
@@ -174,7 +175,7 @@ func (c *Client) inFlight() []*Request {
 	}
 }
 
-// end gives the connection up: what was under way has this outcome.
+// end closes the connection on the client side and completes all requests in flight with outcome o.
 func (p *Conn) end(o outcome) {
 	if p.abandoned {
 		return
@@ -189,15 +190,16 @@ func (p *Conn) end(o outcome) {
 		p.conclude(r)
 	}
 	p.Sent = nil
-	// However busy the client is: where nobody leads, it would be refused all the time.
+	// Back off before reconnecting. Otherwise a busy client would retry in a tight loop while there
+	// is no master.
 	c.reconnectAt = w.Now + int64(w.Opts.Lease)/50
 	if !c.scheduled {
 		c.scheduleAt(c.reconnectAt)
 	}
 }
 
-// conclude ends a request. Refused ones are sent again on the next connection; of
-// others the client doesn't know the outcome, and may do them again.
+// conclude completes a request. A rejected request is resent on the next connection. Any other
+// request is recorded in the history, and may be repeated if its outcome is unknown.
 func (p *Conn) conclude(r *Request) {
 	c := p.Client
 	r.ended = true

@@ -4,8 +4,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
-// Queue is the event queue: a binary heap over (time, sequence), so that the
-// order is total and never depends on memory or maps.
+// Queue is the event queue of a simulation. It is a binary heap ordered by time and then by
+// insertion order, so the order of events is total and deterministic.
 type Queue struct {
 	Heap []key
 	slab []Event
@@ -14,14 +14,14 @@ type Queue struct {
 }
 
 type key struct {
-	at   int64 // true time, ns
+	at   int64 // simulated time, in nanoseconds
 	seq  uint64
 	slot uint32
 }
 
 func (k key) before(o key) bool { return k.at < o.at || k.at == o.at && k.seq < o.seq }
 
-// Push adds an event at its time, behind all others of the same time.
+// Push schedules e at time e.At, after all events already scheduled for the same time.
 func (q *Queue) Push(e Event) {
 	var slot uint32
 	if n := len(q.free); n > 0 {
@@ -37,7 +37,7 @@ func (q *Queue) Push(e Event) {
 	q.up(len(q.Heap) - 1)
 }
 
-// Next returns when the earliest event is due; false if there is none.
+// Next returns the time of the earliest event. The second result is false if the queue is empty.
 func (q *Queue) Next() (int64, bool) {
 	if len(q.Heap) == 0 {
 		return 0, false
@@ -45,7 +45,7 @@ func (q *Queue) Next() (int64, bool) {
 	return q.Heap[0].at, true
 }
 
-// Pop removes the earliest event.
+// Pop removes and returns the earliest event. The second result is false if the queue is empty.
 func (q *Queue) Pop() (Event, bool) {
 	if len(q.Heap) == 0 {
 		return Event{}, false
@@ -89,29 +89,29 @@ func (q *Queue) down(i int) {
 	}
 }
 
-// eventKind says what happens at an event.
+// eventKind is the type of an Event. The numeric values are part of the trace hash.
 type eventKind uint8
 
 const (
 	EvStart         eventKind = 1 + iota // a process starts
-	evIteration                          // a node takes its inputs and flushes
-	evWake                               // a node's timer
+	evIteration                          // a process runs an event loop iteration
+	evWake                               // a process's timer fires
 	EvDeliver                            // a frame arrives at a node
-	evJob                                // a job has run
-	evResult                             // what it led to comes home
-	evDie                                // a process dies
-	evResume                             // a paused process goes on
+	evJob                                // a background job completes
+	evResult                             // a delayed job result reaches the event loop
+	evDie                                // a process crashes
+	evResume                             // a paused process resumes
 	evFaultSlot                          // a fault slot begins
-	evFault                              // what was drawn for it happens
+	evFault                              // a fault drawn for a slot is injected
 	evEndCut                             // a partition ends
 	evRate                               // a clock changes its rate
 	evClient                             // a client issues its next operation
 	EvRequest                            // a request arrives at a node
-	EvResponse                           // an answer arrives at a client
-	evClientTimeout                      // a client gives up waiting
-	EvHeal                               // all faults end
-	evProbe                              // the liveness phase looks whether all is well
-	EvScript                             // a step of a scenario
+	EvResponse                           // a response arrives at a client
+	evClientTimeout                      // a client request times out
+	EvHeal                               // fault injection stops
+	evProbe                              // the liveness check polls the cluster
+	EvScript                             // the callback Event.Run is called
 )
 
 var eventNames = [...]string{"", "start", "turn", "wake", "deliver", "job", "result", "die", "resume", "fault-slot", "fault", "end-cut", "rate",
@@ -119,18 +119,18 @@ var eventNames = [...]string{"", "start", "turn", "wake", "deliver", "job", "res
 
 func (k eventKind) String() string { return eventNames[k] }
 
-// Event is one thing that happens at one true time. Which fields count depends
-// on its kind.
+// Event is an action that is scheduled for one instant of simulated time. Kind determines which of
+// the other fields are used.
 type Event struct {
 	At     int64
 	Kind   eventKind
-	Node   uint8          // or client
-	From   uint8          // of a packet
-	Life   uint32         // of the node when the event was made: it is void in another process
-	N      uint32         // ordinal or generation
-	Packet *simnet.Packet // evDeliver
+	Node   uint8          // index of the node, client or fault class
+	From   uint8          // sender of Packet
+	Life   uint32         // Node.Life of the target process, so that a restart cancels the event
+	N      uint32         // sequence number or generation
+	Packet *simnet.Packet // set for EvDeliver
 	cut    *simnet.Cut
 	job    *RunningJob
 	Req    *Request
-	Run    func() // evScript
+	Run    func() // set for EvScript
 }

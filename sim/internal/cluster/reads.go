@@ -10,22 +10,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Weak reads: a client may ask any node for what it has (a dirty read), or for a
-// state at or above a stamp, the newest instance that the client has heard of. The
-// answer may be old; it must be the state after some instance that is chosen, and a
-// process never goes back.
+// This file implements weak reads, which any node may serve. A client requests either the node's
+// current state (a dirty read) or a state at least as new as the highest instance that the client
+// has seen. The result may be stale, but it must be the state after some chosen instance, and
+// successive reads from one process must never go back in time.
 
-// weakTarget is whom a weak read asks: it doesn't matter who leads.
+// weakTarget picks a random node for a weak read, which need not go to the master.
 func (c *Client) weakTarget() uint8 {
 	w := c.w
 	return uint8(max(0, w.Choose(choice.Identity{A: c.Id, N: c.tries, M: 1}, choice.DecideClientNode, choice.Always(len(w.Nodes)))-1))
 }
 
-// readLocal serves a weak read from the published view or hands it to the replica.
+// readLocal serves a weak read from the published view, or queues it for the replica if no view is
+// available.
 func (n *Node) readLocal(r *Request) {
 	w := n.W
 	if w.Opts.Witnesses.Has(n.Seat) {
-		n.Reply(r, NothingHappened) // it serves no data
+		n.Reply(r, NothingHappened) // witnesses store no data
 		return
 	}
 	w.Counts[config.FaultWeakRead]++
@@ -39,7 +40,8 @@ func (n *Node) readLocal(r *Request) {
 	n.finishLocal(r, view, at)
 }
 
-// finishLocal answers a weak read; one whose stamp is not reached is refused.
+// finishLocal responds to a weak read. It rejects the read if the view is older than the minimum
+// instance that the client requested.
 func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	defer view.Release()
 	v := view.(*kvstore.View)
@@ -53,22 +55,22 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	n.respondToRead(r)
 }
 
-// CheckMonotonicRead judges that a process's weak reads don't go back, and takes this one in.
+// CheckMonotonicRead checks that a weak read at instance at is not older than the previous read
+// served by the same process. It stores at in *last.
 func CheckMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
 	before := *last
 	*last = at
 	if at < before {
-		return oracle.Violated("linearizable", "n%d served the state after instance %d, and before that, in the same process, the one after instance %d", seat, at, before)
+		return oracle.Violated("linearizable", "n%d served a read at instance %d after the same process had served one at instance %d", seat, at, before)
 	}
 	return nil
 }
 
-// Slow readers: a client may take its time with an answer, and the process keeps the
-// view that it is made from until the end: pages that are freed meanwhile must not
-// be used again.
+// A slow client makes the process hold on to a view until the response is complete. The store must
+// not reuse pages that are freed in the meantime.
 
-// holdView lets a read go on later, if its reader is a slow one. What a process held
-// is gone with it.
+// holdView may simulate a slow client by calling read later, and reports whether it does. If the
+// process dies before then, the request ends with an unknown outcome.
 func (n *Node) holdView(r *Request, read func()) bool {
 	w := n.W
 	if r.Client == nil || w.Healed {

@@ -9,18 +9,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// A session is the node's end of a pipe. It goes by connorder.Pipeline, like the service of
-// production; reads that follow each other are served from one view, as there.
+// A session is the server side of a Conn. Like the production server, it orders requests with a
+// connorder.Pipeline and serves consecutive reads from a single view.
 type session struct {
-	queued   []*Request // and not begun
+	queued   []*Request // requests received but not yet started
 	pipeline connorder.Pipeline[*Request]
-	shown    oracle.ResponseOrder // by the answers that have left
+	shown    oracle.ResponseOrder // checks the order of the instances in the responses
 	closed   bool
-	wake     *Request // comes when what waits may go on: a reader never runs within the owner's turn
-	waking   bool
+	// wake is a dummy request that resumes dispatching in a separate event, because reads never run
+	// inside an event loop iteration.
+	wake   *Request
+	waking bool
 }
 
-// received takes in what has come together.
+// received queues a batch of requests that has arrived at the node and starts as many as possible.
 func (p *Conn) received(first *Request) {
 	if p.closed {
 		return
@@ -43,7 +45,7 @@ func (p *Conn) received(first *Request) {
 	p.dispatch()
 }
 
-// dispatch begins what may be begun.
+// dispatch starts queued requests for as long as the pipeline's ordering rules allow.
 func (p *Conn) dispatch() {
 	for !p.closed && p.canDispatch() {
 		reads := p.queued[0].Op.Query != nil
@@ -65,12 +67,12 @@ func (p *Conn) dispatch() {
 	}
 }
 
-// canDispatch reports whether something waits that may begin.
+// canDispatch reports whether the first queued request may start.
 func (p *Conn) canDispatch() bool {
 	return len(p.queued) > 0 && p.pipeline.MayBegin(p.queued[0].Op.Query != nil)
 }
 
-// read serves a run of reads from one view.
+// read serves consecutive reads from a single view.
 func (p *Conn) read(run []*Request) {
 	for k, r := range run[1:] {
 		run[k].next = r
@@ -78,8 +80,8 @@ func (p *Conn) read(run []*Request) {
 	p.Node.read(run[0])
 }
 
-// submit hands updates to the replica, all or none of them: there is room for so many
-// between two turns.
+// submit queues a batch of updates for the next event loop iteration. If the queue would exceed
+// Options.MaxPending, the whole batch is rejected as busy.
 func (p *Conn) submit(updates []*Request) {
 	n := p.Node
 	w := n.W
@@ -104,12 +106,14 @@ func (p *Conn) submit(updates []*Request) {
 	n.scheduleIteration()
 }
 
-// lateUpdatePPM is how often some of what came on pipes is taken to have come when the turn had
-// begun: by the next one, the answers of this one may have made it void.
-const lateUpdatePPM = 300_000 // ppm
+// lateUpdatePPM is the probability, in parts per million, that some pipelined updates arrive just
+// after an event loop iteration has begun. A rejection in that iteration can cancel them before the
+// next one.
+const lateUpdatePPM = 300_000
 
-// submitConnUpdates gives the replica what came on pipes: like the host of production behind
-// everything else, and nothing behind a refusal on the same connection.
+// submitConnUpdates passes the updates from pipelined connections to the replica. Like the
+// production host, it does so after all other inputs and skips updates that follow a rejected
+// request on the same connection.
 func (n *Node) submitConnUpdates() {
 	if len(n.connUpdates) == 0 {
 		return
@@ -130,11 +134,11 @@ func (n *Node) submitConnUpdates() {
 	n.W.Checks.AfterEvent()
 }
 
-// settle notes an answer, and sends what may leave.
+// settle records the outcome of r and sends all responses that are now ready, in request order.
 func (p *Conn) settle(r *Request, o outcome) {
 	r.Outcome = o
 	if p.closed {
-		return // the process or the connection has ended
+		return // the process has exited or the connection is closed
 	}
 	p.pipeline.Settle(r.position, r.closesConn())
 	p.sendResponses()
@@ -148,14 +152,15 @@ func (p *Conn) settle(r *Request, o outcome) {
 	}
 }
 
-// ends reports whether an answer ends the connection: what a user function failed with,
-// or a refusal; a full disk still takes deletes, and other builds all other updates.
+// closesConn reports whether the response to r closes the connection. That is the case when a user
+// function fails or the request is rejected. Rejections caused by a full disk or an old binary are
+// exceptions, because other updates can still succeed.
 func (r *Request) closesConn() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
 		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.versionRefused
 }
 
-// answer sends the answers that may leave.
+// sendResponses sends the responses that are ready, in request order.
 func (p *Conn) sendResponses() {
 	w := p.Node.W
 	for r, last, ok := p.pipeline.Next(); ok && !p.closed; r, last, ok = p.pipeline.Next() {
@@ -168,7 +173,7 @@ func (p *Conn) sendResponses() {
 			return
 		}
 		p.lastResponse = max(p.lastResponse, w.Now+w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())])
-		w.Line(trace.Client, p.Node.Id(), "answers %s", r)
+		w.Line(trace.Client, p.Node.Id(), "responds to %s", r)
 		w.Push(Event{At: p.lastResponse, Kind: EvResponse, Node: p.Node.Id(), Req: r})
 		if last {
 			p.closeAfterRefusal()
@@ -176,8 +181,8 @@ func (p *Conn) sendResponses() {
 	}
 }
 
-// refuse ends the session behind a refusal: whatever came behind it was not executed,
-// and will not be.
+// closeAfterRefusal closes the session after a rejection. Later requests on the connection have not
+// been executed and never will be.
 func (p *Conn) closeAfterRefusal() {
 	n := p.Node
 	for r := range p.pipeline.InFlight {
@@ -195,7 +200,7 @@ func (p *Conn) shut() {
 	p.queued = nil
 }
 
-// breaks ends a connection that both ends see break, the client a little later.
+// reset breaks the connection. The server notices immediately, and the client shortly afterwards.
 func (p *Conn) reset() {
 	if !p.closed {
 		p.shut()
@@ -203,10 +208,10 @@ func (p *Conn) reset() {
 	}
 }
 
-// unreached ends a connection that no process takes.
+// connectFailed closes a connection whose target process is not running.
 func (p *Conn) connectFailed() {
 	if p.accepted {
-		p.endSoon(Unknown) // the one that it led to is gone
+		p.endSoon(Unknown) // the process died after accepting the connection
 	} else {
 		p.endSoon(NothingHappened)
 	}

@@ -9,17 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// tap is the disk as a process sees it: a memory disk on whose wire the ledger
-// listens. It reads what is written to log segments by the boxes in core/tlog
-// (batch.go, segment.go) with a reader of its own, so that a bug in tlog's reader
-// can't hide itself; what a successful sync covered is durable from then on.
+// tap wraps a node's in-memory disk and records log writes for the node's ledger. A write counts as
+// durable once a sync of its file has succeeded.
+//
+// The tap decodes writes with its own parser, based on the formats documented in core/tlog
+// (batch.go and segment.go), so that a bug in the reader of package tlog cannot mask itself.
 type tap struct {
 	*simdisk.Mem
 	n       *Node
-	written map[string][]oracle.Batch // by path, not synced yet; never ranged over
-	synced  []oracle.Batch            // durable, not yet in the ledger
+	written map[string][]oracle.Batch // unsynced batches by path, never iterated
+	synced  []oracle.Batch            // durable batches not yet added to the ledger
 	err     error
-	Failed  bool // a sync did: from now on more may be durable than is known
+	Failed  bool // a sync has failed, so the disk may hold more than the ledger
 }
 
 func (n *Node) tap() disk.Disk {
@@ -27,7 +28,8 @@ func (n *Node) tap() disk.Disk {
 	return n.Tap
 }
 
-// Scan takes what has become durable into the ledger.
+// Scan adds the batches that have become durable to the node's ledger and returns the first
+// violation that they cause.
 func (n *Node) Scan() (found *oracle.Violation) {
 	t := n.Tap
 	if t.err != nil {
@@ -67,8 +69,8 @@ func (t *tap) Create(path string) (disk.File, error) {
 	return t.wrap(f, path), err
 }
 
-// Rename implements disk.Disk. A segment that takes its compressed form keeps what
-// was wrong with it.
+// Rename implements disk.Disk. When a segment is replaced by its compressed form, batches that were
+// corrupt remain marked as lost.
 func (t *tap) Rename(oldPath, newPath string) error {
 	if segment, tlx, ok := SegmentOf(newPath); ok && tlx {
 		if s := t.n.Ledger.Extents[segment]; s != nil {
@@ -85,7 +87,8 @@ func (t *tap) Rename(oldPath, newPath string) error {
 	return nil
 }
 
-// Remove implements disk.Disk. A segment is gone with the last of its two forms.
+// Remove implements disk.Disk. A segment counts as removed once neither its plain nor its
+// compressed file remains.
 func (t *tap) Remove(path string) error {
 	if segment, tlx, ok := SegmentOf(path); ok && t.n.hasFile(path) {
 		other := compressedPath(segment)
@@ -153,7 +156,8 @@ func (f *tapFile) Sync() error {
 	return err
 }
 
-// Durable returns what is left of the node's disk if power fails now.
+// DurableImage returns a copy of the node's disk without any unsynced operations, as after a
+// worst-case power loss.
 func (n *Node) DurableImage() *simdisk.Mem {
 	d := n.Disk.Clone()
 	d.SetCapacity(0)

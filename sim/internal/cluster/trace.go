@@ -10,17 +10,21 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Listener hears all that the trace tells, and may look at the nodes after every event. It
-// must change nothing: a run with one is the same run.
+// Listener receives the trace of a run and may inspect the nodes after every event. It must not
+// modify the World, so that a run is identical with and without a Listener.
 type Listener interface {
+	// BeforeEvent is called before the World processes e.
 	BeforeEvent(e *Event)
+	// Record is called for each line of the trace.
 	Record(e trace.Event)
+	// Message is called when a message is sent, received or dropped.
 	Message(what string, env *core.Envelope)
+	// AfterEvent is called after the World has processed an event.
 	AfterEvent()
 }
 
-// fold takes an event into the trace hash: everything about it that is the same
-// in every run of the same seed.
+// hashEvent mixes the deterministic fields of an event into the trace hash, and passes the event to
+// the Listener and the trace.
 func (w *World) hashEvent(e *Event) {
 	h := w.Hash
 	h = (h ^ uint64(e.At)) * choice.FnvPrime
@@ -39,52 +43,55 @@ func (w *World) hashEvent(e *Event) {
 	}
 }
 
-// HashWord takes a number into the trace hash.
+// HashWord mixes x into the trace hash.
 func (w *World) HashWord(x uint64) { w.Hash = choice.Mix((w.Hash ^ x) * choice.FnvPrime) }
 
-// Tracing reports whether anybody reads what happens. Callers that print much ask first: a line
-// costs memory even where it goes nowhere.
+// Tracing reports whether a trace writer or a Listener is set. Callers on hot paths check it first,
+// because passing the arguments of a trace line allocates even if the line is discarded.
 func (w *World) Tracing() bool { return w.out != nil || w.Listener != nil }
 
 func (w *World) traceEvent(e *Event) {
 	switch e.Kind {
 	case evIteration, evWake, evResult, evResume, evProbe, evEndCut, evFaultSlot:
-		return // what they lead to is printed
+		return // only the effects of these events are traced
 	case EvDeliver:
-		return // printed when decoded
+		return // traced when the frame is decoded
 	case evJob:
 		w.Line(trace.Job, e.Node, "%s", e.job)
 	case evClient, EvResponse, EvRequest, evClientTimeout, EvScript, evFault, EvHeal, evRate, EvStart, evDie:
-		return // printed where they happen
+		return // traced by their handlers
 	default:
-		panic("sim: event of kind " + e.Kind.String())
+		panic("sim: unexpected event kind " + e.Kind.String())
 	}
 }
 
-// Stamp prints true time in seconds, to the microsecond.
+// FormatTime formats t, given in nanoseconds, as seconds with microsecond precision.
 func FormatTime(t int64) string { return fmt.Sprintf("%d.%06d", t/1_000_000_000, t%1_000_000_000/1000) }
 
-// Line tells what a node does, or what happens to it.
+// Line adds a line about one node to the trace.
 func (w *World) Line(kind trace.Kind, node uint8, format string, args ...any) {
 	w.emitTrace("n"+strconv.Itoa(int(node)), trace.Event{Kind: kind, Node: int(node)}, format, args)
 }
 
-// Ends tells how a process ends.
+// TraceExit adds the exit of a node's process to the trace.
 func (w *World) TraceExit(how trace.ExitKind, node uint8, format string, args ...any) {
 	w.emitTrace("n"+strconv.Itoa(int(node)), trace.Event{Kind: trace.Process, Node: int(node), Exit: how}, format, args)
 }
 
-// note tells what happens to the cluster; node -1: to no node more than to others.
+// traceCluster adds a cluster-level line to the trace. node is the node that is mainly affected, or
+// -1 if there is none.
 func (w *World) traceCluster(kind trace.Kind, node int, format string, args ...any) {
 	w.emitTrace("--", trace.Event{Kind: kind, Node: node}, format, args)
 }
 
-// tell prints one line of the readable trace: true time, subject, what.
+// emitTrace passes one event to the Listener and writes it to the text trace as simulated time,
+// subject and text.
 func (w *World) emitTrace(subject string, e trace.Event, format string, args []any) {
 	if !w.Tracing() {
 		return
 	}
-	e.At, e.Text = w.Now, fmt.Sprintf(format, args...)
+	e.At = w.Now
+	e.Text = fmt.Sprintf(format, args...)
 	if w.Listener != nil {
 		w.Listener.Record(e)
 	}
@@ -93,7 +100,7 @@ func (w *World) emitTrace(subject string, e trace.Event, format string, args []a
 	}
 }
 
-// TraceMessage prints what happens to a message.
+// TraceMessage adds a message event to the trace. what is the action, such as "send" or "recv".
 func (w *World) TraceMessage(node uint8, what string, env *core.Envelope) {
 	if !w.Tracing() {
 		return

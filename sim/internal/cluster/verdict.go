@@ -10,32 +10,33 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Failure says which check fired, when, and about what.
+// Failure describes a failed check.
 type Failure struct {
 	Check     string
-	At        int64 // true time, ns
+	At        int64 // simulated time, in nanoseconds
 	Text      string
-	Instances []core.Instance `json:",omitempty"` // that the text speaks of
+	Instances []core.Instance `json:",omitempty"` // instances mentioned in Text
 }
 
 func (f *Failure) String() string {
 	return fmt.Sprintf("%s at %s: %s", f.Check, FormatTime(f.At), f.Text)
 }
 
-// maxEventsAfterFailure bounds, in events, how long a run goes on after its first failure.
+// maxEventsAfterFailure limits how many events a run may process after its first failure.
 const maxEventsAfterFailure = 200_000
 
-// ContinueAfterFailure lets the run go on after a failed check, so that its Result also lists what
-// other checks would have found (Result.Also): that tells which check sees what.
+// ContinueAfterFailure makes the run continue after a check has failed. Result.Also then lists the
+// other checks that fail, which shows which checks detect a given bug.
 func (w *World) ContinueAfterFailure() { w.ContinueOnFailure = true }
 
-// over reports whether the run has come to its end.
+// over reports whether the run has ended.
 func (w *World) over() bool {
 	return w.Done || w.Limit > 0 && w.Stats.Events >= w.Limit || w.Failure != nil && (!w.ContinueOnFailure || w.Stats.Events > w.failedAt+maxEventsAfterFailure)
 }
 
-// Fail notes what a check found: the first decides what the run failed of, and ends
-// it unless it goes on. Of each other check its first find counts.
+// Fail records a failure of the named check. The first failure becomes the result of the run and
+// ends it, unless ContinueAfterFailure was called. In that case the first failure of each other
+// check is recorded too.
 func (w *World) Fail(check, format string, args ...any) {
 	w.fail(oracle.Violated(check, format, args...))
 }
@@ -53,7 +54,7 @@ func (w *World) fail(v *oracle.Violation) {
 	}
 }
 
-// failAndEnd is fail for what leaves no run to go on with.
+// failAndEnd is like Fail, but always ends the run.
 func (w *World) failAndEnd(check, format string, args ...any) {
 	w.Fail(check, format, args...)
 	w.Done = true
@@ -71,14 +72,14 @@ func (w *World) fired(check string) bool {
 	return false
 }
 
-// Report fails the run with what a check found, if it found something.
+// Report fails the run with v, unless v is nil or the World is muted.
 func (w *World) Report(v *oracle.Violation) {
 	if v != nil && !w.Muted {
 		w.fail(v)
 	}
 }
 
-// Found returns what a world failed of.
+// Found returns the first failure of the run as a violation, or nil if there is none.
 func (w *World) Found() *oracle.Violation {
 	if w.Failure == nil {
 		return nil
@@ -86,8 +87,8 @@ func (w *World) Found() *oracle.Violation {
 	return oracle.Violated(w.Failure.Check, "%s", w.Failure.Text)
 }
 
-// Truth is what the disks of all nodes together say, and what checks remember of a run: nothing
-// of it looks into a node.
+// Truth is the ground truth of a run. It combines the durable state of all disks with the history
+// that the checks accumulate, and does not depend on the internal state of any node.
 type Truth struct {
 	Ghost     *oracle.Ghost
 	Sends     *oracle.DurableBeforeSend
@@ -104,14 +105,14 @@ type Truth struct {
 	Wishes    oracle.PreferredBackoff
 	Reference *oracle.Reference
 	Digests   oracle.Digests
-	Cache     *tree.Cache // of the stores that images hold: everything is read once
+	Cache     *tree.Cache // page cache shared by the stores opened on disk images
 
 	submissions oracle.Submissions
 	orders      oracle.ConnectionOrder
 	Steps       *oracle.Steps
 }
 
-// NewTruth begins with disks on which nothing is.
+// NewTruth returns the ground truth for a cluster with empty disks.
 func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) Truth {
 	g := oracle.NewGhost(opts.Voters())
 	r := &oracle.Reference{Ghost: g}

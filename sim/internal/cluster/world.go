@@ -10,19 +10,19 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
-// World is one simulated cluster with everything around it: nodes, disks, links,
-// clocks, clients, faults, and the checks that watch them. It is one process and
-// fully determined by its options and its Decider.
+// World is one simulated cluster together with its environment: nodes, disks, network links,
+// clocks, clients, faults and checks. It runs on a single goroutine and is fully determined by its
+// options and its choice.Decider.
 type World struct {
 	Opts config.Options
 	Seed uint64
-	Now  int64 // true time, ns since the run began
+	Now  int64 // simulated time, in nanoseconds since the start of the run
 	Rec  choice.Recorder
 	Queue
 	Net       *simnet.Network
 	Nodes     []*Node
 	Clients   []*Client
-	connCount uint32 // connections so far
+	connCount uint32 // pipelined connections opened so far
 	Nemesis   Nemesis
 	Bulk      *Bulk
 	Truth     Truth
@@ -35,43 +35,45 @@ type World struct {
 
 	faults            *Faults
 	Script            script
-	inReadPause       bool // a node is stopped within a read
+	inReadPause       bool // a node is paused in the middle of a read
 	Counts            config.FaultCounts
 	Stats             Stats
 	Healed            bool
-	inQuietPeriod     bool          // only for a while
-	KeepRunning       bool          // the nodes run on at the end, for a script to look at
-	permanentCuts     []*simnet.Cut // of those that are left out
-	exclusionDraws    uint32        // nodes that may have been left out so far
-	siteLossDraws     uint32        // how often a datacentre might have been lost for good
+	inQuietPeriod     bool          // faults have stopped only temporarily
+	KeepRunning       bool          // skip the final shutdown, so that a scenario can inspect the nodes
+	permanentCuts     []*simnet.Cut // partitions that isolate the excluded nodes
+	exclusionDraws    uint32        // random draws so far for excluding a node
+	siteLossDraws     uint32        // random draws so far for losing a datacentre
 	Done              bool
-	Failure           *Failure  // the first
-	also              []Failure // what other checks found later; see ContinueAfterFailure
-	failedAt          uint64    // events by the first
+	Failure           *Failure  // first failure, or nil
+	also              []Failure // later failures of other checks (see ContinueAfterFailure)
+	failedAt          uint64    // event count at the first failure
 	ContinueOnFailure bool
-	Muted             bool   // judge by the outcome alone: what checks find on the way is ignored
-	Limit             uint64 // events after which it is over; 0: none
-	SkipHistoryCheck  bool   // nobody asks whether the history is linearizable
+	Muted             bool   // ignore violations passed to Report, so only the outcome counts
+	Limit             uint64 // maximum number of events, or 0 for no limit
+	SkipHistoryCheck  bool   // skip the linearizability check
 
 	Hash     uint64
-	out      io.Writer // readable trace, nil for none
-	Listener Listener  // nil for none
+	out      io.Writer // receives the text trace, may be nil
+	Listener Listener  // may be nil
 }
 
-// Laws are the tables that this world draws times from.
+// Durations holds the probability distributions from which a World draws delays and durations.
 type Durations struct {
 	Sync, Stall, Quick, Turn, Fault, Down, Rate, Think choice.Distribution
 	Redial, Silence, Replay, Haunt, Crawl              choice.Distribution
 }
 
-// Stats are counts of what happened in a run.
+// Stats holds the counters of a run.
 type Stats struct {
 	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
-	Snapshots                                                                               uint64 // installed
-	Overlaps                                                                                uint64 // events after which two would serve, or one an old state: only with Options.Drift
+	Snapshots                                                                               uint64 // snapshots installed
+	// Overlaps counts the events after which two nodes could serve consistent reads, or one could
+	// serve stale state. It is nonzero only with Options.Drift.
+	Overlaps uint64
 }
 
-// Add adds another run's counts.
+// Add adds the counters of another run to s.
 func (s *Stats) Add(o Stats) {
 	s.Events += o.Events
 	s.Messages += o.Messages
@@ -87,20 +89,21 @@ func (s *Stats) Add(o Stats) {
 	s.Overlaps += o.Overlaps
 }
 
-// maxEvents bounds a run without a higher Limit: what needs more is a storm (liveness).
+// maxEvents is the number of events after which a run fails the liveness check, because the cluster
+// is assumed to be in a livelock. A higher World.Limit overrides it.
 const maxEvents = 3_000_000
 
-// StartAll starts a process on every node.
+// StartAll schedules the start of a process on every node.
 func (w *World) StartAll() {
 	for _, n := range w.Nodes {
 		w.Push(Event{At: w.Now, Kind: EvStart, Node: uint8(n.Seat)})
 	}
 }
 
-// Trace lets the run print one readable line per event.
+// Trace makes the run write a human-readable trace to out, one line per event.
 func (w *World) Trace(out io.Writer) { w.out = out }
 
-// Run lets events happen until the run is over, and judges it.
+// Run processes events until the run ends, performs the end-of-run checks, and returns the result.
 func (w *World) Run() Result {
 	w.RunUntil(Never)
 	if w.Failure == nil || w.ContinueOnFailure {
@@ -114,14 +117,16 @@ func (w *World) Run() Result {
 	return w.result()
 }
 
-// RunUntil lets events happen up to true time t; a failed check or the end of
-// the run stops it earlier. A bug that panics is a failure of the run like any
-// other: the simulated process has ended.
+// RunUntil processes events up to simulated time t. It returns earlier if a check fails or the run
+// ends. A panic in the simulated code is recovered and recorded as a failure of the no-panic check.
 func (w *World) RunUntil(t int64) {
 	defer func() {
 		if p := recover(); p != nil {
-			if w.Failure == nil { // later ones may be the checks' own, which have seen what can't be
-				w.Fail("no-panic", "%v\n%s", p, debug.Stack()) // the stack is for people: no decision rests on it
+			// Report only a panic that is the first failure. After another failure, the checks
+			// themselves may panic on the inconsistent state.
+			if w.Failure == nil {
+				// The stack trace is only for diagnosis and does not influence any decision.
+				w.Fail("no-panic", "%v\n%s", p, debug.Stack())
 			}
 			w.Done = true
 		}
@@ -140,7 +145,7 @@ func (w *World) loop(t int64) {
 		w.Now = e.At
 		w.Stats.Events++
 		if w.Stats.Events > max(maxEvents, w.Limit) {
-			w.failAndEnd("liveness", "the cluster makes a storm: %d events by now, more than any run needs", w.Stats.Events)
+			w.failAndEnd("liveness", "event storm: the run has reached %d events, more than any healthy run needs", w.Stats.Events)
 			return
 		}
 		w.hashEvent(&e)
@@ -152,8 +157,8 @@ func (w *World) loop(t int64) {
 	}
 }
 
-// Handle lets one event happen. What belongs to a node waits while the node is
-// paused and is void in another process.
+// Handle processes one event. An event for a node's process is deferred while that process is
+// paused, and is discarded if the node has restarted since the event was scheduled.
 func (w *World) Handle(e *Event) {
 	switch e.Kind {
 	case EvStart:
@@ -185,11 +190,12 @@ func (w *World) Handle(e *Event) {
 	case EvScript:
 		e.Run()
 	default:
-		panic("sim: event of kind " + e.Kind.String())
+		panic("sim: unexpected event kind " + e.Kind.String())
 	}
 }
 
-// Choose makes one random choice; 0 is the default.
+// Choose makes and records one random decision. A result of 0 selects the default, which for a
+// fault means that it is not injected.
 func (w *World) Choose(id choice.Identity, kindOf choice.DecisionKind, odds choice.Odds) int {
 	id.Kind = kindOf
 	return w.Rec.Choose(id, odds, w.Now)
@@ -199,13 +205,13 @@ func (w *World) Choose(id choice.Identity, kindOf choice.DecisionKind, odds choi
 type Result struct {
 	Seed      uint64
 	Options   config.Options
-	Failure   *Failure // nil: nothing found
+	Failure   *Failure // nil if all checks passed
 	Also      []Failure
-	Hash      uint64 // over all events in order
+	Hash      uint64 // hash of all events, in order
 	Stats     Stats
 	Faults    config.FaultCounts
 	Marks     MarkCounts
-	Virtual   int64 // ns of true time that passed
+	Virtual   int64 // simulated duration of the run, in nanoseconds
 	Decisions []choice.Decision
 }
 
@@ -219,7 +225,7 @@ func (w *World) result() Result {
 		Virtual: w.Now, Decisions: w.Rec.Log}
 }
 
-// Fired reports whether a check found something.
+// Fired reports whether the named check failed during the run.
 func (r Result) Fired(check string) bool {
 	return r.Failure != nil && (r.Failure.Check == check || slices.ContainsFunc(r.Also, func(f Failure) bool { return f.Check == check }))
 }

@@ -6,17 +6,19 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// AllowsStaleMessages says whether messages of an earlier process of a node may reach a later one.
+// AllowsStaleMessages reports whether the options replay or delay messages enough for them to
+// arrive after a node has restarted.
 func (o *Options) AllowsStaleMessages() bool {
 	return o.Replay > 0 || o.LeaseReplay > 0 || o.StaleResponse > 0 || o.Delay == "late"
 }
 
-// DefaultDelta is how many instances behind its entry a change of voters is in force, unless the options say.
+// DefaultDelta is the default number of instances between a membership entry and the instance at
+// which the new voters take over.
 const DefaultDelta = 2*core.DefaultAlpha + 64
 
-// Window is how many instances may be in flight. With the rule of localities an
-// operator's order goes beyond the window of updates, which may be full of what a lost
-// datacentre keeps from being chosen; as far as acceptors take one (core's reach).
+// Window returns the maximum number of instances in flight. Under the locality rule, the normal
+// window can fill with updates that are blocked by a failed datacentre. Admin requests may
+// therefore exceed it, up to the limit that acceptors enforce.
 func (o *Options) Window() int {
 	if o.Rule == core.RuleLocality.String() {
 		return max(DefaultDelta, o.Delta)
@@ -24,14 +26,14 @@ func (o *Options) Window() int {
 	return core.DefaultAlpha
 }
 
-// flight is how many bytes may be undecided behind the first value, whatever that has: as many as
-// an acceptor takes.
+// FlightBytes returns the maximum total size of undecided values that an acceptor accepts. The
+// first value is not counted, regardless of its size.
 func (o *Options) FlightBytes() int {
 	f := cmp.Or(o.Flight, core.MaxFlightBytes)
 	return f + f/2
 }
 
-// RoleOf says what a node is by its configuration.
+// RoleOf describes the configured role of a node, for example "witness in dc1".
 func (o *Options) RoleOf(s core.Seat) string {
 	role := "voter"
 	switch {
@@ -46,30 +48,33 @@ func (o *Options) RoleOf(s core.Seat) string {
 	return role
 }
 
-// MaxNodes bounds the nodes of a world.
+// MaxNodes is the maximum number of nodes in a simulated cluster.
 const MaxNodes = 7
 
 // NodeName returns the configured name of a node.
 func NodeName(seat core.Seat) string { return "n" + string('0'+rune(seat)) }
 
-// SeatOf returns the seat of the node with that name.
+// SeatOf is the inverse of [NodeName].
 func SeatOf(name string) core.Seat { return core.Seat(name[1] - '0') }
 
-// Campaigns: what is expected of a cluster whose disks lose durable data.
+// A campaign determines how much durable data a run may destroy, and what is then expected of the
+// cluster.
 const (
-	// campaignRecoverable keeps every loss within the budget. All nodes that are not
-	// excused must converge.
+	// campaignRecoverable keeps data loss within the amount that the cluster can repair. All nodes
+	// that are not exempt must converge.
 	campaignRecoverable = "recoverable"
-	// campaignRefusal goes beyond now and then. Then nothing has to go on, but
-	// nobody may lie, and what can't go on must say so.
+	// CampaignRefusal occasionally destroys more data than the cluster can repair. Progress is then
+	// no longer required, but nodes must not return wrong results, and a node that cannot continue
+	// must report an error.
 	CampaignRefusal = "refusal"
 )
 
+// Campaigns lists the valid values of Options.Campaign.
 var Campaigns = []string{campaignRecoverable, CampaignRefusal}
 
-// What power losses tear: sectors are written whole or not at all; or the
-// bytes being written may be a mix; or, without "powersafe overwrite", the whole
-// sector may be.
+// The values of Options.Sectors, which determines how a power loss can tear a sector. SectorsAny
+// can corrupt the whole sector. SectorsPSOW ("powersafe overwrite") can corrupt only the bytes
+// being written. SectorsAtomic writes each sector completely or not at all.
 const (
 	SectorsAny    = "any"
 	SectorsPSOW   = "psow"

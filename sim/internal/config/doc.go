@@ -1,10 +1,18 @@
-// Package config says what a simulated run is like: its cluster, its clients, and how often
-// which fault is injected.
+// Package config defines the parameters of a simulated run: the cluster, the clients, and the rate
+// at which each fault is injected.
 //
-// A seed draws its own [Options] ([Swarm]), so that runs differ in kind and not only in luck:
-// many leave whole classes of faults out, and some are drawn for one subject ([PresetOf]).
-// Options have a text form, name=value,…, by which a run is repeated or changed.
+// [Swarm] derives a different set of [Options] from each seed (swarm testing). Many runs disable
+// whole classes of faults, and some use a preset that targets one subsystem (see [PresetOf]).
+// Options have a text form, a comma-separated list of name=value pairs, which is used to repeat or
+// modify a run.
 //
-// options.go has them all, with their text form; swarm.go, theme.go, bare.go and spec_options.go
-// draw them; fault.go lists the classes of faults; roles.go says what each node is.
+// # Reading order
+//
+//	options.go        all options and their text form
+//	fault.go          classes of faults
+//	roles.go          roles and locations of the nodes
+//	swarm.go          random options for a seed
+//	presets.go        presets that target one subsystem
+//	focused.go        short runs with a single kind of fault
+//	spec_options.go   runs that are validated against the TLA+ specification
 package config

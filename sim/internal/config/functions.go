@@ -7,18 +7,20 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Functions are the user functions of every node.
+// Functions returns the user functions that are registered on every simulated node.
 func Functions() command.Functions { return command.Functions{"move": move} }
 
-// move takes "from to" and moves a value, which it returns, with a mark of how many
-// keys there are. If there is nothing to move it has written and fails.
+// move parses its argument as "source target", moves the value from the source key to the target
+// key with the prefix "m", and returns the original value. It first writes the current key count to
+// the target, so a missing source key tests that the writes of a failed function are rolled back.
 func move(tx command.Tx, arg command.Option) (command.Option, error) {
 	source, target, ok := strings.Cut(string(arg.Bytes), " ")
-	switch { // functions may panic, and nothing happens
+	// Invalid arguments test that a panic in a user function leaves the state unchanged.
+	switch {
 	case !arg.Some:
 		panic("an argument is wanted")
 	case !ok:
-		panic(&source) // which stands elsewhere on each node
+		panic(&source) // a pointer, so the panic value differs between nodes
 	}
 	all := tx.Range(command.Open(), command.Open(), 100)
 	tx.Set(target, fmt.Appendf(nil, "%d keys", len(all)))

@@ -2,29 +2,31 @@ package config
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// KindGroup is a set of kinds of messages that a network may treat in its own way.
+// KindGroup is a set of message kinds that the network can drop selectively.
 type KindGroup uint8
 
 const (
-	GroupAccepts    KindGroup = iota // with values: what there is to vote for
-	GroupVotes                       // that were cast
-	GroupHeartbeats                  // and their answers
-	GroupElections                   // everything about who leads
-	GroupCatchUp                     // entries and snapshots
-	GroupHandOvers                   // a master's last words
+	GroupAccepts    KindGroup = iota // Accept messages that carry values
+	GroupVotes                       // acknowledgements of entries
+	GroupHeartbeats                  // heartbeats and their replies
+	GroupElections                   // pre-vote and phase 1 messages
+	GroupCatchUp                     // transfers of entries and snapshots
+	GroupHandOvers                   // leadership transfer messages
 	KindGroupEnd
 
-	GroupLeases = KindGroupEnd + 1 // leases and how they end; the options name no such group
+	// GroupLeases contains the messages that request, grant or release a lease. It cannot be
+	// selected by an option.
+	GroupLeases = KindGroupEnd + 1
 )
 
 var kindGroupNames = [...]string{"accepts", "votes", "heartbeats", "elections", "catch-up", "hand-overs"}
 
-// noKind is a name of no group; loseKinds are what the option lose-kind may say.
+// noKind is the value of the lose-kind option that selects no group.
 const noKind = "none"
 
 var loseKinds = append([]string{noKind}, kindGroupNames[:]...)
 
-// GroupKinds lists the kinds of each group.
+// GroupKinds lists the message kinds in each group.
 var GroupKinds = [...][]core.MessageKind{
 	GroupAccepts:    {core.KindAccept},
 	GroupVotes:      {core.KindAccepted, core.KindChosen},
@@ -38,7 +40,7 @@ var GroupKinds = [...][]core.MessageKind{
 // Has reports whether a message belongs to the group.
 func (g KindGroup) Has(msg core.Message) bool {
 	if m, ok := msg.(*core.Accept); ok && len(m.Values) == 0 {
-		return false // a commit notice
+		return false // an Accept without values only announces the commit index
 	}
 	kind := msg.Kind()
 	for _, k := range GroupKinds[g] {
@@ -49,7 +51,7 @@ func (g KindGroup) Has(msg core.Message) bool {
 	return false
 }
 
-// GroupNamed returns the group of a name; kindGroupEnd for any other.
+// GroupNamed returns the group with the given name, or KindGroupEnd if there is none.
 func GroupNamed(name string) KindGroup {
 	for g := range KindGroupEnd {
 		if kindGroupNames[g] == name {

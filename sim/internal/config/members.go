@@ -7,17 +7,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// MemberFaults are the classes that change which nodes vote, and what they lead to.
+// MemberFaults lists the fault classes that change the set of voters, and the classes that count
+// their effects.
 var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff, FaultMidChange}
 
-// Those of them that take a disk's promises, and those that are an operator's.
+// diskLosses contains the faults that make a node lose its promises. memberChanges contains the
+// membership changes that an operator requests.
 const (
 	diskLosses    FaultSet = 1<<FaultWipe | 1<<FaultLogLost | 1<<FaultUnmounted | 1<<FaultRollback
 	memberChanges FaultSet = 1<<FaultAdd | 1<<FaultRemove | 1<<FaultReplace | 1<<FaultPromote
 )
 
-// swarmMembers lets disks and members come and go in one run of six, whatever else it is about.
-// In the others no operator changes the voters: there a cluster keeps the size that was drawn.
+// swarmMembers enables membership changes and a random subset of disk losses in one of six runs,
+// independently of the preset. In the other runs, operators do not change the voters, so the
+// cluster keeps its initial size.
 func (o *Options) swarmMembers(s *choice.Stream) {
 	o.Faults &^= memberChanges
 	o.Addresses = s.Below(2) == 0
@@ -28,15 +31,15 @@ func (o *Options) swarmMembers(s *choice.Stream) {
 	o.swarmDelta(s)
 }
 
-// swarmDelta mostly brings boundaries near, so that a run has more of them. Waivers need the room
-// of the default.
+// swarmDelta usually picks a small delta, so that more membership changes complete within a run.
+// Runs under the locality rule keep the default, because waivers need the additional instances.
 func (o *Options) swarmDelta(s *choice.Stream) {
 	if o.Rule != core.RuleLocality.String() {
 		o.Delta = choice.Pick(s, 0, core.DefaultAlpha+1, core.DefaultAlpha+1, 24)
 	}
 }
 
-// AddSpares adds machines that are learners by their files.
+// AddSpares adds n nodes that are configured as learners, up to a total of MaxNodes.
 func (o *Options) AddSpares(n int) {
 	for ; n > 0 && o.Nodes < MaxNodes; n-- {
 		o.Learners = o.Learners.With(core.Seat(o.Nodes))
@@ -44,7 +47,8 @@ func (o *Options) AddSpares(n int) {
 	}
 }
 
-// focusedMembers is the focused run in which disks or members come and go, beside one other kind of trouble.
+// focusedMembers is the focused preset that combines disk losses or membership changes with one
+// other kind of fault.
 func focusedMembers(o *Options, s *choice.Stream) {
 	o.onlyFaults(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
 	o.Lease = 200 * time.Millisecond
@@ -53,13 +57,21 @@ func focusedMembers(o *Options, s *choice.Stream) {
 	o.Addresses = true
 	o.Faults |= choice.Pick(s, diskLosses, memberChanges, diskLosses|memberChanges, diskLosses|memberChanges, 1<<FaultRollback, 1<<FaultRollback|memberChanges)
 	o.focusedCluster(s)
-	o.AdminRequests, o.Diverge = choice.Pick(s, 0, 0, 400_000), choice.Pick(s, 0, 0, 0, 200_000)
+	o.AdminRequests = choice.Pick(s, 0, 0, 400_000)
+	o.Diverge = choice.Pick(s, 0, 0, 0, 200_000)
 	if s.Below(3) == 0 {
 		o.shortLog()
 	}
-	o.Delay, o.Sync, o.Lose = choice.Pick(s, "local", "lan", "distant"), choice.Pick(s, "fast", "slow"), choice.Pick(s, 0, 0, 100_000)
-	o.Clients, o.Ops, o.Period, o.JobCrash, o.LeaveOut = 2, 40, 10, choice.Pick(s, 0, 0, 10_000), s.Below(3) == 0
-	o.Rates[FaultMidChange], o.Replay = choice.Pick(s, 0, 100_000, 300_000), choice.Pick(s, 0, 0, 50_000)
+	o.Delay = choice.Pick(s, "local", "lan", "distant")
+	o.Sync = choice.Pick(s, "fast", "slow")
+	o.Lose = choice.Pick(s, 0, 0, 100_000)
+	o.Clients = 2
+	o.Ops = 40
+	o.Period = 10
+	o.JobCrash = choice.Pick(s, 0, 0, 10_000)
+	o.LeaveOut = s.Below(3) == 0
+	o.Rates[FaultMidChange] = choice.Pick(s, 0, 100_000, 300_000)
+	o.Replay = choice.Pick(s, 0, 0, 50_000)
 	if s.Below(4) == 0 {
 		o.Faults = o.Faults.With(FaultFlip)
 		o.DiskCorruption = choice.Million
@@ -67,15 +79,19 @@ func focusedMembers(o *Options, s *choice.Stream) {
 	o.swarmDelta(s)
 }
 
-// focusedCluster draws its nodes: with spare ones if an operator has a use for them, and often under the locality rule.
+// focusedCluster draws the cluster for focusedMembers. It adds spare nodes if membership changes
+// are enabled, and uses the locality rule in one of three runs.
 func (o *Options) focusedCluster(s *choice.Stream) {
 	spares := 0
 	if o.Faults&memberChanges != 0 {
-		o.Nodes, spares = choice.Pick(s, 1, 2, 3, 3, 3), 1+s.Below(2)
+		o.Nodes = choice.Pick(s, 1, 2, 3, 3, 3)
+		spares = 1+s.Below(2)
 	}
 	switch s.Below(3) {
 	case 0:
-		o.Datacentres, o.Rule, o.LoseSite = choice.Pick(s, 2, 3), core.RuleLocality.String(), 300_000
+		o.Datacentres = choice.Pick(s, 2, 3)
+		o.Rule = core.RuleLocality.String()
+		o.LoseSite = 300_000
 	case 1:
 		o.swarmRoles(s)
 	}

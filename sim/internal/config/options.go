@@ -11,134 +11,256 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// Options shape one run. Together with the seed they determine it completely.
-// All probabilities are in parts of a million, all times virtual.
+// Options holds the parameters of one run. Together with the seed, they determine the run
+// completely. Probabilities are in parts per million (ppm), and durations are in simulated time.
+// [Fields] maps each field to its name in the text form.
 type Options struct {
-	Nodes  int           // 1 to 7, voters unless they are learners
-	Lease  time.Duration // lease period of every node
-	Leases int           // length of the faulty part of the run, in lease periods
+	Nodes  int           // number of nodes, from 1 to MaxNodes, including learners
+	Lease  time.Duration // lease period of the nodes
+	Leases int           // duration of the fault injection phase, in lease periods
 
-	Delay     string // law of message delays
-	Lose      int    // per message
-	Duplicate int    // per message
-	FIFO      bool   // messages of a link don't overtake each other
+	Delay     string // name of the message delay distribution
+	Lose      int    // probability that a message is dropped
+	Duplicate int    // probability that a frame is delivered twice
+	FIFO      bool   // whether each link delivers messages in order
 
-	Sites         int    // nodes are dealt out to so many, in turn; 0: all are at one
-	Far           string // law of message delays from a site to a later one; "same": as within
-	FarBack       string // and from a site to an earlier one
-	ShareFrames   bool   // messages of one turn to one peer share a frame
-	Burst         int    // per message: a bad patch of its link begins, which swallows most
-	LoseKind      string // kinds of messages that get lost; "none"
-	LoseKindRate  int    // per message of those kinds
-	Bandwidth     int    // of a link, bytes per virtual second; 0: no bound
-	Queue         int    // bytes that may wait for it
-	Reset         int    // per frame: its connection breaks behind it
-	Corrupt       int    // per frame: it is damaged on its way
-	Replay        int    // per message: it comes again, much later
-	LeaseReplay   int    // per message about a lease or its end, eight times: likewise
-	StaleResponse int    // per answer to earlier ballots when one begins or is won: it comes again
+	// Sites is the number of network sites, to which nodes are assigned round-robin. Zero places
+	// all nodes at one site.
+	Sites int
+	// Far names the delay distribution for messages to a higher-numbered site. The value "same"
+	// selects the distribution used within a site.
+	Far string
+	// FarBack is like Far, but applies to messages to a lower-numbered site.
+	FarBack string
+	// ShareFrames packs the messages that one event loop iteration sends to a peer into one frame.
+	ShareFrames bool
+	// Burst is the probability that a message starts a loss burst, during which its link drops most
+	// messages.
+	Burst int
+	// LoseKind names the group of message kinds that is dropped selectively, or is "none".
+	LoseKind string
+	// LoseKindRate is the probability that a message in the group named by LoseKind is dropped.
+	LoseKindRate int
+	// Bandwidth is the capacity of each link in bytes per second, or 0 for no limit.
+	Bandwidth int
+	// Queue is the number of bytes that may wait for a link with limited bandwidth.
+	Queue int
+	// Reset is the probability that a connection is reset after a frame.
+	Reset int
+	// Corrupt is the probability that a frame is corrupted in transit.
+	Corrupt int
+	// Replay is the probability that a message is delivered again much later.
+	Replay int
+	// LeaseReplay is like Replay, but applies only to lease messages and is drawn eight times per
+	// message.
+	LeaseReplay int
+	// StaleResponse is the probability that each recent response to a node is replayed when the
+	// node starts or wins a ballot.
+	StaleResponse int
 
-	Sync    string // law of sync times
-	Stall   int    // per job that syncs
-	SlowJob int    // per job that applies or reads: it takes long
+	Sync    string // name of the distribution of fsync durations
+	Stall   int    // probability that a job that calls fsync stalls
+	SlowJob int    // probability that an apply or read job is delayed
 
-	Fault          int      // per slot of half a lease period
-	Faults         FaultSet // what may fill a slot
-	JobCrash       int      // per job that syncs: the node dies inside
-	OpenCrash      int      // per start: the node dies inside
-	Power          int      // per death that may be either: it is a power loss
-	Lost           int      // per pending operation of a power loss: it is lost
-	Torn           int      // per lost operation: it is torn instead
-	WritebackError int      // per crash: the system fails to write back what the process left, and tells nobody
-	Evict          int      // probability that the page cache drops dirty pages after a failed write-back
-	ExposeFreed    bool     // files that grow may show bytes of removed ones after a power loss
-	PartialWrite   int      // per death inside an operation: if it is a write, its beginning is there
-	Misread        int      // per job: one of its reads gives other bytes, once
+	// Fault is the probability of a fault in each time slot. A slot lasts half a lease period.
+	Fault int
+	// Faults is the set of classes that may be injected in a time slot.
+	Faults FaultSet
+	// JobCrash is the probability that a node crashes during a job that calls fsync.
+	JobCrash int
+	// OpenCrash is the probability that a node crashes during startup.
+	OpenCrash int
+	// Power is the probability that a crash of unspecified type is a power loss.
+	Power int
+	// Lost is the probability that a power loss discards each unsynced disk operation.
+	Lost int
+	// Torn is the probability that an operation is torn instead of being discarded by a power loss.
+	Torn int
+	// WritebackError is the probability that the kernel silently fails to write back the dirty
+	// pages of a crashed process.
+	WritebackError int
+	// Evict is the probability that the page cache drops dirty pages after a failed writeback.
+	Evict int
+	// ExposeFreed allows a file that grew before a power loss to contain data from deleted files.
+	ExposeFreed bool
+	// PartialWrite is the probability that a crash during a write leaves a prefix of the data in
+	// the file.
+	PartialWrite int
+	// Misread is the probability that one read in a job transiently returns corrupt data.
+	Misread int
 
-	OldVersion int // per start: the process is of the build before, which speaks one version less
+	// OldVersion is the probability that a node starts with the previous binary, which supports one
+	// protocol version less.
+	OldVersion int
 
-	ClockError    int  // clocks err by up to this; 19,600 is what the margin of two drift bounds of 2 % stands
-	Drift         bool // clocks may err by more than the declared bound: overlapping leases are counted, and reads may be stale
-	AdverseClocks bool // the master gets the slowest clock, the others the fastest
-	UnevenLeases  bool // nodes have different lease periods in their files
-	LoopPause     int  // per turn: the process stops right after it
-	ReadPause     int  // per read at a node that serves
-	ReadAlone     int  // per such stop: only the reader stops, and the rest of its process goes on
-	ReadHold      int  // per read: its reader is slow, and keeps the view meanwhile
+	// ClockError is the maximum error of a clock's rate, in ppm. The lease margin, which is twice
+	// the drift bound of 2%, tolerates up to 19,600.
+	ClockError int
+	// Drift allows clocks to exceed the declared drift bound. Overlapping leases are then counted
+	// instead of reported, and reads may be stale.
+	Drift bool
+	// AdverseClocks gives the master the slowest clock and the other nodes the fastest.
+	AdverseClocks bool
+	// UnevenLeases configures the nodes with different lease periods.
+	UnevenLeases bool
+	// LoopPause is the probability that a process pauses after an event loop iteration.
+	LoopPause int
+	// ReadPause is the probability that a process pauses while it serves a read.
+	ReadPause int
+	// ReadAlone is the probability that a pause during a read affects only the reader, while the
+	// rest of the process keeps running.
+	ReadAlone int
+	// ReadHold is the probability that a reader is slow and holds its view of the store for a long
+	// time.
+	ReadHold int
 
-	LeaveOut      bool // a minority never comes back: down or cut off for good
-	Diverge       int  // per slot: a store executes an update wrongly
-	LoseSite      int  // when all faults end: a whole datacentre never comes back, and is waived
-	QuietInterval int  // lease periods from one quiet period to the next, in which all must recover; 0: none
+	// LeaveOut keeps a minority of the nodes down or partitioned while the others must recover.
+	LeaveOut bool
+	// Diverge is the probability, per time slot, that one state machine applies an update
+	// incorrectly.
+	Diverge int
+	// LoseSite is the probability that a whole datacentre stays down after fault injection ends,
+	// and is waived by an operator.
+	LoseSite int
+	// QuietInterval is the number of lease periods between fault-free periods, during which the
+	// cluster must recover. Zero disables these periods.
+	QuietInterval int
 
-	Clients     int // concurrent clients, each with one operation under way
-	Ops         int // operations per client
-	Keys        int // distinct keys, skewed: low ones are hot
-	Ranges      bool
-	LongKeys    bool   // keys are long, and begin alike
-	EdgeSizes   bool   // many values are as long as something in a page or in memory, or a byte more or less
-	BinaryKeys  bool   // keys are the beginning of others, and hold any byte
-	Pipeline    int    // requests of a client that may be under way on one connection; up to 1: it waits for each
-	MaxPending  int    // updates that may wait in a process, and reads; 0: the defaults, more than ever wait
-	Think       string // law of the pause between a client's operations
-	ClientLose  int    // per request, and per answer
-	Wide        bool   // operations of all kinds, values from nothing to more than a page
-	Weak        int    // per query: it is content with an older state, and asks any node
-	Retry       int    // per update of unknown outcome: its client repeats it
-	LockOps     int    // per operation: it takes a lock or gives it back, in the same bytes as everybody's
-	Mixed       int    // per operation: it is a sequence of any steps
-	Users       int    // per operation: it changes or lists users; 0: no client has an identity
-	Bulk        int    // distinct keys of a load beside the clients that nobody reads; 0: none
-	MVCCClients int    // so many clients of each kind for the revised key space; not with Users
+	Clients int // number of concurrent clients
+	Ops     int // number of operations per client
+	Keys    int // number of distinct keys, accessed with a skew towards the first keys
+	Ranges  bool
+	// LongKeys uses keys with a common prefix of about 512 bytes.
+	LongKeys bool
+	// EdgeSizes pads many values to lengths at or near the size limits of the store's pages and
+	// buffers.
+	EdgeSizes bool
+	// BinaryKeys uses keys that are prefixes of each other and contain the bytes 0x00 and 0xff.
+	BinaryKeys bool
+	// Pipeline is the maximum number of requests in flight on a client connection. Values below 2
+	// disable pipelining.
+	Pipeline int
+	// MaxPending limits the number of updates, and of reads, that may be queued in a process. Zero
+	// selects the defaults, which a run never reaches.
+	MaxPending int
+	// Think names the distribution of a client's pause between operations.
+	Think string
+	// ClientLose is the probability that a client request or response is lost.
+	ClientLose int
+	// Wide enables all types of operations, with values that range from empty to several pages.
+	Wide bool
+	// Weak is the probability that a query accepts stale data and may be sent to any node.
+	Weak int
+	// Retry is the probability that a client retries an update whose outcome is unknown.
+	Retry int
+	// LockOps is the probability that an operation acquires or releases a lock. The encoding of
+	// these updates is identical for all clients.
+	LockOps int
+	// Mixed is the probability that an operation is a sequence of random updates.
+	Mixed int
+	// Users is the probability that an operation changes or lists users. If it is 0, all clients
+	// are anonymous.
+	Users int
+	// Bulk is the number of distinct keys in a write-only background workload. Zero disables this
+	// workload.
+	Bulk int
+	// MVCCClients is the number of MVCC clients of each type. It is ignored if Users is set.
+	MVCCClients int
 
-	Datacentres int          // nodes are dealt out to so many, in turn; 0: none is named
-	Rule        string       // "majority" or "locality"
-	Witnesses   core.SeatSet // vote, but serve no data
-	Learners    core.SeatSet // have no vote until an operator gives them one
-	Preferred   core.SeatSet // lead whenever they can
-	Masters     core.SeatSet // the only ones that may lead; none: any
-	Addresses   bool         // nodes have addresses, which the log keeps
-	Delta       int          // instances from a change of voters to its boundary; 0: the default
+	// Datacentres is the number of datacentres, to which nodes are assigned round-robin. If it is
+	// 0, nodes have no datacentre.
+	Datacentres int
+	Rule        string       // quorum rule: "majority" or "locality"
+	Witnesses   core.SeatSet // nodes that vote but serve no data
+	Learners    core.SeatSet // nodes that do not vote until an operator promotes them
+	Preferred   core.SeatSet // nodes that are preferred as master
+	Masters     core.SeatSet // nodes that may be master, or empty to allow all
+	Addresses   bool         // whether nodes have addresses, which are stored in the log
+	// Delta is the number of instances after which a membership change takes effect, or 0 for the
+	// default.
+	Delta int
 
-	MaxEntries  int // of a log segment; 0: no rule
-	Cache       int // bytes of log kept in memory; 0: the default, more than a run writes
-	Batch       int // bytes of log written at a time, about; 0: the default, more than ever waits
-	Flight      int // bytes of undecided values, unless there is one only; 0: the default, more than clients send
-	Segment     int // bytes of a log segment; 0: the default, more than a run writes
-	Retain      int // entries of the log that stay below the checkpoints
-	Hold        int // how long a peer that was fed holds the log, in tenths of a lease; 0: the default
-	Compress    bool
-	Reserve     int // bytes of log reserved for a full disk
-	Preallocate int // bytes of zeros that are written ahead of the log at a time
+	// MaxEntries is the maximum number of entries in a log segment, or 0 for no limit.
+	MaxEntries int
+	// Cache is the size of the in-memory log cache in bytes. Zero selects the default, which a run
+	// never fills.
+	Cache int
+	// Batch is the approximate maximum size of one log write in bytes. Zero selects the default,
+	// which a run never reaches.
+	Batch int
+	// Flight limits the total size of undecided values in bytes, although a single value may exceed
+	// it. Zero selects the default, which a run never reaches.
+	Flight int
+	// Segment is the maximum size of a log segment in bytes. Zero selects the default, which a run
+	// never reaches.
+	Segment int
+	// Retain is the number of log entries that are kept although checkpoints cover them.
+	Retain int
+	// Hold is how long a peer that is catching up prevents log truncation, in tenths of a lease
+	// period. Zero selects the default.
+	Hold     int
+	Compress bool
+	// Reserve is the number of bytes that the log sets aside for use when the disk is full.
+	Reserve int
+	// Preallocate is the number of bytes by which a log segment is extended with zeros ahead of
+	// writes.
+	Preallocate int
 
-	FreezeEntries int // keys written until the next freeze point; 0: the default, more than a run writes
-	FreezeBytes   int // or keys and values, bytes; 0: the default
-	Period        int // or time with changes, in tenths of a lease; 0: the default
-	Pages         int // page cache, bytes
-	Slice         int // pages that a slice of a checkpoint writes, about; 0: the default, more than most checkpoints have
-	Chunk         int // of a snapshot, bytes; 0: the default
-	Skip          int // bytes of replay from which on a snapshot may take their place; 0: the default, more than a run writes
-	Vacuum        int // free pages from which on a store's file is made smaller; 0: the default, more than a run frees
+	// FreezeEntries is the number of written keys that triggers a checkpoint. Zero selects the
+	// default, which a run never reaches.
+	FreezeEntries int
+	// FreezeBytes is the size of written keys and values that triggers a checkpoint. Zero selects
+	// the default.
+	FreezeBytes int
+	// Period is the time after which pending changes trigger a checkpoint, in tenths of a lease
+	// period. Zero selects the default.
+	Period int
+	// Pages is the size of the store's page cache in bytes.
+	Pages int
+	// Slice is the approximate number of pages that one step of a checkpoint writes. Zero selects
+	// the default, which most checkpoints do not reach.
+	Slice int
+	// Chunk is the size of a snapshot chunk in bytes, or 0 for the default.
+	Chunk int
+	// Skip is the minimum log replay in bytes that a snapshot must save to be offered. Zero selects
+	// the default, which a run never reaches.
+	Skip int
+	// Vacuum is the number of free pages at which the store file is shrunk. Zero selects the
+	// default, which a run never reaches.
+	Vacuum int
 
-	DiskCorruption   int    // per slot of a class that loses durable bytes: it does
-	HeaderCorruption int    // per such loss: it is in what a file of the log begins with
-	Campaign         string // "recoverable" or "refusal": how much of that
-	Sectors          string // what power losses tear: "any" bytes of a sector, "psow": of what is written, "atomic": nothing
-	Images           bool   // a power loss leaves one of all its legal images, if they are few
+	// DiskCorruption is the probability that a scheduled disk corruption fault is actually
+	// injected.
+	DiskCorruption int
+	// HeaderCorruption is the probability that a disk corruption targets the header of a log file.
+	HeaderCorruption int
+	// Campaign is "recoverable" if data loss must remain repairable, or "refusal" if it may exceed
+	// that limit.
+	Campaign string
+	// Sectors determines how a power loss tears sectors. It is [SectorsAny], [SectorsPSOW] or
+	// [SectorsAtomic].
+	Sectors string
+	// Images makes a power loss choose uniformly among all possible disk images when few operations
+	// are unsynced.
+	Images bool
 
-	AdminRequests int // per slot of half a lease period: an operator's order
+	// AdminRequests is the probability of an admin request in each time slot of half a lease
+	// period.
+	AdminRequests int
 
-	Rates [faultEnd]int // of classes of faults that have no other option (see FaultClass.PPM)
+	// Rates holds the injection probabilities of the fault classes that have no dedicated option.
+	// See FaultClass.PPM.
+	Rates [faultEnd]int
 }
 
-// Calm returns options without any fault.
+// FaultFree returns options for a three-node cluster in which no faults are injected.
 func FaultFree() Options {
 	return Options{Nodes: 3, Lease: time.Second, Leases: 6, Delay: "local", FIFO: true, Far: sameDelay, FarBack: sameDelay, LoseKind: noKind,
 		Sync: "fast", Power: 500_000, Lost: 500_000,
 		Clients: 2, Ops: 20, Keys: 4, Ranges: true, Think: "spread", Rule: "majority", Campaign: campaignRecoverable, Sectors: SectorsAny, MaxEntries: 64, Retain: 1 << 30, Pages: 1 << 20}
 }
 
-// field makes one option printable, parsable and checkable.
+// field describes how one option is formatted, parsed and validated.
 type field struct {
 	Name  string
 	Print func(*Options) string
@@ -151,7 +273,7 @@ func intField(name string, lo, hi int, at func(*Options) *int) field {
 		Parse: func(o *Options, s string) error {
 			n, err := strconv.Atoi(s)
 			if err != nil || n < lo || n > hi {
-				return fmt.Errorf("sim: option %s=%s: a number from %d to %d is wanted", name, s, lo, hi)
+				return fmt.Errorf("sim: option %s=%s: must be a number from %d to %d", name, s, lo, hi)
 			}
 			*at(o) = n
 			return nil
@@ -167,7 +289,7 @@ func nameField(name string, allowed []string, at func(*Options) *string) field {
 		Print: func(o *Options) string { return *at(o) },
 		Parse: func(o *Options, s string) error {
 			if !slices.Contains(allowed, s) {
-				return fmt.Errorf("sim: option %s=%s: one of %s is wanted", name, s, strings.Join(allowed, ", "))
+				return fmt.Errorf("sim: option %s=%s: must be one of %s", name, s, strings.Join(allowed, ", "))
 			}
 			*at(o) = s
 			return nil
@@ -179,13 +301,13 @@ func boolField(name string, at func(*Options) *bool) field {
 		Print: func(o *Options) string { return strconv.FormatBool(*at(o)) },
 		Parse: func(o *Options, s string) (err error) {
 			if *at(o), err = strconv.ParseBool(s); err != nil {
-				return fmt.Errorf("sim: option %s=%s: true or false is wanted", name, s)
+				return fmt.Errorf("sim: option %s=%s: must be true or false", name, s)
 			}
 			return nil
 		}}
 }
 
-// seatsField is a set of nodes, "n0+n3".
+// seatsField returns the field for an option that holds a set of nodes, such as "n0+n3".
 func seatsField(name string, at func(*Options) *core.SeatSet) field {
 	return field{Name: name,
 		Print: func(o *Options) string { return SeatNames(*at(o)) },
@@ -197,7 +319,7 @@ func seatsField(name string, at func(*Options) *core.SeatSet) field {
 					break
 				}
 				if err != nil || seat < 0 || seat >= MaxNodes {
-					return fmt.Errorf("sim: option %s=%s: none, or n0 to n%d joined by + is wanted", name, s, MaxNodes-1)
+					return fmt.Errorf("sim: option %s=%s: must be none, or node names from n0 to n%d joined by +", name, s, MaxNodes-1)
 				}
 				all = all.With(core.Seat(seat))
 			}
@@ -206,7 +328,7 @@ func seatsField(name string, at func(*Options) *core.SeatSet) field {
 		}}
 }
 
-// SeatNames prints a set of nodes, "n0+n3".
+// SeatNames formats a set of nodes, for example as "n0+n3". It returns "none" for the empty set.
 func SeatNames(set core.SeatSet) string {
 	var names []string
 	for s := range core.Seat(MaxNodes) {
@@ -220,7 +342,7 @@ func SeatNames(set core.SeatSet) string {
 	return strings.Join(names, "+")
 }
 
-// Fields are all options, in the order in which they are printed.
+// Fields lists all options in the order in which they are printed.
 var Fields = append([]field{
 	intField("nodes", 1, MaxNodes, func(o *Options) *int { return &o.Nodes }),
 	{Name: "lease",
@@ -228,7 +350,7 @@ var Fields = append([]field{
 		Parse: func(o *Options, s string) error {
 			d, err := time.ParseDuration(s)
 			if err != nil || d < 100*time.Millisecond || d > time.Hour {
-				return fmt.Errorf("sim: option lease=%s: a duration from 100ms to 1h is wanted", s)
+				return fmt.Errorf("sim: option lease=%s: must be a duration from 100ms to 1h", s)
 			}
 			o.Lease = d
 			return nil
@@ -335,7 +457,7 @@ var Fields = append([]field{
 	ppmField("orders", func(o *Options) *int { return &o.AdminRequests }),
 }, rateFields()...)
 
-// rateFields are the options of classes of faults that have nothing but a rate.
+// rateFields returns one option for each fault class that is configured through Options.Rates.
 func rateFields() []field {
 	var all []field
 	for f := range faultEnd {
@@ -359,12 +481,12 @@ next:
 				continue next
 			}
 		}
-		return fmt.Errorf("sim: option faults: %q is none of %s", name, (FaultSet(1<<SlotFaults) - 1).String())
+		return fmt.Errorf("sim: option faults: %q is not one of %s", name, (FaultSet(1<<SlotFaults) - 1).String())
 	}
 	return nil
 }
 
-// String prints all options as "name=value,…", which ParseOptions reads.
+// String formats all options as comma-separated name=value pairs, which [ParseOptions] accepts.
 func (o Options) String() string {
 	parts := make([]string, len(Fields))
 	for i, f := range Fields {
@@ -373,7 +495,7 @@ func (o Options) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Beside prints the options that differ from those of base, for ParseOptions with it.
+// Diff is like String, but includes only the options that differ from base.
 func (o Options) Diff(base Options) string {
 	var parts []string
 	for _, f := range Fields {
@@ -384,7 +506,8 @@ func (o Options) Diff(base Options) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseOptions changes base by "name=value,…" and returns the result.
+// ParseOptions parses comma-separated name=value pairs and returns base with these options changed.
+// It returns an error for an unknown name or an invalid value.
 func ParseOptions(base Options, text string) (Options, error) {
 next:
 	for _, part := range strings.Split(text, ",") {
@@ -401,7 +524,7 @@ next:
 				continue next
 			}
 		}
-		return Options{}, fmt.Errorf("sim: no option is named %q", name)
+		return Options{}, fmt.Errorf("sim: unknown option %q", name)
 	}
 	return base, nil
 }

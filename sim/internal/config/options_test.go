@@ -21,13 +21,13 @@ func TestOptionErrors(t *testing.T) {
 		"nodes=x":       "from 1 to 7",
 		"lose=1000001":  "from 0 to 1000000",
 		"delay=light":   "local, lan, wan, late",
-		"faults=a+b":    `"a" is none of crash+power`,
+		"faults=a+b":    `"a" is not one of crash+power`,
 		"lease=1":       "100ms to 1h",
 		"fifo=perhaps":  "true or false",
-		"speed=1":       `no option is named "speed"`,
-		"nodes=3, x=y":  `no option is named "x"`,
+		"speed=1":       `unknown option "speed"`,
+		"nodes=3, x=y":  `unknown option "x"`,
 		"rate=-5":       "from 0",
-		"faults=crash+": `"" is none of`,
+		"faults=crash+": `"" is not one of`,
 	} {
 		_, err := ParseOptions(FaultFree(), text)
 		require.ErrorContains(t, err, want, text)
@@ -43,7 +43,7 @@ func TestOptionsThatDontGoTogether(t *testing.T) {
 		"rule=locality":         "needs a datacentre",
 		"nodes=2,masters=n0+n4": "",
 		"witnesses=n0+n1+n2":    "no node could ever be master",
-		"uneven=true,lease=1h":  "lease period 2h0m0s",
+		"uneven=true,lease=1h":  "lease period is 2h0m0s",
 	} {
 		o, err := ParseOptions(FaultFree(), text)
 		require.NoError(t, err, text)
@@ -59,7 +59,7 @@ func TestOptionsThatDontGoTogether(t *testing.T) {
 	}
 }
 
-// What a user wants holds for every seed, whatever that drew for the configuration file.
+// Explicit options take precedence over the cluster configuration that a seed draws.
 func TestOptionsOfSeedsGiveWay(t *testing.T) {
 	for _, text := range []string{"masters=n0", "learners=n1,nodes=3", "witnesses=n0,nodes=4", "rule=locality", "datacentres=0", "nodes=1"} {
 		for seed := range uint64(300) {
@@ -76,7 +76,7 @@ func TestOptionsOfSeedsGiveWay(t *testing.T) {
 }
 
 // The swarm reaches both ends of every option: a fault that no seed draws would
-// be tested by nobody.
+// never be tested.
 func TestSwarmReachesEverything(t *testing.T) {
 	var all FaultSet
 	seen := map[string]map[string]bool{}

@@ -10,9 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// What the options make of the nodes: who votes, who serves, where they stand.
+// This file derives the role, location and configuration of each node from the options.
 
-// Trim takes seats out of the roles that no node has.
+// Trim removes nonexistent nodes from Witnesses, Learners, Preferred and Masters.
 func (o *Options) Trim() {
 	all := core.SeatSet(1)<<o.Nodes - 1
 	for _, set := range []*core.SeatSet{&o.Witnesses, &o.Learners, &o.Preferred, &o.Masters} {
@@ -20,7 +20,7 @@ func (o *Options) Trim() {
 	}
 }
 
-// Voters returns the seats that found the cluster.
+// Voters returns the initial voters, which bootstrap the cluster.
 func (o *Options) Voters() (set core.SeatSet) {
 	for s := range core.Seat(o.Nodes) {
 		if !o.Learners.Has(s) {
@@ -30,7 +30,7 @@ func (o *Options) Voters() (set core.SeatSet) {
 	return set
 }
 
-// Datacentre returns where a seat stands; "" if none is named.
+// Datacentre returns the name of a node's datacentre, or "" if datacentres are disabled.
 func (o *Options) Datacentre(s core.Seat) string {
 	if o.Datacentres == 0 {
 		return ""
@@ -38,7 +38,8 @@ func (o *Options) Datacentre(s core.Seat) string {
 	return "dc" + string('0'+rune(int(s)%o.Datacentres))
 }
 
-// Address returns that of a node which has moved so often to another machine; "" if nodes have none.
+// Address returns the address of a node that has moved to a new machine the given number of times.
+// It returns "" if addresses are disabled.
 func (o *Options) Address(s core.Seat, moves int) string {
 	if !o.Addresses {
 		return ""
@@ -46,16 +47,16 @@ func (o *Options) Address(s core.Seat, moves int) string {
 	return fmt.Sprintf("10.0.%d.%d", moves, s)
 }
 
-// sameDelay says that messages between sites take as long as those within; farDelayNames
-// are what the options of such delays may say.
+// sameDelay is the value of Far and FarBack that gives messages between sites the same delay as
+// messages within a site.
 const sameDelay = "same"
 
 var farDelayNames = append([]string{sameDelay}, choice.MessageDelayNames...)
 
-// Site returns where a seat stands in the network.
+// Site returns the index of the network site that contains a node.
 func (o *Options) Site(s core.Seat) int { return int(s) % max(o.Sites, 1) }
 
-// DelayBetween returns the name of the law of delays of a directed link.
+// DelayBetween returns the name of the delay distribution for messages from one node to another.
 func (o *Options) DelayBetween(from, to core.Seat) string {
 	switch a, b := o.Site(from), o.Site(to); {
 	case a < b && o.Far != sameDelay:
@@ -66,7 +67,8 @@ func (o *Options) DelayBetween(from, to core.Seat) string {
 	return o.Delay
 }
 
-// Roles fills in what the configuration file says about all nodes.
+// ApplyRoles sets the fields of c that describe the cluster: its nodes, the quorum rule, the
+// eligible and preferred masters, and the membership delta.
 func (o *Options) ApplyRoles(c *core.Config) {
 	c.Seats = make([]core.SeatConfig, o.Nodes)
 	for s := range core.Seat(o.Nodes) {
@@ -80,7 +82,7 @@ func (o *Options) ApplyRoles(c *core.Config) {
 	c.Delta = uint32(o.Delta)
 }
 
-// period returns the lease period in a node's configuration file.
+// PeriodOf returns the lease period that node s is configured with.
 func (o *Options) PeriodOf(s core.Seat) time.Duration {
 	if !o.UnevenLeases {
 		return o.Lease
@@ -88,22 +90,23 @@ func (o *Options) PeriodOf(s core.Seat) time.Duration {
 	return o.Lease * []time.Duration{2, 1, 4}[int(s)%3] / 2
 }
 
-// Fit says why core would refuse a configuration file that the options make: each of
-// them is right by itself, and some don't go together.
+// Validate returns an error if package core would reject the configuration of any node. Options
+// that are individually valid can still conflict with each other.
 func (o Options) Validate() error {
 	o.Trim()
 	for s := range core.Seat(o.Nodes) {
 		c := core.Config{Self: s, Incarnation: core.Incarnation{1}, LeasePeriod: o.PeriodOf(s)}
 		o.ApplyRoles(&c)
 		if err := c.Validate(); err != nil {
-			return fmt.Errorf("sim: options that don't go together: %w", err)
+			return fmt.Errorf("sim: incompatible options: %w", err)
 		}
 	}
 	return nil
 }
 
-// With changes options by "name=value,…", as ParseOptions does. What the seed drew for the
-// configuration file gives way where it doesn't go together with these changes.
+// With applies changes as [ParseOptions] does and validates the result. If the changes conflict
+// with the cluster configuration in o, With resets the roles, datacentres, quorum rule and uneven
+// leases, and then applies the changes again.
 func (o Options) With(changes string) (Options, error) {
 	changed, err := ParseOptions(o, changes)
 	if err != nil || changed.Validate() == nil {
@@ -113,14 +116,16 @@ func (o Options) With(changes string) (Options, error) {
 	o.Learners = 0
 	o.Preferred = 0
 	o.Masters = 0
-	o.Datacentres, o.Rule, o.UnevenLeases = 2, core.RuleMajority.String(), false
+	o.Datacentres = 2
+	o.Rule = core.RuleMajority.String()
+	o.UnevenLeases = false
 	if changed, err = ParseOptions(o, changes); err == nil {
 		err = changed.Validate()
 	}
 	return changed, err
 }
 
-// Files fills in how a node writes its log and its checkpoints.
+// ApplyStorage sets the fields of c that control the log, checkpoints, snapshots and queue limits.
 func (o *Options) ApplyStorage(c *replica.Config) {
 	c.TLogMaxEntries = o.MaxEntries
 	c.LogCacheBytes = int64(o.Cache)
@@ -129,13 +134,16 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.Compress = o.Compress
 	c.Reserve = int64(o.Reserve)
 	c.BatchBytes = o.Batch
-	if o.Segment > 0 { // else a whole large one would be prepared
+	// With the default segment size, preallocation would write a very large file.
+	if o.Segment > 0 {
 		c.Preallocate = int64(o.Preallocate)
 	}
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
 	c.ChunkBytes = o.Chunk
 	c.Core.FlightBytes = o.Flight
-	if o.Chunk > 0 && o.Bulk > 100 { // else the bound of the liveness phase is too short for all chunks
+	// A large store needs larger chunks. Otherwise a snapshot transfer would exceed the deadline of
+	// the liveness check.
+	if o.Chunk > 0 && o.Bulk > 100 {
 		c.ChunkBytes = 10 * max(o.Chunk, 2000)
 	}
 	if o.MaxPending > 0 {
@@ -145,11 +153,11 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10
 }
 
-// maxPendingBytes is how much room there is where little may wait: for the largest update that
-// clients send, and a few small ones.
+// maxPendingBytes is the limit on queued bytes when Options.MaxPending is set. It is enough for the
+// largest update that clients send and a few small updates.
 const maxPendingBytes = 24_000
 
-// Standers returns those of some voters that may lead.
+// Eligible returns the subset of voters that may become master.
 func (o *Options) Eligible(voters core.SeatSet) core.SeatSet {
 	set := voters &^ o.Witnesses
 	if o.Masters != 0 {
@@ -158,7 +166,8 @@ func (o *Options) Eligible(voters core.SeatSet) core.SeatSet {
 	return set
 }
 
-// Viable says whether some voters can lead, and get updates chosen, with those that are out gone for good.
+// Viable reports whether the voters can still elect a master and commit updates if the nodes in out
+// fail permanently.
 func (o *Options) Viable(voters, out core.SeatSet) bool {
 	for d := range o.Datacentres {
 		if o.Rule == core.RuleLocality.String() && o.Lacks(voters, voters&^out, d) {
@@ -168,13 +177,14 @@ func (o *Options) Viable(voters, out core.SeatSet) bool {
 	return o.CanElect(voters, out)
 }
 
-// Elects says whether the voters that are not out are a majority, and one of them may lead.
+// CanElect reports whether the voters that are not in out form a majority that includes a node
+// eligible to be master.
 func (o *Options) CanElect(voters, out core.SeatSet) bool {
 	left := voters &^ out
 	return 2*left.Len() > voters.Len() && o.Eligible(left) != 0
 }
 
-// SeatsIn returns the seats of a datacentre.
+// SeatsIn returns the nodes in the datacentre with the given index.
 func (o *Options) SeatsIn(datacentre int) (set core.SeatSet) {
 	for s := range core.Seat(o.Nodes) {
 		if int(s)%o.Datacentres == datacentre {
@@ -184,7 +194,7 @@ func (o *Options) SeatsIn(datacentre int) (set core.SeatSet) {
 	return set
 }
 
-// Lacks reports whether a set has nobody of a datacentre that has voters.
+// Lacks reports whether the datacentre contains at least one of the voters but no node of set.
 func (o *Options) Lacks(voters, set core.SeatSet, datacentre int) bool {
 	return o.hasNodeIn(voters, datacentre) && !o.hasNodeIn(set, datacentre)
 }
@@ -193,8 +203,8 @@ func (o *Options) hasNodeIn(set core.SeatSet, datacentre int) bool {
 	return set&o.SeatsIn(datacentre) != 0
 }
 
-// swarmRoles deals out roles: mostly none. Whatever it draws is a configuration
-// that core accepts.
+// swarmRoles draws datacentres and special roles, although most runs have none. The result is
+// always a valid configuration.
 func (o *Options) swarmRoles(s *choice.Stream) {
 	o.Rule = core.RuleMajority.String()
 	voters := o.Nodes
@@ -213,7 +223,8 @@ func (o *Options) swarmRoles(s *choice.Stream) {
 			o.Witnesses = o.Witnesses.With(w)
 		}
 	}
-	if s.Below(6) == 0 { // the newcomer takes a seat behind the others
+	// A learner is added as an extra node, so that the number of voters stays the same.
+	if s.Below(6) == 0 {
 		o.Learners = o.Learners.With(core.Seat(o.Nodes))
 		o.Nodes++
 	}
@@ -231,6 +242,6 @@ func (o *Options) swarmRoles(s *choice.Stream) {
 		o.Preferred = o.Preferred.With(full()).With(full())
 	case 3:
 		o.Masters = o.Masters.With(full())
-	default: // anybody leads who may
+	default: // no preferred or forced masters
 	}
 }

@@ -7,16 +7,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// SpecOptions are a seed's own options, made short enough for a model checker that
-// walks every step, and without what other specs than TLogPaxos treat: lost disks and
-// identities, datacentres, damage, clocks that err by more than they may. A sample of
-// them has clusters of all sizes, and runs about each of specPresets.
+// SpecOptions returns the options of a seed, adapted for trace validation against the TLogPaxos
+// specification. The run is shortened, because the model checker examines every step. Features that
+// other specifications cover are disabled: lost disks and identities, datacentres, disk corruption
+// and excessive clock drift. The seed also selects the cluster size and one of specPresets.
 func SpecOptions(seed uint64) Options {
 	o := Swarm(seed)
 	s := choice.NamedStream(seed, "options/spec")
 	o.specCluster(s)
-	o.Lease, o.Leases = choice.Pick(s, 500*time.Millisecond, time.Second, 2*time.Second), 3+s.Below(4)
-	o.Clients, o.Ops = 1+s.Below(2), 5+s.Below(10)
+	o.Lease = choice.Pick(s, 500*time.Millisecond, time.Second, 2*time.Second)
+	o.Leases = 3+s.Below(4)
+	o.Clients = 1+s.Below(2)
+	o.Ops = 5+s.Below(10)
 	o.Datacentres = 0
 	o.Rule = "majority"
 	o.Sites = 0
@@ -27,13 +29,15 @@ func SpecOptions(seed uint64) Options {
 	o.UnevenLeases = false
 	o.Drift = false
 	o.ReadPause = 0
-	// what comes together is one instance, and there is less to tell
+	// Pipelined requests would be batched into one instance, which makes the trace less
+	// informative.
 	o.Pipeline = 0
 	o.MaxPending = 0
-	// the spec's disk has all of a step or nothing
+	// In the specification, the disk writes of a step are atomic.
 	o.Campaign = campaignRecoverable
 	o.Batch = 0
-	o.Flight = 0 // it proposes again in one step
+	// In the specification, a new master proposes all recovered values in one step.
+	o.Flight = 0
 	o.Addresses = false
 	o.Delta = 0
 	o.Users = 0
@@ -41,8 +45,9 @@ func SpecOptions(seed uint64) Options {
 	return o
 }
 
-// specCluster draws who is there: mostly three voters, but every size has its own quorums,
-// and a learner takes up what it never voted for.
+// specCluster draws the nodes of the cluster. Three voters are most common, but other sizes are
+// included because their quorums differ. Four-node clusters include a learner, which stores values
+// that it never voted for.
 func (o *Options) specCluster(s *choice.Stream) {
 	o.Nodes = choice.Pick(s, 1, 3, 3, 3, 3, 4, 5, 5)
 	o.Learners = 0
@@ -58,20 +63,23 @@ func (o *Options) specCluster(s *choice.Stream) {
 	}
 }
 
-// specPresets are what a run may be about.
+// specPresets lists the scenarios from which SpecOptions chooses.
 var specPresets = []func(o *Options, s *choice.Stream){
-	func(o *Options, s *choice.Stream) { // masters come and go
+	// Crashes and partitions cause frequent elections.
+	func(o *Options, s *choice.Stream) {
 		o.Faults = (o.Faults &^ specFaults).With(choice.Pick(s, FaultCrash, FaultPower, FaultKillMaster, FaultPowerAll)).
 			With(choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultAccepts, FaultPauseMaster))
 		o.Fault = max(o.Fault, 300_000)
 		o.AdminRequests = 100_000
 	},
-	func(o *Options, s *choice.Stream) { // they hand over, and die in the middle of it
+	// Masters transfer leadership, and nodes fail during the transfer.
+	func(o *Options, s *choice.Stream) {
 		o.Faults = FaultSet(0).With(FaultDropMaster).With(choice.Pick(s, FaultCrash, FaultKillMaster, FaultMasterLink))
 		o.specSimplify()
 		o.AdminRequests = 400_000
 	},
-	func(o *Options, s *choice.Stream) { // a node that was away needs a snapshot
+	// A node falls so far behind that it needs a snapshot.
+	func(o *Options, s *choice.Stream) {
 		o.Faults = FaultSet(0).With(FaultIsolate).With(choice.Pick(s, FaultIsolateOutbound, FaultRestart, FaultPower))
 		o.specSimplify()
 		o.MaxEntries = 1
@@ -79,11 +87,14 @@ var specPresets = []func(o *Options, s *choice.Stream){
 		o.Retain = 0
 		o.Hold = 1
 		o.Segment = 0
-		o.Clients, o.Ops, o.Think = 2, 25+s.Below(15), "spread"
+		o.Clients = 2
+		o.Ops = 25+s.Below(15)
+		o.Think = "spread"
 	},
 }
 
-// specSimplify leaves a run to its faults: what they do takes the others to go on meanwhile.
+// specSimplify disables message loss and slow disks, because the faults of a preset only have the
+// intended effect if the unaffected nodes keep making progress.
 func (o *Options) specSimplify() {
 	o.Delay = "lan"
 	o.Sync = "fast"
@@ -97,6 +108,7 @@ func (o *Options) specSimplify() {
 	o.AdminRequests = 0
 }
 
-// specFaults take durable bytes, or whole disks, or change the voters.
+// specFaults contains the faults that the specification does not model: loss of durable data, loss
+// of whole disks, and membership changes.
 var specFaults = (diskLosses | memberChanges).With(FaultSwap).With(FaultFlip).With(FaultZeroed).With(FaultUnreadable).With(FaultTruncateFile).
 	With(FaultFileLost).With(FaultLostWrite).With(FaultMisdirected)

@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// Swarm draws the options of a seed: each run leaves many faults out and takes
-// others to the extreme, since faults that always come together hide what one of
-// them alone would show.
+// Swarm derives the options of a run from its seed. Each run disables many faults and injects
+// others at a very high rate, because faults that always occur together can mask the bugs that one
+// of them would expose alone.
 func Swarm(seed uint64) Options {
 	s := choice.NamedStream(seed, "options")
 	o := Options{
@@ -56,7 +56,7 @@ func Swarm(seed uint64) Options {
 	o.Mixed = choice.Pick(choice.NamedStream(seed, "options/mixed"), 0, 0, 200_000, choice.Million)
 	o.BinaryKeys = choice.NamedStream(seed, "options/odd").Below(4) == 0
 	if choice.NamedStream(seed, "options/keys").Below(8) == 0 {
-		o.Keys = 40 // more than a leaf of the store holds
+		o.Keys = 40 // too many for one leaf page of the store
 	}
 	if choice.NamedStream(seed, "options/distant").Below(10) == 0 {
 		o.Delay = "distant"
@@ -65,7 +65,7 @@ func Swarm(seed uint64) Options {
 	o.LoseSite = choice.Pick(choice.NamedStream(seed, "options/lose-site"), 0, 500_000, choice.Million)
 	o.HeaderCorruption = choice.Pick(choice.NamedStream(seed, "options/heads"), 0, 0, 300_000)
 	o.OldVersion = choice.Pick(choice.NamedStream(seed, "options/older"), 0, 0, 300_000, 700_000)
-	o.QuietInterval = choice.Pick(choice.NamedStream(seed, "options/truce"), 0, 8, 12, 20) // for long runs
+	o.QuietInterval = choice.Pick(choice.NamedStream(seed, "options/truce"), 0, 8, 12, 20) // only affects long runs
 	for f := range faultEnd {
 		if rates := f.Class().PPM; rates != nil {
 			o.Rates[f] = choice.Pick(choice.NamedStream(seed, "options/"+f.String()), rates...)
@@ -79,8 +79,8 @@ func Swarm(seed uint64) Options {
 	return o
 }
 
-// Stretched returns the options of a run that is so many times as long, with as
-// many operations per client and lease period.
+// Stretched returns a copy of o in which the duration and the number of operations are both
+// multiplied by factor.
 func (o Options) Stretched(factor int) Options {
 	o.Leases *= factor
 	o.Ops *= factor
@@ -97,13 +97,15 @@ func (o *Options) swarmNetwork(s *choice.Stream) {
 	o.FIFO = s.Below(4) == 0
 }
 
-// swarmSites draws how far apart the nodes are: datacentres are sites.
+// swarmSites draws the network sites and the delays between them. If there are datacentres, each is
+// a site.
 func (o *Options) swarmSites(s *choice.Stream) {
 	o.Sites = choice.Pick(s, 0, 0, 0, 2, 3)
 	if o.Datacentres > 0 {
 		o.Sites = o.Datacentres
 	}
-	o.Far, o.FarBack = choice.Pick(s, sameDelay, "wan", "late", "log-normal"), choice.Pick(s, sameDelay, sameDelay, "wan", "pareto")
+	o.Far = choice.Pick(s, sameDelay, "wan", "late", "log-normal")
+	o.FarBack = choice.Pick(s, sameDelay, sameDelay, "wan", "pareto")
 	if o.Lease < 500*time.Millisecond && (o.Far == "wan" || o.FarBack == "wan") {
 		o.Far = "lan"
 		o.FarBack = "pareto"
@@ -117,15 +119,17 @@ func (o *Options) swarmSites(s *choice.Stream) {
 	}
 }
 
-// swarmLinks draws what links do to messages beside losing and doubling them.
+// swarmLinks draws the network faults other than independent message loss and duplication.
 func (o *Options) swarmLinks(s *choice.Stream) {
 	o.ShareFrames = s.Below(2) == 0
 	o.Burst = choice.Pick(s, 0, 0, 0, 2_000, 20_000)
-	o.LoseKind, o.LoseKindRate = noKind, choice.Pick(s, 100_000, 500_000, 900_000)
+	o.LoseKind = noKind
+	o.LoseKindRate = choice.Pick(s, 100_000, 500_000, 900_000)
 	if s.Below(6) == 0 {
 		o.LoseKind = kindGroupNames[s.Below(int(KindGroupEnd))]
 	}
-	o.Bandwidth, o.Queue = choice.Pick(s, 0, 0, 0, 10_000, 50_000, 500_000), choice.Pick(s, 1_000, 5_000, 50_000)
+	o.Bandwidth = choice.Pick(s, 0, 0, 0, 10_000, 50_000, 500_000)
+	o.Queue = choice.Pick(s, 1_000, 5_000, 50_000)
 	o.Reset = choice.Pick(s, 0, 0, 1_000, 10_000, 50_000)
 	o.Corrupt = choice.Pick(s, 0, 0, 0, 1_000, 20_000)
 	o.Replay = choice.Pick(s, 0, 0, 1_000, 20_000, 100_000)
@@ -156,34 +160,33 @@ func (o *Options) swarmClients(s *choice.Stream) {
 	o.ClientLose = choice.Pick(s, 0, 0, 20_000)
 }
 
-// swarmWorkload draws what clients ask for beside the plain operations.
+// swarmWorkload draws the options for additional operation types, weak reads and retries.
 func (o *Options) swarmWorkload(s *choice.Stream) {
 	o.Wide = s.Below(2) == 0
 	o.Weak = choice.Pick(s, 0, 0, 200_000, 700_000)
 	o.Retry = choice.Pick(s, 0, 500_000, choice.Million)
 }
 
-// swarmPipeline draws whether clients have several requests under way on a connection,
-// and how many a process lets wait.
+// swarmPipeline draws the pipeline depth of clients and the queue limit of nodes.
 func (o *Options) swarmPipeline(s *choice.Stream) {
 	o.Pipeline = choice.Pick(s, 0, 0, 0, 4, 16)
 	o.MaxPending = choice.Pick(s, 0, 0, 5, 20)
 }
 
-// swarmLog draws how much of the log is kept in memory: with hardly any, entries
-// are read back from disk all the time, beside appends and syncs.
+// swarmLog draws the size of the log cache. A tiny cache forces entries to be read from disk
+// concurrently with appends and syncs.
 func (o *Options) swarmLog(s *choice.Stream) {
 	o.Cache = choice.Pick(s, 0, 0, 1, 1_000, 4_000)
 }
 
-// swarmDisk draws what happens to bytes that never became durable.
+// swarmDisk draws the rates of writeback failures and page cache evictions.
 func (o *Options) swarmDisk(s *choice.Stream) {
 	o.WritebackError = choice.Pick(s, 0, 200_000, 500_000)
 	o.Evict = choice.Pick(s, 0, 500_000, choice.Million)
 }
 
-// swarmCorruption draws whether durable bytes get lost, within the budget or beyond, and what
-// a power loss makes of sectors.
+// swarmCorruption draws the rate of disk corruption, whether it may exceed the repairable amount,
+// and how a power loss tears sectors.
 func (o *Options) swarmCorruption(s *choice.Stream) {
 	o.DiskCorruption = choice.Pick(s, 0, 0, 0, 500_000, choice.Million)
 	o.Campaign = choice.Pick(s, campaignRecoverable, campaignRecoverable, CampaignRefusal)
@@ -191,16 +194,17 @@ func (o *Options) swarmCorruption(s *choice.Stream) {
 	o.Images = s.Below(2) == 0
 }
 
-// swarmWriteSizes draws in how small pieces log and store are written, and what is undecided
-// is sent: what is one step mostly may be interrupted then.
+// swarmWriteSizes draws the size limits of log writes, checkpoint steps and in-flight values. Small
+// limits split an operation that is normally one step into several steps, between which faults can
+// occur.
 func (o *Options) swarmWriteSizes(s *choice.Stream) {
 	o.Batch = choice.Pick(s, 0, 0, 0, 1, 300, 2_000)
 	o.Slice = choice.Pick(s, 0, 0, 1, 4)
 	o.Flight = choice.Pick(s, 0, 0, 500, 4_000)
 }
 
-// swarmStore draws how often the store is written, and what becomes of the log
-// behind it: with little retention, a node that was away for long needs a snapshot.
+// swarmStore draws the checkpoint frequency and the log retention. With short retention, a node
+// that was unavailable for a long time needs a snapshot.
 func (o *Options) swarmStore(s *choice.Stream) {
 	o.FreezeEntries = choice.Pick(s, 0, 5, 20, 20, 100)
 	o.FreezeBytes = choice.Pick(s, 0, 2_000, 20_000)
@@ -213,7 +217,8 @@ func (o *Options) swarmStore(s *choice.Stream) {
 	o.Preallocate = choice.Pick(s, 0, 0, 1<<14)
 	o.Chunk = choice.Pick(s, 0, 300, 4_000)
 	o.Hold = choice.Pick(s, 0, 1, 1, 5, 20)
-	if s.Below(4) == 0 { // the log is hardly longer than what no checkpoint has
+	// In one of four runs, truncate the log almost immediately after each checkpoint.
+	if s.Below(4) == 0 {
 		o.MaxEntries = 4
 		o.FreezeEntries = 5
 		o.Retain = 0

@@ -5,52 +5,56 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// wipe replaces a node's disk by an empty one, if the cluster can stand it. What would have
-// lasted long takes the whole machine: the next one has another address.
+// wipe replaces a node's disk with an empty one, if the loss budget allows it. If span exceeds two
+// lease periods, the whole machine is replaced, so the node also gets a new address.
 func wipe(w *cluster.World, n *cluster.Node, span int64) {
 	if !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultWipe]++
-	takeDown(w, n, "to lose its disk")
+	takeDown(w, n, "disk is wiped")
 	n.ReplaceDisk()
 	if span > 2*int64(w.Opts.Lease) {
 		n.Moves++
 	}
 }
 
-// loseLog takes a node's log and leaves its store, if that says which cluster it is of: any other
-// is refused until an operator moves it away, which is a wipe.
+// loseLog deletes a node's log but keeps its store file, provided that the store identifies its
+// cluster. A node refuses to start on any other store until an operator moves the file away, which
+// is equivalent to a wipe.
 func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
 	if !n.DiskHealthy() || n.Diverged || w.Truth.Ghost.InForce(n.CheckpointCover()).Members.Instance == 0 || !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultLogLost]++
-	takeDown(w, n, "to lose its log")
+	takeDown(w, n, "log is deleted")
 	n.LoseLog()
 }
 
-// unmount lets a node start on an empty directory, and later on its own disk again. That has forgotten
-// nothing; its vote may have gone to the other one meanwhile, which is lost in its turn.
+// unmount restarts a node on an empty directory, as if its disk were not mounted, and later gives
+// it the original disk back. The original disk has lost nothing, but the node's vote may have been
+// transferred to the temporary disk in the meantime. Removing the temporary disk therefore counts
+// as a second disk loss.
 func unmount(w *cluster.World, n *cluster.Node, span int64) {
 	if !n.DiskHealthy() || n.Diverged || !w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultUnmounted]++
-	takeDown(w, n, "to start without its disk")
+	takeDown(w, n, "disk is unmounted")
 	own := n.DurableImage()
 	holds := n.Ledger.Clone()
 	n.ReplaceDisk()
 	exchanged := n.DiskChanges
 	w.Later(span*3/2, func() {
 		if n.DiskChanges == exchanged && (w.Budget.MayLoseDisk(n) || w.Budget.Unavailable() == n.Self() && !w.Nemesis.Swapped().Has(n.Seat)) {
-			takeDown(w, n, "to get its own disk back")
+			takeDown(w, n, "original disk is mounted again")
 			n.SetDisk(own, holds)
 		}
 	})
 }
 
-// takeDown ends the process of a node, if it has one, for a quarter of a lease period.
+// takeDown kills the node's process, if it is running, and restarts it a quarter of a lease period
+// later.
 func takeDown(w *cluster.World, n *cluster.Node, why string) {
 	if n.Up {
 		n.Deaths++

@@ -1,8 +1,13 @@
-// Package fault has the faults that strike a node or its links for a while: a crash, a partition, a
-// damaged disk. [Table] has a line for each; package config names and describes them, and package
-// cluster decides when they strike (nemesis.go there).
+// Package fault implements the faults that the nemesis injects into a node or its network links,
+// such as crashes, partitions and disk corruption. [Table] has one entry per fault class. Package
+// config names and describes the classes, and nemesis.go in package cluster decides when they are
+// injected.
 //
-// shapes.go has the partitions, disks.go disks that are lost, rollback.go an old image of one that
-// comes back, members.go an operator's changes of members. Faults that
-// strike single messages, syncs or reads are where these are made: in simnet, simdisk and cluster.
+//	partitions.go  network partitions
+//	disks.go       lost disks and lost logs
+//	rollback.go    disks that are restored from an older image
+//	members.go     membership changes by an operator
+//
+// Faults that affect a single message, sync or read are implemented next to those operations, in
+// packages simnet, simdisk and cluster.
 package fault

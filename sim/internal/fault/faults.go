@@ -5,7 +5,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Table has a line per class of faults that strikes for a while: what it does to which node.
+// Table maps each fault class that the nemesis can schedule to the function that injects it.
 var Table = cluster.Faults{
 	config.FaultCrash:           {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.Kill(false, n) }, CountsItself: true},
 	config.FaultPower:           {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.Kill(true, n) }, CountsItself: true},
@@ -69,10 +69,10 @@ var Table = cluster.Faults{
 	config.FaultPromote:         {Inject: promote, CountsItself: true},
 }
 
-// KillSource lets the next node die that sends a chunk of a snapshot with more to
-// come: a node that was fetching it must go on from another source, or begin anew.
-// Snapshots are rare, so the fault waits for one.
-// What would have lasted long strikes the next source as well.
+// KillSource crashes the next node that sends a snapshot chunk other than the last. The receiver
+// must then resume from another source or restart the transfer. Snapshots are rare, so the fault
+// stays armed until one is sent. If span exceeds a lease period, the following source is crashed
+// too.
 func KillSource(w *cluster.World, _ *cluster.Node, span int64) {
 	w.Nemesis.SourcesToKill = 1
 	if span > int64(w.Opts.Lease) {

@@ -8,31 +8,34 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// An operator changes members, one order at a time, and whatever else is going on. Only disks are
-// looked at first: whether enough nodes are alive and in reach is for the master to judge.
+// This file simulates an operator who changes the membership, one request at a time and
+// concurrently with other faults. The simulator only checks beforehand that enough intact disks
+// remain. The master must decide whether enough nodes are running and reachable.
 
-// add gives a vote to a node that is no member.
+// add requests that a non-member be added as a voter.
 func add(w *cluster.World, n *cluster.Node, span int64) {
 	if in := firstMatch(w, n, isNonMember); in != nil {
 		submitChange(w, config.FaultAdd, in.NewMemberChange(core.MemberOpAdd, nil), span)
 	}
 }
 
-// replace gives a voter's place to a node that has none.
+// replace requests that a voter be replaced by a non-voter.
 func replace(w *cluster.World, n *cluster.Node, span int64) {
 	if in := firstMatch(w, n, func(n *cluster.Node) bool { return !isVoter(n) }); in != nil {
 		submitChange(w, config.FaultReplace, in.NewMemberChange(core.MemberOpReplace, firstMatch(w, n, isVoter)), span)
 	}
 }
 
-// remove takes a member away, also one that is still joining. A cluster stays within one voter of its first size.
+// remove requests the removal of a member, which may still be joining. It never shrinks the cluster
+// by more than one voter below its initial size.
 func remove(w *cluster.World, n *cluster.Node, span int64) {
 	if isLearner(n) || isVoter(n) && w.Voters().Len() >= w.Opts.Voters().Len() {
 		submitChange(w, config.FaultRemove, n.NewMemberChange(core.MemberOpRemove, nil), span)
 	}
 }
 
-// promote gives a vote to a learner, or to a disk that was replaced; where there is none it adds a learner.
+// promote requests a vote for a learner or for a node whose disk was replaced. If there is no such
+// node, it adds a learner instead.
 func promote(w *cluster.World, n *cluster.Node, span int64) {
 	if in := firstMatch(w, n, func(n *cluster.Node) bool { return isLearner(n) || n.Retired() }); in != nil {
 		submitChange(w, config.FaultPromote, in.NewMemberChange(core.MemberOpPromote, nil), span)
@@ -41,8 +44,9 @@ func promote(w *cluster.World, n *cluster.Node, span int64) {
 	}
 }
 
-// order gives one, if the operator is free or cancels by it what is under way. After a short span
-// somebody switches the old machine on again.
+// submitChange submits a membership change if no other change is pending, or if the new change
+// cancels the pending one. If span is shorter than a lease period, the removed machine is later
+// powered on again.
 func submitChange(w *cluster.World, class config.Fault, o *cluster.MemberChange, span int64) {
 	pending := w.Nemesis.PendingChange
 	cancels := pending != nil && pending.Op != o.Op && o.Op == core.MemberOpRemove && w.Truth.Ghost.Members().Joining == o.Node.Name
@@ -56,7 +60,8 @@ func submitChange(w *cluster.World, class config.Fault, o *cluster.MemberChange,
 	w.ChangeMembers(o)
 }
 
-// first returns the first node that fits, from n on and around; nil if none does.
+// firstMatch returns the first node that satisfies fits, starting at n and wrapping around. It
+// returns nil if there is none.
 func firstMatch(w *cluster.World, n *cluster.Node, fits func(*cluster.Node) bool) *cluster.Node {
 	for k := range w.Nodes {
 		if o := w.NodeAfter(n, k); fits(o) {

@@ -9,11 +9,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// rollBack takes an image of a voter's disk, as a snapshot of a virtual machine does, and
-// brings it back later: every byte is in order, and promises and votes are forgotten. What
-// others acknowledged meanwhile may rest on them, and nothing protects against an election
-// before somebody reminds the node; so it is only done where the others know all that is
-// forgotten, and after every lease that it granted is over.
+// rollBack takes an image of a voter's disk and restores it later, like a virtual machine snapshot.
+// The restored disk is not corrupt, but it lacks the promises and votes made since the image was
+// taken.
+//
+// Acknowledged updates may depend on the lost promises and votes, and the protocol cannot prevent
+// the node from joining an election before a peer reports the rollback to it. The image is
+// therefore restored only if other nodes hold all of the lost state, and only after every lease
+// that the node granted has expired.
 func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	if !mayRollBack(w, n) {
 		return
@@ -27,7 +30,7 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 			return
 		}
 		n.Deaths++
-		n.DieAs("to be rolled back", false)
+		n.DieAs("disk is about to be rolled back", false)
 		w.Push(cluster.Event{At: w.Now + leaseExpiryPeriods*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
 			if !n.Up && !w.Healed && n.DiskChanges == exchanged && mayRollBack(w, n) && w.Budget.MayLoseDisk(n) && stateHeldByPeers(w, n, was) {
 				restoreImage(n, image, was)
@@ -38,20 +41,21 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	}})
 }
 
-// leaseExpiryPeriods is after how many lease periods no grant counts any more: one is given for
-// twice the period where periods are uneven.
+// leaseExpiryPeriods is the number of lease periods after which every lease grant has expired. A
+// grant can last two periods when the nodes are configured with different lease periods.
 const leaseExpiryPeriods = 3
 
-// mayRollBack says whether the node is a voter with a disk in order.
+// mayRollBack reports whether the node is a voter with a healthy disk.
 func mayRollBack(w *cluster.World, n *cluster.Node) bool {
 	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
 }
 
-// becomes gives the node an older image of its disk.
+// restoreImage replaces the node's disk with an older image, whose contents the ledger was
+// describes.
 func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultRollback]++
-	w.Line(trace.Disk, n.Id(), "has the disk that it had when it held instance %d, of %d", was.Last, n.Ledger.Last)
+	w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", was.Last, n.Ledger.Last)
 	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
 	was.Damaged = true
 	was.RolledBack = true
@@ -60,12 +64,14 @@ func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	n.Exempt(cluster.ExemptRolledBack)
 }
 
-// stateHeldByPeers reports whether all that a node has promised and accepted since its ledger
-// was like that is known to so many others that each quorum has one of them.
+// stateHeldByPeers reports whether every quorum contains another node that holds the promises and
+// votes that n has made since its ledger was in the state was.
 func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
 	promised := n.Ledger.Hard.Promised
 	if was.Hard.Promised != promised && w.Opts.AllowsStaleMessages() {
-		return false // an Accept that it had refused may come again before anybody reminds it
+		// The network may redeliver an Accept that the node had rejected, before a peer reports the
+		// rollback to the node.
+		return false
 	}
 	if !everyMajorityHas(w, n, n.Ledger.Hard.Commit+1, func(o *oracle.Ledger) bool { return !o.Hard.Promised.Less(promised) }) {
 		return false
@@ -80,7 +86,8 @@ func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) boo
 	return true
 }
 
-// known reports whether each majority of the voters of instance i has another one than n whose disk knows something.
+// everyMajorityHas reports whether every majority of the voters of instance i contains a node other
+// than n whose ledger satisfies has.
 func everyMajorityHas(w *cluster.World, n *cluster.Node, i core.Instance, has func(*oracle.Ledger) bool) bool {
 	c := w.Truth.Ghost.Configuration(i)
 	without := c.Seats

@@ -1,13 +1,15 @@
-// Package mvccclients has the simulator's clients of the revised key space. Writers send random
-// updates through the log, and read any node at old and new revisions. Lockers take one lock in
-// turn, pause while they hold it, and write behind a fence. Watchers follow any node, are slow at
-// times, and go on elsewhere. Readers read linearizably at any node.
+// Package mvccclients simulates clients of the MVCC store. There are four types:
 //
-// Package oracle judges what they hear (check_revised.go). Their choices are named streams of the seed.
+//   - Writers submit random updates and query random nodes at current and past revisions.
+//   - Lockers compete for one lock, pause while they hold it, and write using a fencing token.
+//   - Watchers watch a random node, stall occasionally, and resume on other nodes.
+//   - Readers perform linearizable reads on random nodes.
 //
-//	crowd.go     the clients of a run, and what they share
+// Package oracle checks their results (see check_mvcc.go). Each client has its own random stream.
+//
+//	group.go     the set of clients and their common code
 //	writer.go    updates and queries
-//	reader.go    read indexes
-//	locker.go    the lock
-//	watcher.go   events
+//	reader.go    linearizable reads using a read index
+//	locker.go    the distributed lock
+//	watcher.go   watches
 package mvccclients

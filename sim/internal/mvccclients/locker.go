@@ -6,23 +6,25 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// The keys of the lock lie above those that writers change.
+// lockKeys is the key range of the lock. It sorts after all keys that writers modify.
 var lockKeys = mvcc.Span{Key: "lock/", End: "lock0"}
 
 const (
 	guardedKey = "written behind the fence"
-	// leasesPerLocker keeps the IDs of leases apart: each locker counts up from a multiple of it.
+	// leasesPerLocker is the size of each locker's range of lease IDs, which keeps the IDs of
+	// different lockers distinct.
 	leasesPerLocker = 1 << 32
 )
 
-// locker takes the lock as etcd's clients do: it puts a key with a lease, and the oldest key holds the
-// lock. The create revision of that key is the token.
+// locker acquires a lock in the same way as etcd clients. Each contender creates a key attached to
+// a lease, and the owner of the oldest key holds the lock. The create revision of that key is the
+// fencing token.
 type locker struct {
 	*client
 	lease   int64
 	granted bool
-	token   int64 // 0: it doesn't believe that it holds the lock
-	blocker int64 // the lease of the holder, if the locker has lost its patience
+	token   int64 // fencing token, or 0 if the locker does not believe it holds the lock
+	blocker int64 // lease of the current holder that this locker will revoke, or 0
 }
 
 func (l *locker) key() string { return fmt.Sprint(lockKeys.Key, l.lease) }
@@ -32,7 +34,7 @@ func (l *locker) step() {
 	case !l.granted:
 		l.lease++
 		l.update(mvcc.Grant{ID: l.lease}, func(r mvcc.Result) { l.granted = r.Refusal == 0 })
-	case l.blocker != 0: // to its holder that is the same as an expiry
+	case l.blocker != 0: // for the holder, revocation is equivalent to lease expiry
 		l.update(mvcc.Revoke{ID: l.blocker}, func(mvcc.Result) { l.blocker = 0 })
 	case l.token == 0:
 		l.acquire()

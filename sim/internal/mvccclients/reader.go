@@ -6,13 +6,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// reader reads linearizably at any node, as the port for etcd's clients does: it gets a read index from a
-// node that believes to hold the lease, and waits until its own node has applied that.
+// reader performs linearizable reads on a random node, in the same way as the etcd API server. It
+// obtains a read index from a node that believes it holds the lease, and waits until the serving
+// node has applied that index.
 type reader struct {
 	*client
-	at    process       // its node; zero: no read is under way
-	index core.Instance // that it waits for
-	seen  core.Instance // what clients could have been told when the read began
+	at    process       // serving process, or zero if no read is in progress
+	index core.Instance // read index to wait for
+	seen  core.Instance // highest index visible on any node when the read started
 }
 
 func (r *reader) step() {
@@ -28,7 +29,8 @@ func (r *reader) step() {
 	}
 }
 
-// begin asks all nodes for a read index, and takes the lowest: which node a follower asks is a matter of luck.
+// begin starts a read and reports whether any node returned a read index. It asks all nodes and
+// uses the lowest index, because a follower could have contacted any of them.
 func (r *reader) begin() (begun bool) {
 	r.seen = 0
 	for _, n := range r.w.Nodes {
@@ -37,7 +39,9 @@ func (r *reader) begin() (begun bool) {
 		}
 		r.seen = max(r.seen, n.Replica.Reads().Applied())
 		if index, leased := n.Replica.Reads().ReadIndex(n.ClockFn); leased && (!begun || index < r.index) {
-			r.index, r.at, begun = index, r.anyProcess(), true
+			r.index = index
+			r.at = r.anyProcess()
+			begun = true
 		}
 	}
 	return begun

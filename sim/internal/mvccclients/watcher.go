@@ -7,14 +7,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// watcher follows a span. Like etcd's clients it goes on at another node behind the last progress that it has heard.
+// watcher watches a key range. Like an etcd client, it resumes from the last reported revision when
+// it reconnects.
 type watcher struct {
 	*client
-	progress *revisions.Told // nil: it has no watch
-	conn     *connection     // nil: it has none
+	progress *revisions.WatchChecker // nil if there is no active watch
+	conn     *connection             // nil while disconnected
 }
 
-// connection is a watch as its node has it.
+// connection is the server side of a watch.
 type connection struct {
 	process
 	cursor       mvcc.Watcher
@@ -36,14 +37,15 @@ func (w *watcher) step() {
 
 func (w *watcher) connect() {
 	if w.progress == nil || w.Below(3) == 0 {
-		w.progress = &revisions.Told{Watcher: w.Watcher()}
+		w.progress = &revisions.WatchChecker{Watcher: w.Watcher()}
 	}
 	c := &connection{process: w.anyProcess(), cursor: w.progress.Watcher, ready: true}
 	if w.indexes[c.process] == nil {
 		w.indexes[c.process] = &mvcc.Index{}
 	}
 	c.index = w.indexes[c.process]
-	c.subscription, w.conn = c.index.Subscribe(c.cursor.Span, func() { c.ready = true }), c
+	c.subscription = c.index.Subscribe(c.cursor.Span, func() { c.ready = true })
+	w.conn = c
 }
 
 func (w *watcher) disconnect() {
@@ -51,7 +53,8 @@ func (w *watcher) disconnect() {
 	w.conn = nil
 }
 
-// take has the node make a batch if the watcher was woken, or asks for progress.
+// receive reads and checks the next batch of events. If the watcher has not been notified, receive
+// checks that no events are pending, and only occasionally requests a progress update.
 func (w *watcher) receive(r mvcc.Reader, at core.Instance) {
 	c := w.conn
 	if err := c.index.Advance(r); err == nil && !c.ready {
@@ -62,7 +65,7 @@ func (w *watcher) receive(r mvcc.Reader, at core.Instance) {
 	}
 	batch, err := c.cursor.Next(r, c.index.Poll(c.subscription), []int{1, 400, maxResponseBytes}[w.Below(3)])
 	if err != nil {
-		w.report(c.node, oracle.Violated("revised-events", "the events above revision %d: %v", c.cursor.Cursor, err))
+		w.report(c.node, oracle.Violated("revised-events", "cannot read the events after revision %d: %v", c.cursor.Cursor, err))
 		return
 	}
 	w.report(c.node, w.checker.CheckBatch(w.progress, batch))

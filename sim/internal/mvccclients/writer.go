@@ -5,10 +5,10 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// maxResponseBytes is more than any answer has.
+// maxResponseBytes is a size limit that no response in the simulation reaches.
 const maxResponseBytes = 1 << 20
 
-// write asks any node a question, and sends an update.
+// write sends a random query to a random node and then submits a random update.
 func (c *client) write() {
 	p := c.anyProcess()
 	query := c.Query()

@@ -8,30 +8,31 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A Case is a history made by hand, with one flaw or without it. On the flawed one its check must
-// fire; on the other, which differs in nothing else, it must stay silent. A new condition of a
-// check needs a new case that shows what it is for.
+// A Case tests a check using two hand-written histories that differ only in one flaw. The check
+// must report a violation for the flawed history and none for the correct history. Every condition
+// in a check should have a Case that shows why it is needed.
 type Case struct {
 	Flaw string
 	Run  func(flawed bool) *Violation
 }
 
-// Trouble plays both histories, and returns what is wrong with the check of that name; "" if nothing.
+// Verify runs both histories of the case. It returns "" if the named check detects the flaw and
+// accepts the correct history, and a description of the problem otherwise.
 func (t Case) Verify(check string) string {
 	bad, good := t.Run(true), t.Run(false)
 	switch {
 	case good != nil:
-		return fmt.Sprintf("fires without the flaw: %s", good)
+		return fmt.Sprintf("false positive on the correct history: %s", good)
 	case bad == nil:
-		return "blind: the flaw is not seen"
+		return "false negative: the flaw is not detected"
 	case bad.Check != check:
-		return fmt.Sprintf("another check fires first: %s", bad)
+		return fmt.Sprintf("another check fails first: %s", bad)
 	default:
 		return ""
 	}
 }
 
-// Pick returns the flawed choice or the good one.
+// Pick returns bad if flawed is true, and good otherwise.
 func Pick[T any](flawed bool, bad, good T) T {
 	if flawed {
 		return bad
@@ -39,7 +40,7 @@ func Pick[T any](flawed bool, bad, good T) T {
 	return good
 }
 
-// FirstOf returns the first find of several calls made in order.
+// FirstOf returns the first non-nil violation, or nil if there is none.
 func FirstOf(violations ...*Violation) *Violation {
 	for _, v := range violations {
 		if v != nil {
@@ -49,33 +50,34 @@ func FirstOf(violations ...*Violation) *Violation {
 	return nil
 }
 
-// Three is the ghost of a cluster of three voters.
+// ThreeVoters returns a Ghost for a cluster of three voters.
 func ThreeVoters() *Ghost { return NewGhost(0b111) }
 
-// Ballot names a ballot.
+// Ballot returns the ballot with the given round and owner.
 func Ballot(round uint64, member core.MemberID) core.Ballot {
 	return core.Ballot{Round: round, Member: member}
 }
 
-// Promise is the hard state after a promise.
+// Promise returns the hard state of an acceptor that has promised ballot b.
 func Promise(b core.Ballot) core.HardState { return core.HardState{Promised: b} }
 
-// Entry is the record of an accepted entry.
+// Entry returns the log record for a value accepted at instance i in ballot b.
 func Entry(i core.Instance, b core.Ballot, value string) core.Record {
 	return core.Record{Kind: core.RecordAccepted, Instance: i, Ballot: b, Bytes: []byte(value)}
 }
 
-// From is a message of a node to the next one.
+// From returns an envelope that carries msg from seat to the next node of a three-node cluster.
 func From(seat core.Seat, msg core.Message) *core.Envelope {
 	return &core.Envelope{From: seat, To: (seat + 1) % 3, FromInc: core.Incarnation{byte(seat + 1)}, Msg: msg}
 }
 
-// Set is a value with one update.
+// Set returns a value with a single update, which sets key to its own name.
 func Set(key string) core.Value {
 	return core.EncodeBatch([][]byte{command.Encode(command.Set{Key: key, Value: []byte(key)})})
 }
 
-// TestGenesis names the first voters by incarnations {1}, {2}, {3}.
+// TestGenesis returns the genesis of a cluster of three voters with the incarnations {1}, {2} and
+// {3}.
 func TestGenesis() *core.Genesis {
 	g := &core.Genesis{ClusterID: ClusterID, Cluster: core.Incarnation{9}, Alpha: 16}
 	for i := range 3 {
@@ -85,7 +87,8 @@ func TestGenesis() *core.Genesis {
 	return g
 }
 
-// TestLedgers are those of its first voters.
+// TestLedgers returns ledgers for the three voters of [TestGenesis]. Each already contains the
+// genesis.
 func TestLedgers(g *Ghost) []*Ledger {
 	var all []*Ledger
 	for i := range 3 {
@@ -101,8 +104,8 @@ func TestLedgers(g *Ghost) []*Ledger {
 	return all
 }
 
-// ChosenValues is a ghost for which two of three hold these values, from instance
-// 1 on.
+// ChosenValues returns a three-voter Ghost in which the given values are chosen, starting at
+// instance 1.
 func ChosenValues(values ...core.Value) *Ghost {
 	g := ThreeVoters()
 	for k, v := range values {

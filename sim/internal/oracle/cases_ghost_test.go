@@ -104,13 +104,13 @@ var recoveryCases = slices.Concat(recordCases, commitDurableCases, damagedCases,
 	}),
 })
 
-// damagedCases are logs that lost something, and give back more of the rest than stands.
+// damagedCases are corrupt logs that recover entries that are no longer valid.
 var damagedCases = []Case{
 	damagedCase("an entry that was replaced, written again by an open", func(flawed bool) (int, string) { return Pick(flawed, 1, 0), "a" }),
 	damagedCase("an entry that was replaced, and isn't chosen", func(flawed bool) (int, string) { return 0, Pick(flawed, "x", "a") }),
 }
 
-// damagedCase is a hurt log that gets an entry of an older ballot again, in a batch that an
+// damagedCase is a corrupt log that gets an entry of an older ballot again, in a batch that an
 // open carried over or a new one.
 func damagedCase(flaw string, last func(flawed bool) (carried int, value string)) Case {
 	return Case{Flaw: "a damaged log gives back " + flaw, Run: func(flawed bool) *Violation {
@@ -129,7 +129,7 @@ func damagedCase(flaw string, last func(flawed bool) (carried int, value string)
 	}}
 }
 
-// commitDurableCases are commit indexes that say more than what is durable with them.
+// commitDurableCases are commit indexes that are ahead of the durable entries.
 var commitDurableCases = []Case{
 	{Flaw: "a commit index is durable before an entry below it", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"), Set("b"))

@@ -79,16 +79,16 @@ var memberCases = []Case{
 	{Flaw: "an entry is accepted whose voters nobody knows", Run: func(flawed bool) *Violation {
 		return change(nil).hold(Pick(flawed, firstNew+1, firstNew), Ballot(2, 1), Set("a"), 0).found
 	}},
-	{Flaw: "a ballot goes on behind its boundary, on a disk", Run: func(flawed bool) *Violation {
+	{Flaw: "a ballot goes on after its boundary, on a disk", Run: func(flawed bool) *Violation {
 		return filled().hold(firstNew, Ballot(Pick[uint64](flawed, 1, 2), 1), Set("a"), 0).found
 	}},
-	{Flaw: "a ballot goes on behind its boundary, on the wire", Run: func(flawed bool) *Violation {
+	{Flaw: "a ballot goes on after its boundary, on the wire", Run: func(flawed bool) *Violation {
 		return filled().sends(0, 0, &core.Accept{B: Ballot(1, 1), First: 1, From: Pick(flawed, firstNew, firstNew-1), Values: []core.Value{Set("a")}}).found
 	}},
-	{Flaw: "a new voter stands under the old member id", Run: func(flawed bool) *Violation {
+	{Flaw: "a new voter campaigns under the old member id", Run: func(flawed bool) *Violation {
 		return filled().sends(3, firstNew, &core.Prepare{B: Ballot(2, Pick[core.MemberID](flawed, 2, 4)), From: firstNew}).found
 	}},
-	{Flaw: "a node behind the boundary grants a ballot from before it", Run: func(flawed bool) *Violation {
+	{Flaw: "a node after the boundary grants a ballot from before it", Run: func(flawed bool) *Violation {
 		return filled().sends(2, Pick(flawed, firstNew, 0), &core.HeartbeatReply{B: Ballot(1, 1), Granted: true}).found
 	}},
 	{Flaw: "a voter is reminded of what another member id acknowledged", Run: func(flawed bool) *Violation {
@@ -107,11 +107,11 @@ var memberCases = []Case{
 		c.entry.Change = Pick(flawed, core.Change{}, c.entry.Change)
 		return c.Ghost.CheckStoredSetting("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
 	}},
-	{Flaw: "a process goes by the old voters behind the boundary", Run: func(flawed bool) *Violation {
+	{Flaw: "a process goes by the old voters after the boundary", Run: func(flawed bool) *Violation {
 		c := filled()
 		return c.Ghost.CheckSetting("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
 	}},
-	{Flaw: "a second cluster is founded", Run: func(flawed bool) *Violation {
+	{Flaw: "a second cluster is bootstrapped", Run: func(flawed bool) *Violation {
 		genesis := TestGenesis()
 		genesis.Cluster[1] = Pick[byte](flawed, 1, 0)
 		return change(nil).Ghost.noteGenesis(0, genesis)

@@ -47,7 +47,7 @@ func (p *enacted) syncs(seats ...core.Seat) *enacted {
 	return p
 }
 
-// stands lets a node win a ballot with the promise of another; the nodes that are named sync.
+// campaigns lets a node win a ballot with the promise of another; the nodes that are named sync.
 func (p *enacted) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
 	p.takes(seat, core.Event{Action: core.ActStart, Ballot: b}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleCandidate })
 	p.syncs(seat)
@@ -120,7 +120,7 @@ var stepCases = []Case{
 	{Flaw: "an old voter promises a ballot of the new ones", Run: func(flawed bool) *Violation {
 		return afterBoundary().campaigns(0, Pick[core.Seat](flawed, 1, 2), Ballot(2, 1)).found
 	}},
-	{Flaw: "a node stands under the member id that it had before", Run: func(flawed bool) *Violation {
+	{Flaw: "a node campaigns under the member id that it had before", Run: func(flawed bool) *Violation {
 		return afterBoundary().campaigns(2, 0, Pick(flawed, Ballot(2, 3), Ballot(2, 4))).found
 	}},
 	{Flaw: "a promise counts before it is durable", Run: func(flawed bool) *Violation {

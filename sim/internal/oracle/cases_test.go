@@ -36,14 +36,14 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// A case whose check is blind, fires always, or fires as another one, is reported.
+// Verify reports a check that never fails, always fails, or fails under another name.
 func TestCaseReportsFaultyChecks(t *testing.T) {
 	v := Violated("agreement", "something")
 	for what, play := range map[string]func(bool) *Violation{
 		"":                    func(flawed bool) *Violation { return Pick(flawed, v, nil) },
-		"blind":               func(bool) *Violation { return nil },
-		"fires without":       func(bool) *Violation { return v },
-		"another check fires": func(flawed bool) *Violation { return Pick(flawed, Violated("promises-only-grow", "x"), nil) },
+		"false negative":      func(bool) *Violation { return nil },
+		"false positive":      func(bool) *Violation { return v },
+		"another check fails": func(flawed bool) *Violation { return Pick(flawed, Violated("promises-only-grow", "x"), nil) },
 	} {
 		trouble := Case{Flaw: "a flaw", Run: play}.Verify("agreement")
 		require.True(t, strings.HasPrefix(trouble, what) && (what != "" || trouble == ""), "%q: %q", what, trouble)
@@ -57,6 +57,6 @@ func TestDurableBeforeSend_VoteAfterLostPromise(t *testing.T) {
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g))
 	require.Nil(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})))
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g))
-	require.Contains(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})).Text, "forget")
+	require.Contains(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})).Text, "lost its promises")
 	require.Nil(t, x.Sent(From(0, &core.Nack{B: Ballot(4, 2)})))
 }

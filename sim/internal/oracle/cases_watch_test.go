@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// hears judges a watcher of all keys. Instances 1 and 2 set a and b; 3 is refused; 4 deletes a and sets it again.
+// checkBatches checks a watcher of all keys. Instances 1 and 2 set a and b; 3 is refused; 4 deletes a and sets it again.
 func checkBatches(batches ...watch.Batch) *Violation {
 	refused := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "c"})})
 	again := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "a"}), command.Encode(command.Set{Key: "a", Value: []byte("a")})})
@@ -39,10 +39,10 @@ var watchCases = []Case{
 	{Flaw: "an instance is left out", Run: func(flawed bool) *Violation {
 		return checkBatches(resetBatch(1, "a"), Pick(flawed, sets(2), sets(2, "b")))
 	}},
-	{Flaw: "an instance is told twice", Run: func(flawed bool) *Violation {
+	{Flaw: "an instance is delivered twice", Run: func(flawed bool) *Violation {
 		return checkBatches(resetBatch(1, "a"), sets(2, "b"), Pick(flawed, sets(2, "b"), sets(2)))
 	}},
-	{Flaw: "a refused update is told", Run: func(flawed bool) *Violation {
+	{Flaw: "a rejected update is delivered", Run: func(flawed bool) *Violation {
 		return checkBatches(resetBatch(2, "a", "b"), Pick(flawed, sets(3, "a"), sets(3)))
 	}},
 	{Flaw: "a change is left out that a later one of its instance undoes", Run: func(flawed bool) *Violation {
@@ -55,10 +55,10 @@ var watchCases = []Case{
 		first.Place.Partial = !flawed
 		return checkBatches(first)
 	}},
-	{Flaw: "content anew goes back", Run: func(flawed bool) *Violation {
+	{Flaw: "a reset goes back to an earlier instance", Run: func(flawed bool) *Violation {
 		return checkBatches(resetBatch(2, "a", "b"), Pick(flawed, resetBatch(1, "a"), resetBatch(2, "a", "b")))
 	}},
-	{Flaw: "a place is not chosen", Run: func(flawed bool) *Violation {
+	{Flaw: "a resume token is not chosen", Run: func(flawed bool) *Violation {
 		return checkBatches(resetBatch(Pick[uint64](flawed, 5, 4), "a", "b"))
 	}},
 }

@@ -5,12 +5,12 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// choose notes that a quorum holds one value in one ballot at instance i. It is check agreement: one
-// value is chosen per instance, by whatever quorums, in whatever ballots.
+// choose records that a quorum has durably accepted v at instance i. It implements the agreement
+// check: all quorums, in all ballots, must choose the same value for an instance.
 func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 	s := &g.Slots[i]
 	if s.Chosen && s.Digest != v.Digest {
-		return Violated("agreement", "instance %d: value %x was chosen in ballot %v, now %x in ballot %v by %v", i, s.Digest, s.Ballot,
+		return Violated("agreement", "instance %d: value %x was chosen in ballot %v, but value %x is now chosen in ballot %v by %v", i, s.Digest, s.Ballot,
 			v.Digest, v.Ballot, v.Seats)
 	}
 	if !s.Chosen {
@@ -22,5 +22,6 @@ func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 	return nil
 }
 
-// Order is what is chosen, for checks that judge histories by it.
-func (g *Ghost) Order() model.Chosen { return model.Chosen{Last: g.Prefix, Value: g.Value} }
+// Order returns the chosen prefix of the log, for checks that compare client histories with the log
+// order.
+func (g *Ghost) Order() model.ChosenLog { return model.ChosenLog{Last: g.Prefix, Value: g.Value} }

@@ -2,26 +2,27 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// Applies is checks applied-in-order (apply is contiguous, in order, once) and same-state (at each
-// instance every node's apply chain is the same), and the half of commit-is-chosen about what a
-// node executes: only what is chosen.
+// Applies checks the values that nodes apply. Each node must apply every instance once and in order
+// (applied-in-order), apply only chosen values (commit-is-chosen), and reach the same hash chain as
+// all other nodes after each instance (same-state).
 type Applies struct {
 	ghost  *Ghost
-	Last   []core.Instance // by seat, of its present process
-	chains []chainAt       // by instance
+	Last   []core.Instance // last instance applied by the current process of each node
+	chains []chainAt       // indexed by instance
 }
 
-// NewApplies begins with a run of so many nodes.
+// NewApplies returns an Applies for the given number of nodes.
 func NewApplies(nodes int, g *Ghost) *Applies {
 	return &Applies{ghost: g, Last: make([]core.Instance, nodes)}
 }
 
-// Recovered lets a seat go on from the state after instance i, which it found on
-// its disk or installed.
+// Recovered records that a node has loaded the state after instance i from its disk or from a
+// snapshot.
 func (a *Applies) Recovered(seat core.Seat, i core.Instance) { a.Last[seat] = i }
 
-// Applied judges that seat executed this value at instance i, and its chain after
-// it: three checks, each of which sees what the others don't.
+// Applied checks that a node was allowed to apply v at instance i, and that its resulting hash
+// chain is correct. It returns the results of three independent checks: applied-in-order,
+// commit-is-chosen and same-state.
 func (a *Applies) Applied(seat core.Seat, i core.Instance, v core.Value, chain [32]byte) (order, chosen, same *Violation) {
 	return a.inOrder(seat, i), a.isChosen(seat, i, v), a.CheckChain(seat, i, chain)
 }
@@ -37,10 +38,10 @@ func (a *Applies) inOrder(seat core.Seat, i core.Instance) *Violation {
 
 func (a *Applies) isChosen(seat core.Seat, i core.Instance, v core.Value) *Violation {
 	if i > a.ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d applied instance %d, and only instances through %d are chosen", seat, i, a.ghost.Prefix)
+		return Violated("commit-is-chosen", "n%d applied instance %d, but only instances through %d are chosen", seat, i, a.ghost.Prefix)
 	}
 	if digest, _ := a.ghost.Chosen(i); digest != DigestOf(v) {
-		return Violated("commit-is-chosen", "n%d applied another value at instance %d than the chosen one", seat, i)
+		return Violated("commit-is-chosen", "n%d applied a value at instance %d that differs from the chosen value", seat, i)
 	}
 	return nil
 }

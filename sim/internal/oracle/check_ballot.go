@@ -2,9 +2,9 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// vote counts that a seat holds (b, digest) durably at instance i, and returns all
-// that do in that ballot. It is one half of check one-value-per-ballot: one value per ballot and
-// instance.
+// vote records a durable vote by seat in ballot b of instance i, and returns all nodes that have
+// voted in that ballot. It reports a violation of one-value-per-ballot if the ballot already has a
+// different value for the instance.
 func (g *Ghost) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) (seats core.SeatSet, found *Violation) {
 	s := g.slot(i)
 	var v *Vote
@@ -18,17 +18,17 @@ func (g *Ghost) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint
 		v = &s.Votes[len(s.Votes)-1]
 	}
 	if v.Digest != digest {
-		found = Violated("one-value-per-ballot", "instance %d: ballot %v has value %x, and %x on n%d", i, b, v.Digest, digest, seat)
+		found = Violated("one-value-per-ballot", "instance %d: ballot %v already has value %x, but value %x was accepted by n%d", i, b, v.Digest, digest, seat)
 	}
 	v.Seats = v.Seats.With(seat)
 	return v.Seats, found
 }
 
-// Ballots is the other half of one-value-per-ballot: a ballot belongs to one process of one node. A
-// node that used one again after a restart could propose something else in it. It is looked at
-// on the wire, in what only a ballot's owner sends.
+// Ballots implements the part of the one-value-per-ballot check that requires each ballot to be
+// used by a single process. A node that reused a ballot after a restart could propose a different
+// value in it. The check observes the messages that only the owner of a ballot sends.
 type Ballots struct {
-	owner map[core.Ballot]ballotOwner // never ranged over
+	owner map[core.Ballot]ballotOwner // never iterated
 }
 
 type ballotOwner struct {
@@ -36,10 +36,10 @@ type ballotOwner struct {
 	life uint32
 }
 
-// NewBallots begins with a run.
+// NewBallots returns a Ballots with no recorded owners.
 func NewBallots() *Ballots { return &Ballots{owner: map[core.Ballot]ballotOwner{}} }
 
-// Sent judges a message that leaves in a life of its sender.
+// Sent checks an outgoing message. life identifies the sender's process lifetime.
 func (b *Ballots) Sent(env *core.Envelope, life uint32) *Violation {
 	ballot, owned := ownBallot(env.Msg)
 	if !owned {
@@ -52,12 +52,12 @@ func (b *Ballots) Sent(env *core.Envelope, life uint32) *Violation {
 		return nil
 	}
 	if was != now {
-		return Violated("one-value-per-ballot", "n%d used ballot %v in its process number %d, and n%d had used it in its process number %d: a ballot belongs to one process", now.seat, ballot, now.life, was.seat, was.life)
+		return Violated("one-value-per-ballot", "n%d reused ballot %v in its process %d after n%d used it in its process %d", now.seat, ballot, now.life, was.seat, was.life)
 	}
 	return nil
 }
 
-// ownBallot returns the ballot of a message that only the ballot's owner sends.
+// ownBallot returns the ballot of msg if only the owner of a ballot sends this type of message.
 func ownBallot(msg core.Message) (core.Ballot, bool) {
 	switch m := msg.(type) {
 	case *core.Prepare:
@@ -68,7 +68,7 @@ func ownBallot(msg core.Message) (core.Ballot, bool) {
 		return m.B, true
 	case *core.Release:
 		return m.B, true
-	default: // answers, and what is in no ballot
+	default: // a response, or a message without a ballot
 		return core.Ballot{}, false
 	}
 }

@@ -2,22 +2,22 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// Commits is check commit-is-chosen: what a node says is chosen, is chosen, with those values,
-// and its commit index never decreases without a restart.
+// Commits implements the commit-is-chosen check. Every instance and value that a node reports as
+// chosen must actually be chosen, and a node's commit index must not decrease without a restart.
 type Commits struct {
 	ghost *Ghost
-	last  []core.Instance // by seat, of its present process
+	last  []core.Instance // last commit index reported by the current process of each node
 }
 
-// NewCommits begins with a run of so many nodes.
+// NewCommits returns a Commits for the given number of nodes.
 func NewCommits(nodes int, g *Ghost) *Commits {
 	return &Commits{ghost: g, last: make([]core.Instance, nodes)}
 }
 
-// Restarted begins a new process of a seat.
+// Restarted resets the recorded commit index of a node after a restart.
 func (c *Commits) Restarted(seat core.Seat) { c.last[seat] = 0 }
 
-// Sent judges the commit index in a message that leaves.
+// Sent checks the commit index in an outgoing message.
 func (c *Commits) Sent(env *core.Envelope) *Violation {
 	switch m := env.Msg.(type) {
 	case *core.Promise:
@@ -49,33 +49,33 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 	case *core.Probe, *core.Identity, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
 	default:
-		panic("sim: a message that commit-is-chosen does not know")
+		panic("sim: unknown message type in the commit-is-chosen check")
 	}
 }
 
-// claim judges one commit index. A message that waited for a sync may carry an
-// older one than a message that left before it, so only status and applied
-// instances are held to "never regresses" (see observed).
+// claim checks that a reported commit index is within the chosen prefix. It does not require
+// monotonicity, because a message that waited for a sync can carry an older index than a message
+// sent before it. Observed checks monotonicity.
 func (c *Commits) claim(seat core.Seat, commit core.Instance, where string) *Violation {
 	if commit > c.ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d reported in %s commit index %d, and only instances through %d are chosen", seat, where, commit, c.ghost.Prefix)
+		return Violated("commit-is-chosen", "n%d reported commit index %d in %s, but only instances through %d are chosen", seat, commit, where, c.ghost.Prefix)
 	}
 	return nil
 }
 
-// Observed judges the commit index that a node reports about itself.
+// Observed checks the commit index in a node's status, which must be chosen and must not decrease.
 func (c *Commits) Observed(seat core.Seat, commit core.Instance) *Violation {
 	if commit < c.last[seat] {
-		return Violated("commit-is-chosen", "n%d's commit index went from %d back to %d without a restart", seat, c.last[seat], commit)
+		return Violated("commit-is-chosen", "n%d's commit index decreased from %d to %d without a restart", seat, c.last[seat], commit)
 	}
 	c.last[seat] = commit
 	return c.claim(seat, commit, "its status")
 }
 
-// Of returns the commit index that the present process of a seat reported last.
+// Of returns the commit index that the current process of a node last reported.
 func (c *Commits) Of(seat core.Seat) core.Instance { return c.last[seat] }
 
-// entries judges what a node hands out as chosen.
+// entries checks that a catch-up message contains only chosen entries.
 func (c *Commits) entries(seat core.Seat, m *core.Entries) *Violation {
 	if v := c.claim(seat, m.Commit, "Entries"); v != nil {
 		return v
@@ -83,7 +83,7 @@ func (c *Commits) entries(seat core.Seat, m *core.Entries) *Violation {
 	for i := range m.Entries {
 		e := &m.Entries[i]
 		if d, ok := c.ghost.Chosen(e.Instance); !ok || d != DigestOf(e.Value) {
-			return Violated("commit-is-chosen", "n%d sent an entry of instance %d in ballot %v as chosen, and that one is not chosen", seat, e.Instance, e.Ballot)
+			return Violated("commit-is-chosen", "n%d sent the entry for instance %d in ballot %v as chosen, but that value is not chosen", seat, e.Instance, e.Ballot)
 		}
 	}
 	return nil

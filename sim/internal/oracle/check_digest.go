@@ -9,22 +9,23 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Check same-state: the state after an instance is the same on every node, and what the
-// chosen values make of an empty store. It is looked at in three ways: the apply
-// chain after every instance, here; the digests that nodes compare among themselves,
-// here; whole states that were found or installed, in check_recovered.go.
+// The same-state check requires the state after each instance to be identical on all nodes, and
+// equal to the result of applying the chosen values to an empty store. This file checks the hash
+// chain after every instance and the digests that nodes exchange. check_recovered.go checks
+// complete states that were loaded from disk or from a snapshot.
 
-// chainAt is the apply chain after an instance, of the first node that got there.
+// chainAt holds the hash chain after an instance, as reported by the first node that applied it.
 type chainAt struct {
 	known      bool
 	seat       core.Seat
 	chain      [32]byte
-	dirtyKnown bool // dirty is known
-	dirty      bool // something was applied since the last freeze point
+	dirtyKnown bool // whether dirty has been set
+	dirty      bool // whether anything was applied since the last freeze point
 }
 
-// CheckFreezePoint wants freeze points at the same instances everywhere: else there is nothing
-// at which digests could be compared. It comes after isSame.
+// CheckFreezePoint verifies that all nodes agree on whether instance i is a freeze point. Otherwise
+// they would have no common instances at which to compare digests. CheckChain must have been called
+// for i first.
 func (a *Applies) CheckFreezePoint(seat core.Seat, i core.Instance, dirty bool) *Violation {
 	c := &a.chains[i]
 	if !c.dirtyKnown {
@@ -33,12 +34,13 @@ func (a *Applies) CheckFreezePoint(seat core.Seat, i core.Instance, dirty bool) 
 		return nil
 	}
 	if c.dirty != dirty {
-		return Violated("same-state", "nodes disagree whether instance %d is a freeze point: n%d says %v, the first node that applied it %v", i, seat, !dirty, !c.dirty)
+		return Violated("same-state", "nodes disagree on whether instance %d is a freeze point: n%d reports %v, but the first node that applied it reported %v", i, seat, !dirty, !c.dirty)
 	}
 	return nil
 }
 
-// CheckChain judges the chain of digests that a node has after an instance.
+// CheckChain verifies that a node's hash chain after instance i equals that of the first node that
+// applied i.
 func (a *Applies) CheckChain(seat core.Seat, i core.Instance, chain [32]byte) *Violation {
 	for core.Instance(len(a.chains)) <= i {
 		a.chains = append(a.chains, chainAt{})
@@ -49,14 +51,14 @@ func (a *Applies) CheckChain(seat core.Seat, i core.Instance, chain [32]byte) *V
 		return nil
 	}
 	if c.chain != chain {
-		return Violated("same-state", "after instance %d the hash over all that n%d applied is %x, and that of n%d is %x", i, seat, chain[:8], c.seat, c.chain[:8])
+		return Violated("same-state", "after instance %d, the hash chain of n%d is %x, but that of n%d is %x", i, seat, chain[:8], c.seat, c.chain[:8])
 	}
 	return nil
 }
 
-// Digests are the marks that the nodes' stores tell, for the nodes to compare.
+// Digests checks the state digests that nodes compute in order to detect divergence.
 type Digests struct {
-	Reference *Reference // nil: marks are compared with each other only
+	Reference *Reference // if nil, digests are only compared with each other
 	reported  map[digestKey]reportedDigest
 }
 
@@ -70,8 +72,8 @@ type reportedDigest struct {
 	sum  [16]byte
 }
 
-// Mark judges a mark of a node's store: the first at its instance by the chosen
-// values, the others by the first.
+// Check verifies a digest reported by a node. The first digest of its kind for an instance is
+// compared with the reference store, and later digests are compared with the first.
 func (d *Digests) Check(seat core.Seat, m core.Digest) *Violation {
 	at := digestKey{m.Instance, m.Kind}
 	first, known := d.reported[at]
@@ -83,7 +85,7 @@ func (d *Digests) Check(seat core.Seat, m core.Digest) *Violation {
 		return d.checkAgainstReference(seat, m)
 	}
 	if first.sum != m.Sum {
-		return Violated("same-state", "after instance %d n%d has the digest %v %x, and n%d has %x", m.Instance, seat, m.Kind, m.Sum, first.seat, first.sum)
+		return Violated("same-state", "after instance %d, n%d has %v digest %x, but n%d has %x", m.Instance, seat, m.Kind, m.Sum, first.seat, first.sum)
 	}
 	return nil
 }
@@ -93,25 +95,25 @@ func (d *Digests) checkAgainstReference(seat core.Seat, m core.Digest) *Violatio
 		return nil
 	}
 	if m.Instance > d.Reference.Ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d told a digest of instance %d, and only instances through %d are chosen", seat, m.Instance, d.Reference.Ghost.Prefix)
+		return Violated("commit-is-chosen", "n%d reported a digest for instance %d, but only instances through %d are chosen", seat, m.Instance, d.Reference.Ghost.Prefix)
 	}
 	want := d.chain(m.Instance)
 	if m.Kind == core.DigestContent {
 		want = d.Content(m.Instance)
 	}
 	if m.Sum != want {
-		return Violated("same-state", "after instance %d n%d has the digest %v %x, and the chosen values make %x", m.Instance, seat, m.Kind, m.Sum, want)
+		return Violated("same-state", "after instance %d, n%d has %v digest %x, but the chosen values produce %x", m.Instance, seat, m.Kind, m.Sum, want)
 	}
 	return nil
 }
 
-// chain and content are the marks that the chosen values make.
+// chain returns the expected hash chain digest after instance i.
 func (d *Digests) chain(i core.Instance) [16]byte {
 	chain := d.Reference.Chain(i)
 	return [16]byte(chain[:16])
 }
 
-// Content returns the digest of the state after an instance.
+// Content returns the expected digest of the store's contents after instance i.
 func (d *Digests) Content(i core.Instance) [16]byte {
 	c := d.Reference.content(i)
 	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.mvcc, c.policy))

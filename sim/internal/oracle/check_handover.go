@@ -5,28 +5,29 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// HandOvers is check clean-handover: a hand-over costs nobody anything. Reads and agreement are
-// safe without it, by leases and promises, so no other check would see that a master
-// leaves updates in doubt, or that a grant comes back which holds its successor up.
+// HandOvers implements the clean-handover check. A master must not leave undecided proposals when
+// it transfers leadership, and a voter must not grant a lease in a released ballot, which would
+// delay the successor. Neither mistake affects safety, so no other check would detect them.
 type HandOvers struct {
-	proposed    map[core.Ballot]core.Instance // the last one of each ballot
-	transferred map[core.Ballot]core.Instance // what was chosen when its master handed it over
+	proposed    map[core.Ballot]core.Instance // last instance proposed in each ballot
+	transferred map[core.Ballot]core.Instance // commit index at each ballot's leadership transfer
 	released    [config.MaxNodes]releasedBallot
 }
 
-// releasedBallot is the highest ballot that a process was told is handed over: it need
-// not remember that when it restarts.
+// releasedBallot is the highest ballot for which a process has received a Release. The node is not
+// required to remember it after a restart.
 type releasedBallot struct {
 	life   uint32
 	ballot core.Ballot
 }
 
-// NewHandOvers begins with a run.
+// NewHandOvers returns a HandOvers with no recorded ballots.
 func NewHandOvers() *HandOvers {
 	return &HandOvers{proposed: map[core.Ballot]core.Instance{}, transferred: map[core.Ballot]core.Instance{}}
 }
 
-// Sent wants no proposal in a ballot that was handed over, beyond what was chosen.
+// Sent checks that a master proposes no undecided instance in a ballot after transferring
+// leadership.
 func (h *HandOvers) Sent(env *core.Envelope) *Violation {
 	m, ok := env.Msg.(*core.Accept)
 	if !ok || len(m.Values) == 0 {
@@ -37,7 +38,7 @@ func (h *HandOvers) Sent(env *core.Envelope) *Violation {
 	return h.inDoubt(env.From, m.B)
 }
 
-// Traced judges what a process did in its life.
+// Traced checks a trace event of a node. life identifies the node's process lifetime.
 func (h *HandOvers) Traced(seat core.Seat, life uint32, e *core.Event) *Violation {
 	r := &h.released[seat]
 	switch {
@@ -49,7 +50,7 @@ func (h *HandOvers) Traced(seat core.Seat, life uint32, e *core.Event) *Violatio
 			*r = releasedBallot{life, e.Ballot}
 		}
 	case e.Action == core.ActGrant && r.life == life && !r.ballot.Less(e.Ballot):
-		return Violated("clean-handover", "n%d granted a lease in ballot %v, after it had heard that ballot %v was handed over for good", seat, e.Ballot, r.ballot)
+		return Violated("clean-handover", "n%d granted a lease in ballot %v after ballot %v was released", seat, e.Ballot, r.ballot)
 	}
 	return nil
 }
@@ -59,5 +60,5 @@ func (h *HandOvers) inDoubt(seat core.Seat, b core.Ballot) *Violation {
 	if !left || h.proposed[b] <= chosen {
 		return nil
 	}
-	return Violated("clean-handover", "n%d handed ballot %v over with instances through %d chosen, and has proposed instance %d in it: that update is in doubt", seat, b, chosen, h.proposed[b])
+	return Violated("clean-handover", "n%d transferred leadership in ballot %v with instances through %d chosen, leaving its proposal for instance %d undecided", seat, b, chosen, h.proposed[b])
 }

@@ -5,14 +5,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Leases is check one-lease-holder: at no instant of true time would two nodes both answer
-// consistent reads from their own state. A lease begins at an event and only runs
-// out between events, so looking after every event misses nothing.
+// Leases implements the one-lease-holder check: at any instant of simulated time, at most one node
+// may serve consistent reads from its local state. A lease can only start at a simulator event, so
+// checking after every event is sufficient.
 type Leases struct {
-	Holder core.Seat // who would serve; NoSeat if nobody
+	Holder core.Seat // node that can serve consistent reads, or NoSeat
 }
 
-// Look takes the seats that would serve at one true instant.
+// Check verifies that serving, the set of nodes that would serve consistent reads now, has at most
+// one member. It also updates Holder.
 func (l *Leases) Check(serving core.SeatSet) *Violation {
 	l.Holder = core.NoSeat
 	for s := range core.Seat(config.MaxNodes) {

@@ -5,24 +5,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Locality is check locality: under the locality rule nothing is acknowledged before a
-// voter of every datacentre holds it durably, except of those that are
-// waived by a word which a majority holds. Then any datacentre that is left can prove
-// everything that clients were told.
+// Locality implements the locality check. Under the locality rule, an update may only be
+// acknowledged once it is durable on a voter in every datacentre, except datacentres with a chosen
+// waiver. This ensures that any surviving datacentre has all acknowledged updates.
 type Locality struct {
 	Ghost   *Ghost
 	Opts    *config.Options
-	through core.Instance // all up to here are where they must be
+	through core.Instance // last instance that has been verified
 }
 
-// waiver is a word about a datacentre that some disk holds.
+// waiver is a waiver entry that is durable on at least one disk.
 type waiver struct {
 	instance core.Instance
 	digest   uint64
 	core.Waiver
 }
 
-// noteWaiver remembers what a value says about a datacentre, if it does.
+// noteWaiver records value if it is a waiver entry.
 func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 	if value.Kind() != core.KindLocality {
 		return
@@ -32,10 +31,10 @@ func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 	}
 }
 
-// Waives reports whether anybody has said a word on a datacentre.
+// HasWaivers reports whether a waiver entry has become durable on any disk.
 func (g *Ghost) HasWaivers() bool { return len(g.waivers) > 0 }
 
-// chosenWaivers yields the waivers that are chosen, also beyond the prefix.
+// chosenWaivers yields the chosen waiver entries, including those beyond the chosen prefix.
 func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
 	for _, w := range g.waivers {
 		if d, ok := g.Chosen(w.instance); ok && d == w.digest && !yield(w) {
@@ -44,8 +43,8 @@ func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
 	}
 }
 
-// excused reports whether a datacentre may lack instance i: it was waived then, or was
-// later.
+// excused reports whether a datacentre may lack instance i, because it was waived at that instance
+// or later.
 func (g *Ghost) excused(datacentre string, i core.Instance) bool {
 	for w := range g.chosenWaivers {
 		if w.instance > i && w.Waived && w.Datacentre == datacentre {
@@ -55,7 +54,8 @@ func (g *Ghost) excused(datacentre string, i core.Instance) bool {
 	return g.InForce(i).Has(datacentre)
 }
 
-// holders returns the seats that hold the chosen value of i, in whatever ballot.
+// holders returns the voters that have durably accepted the chosen value of instance i in any
+// ballot.
 func (g *Ghost) holders(i core.Instance) (set core.SeatSet) {
 	s := &g.Slots[i]
 	for _, v := range s.Votes {
@@ -66,7 +66,8 @@ func (g *Ghost) holders(i core.Instance) (set core.SeatSet) {
 	return set
 }
 
-// Acknowledged judges that a client hears of a success that rests on instance i.
+// Acknowledged is called when a node sends a client a successful response that depends on instance
+// i. It checks that all instances through i are durable in every required datacentre.
 func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 	if l.Opts.Rule != core.RuleLocality.String() {
 		return nil
@@ -75,11 +76,12 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 		if l.Ghost.isPadding(at) {
 			continue
 		}
-		held, voters := l.Ghost.holders(at), l.Ghost.Configuration(at).Seats
+		held := l.Ghost.holders(at)
+		voters := l.Ghost.Configuration(at).Seats
 		for d := range l.Opts.Datacentres {
 			name := l.Opts.Datacentre(core.Seat(d))
 			if l.Opts.Lacks(voters, held, d) && !l.Ghost.excused(name, at) {
-				return Violated("locality", "n%d acknowledged an update of instance %d; datacentre %s should hold it, and no disk there has instance %d", seat, i, name, at)
+				return Violated("locality", "n%d acknowledged an update at instance %d, but no disk in datacentre %s has instance %d", seat, i, name, at)
 			}
 		}
 	}
@@ -87,8 +89,9 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 	return nil
 }
 
-// fills reports whether instance i only leads up to a boundary. It has no update, so a majority
-// is enough: else a datacentre that is lost then would block the change, with no room for a waiver.
+// isPadding reports whether instance i is an empty entry that pads the log up to the start of a new
+// configuration. A majority suffices for such entries. Otherwise a datacentre failure would block
+// the membership change at a point where no waiver can be proposed.
 func (g *Ghost) isPadding(i core.Instance) bool {
 	for _, c := range g.Configurations[1:] {
 		if c.At+core.Instance(g.Genesis.Alpha) < i && i < c.From {

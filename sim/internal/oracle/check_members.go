@@ -7,18 +7,19 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Check one-configuration. Majorities of two configurations need no node in common. So all must
-// agree which one decides an instance, and nothing that one of them promised, voted or granted may
-// count in the other.
+// This file implements the one-configuration check. The majorities of two configurations can be
+// disjoint. All nodes must therefore agree on which configuration decides each instance, and
+// promises, votes and lease grants from one configuration must never count in another.
 
-// changes takes in the membership that is chosen at instance j, and judges it by those before it.
+// applyMembership records the membership chosen at instance j and checks that it is consistent with
+// the earlier memberships.
 func (g *Ghost) applyMembership(j core.Instance, m *core.Membership) *Violation {
 	now := g.Configuration(j)
 	switch {
 	case now != g.Newest():
-		return Violated("one-configuration", "instance %d changes the members, and the change of instance %d is in force only from instance %d on", j, g.Newest().At, g.Newest().From)
+		return Violated("one-configuration", "instance %d changes the membership, but the change at instance %d only takes effect at instance %d", j, g.Newest().At, g.Newest().From)
 	case !slices.EqualFunc(m.Voters, now.Voters, sameVoter) || m.Epoch != now.From:
-		return Violated("one-configuration", "the entry at instance %d says that %v vote since instance %d; by the entries before it %v do, since instance %d", j, m.Voters, m.Epoch, now.Voters, now.From)
+		return Violated("one-configuration", "the entry at instance %d lists voters %v since instance %d, but the earlier entries result in voters %v since instance %d", j, m.Voters, m.Epoch, now.Voters, now.From)
 	case m.Change.Removed == "" && m.Change.Added.Name == "":
 		return nil
 	}
@@ -39,45 +40,46 @@ func sameVoter(a, b core.Member) bool {
 
 func checkBoundary(c *Configuration, claimed core.Instance) *Violation {
 	if claimed != c.From {
-		return Violated("one-configuration", "the change at instance %d says that it is in force from instance %d on, and must be from instance %d on", c.At, claimed, c.From)
+		return Violated("one-configuration", "the membership change at instance %d takes effect at instance %d, expected instance %d", c.At, claimed, c.From)
 	}
 	return nil
 }
 
-// checkNewID wants a member id that nobody had: ballots and promises of the old one may be forgotten.
+// checkNewID verifies that an added voter has a member ID that was never used before. Reusing an ID
+// is unsafe, because the ballots and promises of its previous owner may have been lost.
 func (g *Ghost) checkNewID(j core.Instance, in core.Member) *Violation {
 	last := g.lastID
 	g.lastID = max(last, in.ID)
 	if in.Name != "" && in.ID <= last {
-		return Violated("one-configuration", "instance %d gives %s member id %d, and the ids through %d have been given before", j, in.Name, in.ID, last)
+		return Violated("one-configuration", "instance %d assigns %s member ID %d, but IDs through %d have already been used", j, in.Name, in.ID, last)
 	}
 	return nil
 }
 
-// within wants the voters of instance i to be known when ballot b is used there, and to be the only
-// ones that b is ever used with.
+// checkBallotEpoch verifies that the voters of instance i are already determined when ballot b is
+// used there, and that b is never used in any other configuration.
 func (g *Ghost) checkBallotEpoch(seat core.Seat, b core.Ballot, i core.Instance) *Violation {
 	if i > g.Prefix+g.Delta {
-		return Violated("one-configuration", "n%d used ballot %v at instance %d, whose voters nobody can know: only instances through %d are chosen", seat, b, i, g.Prefix)
+		return Violated("one-configuration", "n%d used ballot %v at instance %d, whose voters are not yet determined because only instances through %d are chosen", seat, b, i, g.Prefix)
 	}
 	c := g.Configuration(i)
 	first, known := g.ballots[b]
 	if !known {
 		g.ballots[b] = c.From
 	} else if first != c.From {
-		return Violated("one-configuration", "n%d used ballot %v at instance %d, which the voters since instance %d decide; the ballot belongs to the voters since instance %d", seat, b, i, c.From, first)
+		return Violated("one-configuration", "n%d used ballot %v at instance %d, which is in epoch %d, but the ballot belongs to epoch %d", seat, b, i, c.From, first)
 	}
 	return nil
 }
 
-// Members is the part of the check that looks at messages and leases.
+// Members implements the part of the one-configuration check that covers messages and leases.
 type Members struct {
 	Ghost   *Ghost
 	Ledgers []*Ledger
-	began   [config.MaxNodes]core.Instance // where the ballot began in which a seat led last
+	began   [config.MaxNodes]core.Instance // first instance of each node's latest term as master
 }
 
-// Sent judges a message that leaves.
+// Sent checks that an outgoing message is consistent with the configuration of its ballot.
 func (x *Members) Sent(env *core.Envelope) *Violation {
 	switch m := env.Msg.(type) {
 	case *core.Prepare:
@@ -96,65 +98,70 @@ func (x *Members) Sent(env *core.Envelope) *Violation {
 		}
 	case *core.Identity:
 		return x.checkAckedBy(env, m)
-	default: // is counted by nobody
+	default: // does not count towards any quorum
 	}
 	return nil
 }
 
-// owns judges that a node uses a ballot as its own for some instances.
+// checkOwner verifies that the sender owns ballot b and may use it for the instances first through
+// last.
 func (x *Members) checkOwner(env *core.Envelope, b core.Ballot, first, last core.Instance) *Violation {
 	if id := x.Ledgers[env.From].MemberAt(first); id != b.Member {
-		return Violated("one-configuration", "n%d sent %s; at instance %d its disk has member id %d (0: none)", env.From, Describe(env.Msg), first, id)
+		return Violated("one-configuration", "n%d sent %s, but does not own that ballot: its member ID at instance %d is %d (0 for a non-voter)", env.From, Describe(env.Msg), first, id)
 	}
 	return FirstOf(x.Ghost.checkBallotEpoch(env.From, b, first), x.Ghost.checkBallotEpoch(env.From, b, last), x.checkVoter(env, b))
 }
 
-// votes judges that a node takes part in a ballot: as a voter of its configuration, which it has entered.
+// checkVoter verifies that the sender is a voter in the configuration of ballot b and has switched
+// to that configuration.
 func (x *Members) checkVoter(env *core.Envelope, b core.Ballot) *Violation {
 	from, known := x.Ghost.ballots[b]
 	switch {
-	case !known: // a scenario has made it up
+	case !known: // the ballot was fabricated by a scripted scenario
 		return nil
 	case !x.Ledgers[env.From].VotesAt(from):
-		return Violated("one-configuration", "n%d sent %s; that ballot belongs to the voters since instance %d, and its disk is not among them", env.From, Describe(env.Msg), from)
+		return Violated("one-configuration", "n%d sent %s, but is not a voter in epoch %d, to which that ballot belongs", env.From, Describe(env.Msg), from)
 	case env.Epoch != from:
-		return Violated("one-configuration", "n%d sent %s as one of the voters since instance %d; that ballot belongs to those since instance %d", env.From, Describe(env.Msg), env.Epoch, from)
+		return Violated("one-configuration", "n%d sent %s in epoch %d, but that ballot belongs to epoch %d", env.From, Describe(env.Msg), env.Epoch, from)
 	}
 	return nil
 }
 
-// reminds wants a voter reminded only of what it acknowledged under its own member id: told of
-// the one before it, it may take its disk for an older image, and lose its vote again.
+// checkAckedBy verifies that an Identity message attributes an acknowledgement to the correct
+// member ID. If a voter were blamed for an acknowledgement by its predecessor, it could wrongly
+// conclude that its disk was rolled back and stop voting.
 func (x *Members) checkAckedBy(env *core.Envelope, m *core.Identity) *Violation {
 	from, known := x.Ghost.ballots[m.Acked.B]
 	if id := x.Ghost.Configuration(from).Voter(env.To).ID; known && m.AckedBy != 0 && m.AckedBy != id {
-		return Violated("one-configuration", "n%d told n%d that it acknowledged ballot %v as member %d; among that ballot's voters it is member %d", env.From, env.To, m.Acked.B, m.AckedBy, id)
+		return Violated("one-configuration", "n%d reported that n%d acknowledged ballot %v as member %d, but that node is member %d in the ballot's configuration", env.From, env.To, m.Acked.B, m.AckedBy, id)
 	}
 	return nil
 }
 
-// Leads takes in that a node with this commit index has become master.
+// BecameMaster records that a node with the given commit index has become master.
 func (x *Members) BecameMaster(seat core.Seat, commit core.Instance) { x.began[seat] = commit + 1 }
 
-// Electors returns the configuration in which a node became master last.
+// Electors returns the configuration that most recently elected the node as master.
 func (x *Members) Electors(seat core.Seat) *Configuration {
 	return x.Ghost.Configuration(x.began[seat])
 }
 
-// Serves judges a node that would serve consistent reads: once it knows the last instance of its
-// voters as chosen, others may know, and be elected without any node that granted its lease.
+// CheckServing verifies that a node that serves consistent reads has not committed the last
+// instance of the configuration that elected it. From then on, the next configuration can elect a
+// master without involving any node that granted the lease.
 func (x *Members) CheckServing(seat core.Seat, commit core.Instance) *Violation {
 	if c := x.Ghost.Configuration(commit + 1); c != x.Electors(seat) {
-		return Violated("one-configuration", "n%d has commit index %d and would serve reads, under a lease of voters that decide nothing from instance %d on", seat, commit, c.From)
+		return Violated("one-configuration", "n%d has commit index %d and would serve reads under a lease from a configuration that was replaced at instance %d", seat, commit, c.From)
 	}
 	return nil
 }
 
-// Done judges that an operator hears that these seats have a vote now, and those none: the old
-// machine is switched off at that word, so the voters that have chosen last must do without it.
+// CheckChangeDone is called when a node reports to an operator that the nodes in in are now voters
+// and the nodes in out are not. The operator may switch off removed machines immediately, so the
+// new configuration must already have chosen a value.
 func (g *Ghost) CheckChangeDone(seat core.Seat, in, out core.SeatSet) *Violation {
 	if c := g.Configuration(g.Prefix); !c.Seats.Covers(in) || (c.Seats|g.Newest().Seats)&out != 0 {
-		return Violated("one-configuration", "n%d said that a change is done (in: %s, out: %s), and the voters of instance %d, the last that is chosen, are %s", seat,
+		return Violated("one-configuration", "n%d reported a membership change as complete (added: %s, removed: %s), but the voters of the last chosen instance %d are %s", seat,
 			config.SeatNames(in), config.SeatNames(out), g.Prefix, config.SeatNames(c.Seats))
 	}
 	return nil

@@ -6,37 +6,38 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// Check connection-order: the updates of one connection are executed in the order in which they
-// were sent, whatever becomes of each. linearizable has no word on that, since they overlap.
+// ConnectionOrder implements the connection-order check: the updates of one connection must be
+// executed in the order in which they were sent. Linearizability does not imply this, because
+// pipelined requests are concurrent.
 type ConnectionOrder struct {
-	sent    map[uint64]requestPosition // by the digest of the encoded update; never ranged over
-	Batched bool                       // an instance has several of one connection
+	sent    map[uint64]requestPosition // keyed by the digest of the encoded update
+	Batched bool                       // whether consecutive updates in one instance came from one connection
 }
 
-// requestPosition is where an update stands among all that were sent.
+// requestPosition identifies the connection of an update and its position on that connection.
 type requestPosition struct {
 	connection, nth uint32
-	duplicate       bool // the same bytes were sent again: nobody can tell which one was executed
+	duplicate       bool // whether identical bytes were sent more than once, making the position ambiguous
 }
 
-// NewConnectionOrder begins with a run.
+// NewConnectionOrder returns a ConnectionOrder with no recorded updates.
 func NewConnectionOrder() ConnectionOrder { return ConnectionOrder{sent: map[uint64]requestPosition{}} }
 
-// Shown is how far the answers of one connection have come: its reads see exactly the
-// updates before them.
+// ResponseOrder checks the responses on one connection. A read must observe the updates that
+// precede it on the connection, and none of those that follow it.
 type ResponseOrder struct {
-	updated core.Instance // of the newest update
-	viewed  core.Instance // what the newest read saw
+	updated core.Instance // instance of the latest update
+	viewed  core.Instance // applied index that the latest read observed
 }
 
-// Next judges the next answer that leaves: of an update executed in instance i, or of a
-// read that saw the state after it.
+// Next checks the next response on the connection. If read is true, the response is to a read of
+// the state after instance i. Otherwise it is to an update executed at instance i.
 func (p *ResponseOrder) Next(read bool, i core.Instance) *Violation {
 	switch {
 	case read && i < p.updated:
-		return Violated("connection-order", "a read saw the state after instance %d; an update before it on the same connection was executed in instance %d, and it should see that", i, p.updated)
+		return Violated("connection-order", "a read observed the state after instance %d, but an earlier update on the same connection was executed at instance %d", i, p.updated)
 	case !read && i <= p.viewed:
-		return Violated("connection-order", "an update was executed in instance %d; a read before it on the same connection saw the state after instance %d, which should come first", i, p.viewed)
+		return Violated("connection-order", "an update was executed at instance %d, but an earlier read on the same connection already observed the state after instance %d", i, p.viewed)
 	case read:
 		p.viewed = i
 	default:
@@ -45,23 +46,23 @@ func (p *ResponseOrder) Next(read bool, i core.Instance) *Violation {
 	return nil
 }
 
-// Taken notes the n-th request of a connection.
+// Taken records that the encoded update is the nth request on a connection.
 func (o *ConnectionOrder) Taken(encoded []byte, connection, nth uint32) {
 	d := DigestOf(encoded)
 	_, duplicate := o.sent[d]
 	o.sent[d] = requestPosition{connection, nth, duplicate}
 }
 
-// Judge goes through everything that was chosen.
-func (o *ConnectionOrder) Check(chosen model.Chosen) *Violation {
+// Check verifies that the chosen log preserves the order of the updates of each connection.
+func (o *ConnectionOrder) Check(chosen model.ChosenLog) *Violation {
 	if len(o.sent) == 0 {
 		return nil
 	}
-	last := map[uint32]uint32{} // by connection; never ranged over
+	last := map[uint32]uint32{} // position of the last executed request of each connection
 	for i := core.Instance(1); i <= chosen.Last; i++ {
 		updates, err := chosen.Value(i).Updates()
 		if err != nil {
-			return nil // answer-in-time says so
+			return nil // the answer-in-time check reports this error
 		}
 		before := requestPosition{}
 		for _, u := range updates {
@@ -70,7 +71,7 @@ func (o *ConnectionOrder) Check(chosen model.Chosen) *Violation {
 				continue
 			}
 			if t.nth < last[t.connection] {
-				return Violated("connection-order", "instance %d executes request %d of a connection after its request %d: %s", i, t.nth, last[t.connection], DescribeUpdate(u))
+				return Violated("connection-order", "instance %d executes request %d of a connection after the later request %d: %s", i, t.nth, last[t.connection], DescribeUpdate(u))
 			}
 			o.Batched = o.Batched || t.connection == before.connection
 			last[t.connection] = t.nth
@@ -80,7 +81,7 @@ func (o *ConnectionOrder) Check(chosen model.Chosen) *Violation {
 	return nil
 }
 
-// Show prints an encoded update.
+// DescribeUpdate returns a readable description of an encoded update.
 func DescribeUpdate(encoded []byte) string {
 	u, err := command.Decode(encoded)
 	if err != nil {

@@ -2,14 +2,14 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// Proposals is check proposal-from-quorum: an Accept in ballot b is justified by a quorum whose
-// promises rule out everything else. Some quorum of acceptors must have promised b
-// (or more) durably, so that their votes below b are final, and the value must be
-// that of the highest of these votes, or there must be none.
+// Proposals implements the proposal-from-quorum check, the Paxos rule for choosing a value to
+// propose. For each Accept in ballot b, some quorum must have durably promised b or a higher
+// ballot, which makes its votes below b final. If that quorum has such votes, the proposed value
+// must be that of the vote with the highest ballot.
 type Proposals struct {
-	ledgers []*Ledger // of all directories that there ever were
+	ledgers []*Ledger // includes the ledgers of lost disks
 	ghost   *Ghost
-	seen    map[proposal]uint64 // digest of what was proposed
+	seen    map[proposal]uint64 // digest of each proposed value
 	OnNew   func(core.Seat, core.Ballot, core.Instance, uint64)
 }
 
@@ -18,22 +18,24 @@ type proposal struct {
 	instance core.Instance
 }
 
-// NewProposals judges by these disks.
+// NewProposals returns a check that uses the given ledgers.
 func NewProposals(ledgers []*Ledger, g *Ghost) *Proposals {
 	return &Proposals{ledgers: append([]*Ledger(nil), ledgers...), ghost: g, seen: map[proposal]uint64{}}
 }
 
-// Retire keeps the ledger of a directory that is lost.
+// Retire adds the ledger of a lost disk, whose promises and votes can still justify a proposal.
 func (p *Proposals) Retire(l *Ledger) { p.ledgers = append(p.ledgers, l) }
 
-// Sent judges the values of an Accept that leaves; each once, when it is new.
+// Sent checks the values in an outgoing Accept. A retransmitted value only has to match the
+// original proposal.
 func (p *Proposals) Sent(env *core.Envelope) *Violation {
 	m, ok := env.Msg.(*core.Accept)
 	if !ok {
 		return nil
 	}
 	for k, value := range m.Values {
-		i, digest := m.From+core.Instance(k), DigestOf(value)
+		i := m.From + core.Instance(k)
+		digest := DigestOf(value)
 		before, known := p.seen[proposal{m.B, i}]
 		if known && before != digest {
 			return Violated("one-value-per-ballot", "n%d proposed two values at instance %d in ballot %v", env.From, i, m.B)
@@ -47,16 +49,18 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			p.OnNew(env.From, m.B, i, digest)
 		}
 		if chosen, ok := p.ghost.Chosen(i); ok && chosen == digest {
-			continue // always safe, and votes for it may look like entries caught up
+			// Proposing the chosen value is always safe. The quorum search could reject it wrongly,
+			// because votes for a chosen value can be mistaken for catch-up entries.
+			continue
 		}
 		if !p.safe(m.B, i, digest) {
-			return Violated("proposal-from-quorum", "n%d proposed at instance %d in ballot %v a value that follows from no quorum of durable promises: one that was accepted there before should be proposed again", env.From, i, m.B)
+			return Violated("proposal-from-quorum", "n%d proposed a value at instance %d in ballot %v that no quorum of durable promises allows (a previously accepted value must be proposed again)", env.From, i, m.B)
 		}
 	}
 	return nil
 }
 
-// safe looks for a quorum that justifies the value.
+// safe reports whether some quorum of promises allows proposing the value with the given digest.
 func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
 	var promised core.SeatSet
 	for _, l := range p.ledgers {

@@ -10,28 +10,29 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Reference is what the chosen values make of an empty store, at any instance: a
-// store in memory that never restarts. It is what a restarted node, or one that
-// installed a snapshot, is held against.
+// Reference computes the expected state after any instance by applying the chosen values to an
+// in-memory store. The state of a node is compared with it after a restart or a snapshot
+// installation.
 type Reference struct {
 	Ghost *Ghost
-	// front has gone furthest; back goes again where something old is asked for.
+	// front only moves forward. back serves requests for older instances and is rebuilt from the
+	// start when necessary.
 	front, back *kvstore.Store
-	chains      []kvstore.Chain             // as far as front is
-	contents    map[core.Instance]contentAt // never ranged over
+	chains      []kvstore.Chain             // hash chain after each instance that front has applied
+	contents    map[core.Instance]contentAt // never iterated
 	cache       DigestCache
 }
 
-// contentAt is what a state holds.
+// contentAt summarizes the contents of the store after one instance.
 type contentAt struct {
 	keys    int
 	entries uint64
 	digest  kvstore.Digest
-	policy  []byte // users and roles, encoded
-	mvcc    []byte // as scanMVCC gives it
+	policy  []byte // encoded users and roles
+	mvcc    []byte // result of scanMVCC
 }
 
-// Chain returns the apply chain after instance i, which is chosen.
+// Chain returns the expected hash chain after instance i, which must be chosen.
 func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	if r.front == nil {
 		r.front = kvstore.New(kvstore.Options{Functions: config.Functions()})
@@ -46,12 +47,12 @@ func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 
 func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
 	if _, err := s.Apply(i, r.Ghost.Value(i), false); err != nil {
-		panic(fmt.Sprintf("sim: the reference store at instance %d: %v", i, err))
+		panic(fmt.Sprintf("sim: reference store failed to apply instance %d: %v", i, err))
 	}
 }
 
-// content returns what the state after instance i holds, which is chosen. Nodes have
-// their checkpoints at the same instances: one look serves them all.
+// content returns a summary of the expected state after instance i, which must be chosen. Results
+// are cached, because all nodes take checkpoints at the same instances.
 func (r *Reference) content(i core.Instance) contentAt {
 	if c, known := r.contents[i]; known {
 		return c
@@ -60,7 +61,7 @@ func (r *Reference) content(i core.Instance) contentAt {
 	defer v.Release()
 	entries, digest, err := r.Scan(v)
 	if err != nil {
-		panic(err) // it is in memory
+		panic(err) // an in-memory store cannot have read errors
 	}
 	second, _ := scanMVCC(v)
 	if r.contents == nil {
@@ -70,7 +71,8 @@ func (r *Reference) content(i core.Instance) contentAt {
 	return r.contents[i]
 }
 
-// Scan reads all entries of a state, and returns the number and digest of the plain ones.
+// Scan reads all entries of v, including those of the MVCC store, and returns the count and digest
+// of the entries in the native key space.
 func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
 	if r.cache == nil {
 		r.cache = DigestCache{}
@@ -81,8 +83,8 @@ func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Diges
 	return r.cache.Scan(v)
 }
 
-// scanMVCC returns the number and the digest of all entries of the revised key space's map, history
-// included, as bytes; nil while that is off.
+// scanMVCC returns the encoded count and digest of all entries in the MVCC store, including old
+// revisions. It returns nil if the MVCC store is disabled.
 func scanMVCC(v *kvstore.View) ([]byte, error) {
 	r := v.MVCC()
 	if r == nil {
@@ -97,7 +99,7 @@ func scanMVCC(v *kvstore.View) ([]byte, error) {
 	return appendTotals(nil, all.Keys, all.Sum), r.Err()
 }
 
-// KeyCount is a view's, -1 if it can't be read.
+// KeyCount returns the number of keys in v, or -1 if the count cannot be read.
 func KeyCount(v *kvstore.View) int {
 	n, err := v.KeyCount()
 	if err != nil {
@@ -121,31 +123,31 @@ func (r *Reference) At(i core.Instance) *kvstore.Store {
 	return r.back
 }
 
-// Matches is check same-state for a state that wasn't applied instance by instance: one
-// that was found on disk, or came with a snapshot.
+// Matches performs the same-state check on a state that was loaded from disk or from a snapshot.
+// what names that state in the violation.
 func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	i := got.Applied()
 	if i > r.Ghost.Prefix {
-		return Violated("commit-is-chosen", "%s holds the state after instance %d, and only instances through %d are chosen", what, i, r.Ghost.Prefix)
+		return Violated("commit-is-chosen", "%s contains the state after instance %d, but only instances through %d are chosen", what, i, r.Ghost.Prefix)
 	}
 	chain := r.Chain(i)
 	want := r.content(i)
 	keys := KeyCount(got)
 	switch {
 	case got.Chain() != chain:
-		return Violated("same-state", "%s: after instance %d the hash over all that was applied is %x, and the chosen values make %x", what, i, got.Chain(), chain)
+		return Violated("same-state", "%s: after instance %d, the hash chain is %x, but the chosen values produce %x", what, i, got.Chain(), chain)
 	case !bytes.Equal(got.Policy().Encode(), want.policy):
-		return Violated("same-state", "%s: after instance %d the users are %q, and the chosen values make %q", what, i, got.Policy().Encode(), want.policy)
+		return Violated("same-state", "%s: after instance %d, the users are %q, but the chosen values produce %q", what, i, got.Policy().Encode(), want.policy)
 	case keys != want.keys:
-		return Violated("same-state", "%s: after instance %d there are %d keys, and the chosen values make %d", what, i, keys, want.keys)
+		return Violated("same-state", "%s: after instance %d, there are %d keys, but the chosen values produce %d", what, i, keys, want.keys)
 	}
 	entries, digest, err := r.Scan(got)
 	if err != nil || digest != want.digest || int(entries) != keys {
-		return Violated("same-state", "%s at instance %d holds %d entries of digest %v, the chosen values make %d of %v: %v", what, i, entries, digest,
+		return Violated("same-state", "%s: after instance %d, there are %d entries with digest %v, but the chosen values produce %d with digest %v (scan error: %v)", what, i, entries, digest,
 			want.keys, want.digest, err)
 	}
 	if second, _ := scanMVCC(got); !bytes.Equal(second, want.mvcc) {
-		return Violated("same-state", "%s at instance %d holds a revised key space of digest %x, the chosen values make %x", what, i, second, want.mvcc)
+		return Violated("same-state", "%s: after instance %d, the MVCC store has digest %x, but the chosen values produce %x", what, i, second, want.mvcc)
 	}
 	return nil
 }

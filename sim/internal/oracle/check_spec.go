@@ -7,60 +7,61 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Steps is check spec-step: every step of every node is one of the spec. A trace event names
-// an action; the spec's guards must allow it in the state that the spec is in, and the
-// state after it must be the one that the node reports (package refine). Consistent
-// reads are held against the spec as well: a node that serves them must be allowed to.
+// Steps implements the spec-step check, which verifies that the run refines the protocol
+// specification. Each trace event names an action of the specification. The action must be enabled,
+// and the resulting state must match the state that the node reports (see package refine). A node
+// may only serve consistent reads while the Read action is enabled.
 //
-// What a node's disk lost beyond what the protocol survives is taken over as it is
-// found, and so is what a node finds that is no voter.
+// The recovered state of a non-voter, or of a node whose disk lost more data than the protocol
+// tolerates, is adopted without verification.
 //
-// The instances between two boundaries are judged as a cluster of their own, whose voters
-// are told by Changed.
+// Each epoch is checked as a separate cluster, whose voters are supplied through [Steps.Changed].
 type Steps struct {
 	spec   *spec.State
-	Failed bool // a step was refused: what follows is no run of the spec's
+	Failed bool // whether a step was rejected, after which checking stops
 	taken  uint64
-	read   spec.Args // of the newest read: they come after every event
+	read   spec.Args // reused across calls of CheckServing, which runs after every event
 }
 
-// NewSteps begins with a run.
+// NewSteps returns a check that starts in the initial state of the specification.
 func NewSteps(o *config.Options) *Steps {
 	window := spec.Inst(core.DefaultAlpha)
-	if o.Rule == core.RuleLocality.String() { // settings may go beyond it
+	if o.Rule == core.RuleLocality.String() { // waiver entries may exceed the normal window
 		window = 3*core.DefaultAlpha + core.MaxSeats
 	}
 	return &Steps{spec: spec.Init(&spec.Config{Nodes: o.Nodes, Voters: spec.Set(o.Voters()), Window: window, HoleFree: true, Runs: true})}
 }
 
-// Changed tells of the next change of voters that the disks hold as chosen: at an instance,
-// and in force from another one on. The ids are by seat, and 0 where there is no vote.
+// Changed records a membership change that was chosen at instance at and takes effect at instance
+// from. ids holds the member ID of each seat, or 0 for a non-voter.
 func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
-	refine.Changed(s.spec, at, from, ids)
+	refine.AddConfiguration(s.spec, at, from, ids)
 }
 
-// Deciding returns the first instance of the configuration that a node is in, by the spec.
+// Epoch returns the first instance of the node's current configuration in the specification.
 func (s *Steps) Epoch(seat core.Seat) core.Instance {
 	return core.Instance(max(1, s.spec.Epoch(int(seat))))
 }
 
-// Took judges a step of a node, whose disk votes at Deciding or not, at an instant of its clock.
+// CheckStep verifies one trace event of a node. voter indicates whether the node's disk belongs to
+// a voter in its current epoch, and now is the time on the node's clock.
 func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
 	if s.Failed {
 		return nil
 	}
 	s.taken++
-	s.spec.Vote(int(seat), voter)
-	s.spec.Clock(int(seat), int64(now))
+	s.spec.SetVoter(int(seat), voter)
+	s.spec.ExpireTimers(int(seat), int64(now))
 	return s.report(refine.Step(s.spec, seat, now, e))
 }
 
-// Restarted judges what a process has found on its disk.
+// Restarted verifies the state that a node recovered from its disk, which the events in found
+// describe.
 func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Time, found []core.Event) *Violation {
 	if s.Failed {
 		return nil
 	}
-	s.spec.Vote(int(seat), voter)
+	s.spec.SetVoter(int(seat), voter)
 	return s.report(refine.Restart(s.spec, seat, damaged, now, found))
 }
 
@@ -72,31 +73,32 @@ func (s *Steps) report(reason string) *Violation {
 	return Violated("spec-step", "%s", reason)
 }
 
-// Wiped tells that a seat's disk is another one, and blank.
-func (s *Steps) Wiped(seat core.Seat) { s.spec.Lost(int(seat)) }
+// Wiped records that a node's disk was replaced by an empty disk.
+func (s *Steps) Wiped(seat core.Seat) { s.spec.WipeDisk(int(seat)) }
 
-// Says judges what an answer to a heartbeat tells its master that the node holds in the
-// master's ballot, which began at instance first: what it says without effect is never sent
-// again. (By now it may hold it in a higher one.)
+// CheckReply verifies that a node has accepted every instance that its heartbeat reply claims, in
+// the master's ballot or a higher one. first is the first instance of that ballot. A false claim
+// would stop the master from retransmitting the missing entries.
 func (s *Steps) CheckReply(seat core.Seat, m *core.HeartbeatReply, first core.Instance) *Violation {
 	n := int(seat)
 	for i := max(first, m.Commit+1); i <= m.Last && !s.Failed; i++ {
 		if spec.Inst(i) > s.spec.Commit(n) && s.spec.Accepted(n, spec.Inst(i)) < refine.Ballot(m.B) {
-			return Violated("spec-step", "n%d sent %s. That says it holds instance %d in that ballot, and it has accepted nothing there", seat, Describe(m), i)
+			return Violated("spec-step", "n%d sent %s, but has not accepted instance %d in that ballot", seat, Describe(m), i)
 		}
 	}
 	return nil
 }
 
-// Serves judges that a node would serve consistent reads at an instant of its clock.
+// CheckServing verifies that the specification allows a node to serve consistent reads at time now
+// on its clock.
 func (s *Steps) CheckServing(seat core.Seat, now core.Time) *Violation {
 	if s.Failed {
 		return nil
 	}
-	s.spec.Clock(int(seat), int64(now))
+	s.spec.ExpireTimers(int(seat), int64(now))
 	s.read.N = int(seat)
 	if reason := s.spec.Enabled(spec.Read, &s.read); reason != "" {
-		return Violated("spec-step", "n%d would serve consistent reads. Spec action Read is not enabled: %s", seat, s.spec.Against(spec.Read, reason, &s.read))
+		return Violated("spec-step", "n%d would serve consistent reads, but spec action Read is not enabled: %s", seat, s.spec.Explain(spec.Read, reason, &s.read))
 	}
 	return nil
 }

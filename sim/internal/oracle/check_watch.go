@@ -11,32 +11,35 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Check told-once: what a watcher is told leads through the states of the sequential model, update by
-// update, and its place never goes back. Between two batches nothing that it has may change.
+// This file implements the told-once check. The changes that a watcher receives must reproduce the
+// states of the sequential model, update by update, and its position must never move backwards. No
+// change to the watched keys may be skipped between two batches.
 
-// Effects is what each chosen update does to the model.
+// Effects computes the changes that each chosen update makes to the sequential model.
 type Effects struct {
 	ghost   *Ghost
 	model   *model.Model
-	content map[string]string // of the model
-	// instances[i-1] has a difference for each update of instance i that was not refused.
+	content map[string]string // current keys and values of the model
+	// instances[i-1] holds one difference for each successful update of instance i.
 	instances [][]difference
 }
 
-// difference has the new values of keys; none for a key that is gone.
+// difference maps each key that an update changed to its new value, or to None if the key was
+// deleted.
 type difference map[string]command.Option
 
-// NewEffects follows what is chosen.
+// NewEffects returns an Effects that follows the values chosen in g.
 func NewEffects(g *Ghost) *Effects { return &Effects{ghost: g, model: model.New(config.Functions())} }
 
-// Keys returns how many keys the model holds, as far as it has been needed.
+// Keys returns the number of keys in the model. The model is advanced lazily, so it can lag behind
+// the chosen prefix.
 func (e *Effects) Keys() int { return len(e.content) }
 
-// of returns the differences of a chosen instance.
+// of returns the differences of instance i, which must be chosen.
 func (e *Effects) of(i core.Instance) []difference {
 	for next := core.Instance(len(e.instances)) + 1; next <= i; next++ {
 		var all []difference
-		updates, _ := e.ghost.Value(next).Updates() // what doesn't decode changes nothing
+		updates, _ := e.ghost.Value(next).Updates() // a value that cannot be decoded has no effect
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil && e.model.Apply(u).Code == command.CodeOK {
 				all = append(all, e.difference())
@@ -47,18 +50,19 @@ func (e *Effects) of(i core.Instance) []difference {
 	return e.instances[i-1]
 }
 
-// difference returns what has changed in the model since the last call.
+// difference returns the changes to the model since the previous call.
 func (e *Effects) difference() difference {
 	d := difference{}
 	now := make(map[string]string, len(e.content))
 	for _, entry := range e.model.Entries() {
 		old, had := e.content[entry.Key]
 		if !had || old != string(entry.Value) {
-			old, d[entry.Key] = string(entry.Value), command.Some(entry.Value)
+			old = string(entry.Value)
+			d[entry.Key] = command.Some(entry.Value)
 		}
 		now[entry.Key] = old
 	}
-	for key := range e.content { // into a map: any order
+	for key := range e.content { // iteration order does not affect the result
 		if _, has := now[key]; !has {
 			d[key] = command.None
 		}
@@ -67,55 +71,57 @@ func (e *Effects) difference() difference {
 	return d
 }
 
-// Told judges the batches of one watcher.
+// WatchChecker verifies the batches that one watcher receives.
 type WatchChecker struct {
 	effects *Effects
 	prefix  string
-	at      core.Instance     // its place
-	want    map[string]string // what the prefix holds there
-	got     map[string]string // what the batches make; nil before the first
-	partial bool              // content has come only up to lastKey
+	at      core.Instance     // position of the watcher
+	want    map[string]string // expected contents of the prefix at that position
+	got     map[string]string // contents built from the batches, or nil before the first
+	partial bool              // whether the initial contents are only complete up to lastKey
 	lastKey string
 }
 
-// NewWatchChecker judges a watcher that begins without a place.
+// NewWatchChecker returns a checker for a watcher of prefix that starts without a resume token.
 func NewWatchChecker(e *Effects, prefix string) *WatchChecker {
 	return &WatchChecker{effects: e, prefix: prefix, want: map[string]string{}}
 }
 
-// Batch judges the next batch. After a violation the Told is of no more use.
+// Batch verifies the next batch. The checker must not be used again after it returns a violation.
 func (t *WatchChecker) Batch(b watch.Batch) *Violation {
 	i := core.Instance(b.Place.Instance)
 	isInstance := !b.Content && len(b.Changes) > 0
 	switch {
 	case i > t.effects.ghost.Prefix:
-		return Violated("told-once", "is told of instance %d, and only instances through %d are chosen", i, t.effects.ghost.Prefix)
+		return Violated("told-once", "received instance %d, but only instances through %d are chosen", i, t.effects.ghost.Prefix)
 	case i < t.at || i == t.at && isInstance:
-		return Violated("told-once", "is told of instance %d, and has been told everything through %d", i, t.at)
+		return Violated("told-once", "received instance %d, but had already received all instances through %d", i, t.at)
 	case t.got == nil && !b.Reset:
-		return Violated("told-once", "gets a first batch that is not marked as the beginning of the content")
+		return Violated("told-once", "received a first batch that is not marked as a reset")
 	case isInstance:
 		return FirstOf(t.skipTo(i-1, false), t.instance(i, b.Changes))
 	}
 	return FirstOf(t.skipTo(i, b.Reset), t.applyContent(b))
 }
 
-// passes moves to instance i, past instances of which the watcher was not told.
+// skipTo advances to instance i over instances for which the watcher received no batch. Unless
+// reset is true, these instances must not change any key that the watcher has loaded.
 func (t *WatchChecker) skipTo(i core.Instance, reset bool) *Violation {
 	for t.at < i {
 		t.at++
 		for _, d := range t.effects.of(t.at) {
 			if t.follow(d) && !reset {
-				return Violated("told-once", "is not told of instance %d, which changes its keys", t.at)
+				return Violated("told-once", "did not receive instance %d, which changes watched keys", t.at)
 			}
 		}
 	}
 	return nil
 }
 
-// follow applies a difference to the truth, and reports whether it concerns keys that the watcher has.
+// follow applies d to the expected contents and reports whether it changes a key in the range that
+// the watcher has loaded.
 func (t *WatchChecker) follow(d difference) (concerns bool) {
-	for key, value := range d { // each key is there once: any order
+	for key, value := range d { // iteration order does not affect the result
 		if !strings.HasPrefix(key, t.prefix) {
 			continue
 		}
@@ -130,15 +136,17 @@ func (t *WatchChecker) follow(d difference) (concerns bool) {
 
 func (t *WatchChecker) covers(key string) bool { return !t.partial || key <= t.lastKey }
 
-// instance wants the changes to lead through the state after each update.
+// instance verifies that the changes reported for instance i pass through the expected state after
+// each of its updates.
 func (t *WatchChecker) instance(i core.Instance, changes []watch.Change) *Violation {
 	t.at = i
 	differences := t.effects.of(i)
 	if len(differences) == 0 {
-		return Violated("told-once", "is told of %v %q at instance %d, which has no update that was not refused", changes[0].Kind, changes[0].Key, i)
+		return Violated("told-once", "received %v %q at instance %d, which has no successful update", changes[0].Kind, changes[0].Key, i)
 	}
 	for _, d := range differences {
-		for t.follow(d); len(changes) > 0 && t.wrongKey() != nil; changes = changes[1:] {
+		t.follow(d)
+		for ; len(changes) > 0 && t.wrongKey() != nil; changes = changes[1:] {
 			t.applyChange(changes[0])
 		}
 		if v := t.wrongKey(); v != nil {
@@ -151,14 +159,14 @@ func (t *WatchChecker) instance(i core.Instance, changes []watch.Change) *Violat
 	return t.wrongKey()
 }
 
-// piece takes in content, or a bare place.
+// applyContent applies and verifies a batch that carries initial contents or only a resume token.
 func (t *WatchChecker) applyContent(b watch.Batch) *Violation {
 	if b.Reset {
 		t.got = map[string]string{}
 	}
 	for _, c := range b.Changes {
 		if _, had := t.got[c.Key]; had {
-			return Violated("told-once", "gets the entry %q twice", c.Key)
+			return Violated("told-once", "received the entry %q twice", c.Key)
 		}
 		t.applyChange(c)
 		t.lastKey = c.Key
@@ -178,11 +186,12 @@ func (t *WatchChecker) applyChange(c watch.Change) {
 	}
 }
 
-// wrongKey reports the lowest key in which what the watcher holds differs from the truth.
+// wrongKey returns a violation for the lowest key whose value at the watcher differs from the
+// model, or nil if all keys match.
 func (t *WatchChecker) wrongKey() *Violation {
 	var wrong *string
 	for _, side := range []map[string]string{t.want, t.got} {
-		for key := range side { // the lowest counts: any order
+		for key := range side { // iteration order does not affect the minimum
 			if valueIn(t.got, key, true) != valueIn(t.want, key, t.covers(key)) && (wrong == nil || key < *wrong) {
 				wrong = new(key)
 			}
@@ -191,10 +200,10 @@ func (t *WatchChecker) wrongKey() *Violation {
 	if wrong == nil {
 		return nil
 	}
-	return Violated("told-once", "has %q as %.40v after instance %d, and the model as %.40v", *wrong, valueIn(t.got, *wrong, true), t.at, valueIn(t.want, *wrong, t.covers(*wrong)))
+	return Violated("told-once", "has %q = %.40v after instance %d, but the model has %.40v", *wrong, valueIn(t.got, *wrong, true), t.at, valueIn(t.want, *wrong, t.covers(*wrong)))
 }
 
-// valueOf is a key's value, or that it has none.
+// valueOf is an optional value, formatted for violation messages.
 type valueOf struct {
 	some  bool
 	value string

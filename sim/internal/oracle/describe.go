@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Describe prints a message in one line, for traces and failures.
+// Describe formats a message as a single line for traces and failure reports.
 func Describe(msg core.Message) string {
 	switch m := msg.(type) {
 	case *core.Probe:
@@ -58,7 +58,7 @@ func Describe(msg core.Message) string {
 	case *core.ReportReply:
 		return fmt.Sprintf("ReportReply commit=%d", m.Commit)
 	default:
-		panic(fmt.Sprintf("sim: message %T", msg))
+		panic(fmt.Sprintf("sim: unknown message type %T", msg))
 	}
 }
 
@@ -67,11 +67,11 @@ func describeIdentity(m *core.Identity) string {
 		return fmt.Sprintf("Identity blank voters=%x", m.Voters)
 	}
 	if m.Genesis == nil {
-		return "Identity neither blank nor a holder yet"
+		return "Identity genesis pending"
 	}
 	s := fmt.Sprintf("Identity cluster=%v adopted=%v", m.Genesis.Cluster, m.Adopted)
 	if m.Acked != (core.Acknowledged{}) {
-		s += fmt.Sprintf("; you acknowledged %v and instance %d", m.Acked.B, m.Acked.Through)
+		s += fmt.Sprintf(" acked=%v through=%d", m.Acked.B, m.Acked.Through)
 	}
 	return s
 }
@@ -84,7 +84,7 @@ func describeEntries(entries []core.Entry) string {
 			b.WriteByte(' ')
 		}
 		if i == 8 {
-			fmt.Fprintf(&b, "… %d in all", len(entries))
+			fmt.Fprintf(&b, "… %d in total", len(entries))
 			break
 		}
 		fmt.Fprintf(&b, "%d@%v", e.Instance, e.Ballot)
@@ -92,7 +92,7 @@ func describeEntries(entries []core.Entry) string {
 	return b.String() + "]"
 }
 
-// MessageNames are the kinds of messages by number.
+// MessageNames holds the name of each message kind, indexed by core.MessageKind.
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply"}

@@ -1,15 +1,21 @@
-// Package oracle knows what no node can know, and judges by it what nodes say and do.
+// Package oracle checks the behaviour of simulated nodes against a global view of the cluster.
 //
-// It reads what is durable on every disk from the bytes themselves, with a reader of its own
-// ([Ledger]), and computes from that which values are chosen ([Ghost]). The checks here are about
-// consensus and about the replicated state: they get a message, an entry or a state, and return
-// a [Violation] or nil. None of them looks into a node, so none can be fooled by one.
+// A [Ledger] tracks the durable contents of one node's log by parsing the written bytes with an
+// independent parser. [Ghost] combines the ledgers to determine which values are chosen. The checks
+// in this package cover consensus and the replicated state. Each takes a message, an entry or a
+// state, and returns a [Violation] or nil. They do not inspect the internal state of a node, so a
+// buggy node cannot mislead them.
 //
-// Each check has cases ([Case]) in the tests: histories made by hand, with one flaw and without
-// it. It must fire on the first and stay silent on the second.
+// The checks are tested with hand-written histories (see [Case]). A check must fail for a history
+// with a flaw and pass for the same history without it.
 //
-// logbytes.go reads what is written to a log; ledger.go, ledger_ask.go and places.go keep what
-// one log durably holds; ghost.go counts votes; members.go and setting.go compute which nodes vote
-// and what is waived; check_*.go has a check each. case.go is what
-// the cases are made of.
+// # Reading order
+//
+//	logbytes.go                  parser for log writes
+//	ledger.go, ledger_query.go   durable contents of one log
+//	extents.go                   locations of batches in log segments
+//	ghost.go                     vote counting and chosen values
+//	members.go, setting.go       voters and waivers at each instance
+//	check_*.go                   one check per file
+//	case.go                      helpers for testing the checks
 package oracle

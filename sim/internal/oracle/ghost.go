@@ -8,47 +8,49 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Ghost knows what no node can know: which values are chosen. It counts what is
-// durable on the disks of each instance's voters, never what a node claims.
+// Ghost is the ghost state of the protocol: a global record of which values are chosen. It counts
+// only the votes that are durable on the disks of each instance's voters, and ignores the claims of
+// nodes.
 type Ghost struct {
-	Slots  []Slot // by instance, from 1 on; slot 0 is unused
+	Slots  []Slot // indexed by instance, so element 0 is unused
 	Prefix core.Instance
 
-	Genesis        *core.Genesis        // nil until a disk holds one
-	Delta          core.Instance        // a change of voters is in force so many instances behind its entry
-	Configurations []*Configuration     // all that are chosen, the founders first
-	Changed        func(*Configuration) // hears of each later one; may be nil
+	Genesis        *core.Genesis        // nil until a genesis is durable on some disk
+	Delta          core.Instance        // instances after which a membership change takes effect
+	Configurations []*Configuration     // all chosen configurations, starting with the initial one
+	Changed        func(*Configuration) // if not nil, called for each newly chosen configuration
 
-	waivers  []waiver                      // that some disk holds
-	settings []core.Setting                // after each control entry through Prefix, behind the zero one
-	open     []proposedMembers             // may yet be chosen
-	lastID   core.MemberID                 // the highest that was given
-	ballots  map[core.Ballot]core.Instance // where the configuration of each begins; never ranged over
+	waivers  []waiver                      // waivers that are durable on at least one disk
+	settings []core.Setting                // the zero setting, then the setting after each chosen control entry
+	open     []proposedMembers             // membership entries that may still be chosen
+	lastID   core.MemberID                 // highest member ID assigned so far
+	ballots  map[core.Ballot]core.Instance // first instance of each ballot's configuration
 }
 
-// Slot is what the disks say about one instance.
+// Slot holds the durable votes for one instance and the chosen value, if any.
 type Slot struct {
 	Votes  []Vote
 	Values []candidate
 	Chosen bool
 	Digest uint64
-	Ballot core.Ballot // in which it was first seen chosen
+	Ballot core.Ballot // first ballot in which the value was observed to be chosen
 }
 
-// candidate is a value that some disk holds.
+// candidate is a value that is durable on at least one disk.
 type candidate struct {
 	Digest uint64
 	Value  core.Value
 }
 
-// Vote is one (ballot, value) of an instance and who holds it durably.
+// Vote records which nodes have durably accepted a value in one ballot of an instance.
 type Vote struct {
 	Ballot core.Ballot
 	Digest uint64
 	Seats  core.SeatSet
 }
 
-// NewGhost counts the votes of these seats until a disk holds a genesis.
+// NewGhost returns an empty Ghost. It uses the given voters until a genesis is durable on some
+// disk.
 func NewGhost(voters core.SeatSet) *Ghost {
 	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: voters}},
 		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
@@ -61,7 +63,7 @@ func (g *Ghost) slot(i core.Instance) *Slot {
 	return &g.Slots[i]
 }
 
-// Note remembers the bytes of a value that some disk holds at i.
+// Note records the contents of a value that is durable on some disk at instance i.
 func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
 	s := g.slot(i)
 	for k := range s.Values {
@@ -74,7 +76,7 @@ func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
 	g.noteMembers(i, digest, value)
 }
 
-// Value returns the value chosen at i, one of 1..prefix.
+// Value returns the value chosen at instance i, which must be between 1 and g.Prefix.
 func (g *Ghost) Value(i core.Instance) core.Value {
 	s := &g.Slots[i]
 	for k := range s.Values {
@@ -82,10 +84,11 @@ func (g *Ghost) Value(i core.Instance) core.Value {
 			return s.Values[k].Value
 		}
 	}
-	panic(fmt.Sprintf("sim: instance %d was chosen, and no disk holds it", i))
+	panic(fmt.Sprintf("sim: instance %d is chosen, but its value is not on any disk", i))
 }
 
-// Record counts that seat holds (b, digest) durably at instance i.
+// Record counts a durable vote by seat for the value with the given digest, in ballot b of instance
+// i. It returns a violation if the vote breaks a consensus invariant.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
 	found = Earlier(found, g.checkBallotEpoch(seat, b, i))
@@ -95,18 +98,19 @@ func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest ui
 	return Earlier(found, g.choose(i, Vote{b, digest, seats}))
 }
 
-// advance moves the prefix, and takes in what its new values say about the cluster.
+// advance extends the chosen prefix as far as possible and applies the control entries in the new
+// part.
 func (g *Ghost) advance() (found *Violation) {
 	for int(g.Prefix)+1 < len(g.Slots) && g.Slots[g.Prefix+1].Chosen {
 		g.Prefix++
-		if len(g.Slots[g.Prefix].Values) > 0 { // cases made by hand may have digests only
+		if len(g.Slots[g.Prefix].Values) > 0 { // hand-written test cases may supply only digests
 			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
 		}
 	}
 	return found
 }
 
-// Chosen returns the digest of the value chosen at i, if one is.
+// Chosen returns the digest of the value chosen at instance i, and whether a value is chosen.
 func (g *Ghost) Chosen(i core.Instance) (uint64, bool) {
 	if i == 0 || i >= core.Instance(len(g.Slots)) {
 		return 0, false
@@ -114,7 +118,7 @@ func (g *Ghost) Chosen(i core.Instance) (uint64, bool) {
 	return g.Slots[i].Digest, g.Slots[i].Chosen
 }
 
-// DigestOf tells values apart; nothing but checks rests on it.
+// DigestOf returns a non-cryptographic hash of v, which the checks use to compare values.
 func DigestOf(v []byte) uint64 {
 	h := uint64(choice.FnvOffset)
 	for ; len(v) >= 8; v = v[8:] {

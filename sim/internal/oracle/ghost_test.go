@@ -57,8 +57,8 @@ func TestGhostCountsNoVotesOfAnotherIncarnation(t *testing.T) {
 	require.False(t, ok)
 }
 
-// An open writes first the promise that it found and then, anew, what was accepted
-// before it, which may never have been durable; what is accepted after it is judged.
+// Recovery first writes the recovered promise and then rewrites the entries accepted before it,
+// which may never have been durable. Only entries accepted afterwards are checked.
 func TestPromiseCheckExemptsCarriedBatches(t *testing.T) {
 	g := ThreeVoters()
 	l := TestLedgers(g)[0]
@@ -85,7 +85,7 @@ func TestProposalsLookForOneQuorumThatAllowsThem(t *testing.T) {
 	require.Nil(t, p.Sent(Accept(0, Ballot(2, 1), 1, "new")))
 }
 
-// An open writes the header of its segment last, and the ledger hears of it first.
+// Recovery writes the segment header last, but the ledger receives it first.
 func TestHeaderFirst(t *testing.T) {
 	written := []Batch{{Number: 7}, {Number: 8}, {Header: true, Carried: 8}}
 	require.Equal(t, []Batch{{Header: true, Carried: 8}, {Number: 7}, {Number: 8}}, HeaderFirst(written))

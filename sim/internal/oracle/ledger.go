@@ -6,70 +6,82 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Ledger is what one TLog directory would give back after a power loss now that
-// keeps nothing pending. It is read from the durable bytes, batch by batch, and
-// lives as long as the directory: restarts don't touch it.
+// Ledger tracks the contents of one TLog directory that would survive a power loss that discards
+// all unsynced writes. It is built from the bytes of each batch as the batch becomes durable. A
+// Ledger belongs to the directory, so it persists across restarts of the node.
 type Ledger struct {
-	seat             core.Seat
-	ghost            *Ghost // nil until it holds a genesis
-	Incarnation      core.Incarnation
-	Hard             core.HardState
-	Genesis          *core.Genesis
-	JustBootstrapped bool // and what waited for that may still say "blank"
-	SyncReported     bool // since the node heard of a sync: an append may take several
-	adopted          core.SeatSet
-	// accepted lists, per instance, the ballots in which the entry was ever
-	// durable here, and the digest of its value.
-	Accepted       [][]Held
-	Last           core.Instance
-	Damaged        bool                       // durable bytes were damaged, or the disk is an older one
-	RolledBack     bool                       // it is
-	lostPromise    bool                       // and with the damaged ones a promise, or the length of a grant
-	relearned      map[core.Instance]Held     // what it was told since is chosen; in any ballot, for a damaged node votes for nothing
-	HeldAtRollback *core.Acknowledged         // what the node held when it was told that this is less than it acknowledged; nil: it wasn't
-	lostID         core.MemberID              // under which it had acknowledged that
-	Extents        map[uint64]*segmentExtents // where it all stands, by segment
-	setting        core.Instance              // of the newest locality setting
-	InStore        core.Instance              // no entry need be here through this one: the store has it
-	commitChecked  core.Instance              // through this one exact-recovery has looked what the commit index rests on
+	seat        core.Seat
+	ghost       *Ghost // nil until the log contains a genesis
+	Incarnation core.Incarnation
+	Hard        core.HardState
+	Genesis     *core.Genesis
+	// JustBootstrapped is true right after the genesis became durable. Messages that were waiting
+	// for that sync may still report that the node has no genesis.
+	JustBootstrapped bool
+	// SyncReported is true if the node has been notified of a completed sync since the ledger was
+	// last updated. One append can require several syncs.
+	SyncReported bool
+	adopted      core.SeatSet
+	// Accepted lists, for each instance, every ballot and value digest that has ever been durable
+	// in this log.
+	Accepted    [][]Held
+	Last        core.Instance
+	Damaged     bool // whether durable data was corrupted or rolled back
+	RolledBack  bool // whether the disk was replaced by an older image
+	lostPromise bool // whether the corruption erased a promise or the longest lease period
+	// relearned holds the chosen entries that the log received after it was corrupted. They may
+	// have any ballot, because a node with a corrupt log does not vote.
+	relearned map[core.Instance]Held
+	// HeldAtRollback is the state that the node had when a peer revealed that it had acknowledged
+	// more. It is nil if no peer has done so.
+	HeldAtRollback *core.Acknowledged
+	lostID         core.MemberID              // member ID under which the lost state was acknowledged
+	Extents        map[uint64]*segmentExtents // locations of the durable batches, by segment number
+	setting        core.Instance              // instance of the latest durable setting
+	InStore        core.Instance              // last instance that the store covers and the log may omit
+	commitChecked  core.Instance              // last instance verified by CheckCommitDurable
 }
 
-// firstNotice is the first kind of records by which a log notes damage, or its end
-// (core/tlog, batch.go).
+// firstNotice is the lowest record kind that the log uses internally to record corruption or its
+// own end. See core/tlog/batch.go.
 const firstNotice core.RecordKind = 128
 
-// Held is an entry that a log holds durably.
+// Held is an entry that is durable in a log.
 type Held struct {
-	Ballot   core.Ballot
-	Digest   uint64
-	caughtUp bool // stored as chosen, below a promise of the same batch or earlier: perhaps no vote
+	Ballot core.Ballot
+	Digest uint64
+	// caughtUp is true if the entry was already chosen and its ballot was below the node's promise
+	// when it was stored. It may then come from catch-up instead of being a vote.
+	caughtUp bool
 }
 
-// NewLedger is that of an empty disk.
+// NewLedger returns the ledger of an empty disk.
 func NewLedger(seat core.Seat) *Ledger { return &Ledger{seat: seat} }
 
-// Batch is what one write made durable: a batch, or the header of a segment.
+// Batch is the parsed content of one log write, which is either a batch of records or a segment
+// header.
 type Batch struct {
 	Hard    core.HardState
 	Records []core.Record
 	Segment uint64
-	Off     int64 // in the segment
+	Off     int64 // offset in the segment
 	Size    int64
-	Number  uint64 // 0: a header
-	At      int64  // when it was written
-	// Of a header:
+	Number  uint64 // batch number, or 0 for a header
+	At      int64  // simulated time of the write
+	// Header is true for a segment header. The fields below are only set for headers.
 	Header      bool
-	Carried     uint64 // batches through this one were written by the open
+	Carried     uint64 // number of the last batch that recovery copied into the segment
 	Incarnation core.Incarnation
 	adopted     core.SeatSet
 }
 
-// Add takes a batch in that has become durable, and lets promises-only-grow, commit-is-chosen and exact-recovery judge it.
+// Add records a batch that has become durable. It returns the first violation that the batch
+// causes, for example of promises-only-grow, commit-is-chosen or exact-recovery.
 func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	l.addExtent(b)
 	if b.Header {
 		if !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation {
-			found = Violated("exact-recovery", "n%d's log directory was %v and now says %v", l.seat, l.Incarnation, b.Incarnation)
+			found = Violated("exact-recovery", "incarnation of n%d's log directory changed from %v to %v", l.seat, l.Incarnation, b.Incarnation)
 		}
 		l.Incarnation = b.Incarnation
 		l.adopted |= b.adopted
@@ -82,7 +94,9 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	through := l.Extents[b.Segment].Carried
 	carried := !b.Header && through > 0 && b.Number <= through
 	if carried {
-		promised = core.Ballot{} // accepted before the open, whose header has the promise that came after
+		// Recovery copied this batch from an older segment. The promise in the new header may be
+		// more recent than the entries, so it does not constrain them.
+		promised = core.Ballot{}
 	}
 	for i := range b.Records {
 		found = Earlier(found, l.addRecord(&b.Records[i], promised, b.Hard.Promised, g))
@@ -92,12 +106,12 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	}
 	l.Hard = b.Hard
 	if b.Hard.Commit > g.Prefix {
-		found = Earlier(found, Violated("commit-is-chosen", "n%d logged commit index %d, and only instances through %d are chosen", l.seat, b.Hard.Commit, g.Prefix))
+		found = Earlier(found, Violated("commit-is-chosen", "n%d logged commit index %d, but only instances through %d are chosen", l.seat, b.Hard.Commit, g.Prefix))
 	}
 	return found
 }
 
-// relearn notes the chosen entries that a hurt log was given.
+// relearn records the chosen entries that are written to a log after it was corrupted.
 func (l *Ledger) relearn(records []core.Record, g *Ghost) {
 	if l.relearned == nil {
 		l.relearned = map[core.Instance]Held{}
@@ -111,8 +125,9 @@ func (l *Ledger) relearn(records []core.Record, g *Ghost) {
 	}
 }
 
-// remember keeps what was promised when a damaged log begins to say less: its node
-// must not vote from then on (durable-before-send).
+// keepPromise returns s with the promise and lease period raised to their previous durable values.
+// If corruption has lowered either, it sets lostPromise, and the durable-before-send check then
+// forbids the node to vote.
 func (l *Ledger) keepPromise(s core.HardState) core.HardState {
 	if s.Promised.Less(l.Hard.Promised) || s.LongestLease < l.Hard.LongestLease {
 		l.lostPromise = true
@@ -129,7 +144,7 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 	case core.RecordGenesis:
 		genesis, err := core.DecodeGenesis(r.Bytes)
 		if err != nil {
-			return Violated("exact-recovery", "n%d logged a genesis that does not decode: %v", l.seat, err)
+			return Violated("exact-recovery", "n%d logged a genesis that cannot be decoded: %v", l.seat, err)
 		}
 		l.JustBootstrapped = l.JustBootstrapped || l.Genesis == nil
 		l.Genesis = genesis
@@ -137,7 +152,7 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		return g.noteGenesis(l.seat, genesis)
 	case core.RecordAdopted:
 		if len(r.Bytes) != 8 {
-			return Violated("exact-recovery", "n%d logged an adoption of %d bytes", l.seat, len(r.Bytes))
+			return Violated("exact-recovery", "n%d logged an adoption record of %d bytes, expected 8", l.seat, len(r.Bytes))
 		}
 		l.adopted |= core.SeatSet(LittleEndian.Uint64(r.Bytes))
 	case core.RecordAccepted:
@@ -147,22 +162,22 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 	case core.RecordSetting:
 		s, err := core.DecodeSetting(r.Bytes)
 		if err != nil {
-			return Violated("exact-recovery", "n%d logged a setting that does not decode: %v", l.seat, err)
+			return Violated("exact-recovery", "n%d logged a setting that cannot be decoded: %v", l.seat, err)
 		}
 		l.setting = max(l.setting, s.Instance)
 	default:
 		if r.Kind < firstNotice {
-			return Violated("exact-recovery", "n%d logged a record of kind %d", l.seat, r.Kind)
+			return Violated("exact-recovery", "n%d logged a record of unknown kind %d", l.seat, r.Kind)
 		}
 		if !l.Damaged {
-			return Violated("exact-recovery", "n%d noted in its log that it is damaged, and it is not", l.seat)
+			return Violated("exact-recovery", "n%d marked its log as corrupt, but no corruption was injected", l.seat)
 		}
 	}
 	return nil
 }
 
-// addEntry takes one entry in; before and after are the durable promises before its
-// batch and with it.
+// addEntry records a durable entry. before and after are the durable promises before and after the
+// entry's batch.
 func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before, after core.Ballot, g *Ghost) (found *Violation) {
 	for core.Instance(len(l.Accepted)) <= i {
 		l.Accepted = append(l.Accepted, nil)
@@ -170,7 +185,7 @@ func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before,
 	l.Last = max(l.Last, i)
 	for _, h := range l.Accepted[i] {
 		if h.Ballot == b && h.Digest == digest {
-			return nil // an open writes again what it found
+			return nil // recovery rewrites existing entries
 		}
 	}
 	chosen, ok := g.Chosen(i)
@@ -185,7 +200,8 @@ func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before,
 	return Earlier(found, g.Record(l.seat, i, b, digest))
 }
 
-// MemberAt returns the id under which this directory decides instance i; 0 if it doesn't.
+// MemberAt returns the member ID under which this log votes at instance i, or 0 if it does not
+// belong to a voter of that instance.
 func (l *Ledger) MemberAt(i core.Instance) core.MemberID {
 	if l.ghost == nil {
 		return 0
@@ -196,20 +212,20 @@ func (l *Ledger) MemberAt(i core.Instance) core.MemberID {
 	return 0
 }
 
-// VotesAt reports whether this directory is a voter's at instance i: whatever its node
-// says, only such a one's entries count.
+// VotesAt reports whether this log belongs to a voter of instance i. Only the entries in such logs
+// count as votes, regardless of the role that the node claims.
 func (l *Ledger) VotesAt(i core.Instance) bool { return l.MemberAt(i) != 0 }
 
-// Votes reports whether it is a voter's at the first instance that is not chosen.
+// Votes reports whether this log belongs to a voter of the first instance that is not chosen.
 func (l *Ledger) Votes() bool { return l.ghost != nil && l.VotesAt(l.ghost.Prefix+1) }
 
-// MemberOf reports whether the disk belongs to a founder of the cluster.
+// MemberOf reports whether this log belongs to one of the initial voters listed in g.
 func (l *Ledger) MemberOf(g *core.Genesis) bool {
 	v, ok := l.Voter(g)
 	return ok && v.Incarnation == l.Incarnation
 }
 
-// Voter returns what a genesis says of the node, if it is among the voters.
+// Voter returns this node's entry in the voter list of g, and whether there is one.
 func (l *Ledger) Voter(g *core.Genesis) (v core.Voter, ok bool) {
 	if g == nil {
 		return v, false
@@ -234,7 +250,7 @@ func (l *Ledger) Holds(i core.Instance, b core.Ballot) bool {
 	return false
 }
 
-// voted returns this acceptor's vote at i of the highest ballot below b.
+// voted returns this acceptor's vote at instance i with the highest ballot below b.
 func (l *Ledger) voted(i core.Instance, b core.Ballot) (top Held, ok bool) {
 	if i >= core.Instance(len(l.Accepted)) {
 		return Held{}, false

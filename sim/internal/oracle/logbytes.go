@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// ParseWrite reads what one write put into a segment: a batch, a header, or zeros.
+// ParseWrite parses the bytes of one write to a log segment, which must be a batch, a segment
+// header or zero padding. It returns nil for padding.
 func ParseWrite(p []byte) (*Batch, error) {
 	switch {
 	case len(p) >= 8 && string(p[:8]) == "ARKTLOG\n":
@@ -19,13 +20,14 @@ func ParseWrite(p []byte) (*Batch, error) {
 	case len(p) == 0 || p[0] == 0:
 		return nil, nil
 	default:
-		return nil, fmt.Errorf("%d bytes that are neither a batch nor a header", len(p))
+		return nil, fmt.Errorf("write of %d bytes is neither a batch nor a segment header", len(p))
 	}
 }
 
+// LittleEndian is the byte order of the log format.
 var LittleEndian = binary.LittleEndian
 
-// ReadBallot reads a ballot as logs have it.
+// ReadBallot decodes a ballot in the on-disk format of the log.
 func ReadBallot(p []byte) core.Ballot {
 	return core.Ballot{Round: LittleEndian.Uint64(p), Member: core.MemberID(LittleEndian.Uint32(p[8:]))}
 }
@@ -38,7 +40,7 @@ func readHard(p []byte) core.HardState {
 func readSegmentHeader(p []byte) (*Batch, error) {
 	const fixed = 145
 	if len(p) < fixed {
-		return nil, fmt.Errorf("a segment header of %d bytes", len(p))
+		return nil, fmt.Errorf("segment header is too short: %d bytes", len(p))
 	}
 	b := &Batch{Hard: readHard(p[101:]), Header: true}
 	copy(b.Incarnation[:], p[37:])
@@ -46,13 +48,13 @@ func readSegmentHeader(p []byte) (*Batch, error) {
 	b.adopted = core.SeatSet(LittleEndian.Uint64(p[129:]))
 	if n := int(LittleEndian.Uint32(p[141:])); n > 0 {
 		if fixed+n > len(p) {
-			return nil, fmt.Errorf("a genesis of %d bytes in a header of %d", n, len(p))
+			return nil, fmt.Errorf("genesis of %d bytes does not fit in a segment header of %d bytes", n, len(p))
 		}
 		b.Records = []core.Record{{Kind: core.RecordGenesis, Bytes: p[fixed : fixed+n]}}
 	}
 	setting, ok := headerSetting(p[fixed+int(LittleEndian.Uint32(p[141:])):])
 	if !ok {
-		return nil, fmt.Errorf("a segment header that ends too early, after %d bytes", len(p))
+		return nil, fmt.Errorf("segment header is truncated after %d bytes", len(p))
 	}
 	if len(setting) > 0 {
 		b.Records = append(b.Records, core.Record{Kind: core.RecordSetting, Bytes: setting})
@@ -60,7 +62,8 @@ func readSegmentHeader(p []byte) (*Batch, error) {
 	return b, nil
 }
 
-// headerSetting returns the locality setting from what follows the genesis in a header.
+// headerSetting extracts the encoded setting from p, the part of a segment header after the
+// genesis. ok is false if p is too short.
 func headerSetting(p []byte) (setting []byte, ok bool) {
 	const entry, rest = 29, 8 + 25
 	skip := func(n int) {
@@ -77,7 +80,7 @@ func headerSetting(p []byte) (setting []byte, ok bool) {
 		return int(LittleEndian.Uint16(p))
 	}
 	ok = true
-	for range 2 { // the names of cluster and node
+	for range 2 { // skip the cluster name and the node name
 		skip(2 + size())
 	}
 	ok = ok && len(p) > 0
@@ -96,21 +99,21 @@ func headerSetting(p []byte) (setting []byte, ok bool) {
 func readBatch(p []byte) (*Batch, error) {
 	const fixed, entry = 78, 29
 	if len(p) < fixed {
-		return nil, fmt.Errorf("a batch of %d bytes", len(p))
+		return nil, fmt.Errorf("batch is too short: %d bytes", len(p))
 	}
 	b := &Batch{Hard: readHard(p[40:]), Number: LittleEndian.Uint64(p[28:])}
 	n := int(p[76])
 	body := int64(LittleEndian.Uint32(p[8:]))
 	if fixed+n*entry > len(p) {
-		return nil, fmt.Errorf("a table of %d records in %d bytes", n, len(p))
+		return nil, fmt.Errorf("table of %d records does not fit in a batch of %d bytes", n, len(p))
 	}
 	for i := range n {
 		e := p[fixed+i*entry:]
 		size := int64(LittleEndian.Uint32(e[21:]))
 		if body+size > int64(len(p)) {
-			return nil, fmt.Errorf("record %d ends at %d of %d bytes", i, body+size, len(p))
+			return nil, fmt.Errorf("record %d ends at offset %d, beyond the batch of %d bytes", i, body+size, len(p))
 		}
-		// The log writes from a buffer that it uses again: what is kept is copied.
+		// Copy the record, because the log reuses its write buffer.
 		bytes := append([]byte(nil), p[body:body+size]...)
 		b.Records = append(b.Records, core.Record{Kind: core.RecordKind(e[0]), Instance: core.Instance(LittleEndian.Uint64(e[1:])),
 			Ballot: ReadBallot(e[9:]), Bytes: bytes})
@@ -119,8 +122,8 @@ func readBatch(p []byte) (*Batch, error) {
 	return b, nil
 }
 
-// HeaderFirst puts the header of a segment before its batches: an open writes it last,
-// and it says which of them the open found.
+// HeaderFirst moves a trailing segment header in front of the batches. Recovery writes the header
+// last, but the ledger needs it first, because it identifies the batches that recovery copied.
 func HeaderFirst(written []Batch) []Batch {
 	if last := len(written) - 1; last > 0 && written[last].Header {
 		return slices.Concat(written[last:], written[:last])

@@ -9,32 +9,33 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// The voters are computed here from the genesis and the chosen entries. Of core only the decoders
-// are used: a check that took the voters from a node, or from the code that nodes run, would agree
-// with each of their mistakes.
+// This file computes the voters from the genesis and the chosen entries. It uses only the decoders
+// of package core, because a check that shared the membership logic of the nodes would also share
+// its bugs.
 
-// Configuration is the voters that decide the instances between two boundaries.
+// Configuration is the set of voters that decides the instances between two membership changes.
 type Configuration struct {
-	At     core.Instance // of the entry that brought it; 0: the founders
-	From   core.Instance // the first instance that it decides; 0 for the founders
-	Voters []core.Member // by name
+	At     core.Instance // instance of the membership entry, or 0 for the initial voters
+	From   core.Instance // first instance that these voters decide, or 0 for the initial voters
+	Voters []core.Member // sorted by name
 	Seats  core.SeatSet
 }
 
-// Majority reports whether more than half of the voters are among these seats.
+// Majority reports whether seats contains more than half of the voters.
 func (c *Configuration) Majority(seats core.SeatSet) bool {
 	return 2*(seats&c.Seats).Len() > c.Seats.Len()
 }
 
-// Voter returns the voter in a seat; the zero Member if there is none.
+// Voter returns the voter with the given seat, or the zero Member if that node is not a voter.
 func (c *Configuration) Voter(seat core.Seat) core.Member {
 	if c.Voters == nil || !c.Seats.Has(seat) {
 		return core.Member{}
 	}
-	return c.Voters[(c.Seats & (1<<seat - 1)).Len()] // names are in the order of seats
+	return c.Voters[(c.Seats & (1<<seat - 1)).Len()] // sorting by name also sorts by seat
 }
 
-// After returns the voters that a change makes of these, without a place in the log.
+// After returns the configuration that results from applying change. Its At and From fields are not
+// set.
 func (c *Configuration) After(change core.Change) *Configuration {
 	voters := slices.DeleteFunc(slices.Clone(c.Voters), func(v core.Member) bool { return v.Name == change.Removed || v.Name == change.Added.Name })
 	if change.Added.Name != "" {
@@ -52,7 +53,8 @@ func configurationOf(voters []core.Member) *Configuration {
 	return c
 }
 
-// Configuration returns the one that decides instance i. That is final through Prefix + Delta.
+// Configuration returns the configuration that decides instance i. The result is final for
+// instances up to g.Prefix + g.Delta.
 func (g *Ghost) Configuration(i core.Instance) *Configuration {
 	k := len(g.Configurations) - 1
 	for g.Configurations[k].From > i {
@@ -61,31 +63,34 @@ func (g *Ghost) Configuration(i core.Instance) *Configuration {
 	return g.Configurations[k]
 }
 
-// Newest returns the configuration that was chosen last, in force or not.
+// Newest returns the most recently chosen configuration, which may not be in effect yet.
 func (g *Ghost) Newest() *Configuration { return g.Configurations[len(g.Configurations)-1] }
 
-// Changing reports whether voters are chosen that have not chosen anything themselves yet.
+// Changing reports whether a membership change is in progress, which means that the newest
+// configuration has not chosen any value yet.
 func (g *Ghost) Changing() bool { return g.Newest().From > g.Prefix }
 
-// found takes in a genesis that a disk holds. Until something is accepted a later one may take its place.
+// noteGenesis records a genesis that has become durable on a node. A different genesis may replace
+// it until the first entry is accepted.
 func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 	switch {
 	case g.Genesis != nil && g.Genesis.Cluster == genesis.Cluster:
 		return nil
 	case g.Genesis != nil && len(g.Slots) > 1:
-		return Violated("one-configuration", "n%d logged the genesis of cluster %v, and cluster %v has a history already", seat, genesis.Cluster, g.Genesis.Cluster)
+		return Violated("one-configuration", "n%d logged the genesis of cluster %v, but cluster %v already has log entries", seat, genesis.Cluster, g.Genesis.Cluster)
 	}
 	var voters []core.Member
 	for _, v := range genesis.Voters {
 		voters = append(voters, core.Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness})
 		g.lastID = max(g.lastID, v.Member)
 	}
-	g.Genesis, g.Configurations[0] = genesis, configurationOf(voters)
+	g.Genesis = genesis
+	g.Configurations[0] = configurationOf(voters)
 	g.Delta = cmp.Or(core.Instance(genesis.Delta), 2*core.Instance(genesis.Alpha)+64)
 	return nil
 }
 
-// Open lists the memberships that are proposed, and may yet be chosen and count.
+// PendingMemberships returns the proposed memberships that can still be chosen and take effect.
 func (g *Ghost) PendingMemberships() (all []core.Membership) {
 	for _, p := range g.open {
 		if p.instance > g.Prefix && p.base >= g.Members().Instance {
@@ -95,7 +100,7 @@ func (g *Ghost) PendingMemberships() (all []core.Membership) {
 	return all
 }
 
-// proposedMembers is an entry about members that was seen on a wire or a disk.
+// proposedMembers is a membership entry that was observed in a message or on a disk.
 type proposedMembers struct {
 	instance, base core.Instance
 	digest         uint64

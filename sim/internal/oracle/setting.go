@@ -7,9 +7,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What the chosen control entries come to, computed without core's code for that (see members.go).
+// This file computes the cluster setting (waivers, version and membership) from the chosen control
+// entries. Like members.go, it is independent of the implementation in package core.
 
-// fold takes in the value of instance i, which is chosen with all before it.
+// fold applies the value chosen at instance i to the setting. All earlier instances must be chosen.
 func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	if k := v.Kind(); k != core.KindLocality && k != core.KindVersion && k != core.KindMembers {
 		return nil
@@ -23,7 +24,8 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 		s.Version = v.MinVersion()
 		s.Since = i
 	}
-	if base, m, err := v.Members(); err == nil && base == s.Members.Instance { // else it was made from one that is gone
+	// A membership entry is ignored if it was derived from an outdated membership.
+	if base, m, err := v.Members(); err == nil && base == s.Members.Instance {
 		found = g.applyMembership(i, &m)
 		s.Members = m
 	}
@@ -31,15 +33,17 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	return found
 }
 
-// waive lets the last word on a datacentre count, but not a master's against an operator's waiver.
+// waive applies w to s. The latest entry for a datacentre wins, except that a master's provisional
+// entry cannot override an operator's waiver.
 func waive(s *core.Setting, w core.Waiver) {
 	dc := w.Datacentre
 	if !w.Provisional || !s.Has(dc) || slices.Contains(s.Provisional, dc) {
-		s.Waived, s.Provisional = withName(s.Waived, dc, w.Waived), withName(s.Provisional, dc, w.Waived && w.Provisional)
+		s.Waived = withName(s.Waived, dc, w.Waived)
+		s.Provisional = withName(s.Provisional, dc, w.Waived && w.Provisional)
 	}
 }
 
-// listed returns a sorted copy of some names, with one of them or without.
+// withName returns a sorted copy of names that contains name if and only if with is true.
 func withName(names []string, name string, with bool) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
 	if with {
@@ -49,7 +53,8 @@ func withName(names []string, name string, with bool) []string {
 	return names
 }
 
-// setting returns that of the last control entry through instance i, as disks keep it.
+// setting returns the setting after the last control entry at or before instance i, in the form in
+// which nodes store it.
 func (g *Ghost) setting(i core.Instance) *core.Setting {
 	k := len(g.settings) - 1
 	for g.settings[k].Instance > i {
@@ -58,20 +63,24 @@ func (g *Ghost) setting(i core.Instance) *core.Setting {
 	return &g.settings[k]
 }
 
-// InForce returns the setting with the entries through instance i, and the voters of that instance.
+// InForce returns the setting that results from the entries through instance i, with the voters
+// that decide instance i.
 func (g *Ghost) InForce(i core.Instance) core.Setting {
 	return advancedTo(*g.setting(i), g.Configuration(i))
 }
 
-// behind returns what a setting is once configuration c is in force. A datacentre's waiver ends with its last
-// voter, a provisional one also with a new voter there.
+// advancedTo returns s as it is after configuration c takes effect. A datacentre's waiver ends when
+// its last voter is removed. A provisional waiver also ends when a voter is added to the
+// datacentre.
 func advancedTo(s core.Setting, c *Configuration) core.Setting {
 	m := &s.Members
 	in := s.Members.Change.Added
 	if m.Epoch >= c.From {
 		return s
 	}
-	m.Epoch, m.Voters, m.Change = c.From, (&Configuration{Voters: m.Voters}).After(m.Change).Voters, core.Change{}
+	m.Epoch = c.From
+	m.Voters = (&Configuration{Voters: m.Voters}).After(m.Change).Voters
+	m.Change = core.Change{}
 	m.Learners = slices.DeleteFunc(slices.Clone(m.Learners), func(l core.Member) bool { return l.Name == in.Name })
 	if m.Joining == in.Name {
 		m.Joining = ""
@@ -86,12 +95,14 @@ func advancedTo(s core.Setting, c *Configuration) core.Setting {
 	return s
 }
 
-// Members returns the membership that all chosen entries lead to; the zero one if none is about members.
+// Members returns the membership that results from all chosen entries, or the zero value if no
+// membership entry has been chosen.
 func (g *Ghost) Members() core.Membership {
 	return advancedTo(*g.setting(g.Prefix), g.Newest()).Members
 }
 
-// Address returns what the log has for a member; "" if nothing.
+// Address returns the address of the named member according to the chosen entries, or "" if there
+// is none.
 func (g *Ghost) Address(name string) string {
 	if m := g.Members().Find(name); m != nil {
 		return m.Address
@@ -99,15 +110,16 @@ func (g *Ghost) Address(name string) string {
 	return ""
 }
 
-// membersVersion is the version from which a cluster can change its members.
+// membersVersion is the lowest cluster version that supports membership changes.
 const membersVersion = 3
 
-// MayChange reports whether the cluster speaks a version in which members change.
+// MayChange reports whether the current cluster version supports membership changes.
 func (g *Ghost) MayChange() bool {
 	return g.VersionAt(g.Prefix) >= membersVersion
 }
 
-// VersionAt returns the cluster's version after instance i, which is chosen; 0 before its genesis.
+// VersionAt returns the cluster version after instance i, which must be chosen. It returns 0 before
+// the cluster is bootstrapped.
 func (g *Ghost) VersionAt(i core.Instance) byte {
 	if g.Genesis == nil {
 		return 0
@@ -115,24 +127,27 @@ func (g *Ghost) VersionAt(i core.Instance) byte {
 	return max(g.Genesis.Version, g.setting(i).Version)
 }
 
-// LastChange returns the instance of the newest entry that changed the members or the version.
+// LastChange returns the instance of the latest entry that changed the membership or the cluster
+// version.
 func (g *Ghost) LastChange() core.Instance {
 	s := g.setting(g.Prefix)
 	return max(s.Since, s.Members.Instance)
 }
 
-// Knows judges that the setting on a disk is what all control entries come to that are chosen
-// through instance i, or some later one: else its node would count the votes of other nodes, or by a rule
-// that is over or never was.
+// CheckStoredSetting verifies that an encoded setting from a disk reflects all control entries
+// chosen through instance i, or through the setting's own instance if that is later. With a wrong
+// setting, the node would count the votes of the wrong nodes or apply the wrong quorum rule. who
+// names the node in the violation.
 func (g *Ghost) CheckStoredSetting(who string, encoded []byte, i core.Instance) *Violation {
 	s, err := core.DecodeSetting(encoded)
 	if err != nil {
-		return Violated("exact-recovery", "%s has a setting that does not decode: %v", who, err)
+		return Violated("exact-recovery", "%s has a setting that cannot be decoded: %v", who, err)
 	}
 	return g.CheckSetting(who, advancedTo(s, g.Configuration(max(i, s.Instance)+1)), i)
 }
 
-// CheckSetting judges likewise the setting that a process with this commit index acts on.
+// CheckSetting is like CheckStoredSetting, but verifies the setting in use by a running process
+// with the given commit index.
 func (g *Ghost) CheckSetting(who string, s core.Setting, commit core.Instance) *Violation {
 	i := max(commit, s.Instance)
 	want := advancedTo(*g.setting(i), g.Configuration(i+1))
@@ -143,5 +158,5 @@ func (g *Ghost) CheckSetting(who string, s core.Setting, commit core.Instance) *
 	if !bytes.Equal(core.MembersValue(0, s.Members), core.MembersValue(0, want.Members)) {
 		check = "one-configuration"
 	}
-	return Violated(check, "%s goes by the setting %q, and up to instance %d it is %q", who, s, i, want)
+	return Violated(check, "%s uses the setting %q, but the entries through instance %d result in %q", who, s, i, want)
 }

@@ -6,44 +6,45 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// Submissions is the other half of answer-in-time: a refusal is true. An update is executed as
-// often as it was handed to a process that did not refuse it, at most; so neither
-// after a refusal, nor twice, nor when nobody asked for it.
+// Submissions implements the part of the answer-in-time check that verifies rejections. An update
+// may be executed at most as often as it was submitted without being rejected. This rules out the
+// execution of rejected, duplicated and fabricated updates.
 type Submissions struct {
-	allowed map[uint64]int // executions, by the digest of the encoded update; never ranged over
+	allowed map[uint64]int // permitted executions, keyed by the digest of the encoded update
 }
 
-// NewSubmissions begins with a run.
+// NewSubmissions returns a Submissions with no recorded updates.
 func NewSubmissions() Submissions { return Submissions{allowed: map[uint64]int{}} }
 
-// Taken notes that a process has taken an update in.
+// Taken records that an update was submitted to a process.
 func (s *Submissions) Taken(encoded []byte) {
 	s.allowed[DigestOf(encoded)]++
 }
 
-// Refused notes that it has answered that nothing happened.
+// Refused records that a process rejected an update and reported that it had no effect.
 func (s *Submissions) Refused(encoded []byte) { s.allowed[DigestOf(encoded)]-- }
 
-// Judge goes through everything that was chosen.
-func (s *Submissions) Check(chosen model.Chosen) *Violation {
-	done := map[uint64]int{} // never ranged over
+// Check verifies that no update occurs in the chosen log more often than permitted.
+func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
+	done := map[uint64]int{} // never iterated
 	for i := core.Instance(1); i <= chosen.Last; i++ {
 		updates, err := chosen.Value(i).Updates()
 		if err != nil {
-			return Violated("answer-in-time", "the value chosen at instance %d: %v", i, err)
+			return Violated("answer-in-time", "cannot decode the value chosen at instance %d: %v", i, err)
 		}
 		for _, u := range updates {
 			d := DigestOf(u)
 			done[d]++
 			if done[d] > s.allowed[d] && !isProposedByMaster(u) {
-				return Violated("answer-in-time", "instance %d executes an update for the %d. time, which may be executed %d times: %s", i, done[d], s.allowed[d], DescribeUpdate(u))
+				return Violated("answer-in-time", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], s.allowed[d], DescribeUpdate(u))
 			}
 		}
 	}
 	return nil
 }
 
-// isProposedByMaster reports whether an update is one that a master proposes by its own clock.
+// isProposedByMaster reports whether an update originates from a timer on the master instead of
+// from a client.
 func isProposedByMaster(encoded []byte) bool {
 	u, _ := command.Decode(encoded)
 	envelope, _ := u.(command.MVCCUpdate)

@@ -6,16 +6,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Violation is what a check found.
+// Violation describes a failed check.
 type Violation struct {
-	Check     string // its name
+	Check     string // name of the check
 	Text      string
-	Instances []core.Instance // that the text speaks of
+	Instances []core.Instance // instances that Text mentions
 }
 
 func (v *Violation) String() string { return v.Check + " " + v.Text }
 
-// Violated says what a check found.
+// Violated returns a Violation of the named check with a formatted message. Arguments of type
+// core.Instance are also recorded in Instances.
 func Violated(check, format string, args ...any) *Violation {
 	v := &Violation{Check: check, Text: fmt.Sprintf(format, args...)}
 	for _, a := range args {
@@ -26,8 +27,8 @@ func Violated(check, format string, args ...any) *Violation {
 	return v
 }
 
-// Earlier returns the first of two finds. A check that has found something still
-// takes everything in: what comes later is judged by what is true by then.
+// Earlier returns first if it is not nil, and next otherwise. It allows a check to keep updating
+// its state after a violation, so that later events are still checked against accurate state.
 func Earlier(first, next *Violation) *Violation {
 	if first != nil {
 		return first

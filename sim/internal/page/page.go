@@ -1,4 +1,4 @@
-// Package page draws a simulated run as one web page that needs nothing beside it.
+// Package page renders a simulated run as a self-contained HTML page.
 package page
 
 import (
@@ -13,22 +13,23 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// Data is what the page shows, as its script reads it. Times are ns since the run began.
+// Data is the content of a page, which is embedded as JSON for the page's script. Times are in
+// nanoseconds since the start of the run.
 type Data struct {
 	Title     string               `json:"title"`
 	Commit    string               `json:"commit"`
-	Replay    string               `json:"replay"` // the command that has the run again
+	Replay    string               `json:"replay"` // command that replays the run
 	Options   string               `json:"options"`
 	Lease     int64                `json:"lease"`
-	Failure   *Failure             `json:"failure"` // nil: none
-	Also      []Failure            `json:"also"`    // never nil
+	Failure   *Failure             `json:"failure"` // nil if the run passed
+	Also      []Failure            `json:"also"`    // later failures, never nil
 	Decisions []Decision           `json:"decisions"`
 	Timeline  *timeline.Timeline   `json:"timeline"`
-	Failed    []timeline.Call      `json:"failed"` // the calls that contradict each other
+	Failed    []timeline.Call      `json:"failed"` // calls that cannot be linearized
 	Disputed  []timeline.HeldValue `json:"disputed"`
 }
 
-// Failure is what a check has found, and what that means.
+// Failure describes a failed check and explains its meaning.
 type Failure struct {
 	Check       string `json:"check"`
 	At          int64  `json:"at"`
@@ -36,20 +37,22 @@ type Failure struct {
 	Explanation string `json:"means"`
 }
 
-// Decision is an injected fault or delay, in words.
+// Decision describes an injected fault or delay.
 type Decision struct {
 	At   int64  `json:"at"`
 	Text string `json:"text"`
 }
 
-// Render returns the page. history is porcupine's page of a history that has no order, or empty.
+// Render returns the HTML page for data. history is Porcupine's HTML visualization of a
+// non-linearizable history, or empty if there is none.
 func Render(data *Data, history string) ([]byte, error) {
-	text, err := json.Marshal(data) // escapes <, > and &: nothing in it ends the script
+	// Marshal escapes <, > and &, so the data cannot close the script element.
+	text, err := json.Marshal(data)
 	if err != nil {
 		return nil, err
 	}
 	if history != "" {
-		history = `<iframe id="history" title="the history that has no order" srcdoc="` + html.EscapeString(history) + `"></iframe>`
+		history = `<iframe id="history" title="non-linearizable history" srcdoc="` + html.EscapeString(history) + `"></iframe>`
 	}
 	parts := strings.NewReplacer("{{TITLE}}", html.EscapeString(data.Title), "{{DATA}}", string(text), "{{PICTURE}}", history,
 		"{{STYLE}}", asset("page.css"), "{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"))
@@ -59,7 +62,7 @@ func Render(data *Data, history string) ([]byte, error) {
 func asset(name string) string {
 	text, err := assets.ReadFile("assets/" + name)
 	if err != nil {
-		panic(err) // it is in the binary
+		panic(err) // cannot happen, because the assets are embedded
 	}
 	return string(text)
 }

@@ -1,10 +1,12 @@
-// Package replay keeps a run of the simulator in a file that a person can read and edit, replays
-// it, and looks for the smallest run that fails in the same way.
+// Package replay saves simulator runs in human-readable, editable schedule files, replays them, and
+// shrinks failing runs.
 //
-// A [Recording] is a seed, options, and the random choices that were not the default, in words:
-// schedule.go has the file's form, wording.go says one choice, words.go has the phrases. [Shrink]
-// leaves out what the failure doesn't need (shrink.go; its steps are in shrink_passes.go and
-// shrink_coarse.go).
+// A [Recording] consists of a seed, options, and the random decisions that differ from their
+// default. schedule.go defines the file format, wording.go formats and parses a single decision,
+// and phrases.go contains the sentence templates. [Shrink] removes the decisions that a failure
+// does not depend on. Its search is in shrink.go, and its passes are in shrink_passes.go and
+// shrink_coarse.go.
 //
-// testdata has schedules of bugs that were fixed, and of planted bugs. A test replays them all.
+// testdata contains schedules for fixed bugs and for injected bugs. TestSchedules replays all of
+// them.
 package replay

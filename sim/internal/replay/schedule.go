@@ -11,21 +11,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A Recording is a run that a person can read, edit and keep: what it takes to
-// have it again, and what was found in it. Replayed, every decision that it
-// doesn't list takes its default.
+// A Recording contains everything needed to replay a run, along with the failure that the run
+// found. During a replay, every decision that is not listed takes its default.
 type Recording struct {
 	Seed      uint64
 	Options   config.Options
 	Decisions []choice.Decision
-	Check     string // that fired; "" for none
-	Message   string // what it said, one line
-	Commit    string // of the code that the run was of
-	Inject    string // planted bugs, comma separated
-	Cause     string // what was wrong, once somebody knows
+	Check     string // name of the failed check, or "" if the run passed
+	Message   string // first line of the failure message
+	Commit    string // Git commit of the code that was run
+	Inject    string // comma-separated names of injected bugs
+	Cause     string // root cause, filled in by hand
 }
 
-// Recorded keeps the run of a result.
+// Recorded returns a recording of the run that produced r.
 func Recorded(r *cluster.Result) Recording {
 	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions)}
 	if r.Failure != nil {
@@ -35,7 +34,8 @@ func Recorded(r *cluster.Result) Recording {
 	return rec
 }
 
-// distinct drops repetitions: a decision may be asked for more than once.
+// distinct removes duplicate decisions, which occur because a run may query the same decision more
+// than once.
 func distinct(all []choice.Decision) []choice.Decision {
 	seen := make(map[choice.Identity]bool, len(all))
 	out := make([]choice.Decision, 0, len(all))
@@ -48,15 +48,15 @@ func distinct(all []choice.Decision) []choice.Decision {
 	return out
 }
 
-// World makes the world of the recording, about to run.
+// World returns a new world that replays the recording when it is run.
 func (r *Recording) World() *cluster.World {
 	return sim.New(r.Seed, r.Options, choice.NewSchedule(r.Decisions))
 }
 
-// Replay runs it again.
+// Replay runs the recording and returns the result.
 func (r *Recording) Replay() cluster.Result { return r.World().Run() }
 
-// topics group the decisions of a schedule file, in this order.
+// topics are the section headings of a schedule file, in order.
 var topics = [...]string{"faults", "processes", "disks", "network", "clocks", "clients"}
 
 const (
@@ -68,8 +68,9 @@ const (
 	topicClients
 )
 
-// topicOf says where a kind of decision belongs; the rest counts as faults.
-var topicOf = map[choice.DecisionKind]int{ // looked up, never ranged over
+// topicOf maps a decision kind to its section in a schedule file. Kinds that are not listed belong
+// to topicFaults.
+var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order cannot affect a run
 	choice.DecideLose: topicNetwork, choice.DecideDuplicate: topicNetwork, choice.DecideInject: topicNetwork, choice.DecideDelay: topicNetwork, choice.DecideCopyDelay: topicNetwork,
 	choice.DecideLoseKind: topicNetwork, choice.DecideBurst: topicNetwork, choice.DecideBurstLose: topicNetwork, choice.DecideFrameDamage: topicNetwork, choice.DecideReset: topicNetwork,
 	choice.DecideResetLoss: topicNetwork, choice.DecideRedial: topicNetwork, choice.DecideReplay: topicNetwork, choice.DecideLeaseReplay: topicNetwork, choice.DecideLeftOutLoss: topicNetwork,
@@ -91,12 +92,13 @@ var topicOf = map[choice.DecisionKind]int{ // looked up, never ranged over
 	choice.DecideClientDelay: topicClients, choice.DecideClientLose: topicClients, choice.DecideClientThink: topicClients, choice.DecideBulk: topicClients,
 }
 
-// Text writes the schedule file: a header of "name value" lines, then one decision
-// a line, in words, by topic and in the order in which the run asked for them; what
-// follows a "#" is when that was, in seconds of true time.
+// Text returns the recording in the schedule file format. The file starts with "name value" header
+// lines, followed by one decision per line. Decisions are grouped by topic, and within a topic they
+// appear in the order in which the run made them. A trailing "#" comment gives the true time of
+// each decision in seconds.
 func (r *Recording) Text() string {
 	var b strings.Builder
-	b.WriteString("# A schedule of arakoon-sim. What it doesn't list takes its default: no fault, the shortest delay.\n")
+	b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
 	for _, h := range headers {
 		if value := h.print(r); value != "" {
 			fmt.Fprintf(&b, "%s %s\n", h.name, value)
@@ -115,7 +117,7 @@ func (r *Recording) Text() string {
 	return b.String()
 }
 
-// header is one line before the decisions.
+// A header formats and parses one "name value" line at the top of a schedule file.
 type header struct {
 	name  string
 	print func(*Recording) string
@@ -147,10 +149,11 @@ var headers = []header{
 	textHeader("commit", func(r *Recording) *string { return &r.Commit }),
 }
 
-// ParseRecording reads what Text wrote, or a person. Errors name the file and the line.
+// ParseRecording parses a schedule in the format written by [Recording.Text]. Errors include the
+// given file name and the line number.
 func ParseRecording(file, text string) (Recording, error) {
 	r := Recording{Options: config.FaultFree()}
-	var g *wording // from the first decision on
+	var g *wording // nil until the first decision, which ends the headers
 	seen := map[choice.Identity]int{}
 	for k, line := range strings.Split(text, "\n") {
 		wrong := func(err error) (Recording, error) { return Recording{}, fmt.Errorf("%s:%d: %w", file, k+1, err) }
@@ -173,7 +176,7 @@ func ParseRecording(file, text string) (Recording, error) {
 			return wrong(err)
 		}
 		if seen[d.Identity] > 0 {
-			return wrong(fmt.Errorf("sim: line %d has decided that already", seen[d.Identity]))
+			return wrong(fmt.Errorf("sim: duplicate of the decision on line %d", seen[d.Identity]))
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)

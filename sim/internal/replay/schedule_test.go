@@ -50,7 +50,7 @@ func TestWordsAreABijection(t *testing.T) {
 	require.Greater(t, worded, 8_000, "most decisions have words")
 }
 
-// A new kind of decision gets a phrase in words.go, and a topic if it isn't a fault's.
+// A new kind of decision gets a phrase in phrases.go, and a topic if it isn't a fault's.
 func TestEveryKindHasWords(t *testing.T) {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		require.True(t, slices.ContainsFunc(phrases, func(p phrase) bool { return p.kind == k }), "decision %s has no phrase", k)
@@ -129,7 +129,7 @@ func TestRecordingErrorsNameTheLine(t *testing.T) {
 		"seed x":                        "f:1: ",
 		"\n# a\noptions nodes=99":       "f:3: sim: option nodes=99",
 		"seed 1\n\nlose the 1st Accept": "f:3: ",
-		"seed 1\nlose the 1st PreVote from n0 to n1\nlose the 1st PreVote from n0 to n1": "f:3: sim: line 2 has decided that already",
+		"seed 1\nlose the 1st PreVote from n0 to n1\nlose the 1st PreVote from n0 to n1": "f:3: sim: duplicate of the decision on line 2",
 	} {
 		_, err := ParseRecording("f", text)
 		require.ErrorContains(t, err, want)
@@ -139,8 +139,8 @@ func TestRecordingErrorsNameTheLine(t *testing.T) {
 //go:embed testdata
 var testdata embed.FS
 
-// What once failed, shrunk to a schedule, passes since its cause was removed; what a
-// planted bug brought about passes without it.
+// What once failed, shrunk to a schedule, passes since its cause was removed; what an
+// injected bug brought about passes without it.
 func TestSchedules(t *testing.T) {
 	for _, file := range schedules(t) {
 		replaysClean(t, file)

@@ -10,39 +10,45 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Budget bounds a search for a smaller run.
+// A Budget limits the search for a smaller run. Searches with the same Runs and Events and no Stop
+// function produce the same result.
 type Budget struct {
-	Runs     int           // at most so many; 0: no bound. The same bounds give the same result
-	Events   uint64        // of all runs together, about; 0: no bound
-	Stop     func() bool   // asked before each run: time is up; nil: never
-	AnyCheck bool          // whatever check fires, a candidate counts
-	Progress func(*Shrunk) // told of each smaller run; may be nil
+	Runs     int           // maximum number of runs, or 0 for no limit
+	Events   uint64        // approximate maximum of events over all runs, or 0 for no limit
+	Stop     func() bool   // if not nil, called before each run, and true ends the search
+	AnyCheck bool          // accept candidates that fail any check, not just the original one
+	Progress func(*Shrunk) // if not nil, called with each new smallest run
 }
 
-// Size says how large a run is.
+// Size measures how large a run is.
 type Size struct {
-	Decisions int // that are not the default
+	Decisions int // number of decisions that differ from the default
 	Events    uint64
 }
 
-// Shrunk is the smallest run that a search has found.
+// Shrunk is the smallest failing run that a search has found, along with statistics about the
+// search.
 type Shrunk struct {
 	Recording
 	Before, After Size
 	Runs          int
-	Minimal       bool // no single step makes it smaller; else the budget was spent
+	// Minimal is true if no single shrinking step makes the run smaller. It is false if the search
+	// stopped before that was established.
+	Minimal bool
 }
 
-// Shrink looks for a smaller run in which the same check fires: one with a shorter
-// faulty part, fewer classes of faults, nodes, clients and operations, then with
-// fewer decisions, then with smaller ones. What decides is the number of decisions.
-// It is an error if the run that it begins with does not fail.
+// Shrink searches for a smaller run that fails the same check as rec. It first tries a shorter
+// fault phase and fewer fault classes, nodes, clients and operations. It then removes decisions,
+// and finally reduces their values. Runs are compared primarily by their number of decisions.
+//
+// Shrink returns an error if rec does not fail when replayed, or if it fails a different check than
+// recorded and b.AnyCheck is false.
 func Shrink(rec Recording, b Budget) (Shrunk, error) {
 	return shrink(rec, b, runBounded)
 }
 
-// play runs a candidate by the decisions of d; limit bounds its events (0: no bound),
-// and judged says whether the history is to be judged.
+// A runFunc runs a candidate with the decisions of d. It stops after limit events, unless limit is
+// 0. The linearizability check is skipped unless checkHistory is true.
 type runFunc func(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result
 
 func runBounded(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result {
@@ -57,9 +63,9 @@ func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 	first := run(&rec, choice.NewSchedule(rec.Decisions), 0, true)
 	switch {
 	case first.Failure == nil:
-		return Shrunk{}, fmt.Errorf("sim: seed %d: replayed, the run does not fail", rec.Seed)
+		return Shrunk{}, fmt.Errorf("sim: seed %d: the run does not fail when replayed", rec.Seed)
 	case rec.Check != "" && rec.Check != first.Failure.Check && !b.AnyCheck:
-		return Shrunk{}, fmt.Errorf("sim: seed %d: replayed, the run fails of %s instead of %s", rec.Seed, first.Failure.Check, rec.Check)
+		return Shrunk{}, fmt.Errorf("sim: seed %d: the replayed run fails check %s instead of %s", rec.Seed, first.Failure.Check, rec.Check)
 	}
 	s.target = *first.Failure
 	s.current = Shrunk{Recording: rec, Runs: 1}
@@ -83,36 +89,39 @@ func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 	return s.best, nil
 }
 
-// shrinker goes down from where it began, each time by another way: what a step
-// takes away decides what later steps may take, and no order is the best for all.
+// A shrinker holds the state of a search. It performs several greedy descents from the initial run,
+// each with a different order of passes. No single order is best, because each removal affects
+// which later removals are possible.
 type shrinker struct {
 	budget  Budget
 	run     runFunc
 	target  cluster.Failure
 	initial Shrunk
-	current Shrunk // of the descent under way
-	best    Shrunk // of all
-	forward bool   // lists are tried from their beginning
-	since   int    // runs when the descent began
-	events  uint64 // of all runs so far
+	current Shrunk // smallest run of the current descent
+	best    Shrunk // smallest run of all descents
+	forward bool   // remove decisions from the start of the list first
+	since   int    // number of runs at the start of the current descent
+	events  uint64 // total number of events simulated so far
 }
 
 type descent struct {
 	passes  []func(*shrinker)
 	forward bool
-	fresh   bool // from another run of the same kind, if what there is is still long
+	// fresh starts the descent from a new random run that fails the same check. Such a descent is
+	// skipped if the best run is already short.
+	fresh bool
 }
 
 var descents = []descent{{passes, false, false}, {passes, false, true}, {passesByTime, true, false}, {passes, true, false}, {passesByTime, false, false}}
 
-// restart goes back to the run that the search began with.
+// restart resets the current run to the initial run, keeping the run count.
 func (s *shrinker) restart() {
 	runs := s.current.Runs
 	s.current = s.initial
 	s.current.Runs = runs
 }
 
-// descend goes down until no pass helps, or the budget is spent.
+// descend applies the passes repeatedly until none makes progress or the descent is over.
 func (s *shrinker) descend(passes []func(*shrinker)) {
 	for before := s.cost(); ; before = s.cost() {
 		for _, pass := range passes {
@@ -125,15 +134,16 @@ func (s *shrinker) descend(passes []func(*shrinker)) {
 			break
 		}
 	}
-	if s.current.After == s.best.After { // else it isn't the one that is kept
+	if s.current.After == s.best.After { // otherwise an earlier descent found a smaller run
 		s.best.Minimal = true
 	}
 }
 
-// longDescent is after how many runs a descent that is still long is given up for the next.
+// longDescent is the number of runs after which a descent is abandoned if its result still has more
+// than longRun decisions.
 const longDescent = 600
 
-// tired says that the descent has come to its end.
+// descentOver reports whether the budget is spent or the current descent should be abandoned.
 func (s *shrinker) descentOver() bool {
 	return s.budgetSpent() || s.current.Runs-s.since > longDescent && s.current.After.Decisions > longRun
 }
@@ -143,7 +153,8 @@ func (s *shrinker) budgetSpent() bool {
 		s.budget.Stop != nil && s.budget.Stop()
 }
 
-// cost is what only ever falls, as a text to compare.
+// cost returns a fingerprint of the current run's size and options. If it is unchanged after a
+// round of passes, the round made no progress.
 func (s *shrinker) cost() string {
 	sum := uint64(0)
 	for _, d := range s.current.Decisions {
@@ -152,8 +163,8 @@ func (s *shrinker) cost() string {
 	return fmt.Sprint(len(s.current.Decisions), sum, s.current.Options)
 }
 
-// try runs a candidate and, if it still fails as it should, goes on from there: with
-// those of its decisions that were asked for at all.
+// try runs a candidate and reports whether it still fails the target check. If so, the candidate
+// becomes the current run, without the decisions that it never queried.
 func (s *shrinker) try(o config.Options, decisions []choice.Decision) bool {
 	if s.descentOver() {
 		return false
@@ -162,11 +173,12 @@ func (s *shrinker) try(o config.Options, decisions []choice.Decision) bool {
 }
 
 func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.Decision) bool {
-	if o.Validate() != nil { // it would fail by that
+	if o.Validate() != nil { // invalid options would cause an unrelated failure
 		return false
 	}
 	s.current.Runs++
-	limit := 2*s.current.After.Events + 2000 // what has not failed by then hardly will
+	// A candidate that has not failed after twice as many events is unlikely to fail at all.
+	limit := 2*s.current.After.Events + 2000
 	r := s.run(&Recording{Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
 	s.events += r.Stats.Events
 	if r.Failure == nil || !s.budget.AnyCheck && !sameFailure(r.Failure, &s.target) {
@@ -184,7 +196,8 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 }
 
 func (s *shrinker) adopt(r *cluster.Result) {
-	b, found := &s.current, Recorded(r)
+	b := &s.current
+	found := Recorded(r)
 	b.Options = found.Options
 	b.Decisions = found.Decisions
 	b.Check = found.Check
@@ -192,14 +205,14 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}
 }
 
-// smaller prefers fewer decisions, then fewer events. Of two as large the later one has
-// smaller choices.
+// smaller reports whether a is preferable to b: it has fewer decisions, or equally many and no more
+// events. Ties favour a, because later candidates have smaller decision values.
 func smaller(a, b Size) bool {
 	return a.Decisions < b.Decisions || a.Decisions == b.Decisions && a.Events <= b.Events
 }
 
-// alike says that two failures are of the same check and sort. Panics are alike if
-// their first lines differ in numbers only.
+// sameFailure reports whether a and b are failures of the same check. Two panics match only if
+// their first lines are equal apart from digits.
 func sameFailure(a, b *cluster.Failure) bool {
 	return a.Check == b.Check && (a.Check != "no-panic" || withoutDigits(a.Text) == withoutDigits(b.Text))
 }

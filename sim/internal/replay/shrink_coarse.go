@@ -7,11 +7,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Many small decisions may be one large one: messages that get lost one by one are a
-// link that is cut. These passes put fewer and plainer decisions in the place of
-// others; what comes of it must still fail.
+// The passes in this file replace many small decisions with fewer or simpler ones. For example, a
+// series of lost messages can often be replaced by a single link cut. As in every pass, a candidate
+// is kept only if it still fails.
 
-// simplifyLosses says each loss of a message as just that, whatever swallowed it.
+// simplifyLosses tries to replace burst losses and losses by message kind with plain message
+// losses, first on all links at once and then link by link.
 func (s *shrinker) simplifyLosses() {
 	s.simplifyLossesOf(func(*choice.Decision) bool { return true })
 	for from := range uint8(s.current.Options.Nodes) {
@@ -46,7 +47,7 @@ func (s *shrinker) simplifyLossesOf(which func(*choice.Decision) bool) {
 	}
 }
 
-// lost says that a decision takes one message away.
+// dropsMessage reports whether d causes the loss of a message.
 func dropsMessage(d *choice.Decision) bool {
 	switch d.Kind {
 	case choice.DecideLose, choice.DecideBurst, choice.DecideBurstLose, choice.DecideLoseKind:
@@ -56,8 +57,8 @@ func dropsMessage(d *choice.Decision) bool {
 	}
 }
 
-// coarse is a cut that may stand for losses: of those that match it, while it aims at
-// the node that match names.
+// A coarse describes a network fault that can replace individual message losses. match reports
+// whether the fault, applied to node at, would also drop the message that d drops.
 type coarse struct {
 	fault config.Fault
 	match func(s *shrinker, d *choice.Decision, at uint8) bool
@@ -75,7 +76,8 @@ var coarseCuts = []coarse{
 	}},
 }
 
-// coarsen tries one cut instead of the losses that it would bring about.
+// coarsen tries every fault in coarseCuts on every node as a replacement for individual message
+// losses.
 func (s *shrinker) coarsen() {
 	for _, c := range coarseCuts {
 		for at := range uint8(s.current.Options.Nodes) {
@@ -84,7 +86,7 @@ func (s *shrinker) coarsen() {
 	}
 }
 
-// cutInstead replaces the losses that match.
+// cutInstead tries to replace the message losses that match c with one fault at the given node.
 func (s *shrinker) cutInstead(c coarse, at uint8) {
 	var group []choice.Decision
 	for i := range s.current.Decisions {
@@ -95,8 +97,9 @@ func (s *shrinker) cutInstead(c coarse, at uint8) {
 	s.cutThrough(c.fault, at, group)
 }
 
-// cutThrough tries a cut from the first loss of a group to the last and, if that is
-// too much, of each half. A group of which some have gone meanwhile is left alone.
+// cutThrough tries to replace a group of message losses with one fault that lasts from the first
+// loss to the last. If that does not reproduce the failure, it recurses on both halves of the
+// group. It skips a group if an earlier step has already removed some of its losses.
 func (s *shrinker) cutThrough(f config.Fault, at uint8, group []choice.Decision) {
 	if len(group) < 2 || s.descentOver() {
 		return
@@ -120,8 +123,8 @@ func (s *shrinker) cutThrough(f config.Fault, at uint8, group []choice.Decision)
 	s.cutThrough(f, at, group[len(group)/2:])
 }
 
-// cutDecisions are those by which a fault strikes a node from one time to another;
-// nil if no slot is free for it.
+// cutDecisions returns the decisions that apply fault f to node at between the times from and to.
+// It returns nil if the fault slot for that time is not available.
 func (s *shrinker) cutDecisions(f config.Fault, at uint8, from, to int64) []choice.Decision {
 	half := int64(s.current.Options.Lease) / 2
 	id := choice.Identity{Kind: choice.DecideFault, A: uint8(f), N: uint32(from / half)}
@@ -143,17 +146,17 @@ func (s *shrinker) cutDecisions(f config.Fault, at uint8, from, to int64) []choi
 	return list
 }
 
-// longRun is from how many decisions on a result is so long that another run may lead
-// to a shorter one, and freshDraws how many of them are looked at per set of options.
+// A result with at least longRun decisions is large enough that a new random run may shrink better.
+// freshDraws is the number of random runs to try for each set of options.
 const (
 	longRun    = 40
 	freshDraws = 150
 )
 
-// freshen looks for another run that fails of the same check, drawn anew under the
-// options that were found to be enough: where the failure hangs on the exact order of
-// everything, hardly a decision can be taken out, but there may be a run with less in
-// it. It reports whether it found one to go on from.
+// drawFresh searches for a new random run that fails the same check, using the reduced options of
+// the best run so far. It reports whether it found one, which then becomes the current run. This
+// helps when a failure depends on the exact order of events, so that almost no decision can be
+// removed.
 func (s *shrinker) drawFresh() bool {
 	if s.best.After.Decisions < longRun {
 		return false
@@ -161,7 +164,8 @@ func (s *shrinker) drawFresh() bool {
 	enough := s.best.Options
 	runs := s.current.Runs
 	for _, clients := range []int{0, enough.Clients} {
-		o := s.initial.Options // with the odds of its faults, which a schedule doesn't need
+		// Start from the initial options, because shrinking has reset the fault probabilities.
+		o := s.initial.Options
 		o.Nodes = enough.Nodes
 		o.Leases = enough.Leases
 		o.Clients = clients
@@ -187,15 +191,16 @@ func (s *shrinker) drawFresh() bool {
 	return false
 }
 
-// shortLeases is how long the faulty part of a short run is, and shortDraws how many of them are looked at.
+// A short run has a fault phase of shortLeases lease periods. drawShort tries at most shortDraws
+// such runs.
 const (
 	shortLeases = 12
 	shortDraws  = 200
 )
 
-// drawShort looks for a short run that fails of the same check, drawn anew under the same
-// options. Of a long one each candidate takes as long as the run itself, and of its thousands
-// of decisions few can be left out.
+// drawShort searches for a short random run that fails the same check with otherwise equal options,
+// and makes it the initial run. Long runs shrink poorly, because each candidate is slow and few of
+// their thousands of decisions can be removed.
 func (s *shrinker) drawShort() {
 	o := s.initial.Options
 	if o.Leases <= 2*shortLeases {

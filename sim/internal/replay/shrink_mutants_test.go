@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// planted runs seeds with a planted bug until one fails of one of the checks.
-func planted(t *testing.T, bug string) Recording {
+// failingRun runs seeds with an injected bug until one fails a check.
+func failingRun(t *testing.T, bug string) Recording {
 	t.Helper()
 	core.ClearInjectedBugs()
 	require.NoError(t, core.Inject(bug))
@@ -32,7 +32,7 @@ func planted(t *testing.T, bug string) Recording {
 func TestShrinkKeepsTheFailure(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	for _, bug := range []string{"vote-before-sync", "promise-not-persisted", "read-without-lease"} {
-		rec := planted(t, bug)
+		rec := failingRun(t, bug)
 		s, err := Shrink(rec, Budget{Runs: 150})
 		require.NoError(t, err)
 		require.Equal(t, rec.Check, s.Check)
@@ -57,7 +57,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 // Nothing can be taken away from what is called minimal.
 func TestShrunkIsMinimal(t *testing.T) {
 	defer core.ClearInjectedBugs()
-	s, err := Shrink(planted(t, "vote-before-sync"), Budget{})
+	s, err := Shrink(failingRun(t, "vote-before-sync"), Budget{})
 	require.NoError(t, err)
 	require.True(t, s.Minimal)
 	for i := range s.Decisions {
@@ -68,7 +68,7 @@ func TestShrunkIsMinimal(t *testing.T) {
 	}
 }
 
-// Each schedule of a planted bug is what the table names for it: "make mutants" holds the bug
+// Each schedule of an injected bug is what the table names for it: "make mutants" holds the bug
 // to it.
 func TestEachInjectedScheduleIsInTheTable(t *testing.T) {
 	named := []string{}
@@ -77,6 +77,6 @@ func TestEachInjectedScheduleIsInTheTable(t *testing.T) {
 			named = append(named, "mutant-"+b.Name+".schedule")
 		}
 	}
-	there := slices.DeleteFunc(schedules(t), func(file string) bool { return readSchedule(t, file).Plant == "" })
+	there := slices.DeleteFunc(schedules(t), func(file string) bool { return readSchedule(t, file).Inject == "" })
 	require.ElementsMatch(t, named, there)
 }

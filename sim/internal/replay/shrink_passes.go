@@ -7,27 +7,29 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// passes are what is tried, again and again until nothing helps: what takes much
-// away comes first.
+// passes is the default order of shrinking passes. Passes that can remove the most come first.
 var passes = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropClients, (*shrinker).dropNodes,
 	(*shrinker).dropByKind, (*shrinker).simplifyLosses, (*shrinker).coarsen, (*shrinker).dropByTime, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
-// passesByTime look at what happens together before they look at what is of a kind.
+// passesByTime is an alternative order that removes decisions that are close in time before it
+// removes decisions by kind.
 var passesByTime = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).simplifyLosses, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
 	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
-// options tries other options with the same decisions.
+// options tries the current decisions with modified options, and reports whether the run still
+// fails.
 func (s *shrinker) options(change func(*config.Options)) bool {
 	o := s.current.Options
 	change(&o)
 	return o != s.current.Options && s.try(o, s.current.Decisions)
 }
 
-// without tries to do without the decisions that drop picks.
+// without tries to remove the decisions for which drop returns true, and reports whether it
+// succeeded.
 func (s *shrinker) without(drop func(*choice.Decision) bool) bool {
 	if s.descentOver() || !slices.ContainsFunc(s.current.Decisions, func(d choice.Decision) bool { return drop(&d) }) {
 		return false
@@ -36,7 +38,8 @@ func (s *shrinker) without(drop func(*choice.Decision) bool) bool {
 	return s.try(s.current.Options, left)
 }
 
-// reduce lowers a number towards lo while the run still fails: by halves, then by one.
+// reduce lowers an integer option toward lo for as long as the run still fails. Each step first
+// tries to halve the value and then to decrement it.
 func (s *shrinker) reduce(lo int, at func(*config.Options) *int) {
 	for {
 		now := *at(&s.current.Options)
@@ -48,7 +51,7 @@ func (s *shrinker) reduce(lo int, at func(*config.Options) *int) {
 	}
 }
 
-// shorten ends the faulty part earlier.
+// shorten reduces the length of the fault phase.
 func (s *shrinker) shorten() { s.reduce(1, func(o *config.Options) *int { return &o.Leases }) }
 
 func (s *shrinker) dropClients() {
@@ -59,8 +62,8 @@ func (s *shrinker) dropClients() {
 
 func (s *shrinker) dropNodes() { s.reduce(1, func(o *config.Options) *int { return &o.Nodes }) }
 
-// dropKinds does without whole kinds of decisions, and without those about one node
-// or client.
+// dropKinds tries to remove all decisions of each kind. If that fails for a kind, it tries again
+// for each node or client separately.
 func (s *shrinker) dropKinds() {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		if s.without(func(d *choice.Decision) bool { return d.Kind == k }) {
@@ -72,16 +75,16 @@ func (s *shrinker) dropKinds() {
 	}
 }
 
-// dropClasses does without whole classes of faults.
+// dropClasses tries to disable each fault class.
 func (s *shrinker) dropClasses() {
 	for f := range config.SlotFaults {
 		s.options(func(o *config.Options) { o.Faults &^= 1 << f })
 	}
 }
 
-// dropByKind and dropByTime look for decisions to do without: halves, quarters, …
-// single ones, from the end of the list or, forward, from its beginning. Decisions that belong together are
-// neighbours in one of the two orders.
+// dropByKind sorts the decisions by kind and tries to remove contiguous chunks of them: halves,
+// then quarters, down to single decisions. dropByTime does the same in chronological order. Related
+// decisions tend to be adjacent in one of the two orders.
 func (s *shrinker) dropByKind() {
 	s.drop(func() []choice.Decision {
 		list := slices.Clone(s.current.Decisions)
@@ -112,10 +115,10 @@ func (s *shrinker) drop(order func() []choice.Decision) {
 	}
 }
 
-// sizes are the options that have passes of their own.
+// sizes lists the options that resetOptions skips because dedicated passes reduce them.
 var sizes = []string{"nodes", "leases", "clients", "ops", "keys"}
 
-// calm turns options into those of a run without faults, one by one.
+// resetOptions tries to reset each option to its value in a fault-free run.
 func (s *shrinker) resetOptions() {
 	quiet := config.FaultFree()
 	for _, f := range config.Fields {
@@ -124,14 +127,15 @@ func (s *shrinker) resetOptions() {
 		}
 		s.options(func(o *config.Options) {
 			if err := f.Parse(o, f.Print(&quiet)); err != nil {
-				panic(err) // options print what they read
+				panic(err) // an option can always parse its own output
 			}
 		})
 	}
 	s.options(func(o *config.Options) { o.FIFO = true })
 }
 
-// lower makes choices smaller: all of a kind at once, then each by bisection.
+// lower reduces the values of decisions. It first tries to set all decisions of a kind to 1, and
+// then minimizes each decision by binary search.
 func (s *shrinker) lower() {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		s.rewrite(func(d *choice.Decision) bool { return d.Kind == k && d.Choice > 1 }, func(uint32) uint32 { return 1 })
@@ -153,7 +157,8 @@ func (s *shrinker) lower() {
 	}
 }
 
-// rewrite tries other choices for some decisions.
+// rewrite tries to replace the value of every decision selected by which with the result of to. It
+// reports whether the modified run still fails.
 func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) uint32) bool {
 	list := slices.Clone(s.current.Decisions)
 	changed := false

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// failsIf is a play in which check agreement fires if cond holds, and promises-only-grow if it doesn't but
+// failsIf is a runFunc in which check agreement fires if cond holds, and promises-only-grow if it doesn't but
 // there are still many decisions.
 func failsIf(cond func(*Recording) bool) runFunc {
 	return func(r *Recording, _ choice.Decider, _ uint64, _ bool) cluster.Result {
@@ -69,7 +69,7 @@ func TestShrinkFindsWhatMatters(t *testing.T) {
 	require.Less(t, bounded.After.Decisions, 400, "the best so far is kept")
 
 	_, err = shrink(rec, Budget{}, failsIf(func(*Recording) bool { return false }))
-	require.ErrorContains(t, err, "fails of promises-only-grow instead of agreement")
+	require.ErrorContains(t, err, "fails check promises-only-grow instead of agreement")
 }
 
 // Losses one by one become a cut, where a cut does as well.

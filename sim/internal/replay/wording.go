@@ -12,14 +12,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// wording says decisions in words and reads them back, under the options that give
-// choices their meaning.
+// A wording formats decisions as sentences and parses them back. It needs the run's options,
+// because they determine what the value of a decision means.
 type wording struct {
 	opts   config.Options
-	tables map[tableKey][]string // made when first asked for
+	tables map[tableKey][]string // cache, filled on first use
 }
 
-// tableKey is what a table may depend on beside the options.
+// A tableKey identifies a cached table. Apart from the options, a table depends only on the phrase
+// and on the A and B fields of the decision's identity.
 type tableKey struct {
 	phrase int
 	a, b   uint8
@@ -30,7 +31,7 @@ func newWording(o config.Options) *wording {
 	return &wording{opts: o, tables: map[tableKey][]string{}}
 }
 
-// phraseWords are the words of each phrase.
+// phraseWords holds the text of each phrase, split into words.
 var phraseWords = func() (all [][]string) {
 	for _, p := range phrases {
 		all = append(all, strings.Fields(p.text))
@@ -38,7 +39,8 @@ var phraseWords = func() (all [][]string) {
 	return all
 }()
 
-// say returns the words of a decision.
+// format returns d as a sentence, using the first phrase that parses back to the same decision. If
+// there is none, it returns d.String().
 func (g *wording) format(d choice.Decision) string {
 	for k := range phrases {
 		if phrases[k].kind != d.Kind {
@@ -52,8 +54,8 @@ func (g *wording) format(d choice.Decision) string {
 	return d.String()
 }
 
-// fill puts a decision into a phrase. What the phrase can't say is lost: that is for
-// say to find out.
+// fill substitutes d into phrase k. Fields of d that the phrase does not mention are dropped, so
+// the caller must verify that the result parses back to d.
 func (g *wording) fill(k int, d choice.Decision) string {
 	out := make([]string, len(phraseWords[k]))
 	for i, word := range phraseWords[k] {
@@ -67,7 +69,8 @@ func (g *wording) fill(k int, d choice.Decision) string {
 	return strings.Join(out, " ")
 }
 
-// read reads a line of words.
+// parse converts a line of a schedule to a decision. It accepts both phrases and the format of
+// Decision.String.
 func (g *wording) parse(line string) (choice.Decision, error) {
 	words := strings.Fields(line)
 	for k := range phrases {
@@ -77,12 +80,12 @@ func (g *wording) parse(line string) (choice.Decision, error) {
 	}
 	d, err := choice.ParseDecision(line)
 	if err != nil {
-		return d, fmt.Errorf("sim: %q says no decision; one looks like %q", line, "lose the 3rd Accept from n2 to n1")
+		return d, fmt.Errorf("sim: cannot parse decision %q, expected a line such as %q", line, "lose the 3rd Accept from n2 to n1")
 	}
 	return d, nil
 }
 
-// match reads words by one phrase.
+// match parses words as an instance of phrase k and reports whether they match.
 func (g *wording) match(k int, words []string) (choice.Decision, bool) {
 	p := &phrases[k]
 	pattern := phraseWords[k]
@@ -126,8 +129,8 @@ func (g *wording) table(k int, id choice.Identity) []string {
 	return list
 }
 
-// choiceWord says a choice by its table. Where that has the word twice, or not at
-// all, the number follows: "500ms:10", ":64".
+// choiceWord returns the name of choice c in list, or its number if list is nil. If the name is
+// ambiguous or missing, the number is appended after a colon, as in "500ms:10" or ":64".
 func choiceWord(list []string, c uint32) string {
 	if list == nil {
 		return strconv.FormatUint(uint64(c), 10)
@@ -164,13 +167,13 @@ func readChoice(list []string, word string) (uint32, bool) {
 	return 0, false
 }
 
-// identityField is a part of an identity as a word.
+// An identityField formats and parses the placeholder for one field of a decision's identity.
 type identityField struct {
 	print func(choice.Identity) string
 	parse func(string, *choice.Identity) bool
 }
 
-var identityFields = map[string]identityField{ // looked up, never ranged over
+var identityFields = map[string]identityField{ // never iterated, so map order cannot affect a run
 	"{A}": {func(id choice.Identity) string { return fmt.Sprintf("n%d", id.A) },
 		func(s string, id *choice.Identity) bool { return small(s, "n", &id.A) }},
 	"{B}": {func(id choice.Identity) string { return fmt.Sprintf("n%d", id.B) },
@@ -235,7 +238,7 @@ func number(s string, to *uint32) bool {
 	return err == nil
 }
 
-// ordinal prints 1st, 2nd, 3rd, 4th, … 11th.
+// ordinal formats n as an English ordinal, such as 1st, 2nd, 3rd or 11th.
 func ordinal(n uint32) string {
 	ending := "th"
 	if n%100/10 != 1 {
@@ -256,7 +259,7 @@ func readOrdinal(s string, to *uint32) bool {
 	return number(digits, to) && ordinal(*to) == s
 }
 
-// Words says the decisions of the recording, one by one.
+// Words returns one sentence for each decision in the recording.
 func (r *Recording) Words() []string {
 	g := newWording(r.Options)
 	out := make([]string, len(r.Decisions))

@@ -8,77 +8,89 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Transfer is what a process has asked its peers for since it last installed nothing.
+// Transfer tracks the snapshot requests that a process has sent during its current snapshot
+// transfer.
 type Transfer struct {
-	AskedNewest core.SeatSet // for the newest snapshot that they have
-	Unavailable core.SeatSet // peers that said after that question that there is none
+	AskedNewest core.SeatSet // peers that were asked for their newest snapshot
+	// Unavailable is the set of peers that responded that they have no readable snapshot.
+	Unavailable core.SeatSet
 }
 
-// CheckOfferAccepted judges what came of an offer: only a node that leads or may win an election, or is
-// installing a snapshot already, leaves one that is newer than its state. A refused
-// message is counted.
+// CheckOfferAccepted checks that a node starts to install an offered snapshot that is newer than
+// its state. The node may ignore the offer if it is a master or candidate, or is already installing
+// a snapshot. It may also reject the message, provided that it counts the rejection in its status.
 func CheckOfferAccepted(seat core.Seat, m *core.SnapshotOffer, before, after *replica.Status) *oracle.Violation {
 	needs := before.Role < core.RoleCandidate && !before.Install.Running && m.Instance > before.Applied
 	if !needs || after.Install.Running || totalRefused(before) != totalRefused(after) {
 		return nil
 	}
-	return oracle.Violated("liveness", "n%d has applied instances through %d, is %v, and should take the snapshot of instance %d that it was offered", seat, before.Applied, before.Role, m.Instance)
+	return oracle.Violated("liveness", "n%d (applied index %d, role %v) ignored the offered snapshot of instance %d", seat, before.Applied, before.Role, m.Instance)
 }
 
-// Lacks judges a process that waits for a snapshot because of its log: that begins above
-// what is to be executed next. A node that differs from the others needs one anyway.
+// CheckSnapshotNeeded checks that a process waits for a snapshot only if its log starts after the
+// next instance to apply, or if its state has diverged from that of its peers.
 func CheckSnapshotNeeded(seat core.Seat, s replica.Status) *oracle.Violation {
 	if !s.Rebuilding || s.Diverged > 0 || s.Log.Base > s.Applied+1 {
 		return nil
 	}
-	return oracle.Violated("liveness", "n%d has applied instances through %d and waits for a snapshot, and its own log has what it needs: it begins at instance %d", seat, s.Applied, s.Log.Base)
+	return oracle.Violated("liveness", "n%d (applied index %d) is waiting for a snapshot, although its log starts at instance %d and contains the entries that it needs", seat, s.Applied, s.Log.Base)
 }
 
 func totalRefused(s *replica.Status) (all uint64) {
-	for _, count := range s.Refused { // a sum, in any order
+	for _, count := range s.Refused { // map order does not affect the sum
 		all += count
 	}
 	return all
 }
 
-// Asks judges one question to a peer.
+// CheckRequest records a snapshot request to a peer. It returns a violation if the process requests
+// the newest snapshot from a peer that has already reported that it has none.
 func (t *Transfer) CheckRequest(seat, to core.Seat, m *core.SnapshotFetch) *oracle.Violation {
 	if m.Instance != 0 {
-		if m.Begin { // it was offered this one: a new try, though the last may have ended in the same turn
+		// The process accepted an offer, which starts a new transfer. The previous transfer may
+		// have ended in the same event loop iteration.
+		if m.Begin {
 			*t = Transfer{}
 		}
 		return nil
 	}
 	t.AskedNewest = t.AskedNewest.With(to)
 	if t.Unavailable.Has(to) {
-		return oracle.Violated("liveness", "n%d asked n%d for its newest snapshot again, which that node has said it can't read", seat, to)
+		return oracle.Violated("liveness", "n%d requested the newest snapshot from n%d again, although that peer reported that it cannot read it", seat, to)
 	}
 	return nil
 }
 
-// CheckSourceTimeout judges how long a silent source is asked.
+// CheckSourceTimeout checks that a process gives up on a snapshot source that has been unresponsive
+// for limit or longer. The check is skipped if the process was paused while waiting.
 func CheckSourceTimeout(seat core.Seat, since, limit time.Duration, stopped bool) *oracle.Violation {
 	if stopped || since < limit {
 		return nil
 	}
-	return oracle.Violated("liveness", "n%d still asks a node for a snapshot that has been silent for %s; after %s it should ask another one", seat, since, limit)
+	return oracle.Violated("liveness", "n%d is still requesting a snapshot from a peer that has not responded for %s, but should switch to another peer after %s", seat, since, limit)
 }
 
-// Awaited is the piece of a snapshot that a process waits for.
+// PendingChunk tracks the snapshot chunk that a process is waiting for.
 type PendingChunk struct {
-	FirstRequest     core.Time     // asked for, whichever snapshot it is of; 0: not yet
-	FirstRequestTrue int64         // in true time
-	Since            core.Time     // first asked for; 0: none
-	snapshot         core.Instance // the snapshot, 0: the newest
-	retries          int           // how often since then
-	LastLatency      time.Duration // the piece before it
+	// FirstRequest is the local time of the first unanswered request for any snapshot, or 0 if
+	// there is none.
+	FirstRequest     core.Time
+	FirstRequestTrue int64 // FirstRequest in simulated time
+	// Since is the local time at which the current series of retries began, or 0 if no chunk is
+	// pending.
+	Since       core.Time
+	snapshot    core.Instance // instance of the requested snapshot, or 0 for the newest
+	retries     int           // retries in the current series
+	LastLatency time.Duration // time that the previous chunk took to arrive
 }
 
-// Most is how long a piece may be awaited that is asked for now: a fifth of a lease
-// period, twice as long each time, or twice as long as the last one took. Each peer is
-// asked five times, so that is never more than 16 fifths. Who hears that a snapshot is gone
-// asks for another one at once. The process counts from within its turn, which may have begun
-// that much earlier.
+// NextTimeout records a chunk request and returns how long the process may wait before retrying.
+//
+// The timeout starts at a fifth of a lease period and doubles with each retry. It is extended to
+// twice the latency of the previous chunk if that is longer. Each peer is asked five times, so the
+// timeout never exceeds 16/5 of a lease period. A process whose source reports that the snapshot is
+// gone requests another one immediately. The latency is padded by iteration, because the process
+// measures from the start of its event loop iteration.
 func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, period, iteration time.Duration) time.Duration {
 	if of == a.snapshot {
 		a.retries++
@@ -91,35 +103,40 @@ func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, period, iter
 	return max(period/5<<a.retries, min(2*(a.LastLatency+iteration+iteration/50), 16*period/5))
 }
 
-// Came notes that a piece has come.
+// Received records the arrival of the pending chunk.
 func (a *PendingChunk) Received(now core.Time) {
 	if a.Since != 0 {
 		*a = PendingChunk{LastLatency: now.Sub(a.Since)}
 	}
 }
 
-// CheckRetryTimer judges when a process will wake that awaits a piece of a snapshot.
+// CheckRetryTimer checks that a process that is waiting for a snapshot chunk has set its timer to
+// fire within limit.
 func CheckRetryTimer(seat core.Seat, wake, limit time.Duration) *oracle.Violation {
 	if wake > limit {
-		return oracle.Violated("liveness", "n%d will wait %s for a piece of a snapshot, and should wait at most %s", seat, wake, limit)
+		return oracle.Violated("liveness", "n%d will wait %s for a snapshot chunk, but the limit is %s", seat, wake, limit)
 	}
 	return nil
 }
 
-// Source is the peer that a process had a snapshot from, or should have had.
+// Source tracks the peer from which a process last requested a snapshot.
 type Source struct {
 	From      core.Seat
-	installed uint64 // snapshots installed by then
-	// vain says that nothing came of the last one, and that nobody was asked since.
+	installed uint64 // number of snapshots that the process has installed
+	// Failed is set if the last transfer failed and the process has not contacted a peer since.
 	Failed   bool
-	Failures int           // snapshots that came to nothing since the last one that was installed
-	Deadline core.Time     // when somebody must have been asked
-	commit   core.Instance // by then: a peer that gives entries after all is asked for more
+	Failures int       // failed transfers since the last installed snapshot
+	Deadline core.Time // time by which the process must contact another peer
+	// commit is the commit index when the transfer ended. If it advances, the source is supplying
+	// entries after all and may be asked for more.
+	commit core.Instance
 }
 
-// Asked notes that a snapshot is asked for. That takes the place of the next question: an old
-// offer may have brought the vain source back, and this time its snapshot arrives. So many
-// were installed before: the end of one that was a single piece is seen by nobody.
+// Requested records a snapshot request to peer from. It clears Failed, because an old offer may
+// legitimately lead the process back to the failed source, and the transfer may succeed this time.
+//
+// done is the number of snapshots installed so far. A change in that number is the only sign that a
+// single-chunk transfer has completed.
 func (s *Source) Requested(from core.Seat, done uint64) {
 	if done != s.installed {
 		s.installed = done
@@ -129,7 +146,8 @@ func (s *Source) Requested(from core.Seat, done uint64) {
 	s.Failed = false
 }
 
-// Ends notes that a process installs no snapshot any more.
+// TransferEnded records that the process is no longer installing a snapshot, whether or not the
+// transfer succeeded.
 func (s *Source) TransferEnded(now core.Time, st *replica.Status) {
 	failed := st.Install.Done == s.installed
 	failures := 0
@@ -139,24 +157,26 @@ func (s *Source) TransferEnded(now core.Time, st *replica.Status) {
 	*s = Source{s.From, st.Install.Done, failed, failures, now.Add(NextPeerDelay), st.Commit}
 }
 
-// NextPeerDelay is after how long another peer is asked.
+// NextPeerDelay is the time within which a process contacts another peer after a failed snapshot
+// transfer.
 const NextPeerDelay = 200 * time.Millisecond
 
-// Asks judges which peer one of so many voters asks for entries.
+// CheckFetch checks that a process does not fetch entries from the peer whose snapshot transfer has
+// just failed. The rule applies only to clusters with more than two voters.
 func (s *Source) CheckFetch(seat, to core.Seat, st *replica.Status, voters int) *oracle.Violation {
 	again := s.Failed && to == s.From && st.Commit == s.commit
 	s.Failed = false
 	if again && voters > 2 {
-		return oracle.Violated("liveness", "n%d asked n%d for a snapshot again, whose last one came to nothing, and should ask another node", seat, to)
+		return oracle.Violated("liveness", "n%d contacted n%d again right after a failed snapshot transfer, but should try another peer", seat, to)
 	}
 	return nil
 }
 
-// Frees judges a node whose state is a snapshot now, so that its log begins anew: no peer
-// can be fed from what it held before.
+// CheckLogReleased checks that a node that has installed a snapshot no longer retains its old log.
+// The log restarts after the snapshot, so the older entries cannot be served to any peer.
 func CheckLogReleased(seat core.Seat, s replica.Status) *oracle.Violation {
 	if free := min(s.Checkpoint, s.OlderCheckpoint) + 1; s.Exports == 0 && s.LogNeededFrom < free {
-		return oracle.Violated("bounded-resources", "n%d has installed a snapshot of instance %d, and keeps its log from instance %d on", seat, s.Checkpoint, s.LogNeededFrom)
+		return oracle.Violated("bounded-resources", "n%d installed the snapshot of instance %d but still retains its log from instance %d", seat, s.Checkpoint, s.LogNeededFrom)
 	}
 	return nil
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// missedUpdates is how many updates the absent node misses.
+// missedUpdates is the number of updates that are committed while the node in the long-absence
+// scenario is down.
 const missedUpdates = 100_000
 
 func runLongAbsence(s *sim.Stage) string {
@@ -20,7 +21,7 @@ func runLongAbsence(s *sim.Stage) string {
 		return ""
 	}
 	away := s.Others(m)[0]
-	away.DieAs("for long", false)
+	away.DieAs("for a long time", false)
 	acked, sent := 0, 0
 	var next func(*cluster.Request)
 	next = func(r *cluster.Request) {
@@ -48,7 +49,7 @@ func runLongAbsence(s *sim.Stage) string {
 	during := len(wr.Acked) - before
 	s.Wait(2)
 	if after := len(wr.Acked) - before; after == 0 {
-		s.Failf("nothing was committed meanwhile")
+		s.Failf("no update was committed during catch-up")
 	}
 	wr.Stopped = true
 	s.Converge()
@@ -65,20 +66,20 @@ func runWipedVoter(s *sim.Stage) string {
 	n := s.Others(m)[0]
 	s.WipeDisk(n)
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
-	s.Wait(8) // all of this is over before it is readmitted
+	s.Wait(8) // short enough that the node is not readmitted as a voter yet
 	if !s.OK() {
 		return ""
 	}
 	st := s.Status(n)
 	if st.Voter || st.Role != core.RoleLearner || st.Waiting == "" {
-		s.Failf("the wiped node says: voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
+		s.Failf("the wiped node should be a waiting learner, but reports voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
 	}
 	before := len(wr.Acked)
 	s.Wait(5)
 	if len(wr.Acked) == before {
-		s.Failf("the other two commit nothing")
+		s.Failf("the two remaining voters committed no updates")
 	}
-	// With the other voter gone, the wiped one must not make up the majority.
+	// Stop the other follower. The wiped node's vote must not count toward a majority.
 	wr.Stopped = true
 	s.Wait(2)
 	other := s.Others(m, n)[0]
@@ -86,7 +87,7 @@ func runWipedVoter(s *sim.Stage) string {
 	w := s.Write(m, nil)
 	s.Wait(40)
 	if w.Outcome == cluster.Success || s.Serving() != nil {
-		s.Failf("a wiped node's vote counted")
+		s.Failf("the vote of a wiped node was counted")
 	}
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: other.Id()})
 	s.Converge()
@@ -103,10 +104,10 @@ func runFirstBoot(s *sim.Stage) string {
 	}
 	said := s.Status(s.Nodes[0]).Waiting
 	if !strings.Contains(said, "n2") {
-		s.Failf("n0 says %q, which does not name n2", said)
+		s.Failf("n0's waiting reason %q does not name n2", said)
 	}
 	if s.Stats.Elections > 0 || s.Nodes[0].Ledger.Genesis != nil {
-		s.Failf("the cluster began without n2")
+		s.Failf("the cluster was bootstrapped without n2")
 	}
 	came := s.Now
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: 2})
@@ -116,15 +117,16 @@ func runFirstBoot(s *sim.Stage) string {
 	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
 }
 
-// runLostAtBoot: n2 said that it is blank, and lost its disk before the genesis
-// that names that disk reached it.
+// runLostAtBoot wipes n2's disk during bootstrap, after n2 has reported an empty disk but before it
+// receives the genesis that names that disk. No master may be elected until n0 is restarted with
+// --bootstrap-without n2.
 func runLostAtBoot(s *sim.Stage) string {
 	s.Net.Drop = func(_, to core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Identity)
 		return ok && to == 2 && m.Genesis != nil
 	}
 	s.StartAll()
-	if !s.Until("a genesis that n2 does not get", 20, func() bool { return s.Nodes[0].Ledger.Genesis != nil && s.Nodes[1].Ledger.Genesis != nil }) {
+	if !s.Until("n0 and n1 have a genesis", 20, func() bool { return s.Nodes[0].Ledger.Genesis != nil && s.Nodes[1].Ledger.Genesis != nil }) {
 		return ""
 	}
 	s.WipeDisk(s.Nodes[2])
@@ -136,7 +138,7 @@ func runLostAtBoot(s *sim.Stage) string {
 	}
 	said := s.Status(s.Nodes[0]).Waiting
 	if s.Stats.Elections > 0 || !strings.Contains(said, "n2") {
-		s.Failf("%d elections; n0 says %q", s.Stats.Elections, said)
+		s.Failf("expected no election and n0 waiting for n2, got %d elections and waiting reason %q", s.Stats.Elections, said)
 	}
 	s.Script.Config = func(n *cluster.Node, c *replica.Config) {
 		if n.Seat == 0 {
@@ -151,8 +153,8 @@ func runLostAtBoot(s *sim.Stage) string {
 	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
 }
 
-// runUneven: the node with the longest period leads and is cut off; those with
-// shorter ones must wait for as long as it believes in its lease.
+// runUneven makes the node with the longest lease period master and then partitions it. The nodes
+// with shorter periods must not elect a new master until the old master's lease has expired.
 func runUneven(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
@@ -165,7 +167,7 @@ func runUneven(s *sim.Stage) string {
 	}
 	for tries := 0; s.OK() && s.Serving() != long; tries++ {
 		if tries == 30 {
-			s.Failf("n%d never leads", long.Seat)
+			s.Failf("n%d never became master", long.Seat)
 		}
 		if n := s.Serving(); n != nil {
 			s.SendAdmin(n, cluster.HandOver(config.NodeName(long.Seat)), nil)

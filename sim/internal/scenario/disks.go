@@ -9,19 +9,21 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// diskScenarios are about voters that lose their disks, and vote again without a command.
+// diskScenarios returns the scenarios in which a voter loses its disk and must later regain its
+// vote.
 func diskScenarios() []Scenario {
 	return []Scenario{
-		{Name: "readmission", About: "all three disks are lost, one after the other, then all three logs: each node votes again under a new member id",
+		{Name: "readmission", About: "each node in turn loses its disk and later its log, and is readmitted as a voter with a new member id",
 			Bug: "acked-by-seat", script: runReadmission, opts: spares(0)},
-		{Name: "wiped-site", About: "the only voter of a datacentre is wiped: updates go on under a waiver that ends when it votes again",
-			Bug: "locality-ignored", script: runWipedSite, opts: func(o *config.Options) { o.Datacentres, o.Rule = 2, core.RuleLocality.String() }},
-		{Name: "disk-returns", About: "a disk that is back within two lease periods keeps its vote; one that was replaced meanwhile gets it by command only",
+		{Name: "wiped-site", About: "the only voter of a datacentre is wiped: updates continue under a waiver that ends when the node votes again",
+			Bug: "locality-ignored", script: runWipedSite, opts: func(o *config.Options) { o.Datacentres = 2; o.Rule = core.RuleLocality.String() }},
+		{Name: "disk-returns", About: "a disk that returns within two lease periods keeps its vote, while a disk that was replaced in the meantime must be promoted",
 			Bug: "living-voter-replaced", script: runDiskReturns, opts: spares(0)},
 	}
 }
 
-// begin boots the cluster under a steady load; nil if that fails.
+// bootWithLoad starts the cluster and a continuous writer, and waits for the first updates. It
+// returns nil if that fails.
 func bootWithLoad(s *sim.Stage) *sim.Writer {
 	s.Boot()
 	wr := s.Writer(1, 0)
@@ -32,26 +34,29 @@ func bootWithLoad(s *sim.Stage) *sim.Writer {
 	return wr
 }
 
-// awaitProgress waits for some more acknowledged updates.
+// awaitProgress waits until more than five further updates are acknowledged, and reports whether
+// they were. after names the preceding step for the failure message.
 func awaitProgress(s *sim.Stage, wr *sim.Writer, after string) bool {
 	before := len(wr.Acked)
 	return s.Until("updates after "+after, 40, func() bool { return len(wr.Acked) > before+5 })
 }
 
-// end wants the cluster at rest, and every acknowledged update on every voter.
+// verifyConverged waits for the cluster to converge and verifies that every voter has all
+// acknowledged updates. It returns the scenario's metrics.
 func verifyConverged(s *sim.Stage, wr *sim.Writer) string {
 	s.Converge()
 	var ids []core.MemberID
 	for _, v := range s.Truth.Ghost.Newest().Voters {
 		ids = append(ids, v.ID)
 		if s.OK() && len(wr.Lost(s.Named(v.Name))) > 0 {
-			s.Failf("%s lacks acknowledged updates", v.Name)
+			s.Failf("%s is missing acknowledged updates", v.Name)
 		}
 	}
 	return fmt.Sprintf("member_ids=%v commits=%d", ids, len(wr.Acked))
 }
 
-// votes waits until a node's disk is among the voters that choose, and returns how long that took.
+// awaitVote waits until n is a voter and no membership change is pending. It returns the elapsed
+// time in nanoseconds.
 func awaitVote(s *sim.Stage, n *cluster.Node) int64 {
 	start := s.Now
 	s.Until(n.Name()+" votes", 60, func() bool {
@@ -60,7 +65,8 @@ func awaitVote(s *sim.Stage, n *cluster.Node) int64 {
 	return s.Now - start
 }
 
-// runReadmission: from the second round on, the node of the round before is needed for a majority.
+// runReadmission wipes the disk of each node in turn, and then the log of each node. From the
+// second round on, a majority requires the node that was readmitted in the previous round.
 func runReadmission(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
@@ -77,7 +83,7 @@ func runReadmission(s *sim.Stage) string {
 		}
 	}
 	if changes := s.Counts[config.FaultReadmitted]; s.OK() && changes != 6 {
-		s.Failf("%d new member ids for 6 losses", changes)
+		s.Failf("%d new member ids were assigned, want 6", changes)
 	}
 	return fmt.Sprintf("longest_without_vote=%s %s", cluster.FormatTime(longest), verifyConverged(s, wr))
 }
@@ -91,7 +97,7 @@ func runWipedSite(s *sim.Stage) string {
 	s.WipeDisk(n)
 	s.StartNode(n)
 	if awaitProgress(s, wr, "the loss of dc1's disk") && n.Ledger.Votes() {
-		s.Failf("updates waited until n1 voted again")
+		s.Failf("updates were blocked until n1 voted again")
 	}
 	awaitVote(s, n)
 	gap := wr.LongestGap
@@ -99,14 +105,15 @@ func runWipedSite(s *sim.Stage) string {
 	return fmt.Sprintf("longest_gap=%s %s", cluster.FormatTime(gap), verifyConverged(s, wr))
 }
 
-// expectBlockedWithout wants no update acknowledged while the only voter of a datacentre is out of reach.
+// expectBlockedWithout partitions n, the only voter in its datacentre, and verifies that no update
+// is acknowledged until the partition heals.
 func expectBlockedWithout(s *sim.Stage, wr *sim.Writer, n *cluster.Node) {
 	c := s.CutOff(n)
 	s.Wait(1)
 	before := len(wr.Acked)
 	s.Wait(30)
 	if len(wr.Acked) > before {
-		s.Failf("%d updates were acknowledged without %s, which counts", len(wr.Acked)-before, s.Opts.Datacentre(n.Seat))
+		s.Failf("%d updates were acknowledged without %s, which is not waived", len(wr.Acked)-before, s.Opts.Datacentre(n.Seat))
 	}
 	s.EndCut(c)
 	awaitProgress(s, wr, "the return of "+n.Name())
@@ -120,18 +127,19 @@ func runDiskReturns(s *sim.Stage) string {
 	n := s.Others(s.Serving())[0]
 	withoutDisk(s, n, 15)
 	if s.OK() && s.Counts[config.FaultReadmitted] != 0 {
-		s.Failf("a disk has lost its vote after one and a half lease periods")
+		s.Failf("a disk lost its vote after an absence of only 1.5 lease periods")
 	}
 	withoutDisk(s, n, 40)
 	if s.OK() && !n.Retired() {
-		s.Failf("a disk that was replaced says: %v", s.Status(n).Vote)
+		s.Failf("the replaced disk should be retired, but its vote status is %v", s.Status(n).Vote)
 	}
 	changeMembers(s, n.NewMemberChange(core.MemberOpPromote, nil))
 	awaitVote(s, n)
 	return verifyConverged(s, wr)
 }
 
-// withoutDisk lets a node run on an empty disk for some tenths of a lease period, then on its own for four periods.
+// withoutDisk runs n on an empty disk for the given number of tenths of a lease period. It then
+// restores the original disk and runs for four more lease periods.
 func withoutDisk(s *sim.Stage, n *cluster.Node, tenths int64) {
 	s.Crash(n)
 	own := n.DurableImage()

@@ -1,8 +1,9 @@
-// Package scenario plays situations that a cluster must master, told step by step: a master that
-// is cut off, a voter whose disk was lost, a first boot with one node missing.
+// Package scenario contains scripted tests of situations that a cluster must handle, such as a
+// partitioned master, a voter that has lost its disk, or a first boot with one node missing.
 //
-// Each [Scenario] brings its own faults to a [sim.Stage], where nothing else goes wrong, and says
-// in figures what came of it. scenario.go lists those about the protocol; boot.go, store.go,
-// roles.go, sites.go, frames.go, lock.go, pace.go and strangers.go have the others. power.go lets
-// power fail at every disk operation of one fixed run, and of the recovery from it.
+// Each [Scenario] injects its own faults into a [sim.Stage], which has no random faults, and
+// reports metrics about the outcome. scenario.go lists the protocol scenarios, some of which are
+// implemented in boot.go, lock.go and latency.go. The others are in store.go, frames.go, roles.go,
+// sites.go, disks.go, members.go, functions.go, watch.go and forgery.go. power.go tests a power
+// loss at every disk operation of one fixed run and of the subsequent recovery.
 package scenario

@@ -8,10 +8,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// runShortFrames: the master alone knows what was chosen last, and its log begins above
-// that. The others are started again and honour its old lease, so it leads once more. But
-// its long messages are lost from then on: it gets nothing chosen, and can't send them the
-// snapshot that it offers.
+// runShortFrames tests a master whose large messages are lost. Only the master has the latest
+// commit index, and its log no longer contains the entries that the followers lack. The followers
+// restart and honour its old lease, so it becomes master again. It can then neither commit updates
+// nor send the snapshot that it offers, so another node must take over.
 func runShortFrames(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -24,10 +24,11 @@ func runShortFrames(s *sim.Stage) string {
 		s.Net.Extra[m.Seat][n.Seat] = 15_000_000
 	}
 	s.Net.Drop = func(from, _ core.Seat, msg core.Message) bool { return from == m.Seat && commitOf(msg) > known }
-	for ms := range int64(20) { // a trip takes fifteen of them: these don't wait for each other
+	// Send one update per millisecond. Messages take 15 ms, so the updates are pipelined.
+	for ms := range int64(20) {
 		s.Push(cluster.Event{At: s.Now + ms*1_000_000, Kind: cluster.EvScript, Run: func() { s.Write(m, nil) }})
 	}
-	s.Until("a log that begins above what the others know", 9, func() bool { return s.Status(m).Log.First > known+1 })
+	s.Until("the master's log begins after the followers' commit index", 9, func() bool { return s.Status(m).Log.First > known+1 })
 	for _, n := range s.Others(m) {
 		s.Crash(n)
 	}
@@ -44,7 +45,7 @@ func runShortFrames(s *sim.Stage) string {
 	return fmt.Sprintf("new_master_after=%s", cluster.FormatTime(took))
 }
 
-// tells returns the commit index that a master's message carries.
+// commitOf returns the commit index in an Accept or Heartbeat message, and 0 for other messages.
 func commitOf(msg core.Message) core.Instance {
 	switch m := msg.(type) {
 	case *core.Accept:
@@ -56,7 +57,7 @@ func commitOf(msg core.Message) core.Instance {
 	}
 }
 
-// long reports whether a message has values in it.
+// carriesValues reports whether msg contains log entries or snapshot data.
 func carriesValues(msg core.Message) bool {
 	switch m := msg.(type) {
 	case *core.Accept:

@@ -10,21 +10,22 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// functionScenarios are about builds that differ in their user functions.
+// functionScenarios returns the scenarios in which nodes run binaries with different sets of user
+// functions.
 func functionScenarios() []Scenario {
 	return []Scenario{
-		{Name: "function-rolled-in", About: "node after node gets a build with one function more: calls, in sequences too, are refused until the last has it",
+		{Name: "function-rolled-in", About: "a rolling upgrade adds a user function: calls are refused, even inside sequences, until every node has the function",
 			Bug: "call-unchecked", script: runFunctionRolledIn},
-		{Name: "function-new-master", About: "a new master has yet to hear from a voter that lacks a function: it lets no call in meanwhile",
+		{Name: "function-new-master", About: "a new master refuses calls while it has no report from a voter, which turns out to lack the function",
 			Bug: "unheard-is-absent", script: runFunctionNewMaster},
-		{Name: "function-missed", About: "a node that was away meets a call of a function that it lacks: it stops, and goes on with a build that has it",
+		{Name: "function-missed", About: "a returning node reaches a call of a function that it lacks: it stops, and resumes after an upgrade",
 			Bug: "missing-function-skipped", script: runFunctionMissed},
 	}
 }
 
 const newFunction = "move"
 
-// call lets the master call newFunction, inside a sequence, and waits for the answer.
+// call sends the master a sequence that calls newFunction, and waits for the response.
 func call(s *sim.Stage) *cluster.Request {
 	m := s.Master(40)
 	if m == nil {
@@ -32,14 +33,15 @@ func call(s *sim.Stage) *cluster.Request {
 	}
 	move := command.UserFunction{Name: newFunction, Arg: command.Some([]byte("from to"))}
 	r := s.Update(m, command.Sequence{Updates: []command.Update{command.Set{Key: "from", Value: []byte("x")}, move}}, nil)
-	s.Until("the answer to a call", 10, func() bool { return r.Outcome != cluster.Pending })
+	s.Until("the response to a call", 10, func() bool { return r.Outcome != cluster.Pending })
 	return r
 }
 
-// wantCall makes a call, which must have this outcome.
+// wantCall calls newFunction and fails the scenario unless the call is executed or refused as
+// specified by executed.
 func wantCall(s *sim.Stage, executed bool, when string) {
 	if r := call(s); executed && r.Outcome != cluster.Success || !executed && r.Outcome != cluster.NothingHappened {
-		s.Failf("%s a call has outcome %d %q; it should be executed: %t", when, r.Outcome, r.Refused, executed)
+		s.Failf("%s, a call had outcome %d %q, want executed=%t", when, r.Outcome, r.Refused, executed)
 	}
 }
 
@@ -75,10 +77,10 @@ func runFunctionNewMaster(s *sim.Stage) string {
 	s.SendAdmin(m, cluster.HandOver(config.NodeName(next.Seat)), nil)
 	s.Until("the next master", 10, func() bool { return s.Serving() == next })
 	s.Wait(5)
-	wantCall(s, false, "before the voter is heard")
+	wantCall(s, false, "before the voter reported its functions")
 	s.Net.Drop = nil
 	s.Wait(10)
-	wantCall(s, false, "after the voter is heard")
+	wantCall(s, false, "after the voter reported its functions")
 	s.Converge()
 	return "refused=2"
 }
@@ -99,7 +101,7 @@ func runFunctionMissed(s *sim.Stage) string {
 	s.StartNode(away)
 	s.Until("the node stops", 40, func() bool { return away.Missed != nil })
 	if s.OK() && *away.Missed != (core.MissingFunctionError{Function: newFunction, Instance: r.Instance}) {
-		s.Failf("the call is in instance %d, and the node says: %v", r.Instance, away.Missed)
+		s.Failf("the call is in instance %d, but the node reported: %v", r.Instance, away.Missed)
 	}
 	s.Converge()
 	return fmt.Sprintf("stopped_at=%d", r.Instance)

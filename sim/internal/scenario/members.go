@@ -9,14 +9,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// memberScenarios are about an operator's changes of members.
+// memberScenarios returns the scenarios in which an operator changes the membership.
 func memberScenarios() []Scenario {
 	return []Scenario{
-		{Name: "replace", About: "the master is replaced while a third node is down, and switched off at the very \"done\": updates go on",
+		{Name: "replace", About: "the master is replaced while a third node is down, and is switched off as soon as the change completes: updates continue",
 			Bug: "done-too-early", script: runReplace, opts: spares(1)},
-		{Name: "sleeper", About: "a node is down while both others are replaced: it learns from strangers, and makes a majority with one",
+		{Name: "sleeper", About: "a node is down while both others are replaced: it catches up from nodes that it does not know and forms a majority with one of them",
 			Bug: "strangers-refused", script: runSleeper, opts: spares(2)},
-		{Name: "pending-change", About: "a change is chosen and not in force: one node gets it in a snapshot, then all lose power, and it counts at its boundary",
+		{Name: "pending-change", About: "a change is chosen but not yet in effect: one node receives it in a snapshot, all nodes lose power, and it takes effect at its boundary",
 			Bug: "roll-not-in-snapshot", script: runPendingChange, opts: func(o *config.Options) {
 				spares(1)(o)
 				o.MaxEntries = 4
@@ -24,15 +24,19 @@ func memberScenarios() []Scenario {
 				o.Retain = 0
 				o.Hold = 1
 			}},
-		{Name: "site-moved", About: "a lost datacentre is waived and replaced by another, later rebuilt under its name: each counts from its first voter on",
+		{Name: "site-moved", About: "a lost datacentre is waived, replaced and later rebuilt under its old name: each datacentre is required as soon as it has a voter",
 			Bug: "waiver-outlives-site", script: runSiteMoved, opts: func(o *config.Options) {
-				o.Nodes, o.Learners, o.Addresses = 4, core.SeatSet(0).With(2), true
-				o.Datacentres, o.Rule = 3, core.RuleLocality.String()
+				o.Nodes = 4
+				o.Learners = core.SeatSet(0).With(2)
+				o.Addresses = true
+				o.Datacentres = 3
+				o.Rule = core.RuleLocality.String()
 			}},
 	}
 }
 
-// spares are the options of three voters with addresses, and so many machines beside them.
+// spares returns a function that enables node addresses in the options and adds the given number of
+// spare machines.
 func spares(machines int) func(*config.Options) {
 	return func(o *config.Options) {
 		o.Addresses = true
@@ -40,7 +44,8 @@ func spares(machines int) func(*config.Options) {
 	}
 }
 
-// change gives an order and waits until it is done; a machine that leaves is off by then.
+// changeMembers submits a membership change and waits until it completes. A machine that the change
+// removes is switched off by then.
 func changeMembers(s *sim.Stage, o *cluster.MemberChange) {
 	s.ChangeMembers(o)
 	awaitChange(s, o)
@@ -48,11 +53,12 @@ func changeMembers(s *sim.Stage, o *cluster.MemberChange) {
 
 func awaitChange(s *sim.Stage, o *cluster.MemberChange) {
 	if s.Until(o.String(), 100, func() bool { return s.Nemesis.PendingChange == nil }) && !o.Done {
-		s.Failf("%s is refused: %s", o, o.Reason)
+		s.Failf("%s was refused: %s", o, o.Reason)
 	}
 }
 
-// runReplace: the links are slow, so that the operator asks several times on the way to the boundary.
+// runReplace replaces the master while another voter is down. The master's links are slow, so that
+// the operator polls several times before the change takes effect.
 func runReplace(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
@@ -64,13 +70,15 @@ func runReplace(s *sim.Stage) string {
 		s.Net.Extra[old.Seat][to] = s.Lease(1)
 	}
 	changeMembers(s, s.Nodes[3].NewMemberChange(core.MemberOpReplace, old))
-	if awaitProgress(s, wr, "the old master is off") && (wr.Unknown > 0 || wr.LongestGap > s.Lease(10)) {
+	if awaitProgress(s, wr, "the old master was switched off") && (wr.Unknown > 0 || wr.LongestGap > s.Lease(10)) {
 		s.Failf("%d outcomes are unknown, and updates paused for %s", wr.Unknown, cluster.FormatTime(wr.LongestGap))
 	}
 	return fmt.Sprintf("longest_gap=%s %s", cluster.FormatTime(wr.LongestGap), verifyConverged(s, wr))
 }
 
-// runSleeper: nobody leads when it is back, and the only other node that is up is a learner by its file.
+// runSleeper replaces two voters while the third is down. When the third returns, there is no
+// master, and the only other running node is a learner according to its configuration file. The two
+// must still form a majority.
 func runSleeper(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	sleeper := s.Nodes[0]
@@ -89,8 +97,9 @@ func runSleeper(s *sim.Stage) string {
 	return fmt.Sprintf("updates_after=%s %s", cluster.FormatTime(took), verifyConverged(s, wr))
 }
 
-// runPendingChange: no no-op passes, so that the cluster stays before the boundary. Every update is a freeze
-// point, and some are in flight behind the change.
+// runPendingChange tests snapshots and power loss while a membership change is chosen but not yet
+// in effect. All no-ops are dropped, so that the log does not reach the epoch boundary. Every
+// update triggers a freeze point, and some updates are in flight after the change.
 func runPendingChange(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	g := s.Truth.Ghost
@@ -99,18 +108,19 @@ func runPendingChange(s *sim.Stage) string {
 	}
 	m := s.Serving()
 	old, blank := s.Others(m)[0], s.Others(m)[1]
-	s.Wait(30) // the logs no longer begin at the first instance
+	s.Wait(30) // let the nodes remove the start of their logs
 	s.Net.Drop = holdBoundary(s, m)
 	o := s.Nodes[3].NewMemberChange(core.MemberOpReplace, old)
 	s.ChangeMembers(o)
-	s.Until("a change that is chosen", 50, g.Changing)
+	s.Until("the change is chosen", 50, g.Changing)
 	s.Wait(2)
 	s.WipeDisk(blank)
 	s.StartNode(blank)
 	s.Until("a snapshot", 30, func() bool { return blank.Ledger.InStore > 0 })
-	snapshot, c := blank.Ledger.InStore, g.Newest()
+	snapshot := blank.Ledger.InStore
+	c := g.Newest()
 	if s.OK() && (snapshot < c.At || g.Prefix+1 >= c.From) {
-		s.Failf("a snapshot of instance %d, %d chosen: the change is pending from %d to %d", snapshot, g.Prefix, c.At, c.From)
+		s.Failf("the snapshot is at instance %d with %d instances chosen, but both should be within the pending change from %d to %d", snapshot, g.Prefix, c.At, c.From)
 	}
 	s.Kill(true, s.Nodes...)
 	s.Net.Drop = nil
@@ -119,7 +129,8 @@ func runPendingChange(s *sim.Stage) string {
 	return fmt.Sprintf("change=%d snapshot=%d boundary=%d %s", c.At, snapshot, c.From, verifyConverged(s, wr))
 }
 
-// holdBoundary drops all no-ops, and has a master propose an update right behind each entry about members.
+// holdBoundary returns a network filter that drops Accept messages that end in a no-op. It also
+// sends the master an update right after each membership entry.
 func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ core.Message) bool {
 	return func(_, _ core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Accept)
@@ -133,7 +144,8 @@ func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ cor
 	}
 }
 
-// runSiteMoved: n0 and n3 stand in dc0, n1 in dc1, and the spare n2 in dc2.
+// runSiteMoved replaces datacentre dc1 with dc2, and then dc2 with a rebuilt dc1. Nodes n0 and n3
+// are in dc0, n1 is in dc1, and the spare n2 is in dc2.
 func runSiteMoved(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	west := s.Nodes[1]
@@ -146,7 +158,7 @@ func runSiteMoved(s *sim.Stage) string {
 	changeMembers(s, north.NewMemberChange(core.MemberOpReplace, west))
 	expectBlockedWithout(s, wr, north)
 	changeMembers(s, west.NewMemberChange(core.MemberOpReplace, north))
-	awaitProgress(s, wr, "dc2 is switched off")
+	awaitProgress(s, wr, "dc2 was switched off")
 	expectBlockedWithout(s, wr, west)
 	return verifyConverged(s, wr)
 }

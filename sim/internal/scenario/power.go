@@ -12,13 +12,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// A blackout is one case of the power sweep: in a fixed run of three nodes, from
-// first boot through writes and a change of master, one node's disk stops at its
-// op-th operation, and the victims lose power there. Image says which of the
-// legal images of that disk is found at the restart. With late, the node that
-// served comes back only when the others have gone on without it. With again ≥ 0
-// power fails a second time at that operation of the recovery, and againImage is
-// found then.
+// A blackout is one test case of the power loss sweep. In a fixed run of three nodes, the disk of
+// node seat stops at operation op, and the nodes in victims lose power at that moment. image
+// selects which of the possible disk images that node finds when it restarts.
+//
+// If late is set, the master restarts only after the other nodes have continued without it. If
+// again is not negative, the power fails a second time at that operation of the recovery, and
+// againImage selects the resulting image.
 type blackout struct {
 	seat       core.Seat
 	op         int
@@ -32,7 +32,7 @@ type blackout struct {
 func (b blackout) String() string {
 	s := fmt.Sprintf("n%d op=%d victims=%v image=%d", b.seat, b.op, b.victims, b.image)
 	if b.late {
-		s += " the master comes back late"
+		s += " (master restarts late)"
 	}
 	if b.again >= 0 {
 		s += fmt.Sprintf(" again=%d image=%d", b.again, b.againImage)
@@ -40,31 +40,32 @@ func (b blackout) String() string {
 	return s
 }
 
-// PowerReport is the outcome of the sweep.
+// PowerReport holds the results of a power loss sweep.
 type PowerReport struct {
-	Boundaries int // disk operations at which power failed
-	Images     int // cases that were run, each with a disk image of its own
-	Lost       int // cases with an acknowledged update missing, or a check fired
-	Stuck      int // cases that did not recover by themselves
+	Boundaries int // disk operations at which a power loss was tested
+	Images     int // test cases run, one per disk image
+	Lost       int // cases that lost an acknowledged update or failed a safety check
+	Stuck      int // cases in which the cluster did not recover
 	Failures   []string
 	muted      bool
 }
 
-// Up to imageLimit pending operations all images of the first loss are tried; of
-// more, and of the second loss, an even sample of at most so many.
+// Disk images are enumerated exhaustively if at most imageLimit operations are pending. An evenly
+// spaced sample of at most firstImages of them is tested for the first power loss, and of at most
+// secondImages for the second.
 const (
 	imageLimit   = 6
 	firstImages  = 96
 	secondImages = 6
 )
 
-// Boundary is one disk operation of the fixed run.
+// A Boundary identifies a disk operation of the fixed run by node and operation number.
 type Boundary struct {
 	Seat core.Seat
 	Op   int
 }
 
-// Boundaries lists all disk operations of the fixed run.
+// Boundaries returns all disk operations of the fixed run.
 func Boundaries() []Boundary {
 	var all []Boundary
 	for seat, ops := range fixedRunOps() {
@@ -75,7 +76,7 @@ func Boundaries() []Boundary {
 	return all
 }
 
-// Add adds another part of the sweep.
+// Add merges the results in o into rep.
 func (rep *PowerReport) Add(o PowerReport) {
 	rep.Boundaries += o.Boundaries
 	rep.Images += o.Images
@@ -84,16 +85,18 @@ func (rep *PowerReport) Add(o PowerReport) {
 	rep.Failures = append(rep.Failures, o.Failures...)
 }
 
-// Power tries one boundary in all ways. With outcomeOnly a case is lost only if an
-// acknowledged update is missing at its end, whatever a check saw on the way.
+// Power runs all test cases for a power loss at b. If outcomeOnly is set, the safety checks are
+// ignored, and only the outcome at the end of each case counts, such as a missing acknowledged
+// update.
 func Power(b Boundary, outcomeOnly bool) PowerReport {
 	rep := PowerReport{Boundaries: 1, muted: outcomeOnly}
 	rep.boundary(b.Seat, b.Op)
 	return rep
 }
 
-// boundary tries one operation: power loss of one, of two, of all; all images; and
-// with all nodes down, a second loss at every operation of the recovery.
+// boundary tests a power loss of one, two and all three nodes at the given operation, with each
+// sampled disk image. For the loss of all nodes, it also tests a second power loss at every
+// operation of the recovery.
 func (rep *PowerReport) boundary(seat core.Seat, op int) {
 	one := core.SeatSet(0).With(seat)
 	next := core.Seat((int(seat) + 1) % 3)
@@ -116,14 +119,14 @@ func (rep *PowerReport) recovery(b blackout, found *images) {
 		var second images
 		for b.againImage = 0; b.againImage == 0 || b.againImage < len(second); b.againImage++ {
 			if c := rep.try(b, found, &second); c.finished || c.deaths < 2 {
-				return // the recovery has no operation of that number
+				return // every operation of the recovery has been tested
 			}
 		}
 	}
 }
 
-// images are what a power loss may leave, in a fixed order. The first run that
-// comes to that point enumerates them for all others.
+// images caches the disk images that a power loss can leave, in a fixed order. The first test case
+// that reaches the power loss fills the cache for the others.
 type images []*simdisk.Mem
 
 func (m *images) nth(d *simdisk.Mem, n, most int) *simdisk.Mem {
@@ -160,20 +163,20 @@ func (rep *PowerReport) try(b blackout, first, second *images) *blackoutRun {
 	return c
 }
 
-// blackoutRun is a case under way.
+// blackoutRun holds the state of a running test case.
 type blackoutRun struct {
 	*sim.Stage
 	blackout
 	first, second *images
 	deaths        int
-	finished      bool // the recovery ended before its again-th operation
+	finished      bool // the recovery completed before the second power loss was due
 }
 
-// unevenDisks makes no faults, and the syncs of all nodes but n1, the first to
-// serve, slower than its answers: that shows whether a vote is counted too early.
+// unevenDisks is a Decider that injects no faults but makes syncs slow on every node except n1, the
+// first master. This exposes a vote that is counted before it is durable.
 type unevenDisks struct{}
 
-// Choose implements Decider.
+// Choose implements choice.Decider.
 func (unevenDisks) Choose(id choice.Identity, odds choice.Odds) int {
 	if id.Kind == choice.DecideJobTime && id.B == uint8(replica.JobSync) && id.A != 1 {
 		return odds.Outcomes
@@ -181,12 +184,12 @@ func (unevenDisks) Choose(id choice.Identity, odds choice.Odds) int {
 	return 0
 }
 
-// fixedRun is the run that all cases share.
+// fixedRun sets up the run that all test cases share: first boot, writes and a change of master.
 func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
 	o := sim.StageOptions(3)
 	o.MaxEntries = 5
 	o.Sync = "disk"
-	// checkpoints and cut logs on the way
+	// Small limits make the short run include checkpoints and log removal.
 	o.FreezeEntries = 3
 	o.Retain = 0
 	o.Hold = 1
@@ -203,10 +206,11 @@ func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
 	return s, wr
 }
 
-// fixedRunLength is how long it goes on, in tenths of a lease period.
+// fixedRunLength is the duration of the fixed run in tenths of a lease period.
 const fixedRunLength = 35
 
-// fixedRunOps counts the disk operations of each node in the undisturbed run.
+// fixedRunOps returns the number of disk operations that each node performs in the fixed run
+// without a power loss.
 func fixedRunOps() []int {
 	s, _ := fixedRun(true)
 	s.Wait(fixedRunLength)
@@ -242,8 +246,8 @@ func (b blackout) run(first, second *images, muted bool) *blackoutRun {
 	return c
 }
 
-// starts arms the disk: for the fixed run at the first start, for the recovery at
-// the second.
+// starts configures the target node's disk to fail: at operation c.op after the first start, and at
+// operation c.again after the second start.
 func (c *blackoutRun) starts(n *cluster.Node) {
 	switch {
 	case n.Seat != c.seat:
@@ -261,7 +265,8 @@ func (c *blackoutRun) started(n *cluster.Node) {
 	}
 }
 
-// died lets the victims lose power and start again.
+// died is called when the target node's disk fails. It cuts the power to the victims and schedules
+// their restart.
 func (c *blackoutRun) died(n *cluster.Node) {
 	c.deaths++
 	image := c.image
@@ -273,7 +278,7 @@ func (c *blackoutRun) died(n *cluster.Node) {
 		most = secondImages
 	}
 	if c.deaths > 2 || n.Seat != c.seat {
-		c.Failf("n%d died for the %d-th time", n.Seat, c.deaths)
+		c.Failf("n%d died unexpectedly (death number %d in this run)", n.Seat, c.deaths)
 		return
 	}
 	serving := c.Serving()
@@ -295,7 +300,7 @@ func (c *blackoutRun) blackOut(v *cluster.Node, first, late bool, image int, fou
 		v.Disk.PowerLoss(simdisk.LoseAll)
 	}
 	c.TraceExit(trace.PowerLoss, v.Id(), "loses power, image %d", image)
-	if !late { // else it starts when all faults end
+	if !late { // a late node is started when the liveness phase begins
 		c.Push(cluster.Event{At: c.Now + c.Lease(1)/10, Kind: cluster.EvStart, Node: v.Id()})
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// roleScenarios are about who may lead, and who should.
+// roleScenarios returns the scenarios for forced and preferred masters, witnesses, learners and
+// leadership transfer.
 func roleScenarios() []Scenario {
 	only := func(set *core.SeatSet, seats ...core.Seat) {
 		for _, s := range seats {
@@ -17,15 +18,15 @@ func roleScenarios() []Scenario {
 		}
 	}
 	return []Scenario{
-		{Name: "forced", About: "only the forced master leads: without it nobody does, and it leads again when it is back", Bug: "forced-ignored",
+		{Name: "forced", About: "only the forced master is elected: there is no master while it is down, and it is re-elected when it returns", Bug: "forced-ignored",
 			script: runForced, opts: func(o *config.Options) { only(&o.Masters, 1) }},
-		{Name: "preferred", About: "a preferred node takes over by hand-over once it is back and stable; two of them don't hand it to and fro",
+		{Name: "preferred", About: "a preferred node takes over by leadership transfer once it is back and stable, and two preferred nodes do not alternate",
 			Bug: "preferred-thrashes", script: runPreferred, opts: func(o *config.Options) { only(&o.Preferred, 1, 2) }},
-		{Name: "witness", About: "a witness's vote lets the other data node lead with everything acknowledged; it never leads itself",
+		{Name: "witness", About: "a witness's vote lets the other data node become master with all acknowledged updates, and the witness is never master",
 			Bug: "witness-stands", script: runWitness, opts: func(o *config.Options) { only(&o.Witnesses, 2) }},
-		{Name: "learner", About: "a learner has all that is chosen, also after an absence, and counts for nothing: beside one voter nothing is chosen",
+		{Name: "learner", About: "a learner catches up after an absence but has no vote: one voter and a learner cannot commit",
 			Bug: "no-catch-up", script: runLearner, opts: func(o *config.Options) { o.Nodes = 4; only(&o.Learners, 3) }},
-		{Name: "hand-over", About: "6 hand-overs and 6 clean stops of the master under load: no pause but a few syncs, no read from an old lease",
+		{Name: "hand-over", About: "6 leadership transfers and 6 clean shutdowns of the master under load: updates pause for only a few syncs, and no read uses an old lease",
 			Bug: "handover-keeps-lease", script: runHandOver, opts: func(o *config.Options) {
 				o.FreezeEntries = 100
 				o.Retain = 0
@@ -42,7 +43,7 @@ func runForced(s *sim.Stage) string {
 	wr := s.Writer(1, 0)
 	s.Wait(5)
 	if m.Seat != 1 {
-		s.Failf("n%d leads, only n1 may", m.Seat)
+		s.Failf("n%d is master, but only n1 is eligible", m.Seat)
 	}
 	s.Crash(m)
 	others := 0
@@ -53,7 +54,7 @@ func runForced(s *sim.Stage) string {
 		}
 	}
 	if others > 0 {
-		s.Failf("somebody else led for %d tenths of a lease", others)
+		s.Failf("another node was master for %d tenths of a lease period", others)
 	}
 	back := s.Now
 	s.StartNode(m)
@@ -70,7 +71,8 @@ func runLearner(s *sim.Stage) string {
 	if m == nil {
 		return ""
 	}
-	l, wr := s.Nodes[3], s.Writer(1, 0)
+	l := s.Nodes[3]
+	wr := s.Writer(1, 0)
 	s.Wait(5)
 	s.Crash(l)
 	s.Wait(10)
@@ -80,7 +82,7 @@ func runLearner(s *sim.Stage) string {
 		return l.Up && l.Replica != nil && s.Status(l).Commit+5 >= s.Truth.Ghost.Prefix
 	})
 	if s.Status(l).Voter {
-		s.Failf("the learner says that it votes")
+		s.Failf("the learner reports that it is a voter")
 	}
 	voters := s.Others(m, l)
 	for _, n := range voters {
@@ -91,7 +93,7 @@ func runLearner(s *sim.Stage) string {
 	s.Wait(20)
 	alone := s.Truth.Ghost.Prefix - before
 	if alone > 0 {
-		s.Failf("%d instances are chosen with one voter and a learner", alone)
+		s.Failf("%d instances were chosen with one voter and a learner", alone)
 	}
 	for _, n := range voters {
 		s.StartNode(n)
@@ -103,8 +105,8 @@ func runLearner(s *sim.Stage) string {
 	return fmt.Sprintf("missed=%d chosen_without_majority=%d commits=%d", missed, alone, len(wr.Acked))
 }
 
-// runPreferred lets n0 lead, which no file prefers, and then both preferred nodes
-// come back.
+// runPreferred crashes both preferred nodes and restarts them one after the other. A preferred node
+// must take over, and leadership must then stay with it.
 func runPreferred(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -115,7 +117,7 @@ func runPreferred(s *sim.Stage) string {
 	s.Wait(60)
 	first := s.Serving()
 	if first == nil || !s.Opts.Preferred.Has(first.Seat) {
-		s.Failf("six lease periods after the start no preferred node leads")
+		s.Failf("no preferred node is master six lease periods after the start")
 		return ""
 	}
 	s.Crash(s.Nodes[1])
@@ -134,8 +136,8 @@ func runPreferred(s *sim.Stage) string {
 	return fmt.Sprintf("changes=%d commits=%d", changes, len(wr.Acked))
 }
 
-// runWitness: n2 is the witness. One data node misses what the other and the
-// witness acknowledge, and then has to lead.
+// runWitness partitions one data node while the master and the witness n2 acknowledge updates. It
+// then crashes the master. The lagging data node must become master without losing those updates.
 func runWitness(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -162,7 +164,7 @@ func runWitness(s *sim.Stage) string {
 			return s.Serving() == other || led > 0
 		})
 		if led > 0 {
-			s.Failf("the witness leads")
+			s.Failf("the witness became master")
 			return ""
 		}
 		changes++
@@ -174,8 +176,8 @@ func runWitness(s *sim.Stage) string {
 		if !s.OK() || n.Machine == nil {
 			break
 		}
-		if lost := wr.Lost(n); len(lost) > 1 { // the last ones may be under way
-			s.Failf("n%d lacks %v", n.Seat, lost)
+		if lost := wr.Lost(n); len(lost) > 1 { // the latest update may not be applied yet
+			s.Failf("n%d is missing the acknowledged keys %v", n.Seat, lost)
 		}
 	}
 	wr.Stopped = true
@@ -183,8 +185,8 @@ func runWitness(s *sim.Stage) string {
 	return fmt.Sprintf("changes=%d witness_led=%d commits=%d", changes, led, len(wr.Acked))
 }
 
-// runHandOver measures the longest time between two acknowledged updates around
-// each change of the master.
+// runHandOver alternates between leadership transfers and clean shutdowns of the master. It
+// measures the longest gap between two acknowledged updates around each change.
 func runHandOver(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
@@ -196,7 +198,7 @@ func runHandOver(s *sim.Stage) string {
 	for round := range 12 {
 		m := s.Serving()
 		if m == nil {
-			s.Failf("nobody leads before change %d", round)
+			s.Failf("there is no master before change %d", round)
 			break
 		}
 		refused := ""
@@ -208,14 +210,14 @@ func runHandOver(s *sim.Stage) string {
 		}
 		s.Until("another master", 10, func() bool { n := s.Serving(); return n != nil && n != m || refused != "" })
 		if refused != "" {
-			s.Failf("hand-over refused: %s", refused)
+			s.Failf("leadership transfer was refused: %s", refused)
 		}
-		s.Wait(int64(5 + round%2*10)) // also for the one that stopped to be back
+		s.Wait(int64(5 + round%2*10)) // after a shutdown, also wait for the node to restart
 		gaps[round%2] = max(gaps[round%2], wr.LongestGap)
 	}
 	most := s.Lease(1)
 	if s.OK() && (gaps[0] > most || gaps[1] > most) {
-		s.Failf("up to %s between two updates at a hand-over, %s at a stop", cluster.FormatTime(gaps[0]), cluster.FormatTime(gaps[1]))
+		s.Failf("updates paused for up to %s during a leadership transfer and %s during a shutdown", cluster.FormatTime(gaps[0]), cluster.FormatTime(gaps[1]))
 	}
 	wr.Stopped = true
 	s.Converge()

@@ -10,52 +10,53 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A Scenario is one situation that a cluster must master, told step by step, and
-// the planted bug without whose absence it would not.
+// A Scenario is a scripted test of one situation that a cluster must handle. About is a one-line
+// description. Bug names the injected bugs, separated by commas, with which the scenario must fail.
 type Scenario struct {
 	Name   string
 	About  string
 	Bug    string
-	script func(*sim.Stage) string // returns its figures
+	script func(*sim.Stage) string // returns the scenario's metrics
 	opts   func(*config.Options)
 }
 
-// Scenarios lists them all.
+// Scenarios returns all scenarios.
 func Scenarios() []Scenario {
 	return slices.Concat(protocolScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), diskScenarios(), memberScenarios(), functionScenarios(), watchScenarios())
 }
 
-// protocolScenarios are about elections, leases, catch-up and first boot.
+// protocolScenarios returns the scenarios for elections, leases, catch-up and first boot.
 func protocolScenarios() []Scenario {
 	return []Scenario{
-		{Name: "sync-stall", About: "a follower's sync takes 2 s: votes wait, heartbeats don't", Bug: "heartbeat-waits", script: runStall},
-		{Name: "one-trip", About: "an update on an undisturbed cluster takes one trip to a peer and back", Bug: "accept-unsent", script: runOneTrip},
-		{Name: "pipeline", About: "5 ms between peers: instances overlap", Bug: "stop-and-wait", script: runPipeline},
-		{Name: "cut-master", About: "a master cut off from both peers fails its waiting clients within a lease and serves nothing",
+		{Name: "sync-stall", About: "a follower's sync takes 2 s: its votes are delayed, but its heartbeat responses are not", Bug: "heartbeat-waits", script: runStall},
+		{Name: "one-trip", About: "an update on a healthy cluster takes one round trip to a peer", Bug: "accept-unsent", script: runOneTrip},
+		{Name: "pipeline", About: "with 5 ms of latency between peers, several instances are in flight at once", Bug: "stop-and-wait", script: runPipeline},
+		{Name: "cut-master", About: "a master cut off from both peers fails its waiting clients within a lease period and stops serving reads",
 			Bug: "no-step-down", script: runCutMaster},
-		{Name: "quiet-return", About: "an isolated voter raises nothing and rejoins without an election", Bug: "no-ask-first", script: runQuietReturn},
-		{Name: "lift", About: "a voter whose promise is higher than the master's heals, its owner dead", Bug: "no-lift", script: runLift,
+		{Name: "quiet-return", About: "an isolated voter does not raise its promise and rejoins without an election", Bug: "no-ask-first", script: runQuietReturn},
+		{Name: "lift", About: "a voter that promised a dead node a higher ballot than the master's rejoins the cluster", Bug: "no-lift", script: runLift,
 			opts: func(o *config.Options) { o.Nodes = 5 }},
-		{Name: "one-stands", About: "a master dies ten times: mostly one of the other four stands for its place, not all at once", Bug: "no-back-off",
-			script: playOneCandidate, opts: func(o *config.Options) { o.Nodes = 5 }},
-		{Name: "overwritten", About: "a master leaves its ballot with an update that reached nobody, whose instance takes another's: its client hears that the outcome is unknown",
+		{Name: "one-stands", About: "the master crashes ten times: usually only one of the other four nodes campaigns", Bug: "no-back-off",
+			script: runOneCandidate, opts: func(o *config.Options) { o.Nodes = 5 }},
+		{Name: "overwritten", About: "a master steps down with an unreplicated update, which is then overwritten: its client gets an unknown outcome",
 			Bug: "answers-other-value,tickets-forgotten", script: runOverwritten},
-		{Name: "same-lock", About: "two clients ask two masters for one lock, in the same bytes: one of them hears that it has it", Bug: "answers-other-value", script: runSameLock},
-		{Name: "give-up", About: "a master that gets nothing chosen although its leases are granted makes way, then one whose disk is full", Bug: "no-give-up", script: runGiveUp},
-		{Name: "stopped-reader", About: "a stopped master goes on inside a run of pipelined reads: none is answered from the old view",
+		{Name: "same-lock", About: "two clients send identical lock requests to two successive masters: only one request succeeds", Bug: "answers-other-value", script: runSameLock},
+		{Name: "give-up", About: "a master steps down if it holds the lease but cannot commit, or if its disk is full", Bug: "no-give-up", script: runGiveUp},
+		{Name: "stopped-reader", About: "a paused master resumes in the middle of pipelined reads: none is served from the stale view",
 			Bug: "clock-before-view", script: runStoppedReader},
-		{Name: "long-absence", About: "a node that missed 100,000 updates catches up by log while the others go on", Bug: "no-catch-up",
+		{Name: "long-absence", About: "a node that missed 100,000 updates catches up from the log while the others keep committing", Bug: "no-catch-up",
 			script: runLongAbsence, opts: func(o *config.Options) { o.MaxEntries = 0 }},
-		{Name: "wiped-voter", About: "a wiped voter comes back blank and does not vote under its old member id", Bug: "blank-votes", script: runWipedVoter},
-		{Name: "first-boot", About: "first boot with one node missing says who, and starts when it comes", Bug: "majority-genesis", script: runFirstBoot},
-		{Name: "lost-at-boot", About: "a disk lost between blank and adopting: nobody leads until --bootstrap-without", Bug: "blank-votes",
+		{Name: "wiped-voter", About: "a wiped voter returns with an empty disk and does not vote under its old member id", Bug: "blank-votes", script: runWipedVoter},
+		{Name: "first-boot", About: "at first boot, the nodes report which node is missing and start when it arrives", Bug: "majority-genesis", script: runFirstBoot},
+		{Name: "lost-at-boot", About: "a disk is lost during bootstrap: no master is elected until --bootstrap-without is used", Bug: "blank-votes",
 			script: runLostAtBoot},
-		{Name: "uneven-leases", About: "nodes with different lease periods in their files", Bug: "grant-own-period", script: runUneven,
+		{Name: "uneven-leases", About: "leases do not overlap when nodes are configured with different lease periods", Bug: "grant-own-period", script: runUneven,
 			opts: func(o *config.Options) { o.UnevenLeases = true }},
 	}
 }
 
-// Play runs a scenario. A trace goes to out, if it isn't nil.
+// Run executes the scenario on a new stage. If trace is not nil, it is called with the world before
+// the scenario starts, so that the caller can enable tracing.
 func (sc Scenario) Run(trace func(*cluster.World)) sim.ScenarioResult {
 	o := sim.StageOptions(3)
 	if sc.opts != nil {
@@ -70,8 +71,9 @@ func (sc Scenario) Run(trace func(*cluster.World)) sim.ScenarioResult {
 	return sim.ScenarioResult{Name: sc.Name, Bug: sc.Bug, Problem: s.Problem, Metrics: metrics}
 }
 
-// runStall: the good follower hears no heartbeats, so the lease rests on the one
-// whose disk stalls.
+// runStall verifies that a stalled disk does not delay heartbeat responses. Heartbeats to the
+// healthy follower are dropped, so the master's lease depends on the follower with the stalled
+// disk.
 func runStall(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -120,14 +122,14 @@ func runPipeline(s *sim.Stage) string {
 		return acked == 100
 	})
 	if most < 2 {
-		s.Failf("never more than %d instance in flight", most)
+		s.Failf("at most %d instance was in flight, want at least 2", most)
 	}
 	s.Converge()
 	return fmt.Sprintf("inflight_max=%d", most)
 }
 
-// runCutMaster cuts off one master with a read that comes when its lease is over,
-// and the next one with a write under way.
+// runCutMaster partitions two masters in turn. The first must refuse reads once its lease has
+// expired. The second must fail a write that is in flight within one lease period.
 func runCutMaster(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -151,21 +153,22 @@ func runCutMaster(s *sim.Stage) string {
 		}
 	}
 	if served+waiting > 0 {
-		s.Failf("later than a lease after the cut, %d reads were served and %d were left waiting", served, waiting)
+		s.Failf("more than a lease period after the partition, %d reads were served and %d were left waiting", served, waiting)
 	}
 	next := s.Serving()
 	if next == nil || next == m {
-		s.Failf("no other node leads three leases after the cut")
+		s.Failf("there is no new master three lease periods after the partition")
 		return ""
 	}
 	s.Net.End(c)
 	s.Wait(5)
 	s.CutOff(next)
-	cutAt, answered := s.Now, int64(0)
+	cutAt := s.Now
+	var answered int64
 	r := s.Write(next, func(*cluster.Request) { answered = s.Now - cutAt })
 	s.Wait(11)
 	if r.Outcome == cluster.Pending || r.Outcome == cluster.Success || answered > s.Lease(10)+s.Lease(10)/50 {
-		s.Failf("the waiting client has outcome %d after %s", r.Outcome, cluster.FormatTime(answered))
+		s.Failf("the waiting client had outcome %d after %s", r.Outcome, cluster.FormatTime(answered))
 	}
 	s.Converge()
 	return fmt.Sprintf("reads_served_after=%d client_failed_after=%s", served, cluster.FormatTime(answered))
@@ -186,15 +189,16 @@ func runQuietReturn(s *sim.Stage) string {
 	s.Wait(30)
 	elected := s.Stats.Elections - elections
 	if s.Problem == "" && (elected != 0 || s.Serving() != m || s.Status(away).Promised != promised) {
-		s.Failf("%d elections; the voter's promise went from %v to %v", elected, promised, s.Status(away).Promised)
+		s.Failf("%d elections took place, and the voter's promise went from %v to %v", elected, promised, s.Status(away).Promised)
 	}
 	wr.Stopped = true
 	s.Converge()
 	return fmt.Sprintf("elections=%d commits=%d", elected, len(wr.Acked))
 }
 
-// runLift: n4 is dead; a Prepare of its, with a high ballot, arrives late at a
-// voter whose grant has run out behind a cut.
+// runLift delivers a delayed Prepare with a high ballot from a dead node to a partitioned voter
+// whose lease grant has expired. After the partition heals, a master must move to a ballot above
+// that promise, and all live nodes must follow it.
 func runLift(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -202,7 +206,7 @@ func runLift(s *sim.Stage) string {
 	}
 	owner, voter := s.Others(m)[0], s.Others(m)[1]
 	c := s.CutOff(voter)
-	owner.DieAs("for good", false)
+	owner.DieAs("permanently", false)
 	s.Wait(15)
 	b := core.Ballot{Round: 50, Member: m.Ledger.Genesis.Voters[owner.Seat].Member}
 	s.Forge(owner, voter, &core.Prepare{B: b, From: s.Status(voter).Commit + 1})
@@ -227,9 +231,10 @@ func runLift(s *sim.Stage) string {
 	return fmt.Sprintf("lifted_at=%s commits=%d", cluster.FormatTime(took), len(wr.Acked))
 }
 
-// playOneCandidate: all hear the last heartbeat at one instant, so only chance keeps them
-// from standing at one, too.
-func playOneCandidate(s *sim.Stage) string {
+// runOneCandidate crashes the master repeatedly and counts the campaigns. All followers receive the
+// last heartbeat at the same instant, so only the randomized election timeout keeps them from
+// campaigning simultaneously.
+func runOneCandidate(s *sim.Stage) string {
 	const deaths = 10
 	s.Boot()
 	stood := s.Live.Campaigns
@@ -245,16 +250,18 @@ func playOneCandidate(s *sim.Stage) string {
 	}
 	stood = s.Live.Campaigns - stood
 	if stood > 2*deaths {
-		s.Failf("%d candidacies for %d places", stood, deaths)
+		s.Failf("%d campaigns after %d master crashes", stood, deaths)
 	}
 	s.Converge()
-	return fmt.Sprintf("deaths=%d stood=%d", deaths, stood)
+	return fmt.Sprintf("deaths=%d campaigns=%d", deaths, stood)
 }
 
-// runOverwritten: nothing of the master arrives any more when it proposes two instances
-// and hears of a promise above its ballot, for which it leaves it. Its clients wait on.
-// The next master puts its barrier into the first instance, and another's update into
-// the second; the old one learns that from the third node, and never hears of who led.
+// runOverwritten verifies that a client gets an unknown outcome when its update is overwritten.
+//
+// The master proposes two instances that reach no peer, and then abandons its ballot because it
+// learns of a higher promise. Its clients keep waiting. The next master fills the first instance
+// with its barrier and the second with another client's update. The old master learns these entries
+// through catch-up, without receiving a proposal or heartbeat from the new master.
 func runOverwritten(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -270,30 +277,32 @@ func runOverwritten(s *sim.Stage) string {
 			return unheard && from == m.Seat
 		}
 	}
-	b, at := s.Status(m).Ballot, s.Status(m).Commit+2
+	b := s.Status(m).Ballot
+	at := s.Status(m).Commit + 2
 	s.Write(m, nil)
 	s.Until("the first proposal", 1, func() bool { return s.Status(m).InFlight == 1 })
 	r := s.Write(m, nil)
-	s.Until("the second one", 1, func() bool { return s.Status(m).InFlight == 2 })
+	s.Until("the second proposal", 1, func() bool { return s.Status(m).InFlight == 2 })
 	s.Forge(s.Others(m)[0], m, &core.Nack{B: b, Reason: core.RefusedPromised, Promised: core.Ballot{Round: b.Round + 1, Member: b.Member}, Commit: at - 2})
 	s.Until("another master", 20, func() bool { n := s.Serving(); return n != nil && n != m })
 	if !s.OK() {
 		return ""
 	}
 	w := s.Write(s.Serving(), nil)
-	s.Until("its update", 2, func() bool { return w.Outcome == cluster.Success })
+	s.Until("the new master's update", 2, func() bool { return w.Outcome == cluster.Success })
 	waited := r.Outcome == cluster.Pending
 	unheard = false
-	s.Until("an answer", 10, func() bool { return r.Outcome != cluster.Pending })
+	s.Until("a response to the old master's client", 10, func() bool { return r.Outcome != cluster.Pending })
 	s.Net.Drop = nil
 	if r.Outcome != cluster.Unknown || !waited || w.Instance != at {
-		s.Failf("the client of the old master hears %d, and waited: %t; the other's update is at %d, its own was at %d", r.Outcome, waited, w.Instance, at)
+		s.Failf("the old master's client got outcome %d (waited: %t), the other update is at instance %d, and the client's own was proposed at instance %d", r.Outcome, waited, w.Instance, at)
 	}
 	s.Converge()
 	return fmt.Sprintf("instance=%d outcome=%d", at, r.Outcome)
 }
 
-// runGiveUp: first heartbeats pass and proposals don't, then the disk is full.
+// runGiveUp verifies that a master steps down when it cannot commit. First its proposals are
+// dropped while its heartbeats are delivered. Then the disk of the next master fills up.
 func runGiveUp(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -316,8 +325,9 @@ func runGiveUp(s *sim.Stage) string {
 	return fmt.Sprintf("new_master_after_cut=%s after_full_disk=%s", cluster.FormatTime(cut), cluster.FormatTime(full))
 }
 
-// runStoppedReader: a run of reads is under way at the master when it stops. What
-// arrives meanwhile is read when it goes on, after another master has written.
+// runStoppedReader pauses the master while it is serving a read. More reads arrive after a new
+// master has committed a write. When the old master resumes, it must not serve them from its stale
+// view.
 func runStoppedReader(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -344,7 +354,7 @@ func runStoppedReader(s *sim.Stage) string {
 		}
 	}
 	if stale > 0 {
-		s.Failf("%d reads of the old view", stale)
+		s.Failf("%d reads were served from the stale view", stale)
 	}
 	s.Converge()
 	return fmt.Sprintf("first=%d stale=%d of=%d", first.Outcome, stale, len(late))

@@ -16,20 +16,21 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// siteScenarios are about datacentres: n0 and n2 stand in dc0, n1 in dc1, and n0 is
-// the master.
+// siteScenarios returns the scenarios for the locality rule. Unless a scenario has its own options,
+// n0 and n2 are in dc0, n1 is in dc1, and n0 is the master.
 func siteScenarios() []Scenario {
 	sites := func(o *config.Options) {
-		o.Datacentres, o.Rule = 2, core.RuleLocality.String()
+		o.Datacentres = 2
+		o.Rule = core.RuleLocality.String()
 		o.Masters = o.Masters.With(0)
 	}
 	return []Scenario{
 		{Name: "locality", About: "an update waits for a voter of every datacentre, and none is acknowledged while one is cut off",
 			Bug: "locality-ignored", script: runLocality, opts: sites},
-		{Name: "prove", About: "a datacentre is lost with its disks: the other one's hold everything that was acknowledged",
+		{Name: "prove", About: "a datacentre is lost with its disks: the other datacentre holds every acknowledged update",
 			Bug: "locality-ignored", script: runProve, opts: sites},
-		{Name: "waive", About: "a lost datacentre is waived by an operator, which later masters know, and taken back in when it returns",
-			Bug: "setting-forgotten", script: runWaive, opts: func(o *config.Options) { o.Nodes, o.Datacentres, o.Rule = 5, 3, core.RuleLocality.String() }},
+		{Name: "waive", About: "an operator waives a lost datacentre, later masters honour the waiver, and it is revoked when the datacentre returns",
+			Bug: "setting-forgotten", script: runWaive, opts: func(o *config.Options) { o.Nodes = 5; o.Datacentres = 3; o.Rule = core.RuleLocality.String() }},
 	}
 }
 
@@ -38,7 +39,7 @@ func runLocality(s *sim.Stage) string {
 	if m == nil {
 		return ""
 	}
-	const far = 20_000_000 // one way, ns
+	const far = 20_000_000 // one-way latency in nanoseconds
 	s.Net.Extra[0][1] = far
 	s.Net.Extra[1][0] = far
 	quickest := cluster.Never
@@ -48,7 +49,7 @@ func runLocality(s *sim.Stage) string {
 		s.Wait(2)
 	}
 	if quickest < 2*far {
-		s.Failf("an update was acknowledged after %s, the other datacentre is %s away", cluster.FormatTime(quickest), cluster.FormatTime(2*far))
+		s.Failf("an update was acknowledged after %s, but a round trip to the other datacentre takes %s", cluster.FormatTime(quickest), cluster.FormatTime(2*far))
 	}
 	s.Net.Extra = [config.MaxNodes][config.MaxNodes]int64{}
 	c := s.CutOff(s.Nodes[1])
@@ -66,8 +67,9 @@ func runLocality(s *sim.Stage) string {
 	return fmt.Sprintf("quickest=%s acked_with_site_cut=%d commits=%d", cluster.FormatTime(quickest), acked, len(wr.Acked))
 }
 
-// runProve: what n1's disk alone says after the rest is gone. Its links are slow
-// now and then, so that a majority without it could have gone on.
+// runProve destroys datacentre dc0 and verifies that n1's disk alone contains every acknowledged
+// update. The link to n1 is intermittently slow, so that a plain majority would have committed
+// updates without it.
 func runProve(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
@@ -88,7 +90,7 @@ func runProve(s *sim.Stage) string {
 	}
 	view, err := replayDisk(s.Nodes[1])
 	if err != nil {
-		s.Failf("the disk that is left can't be read: %v", err)
+		s.Failf("cannot read the remaining disk: %v", err)
 		return ""
 	}
 	missing := 0
@@ -103,9 +105,9 @@ func runProve(s *sim.Stage) string {
 	return fmt.Sprintf("acked=%d proven=%d missing=%d", len(wr.Acked), len(wr.Acked)-missing, missing)
 }
 
-// proven returns the state that a node's disk proves: everything chosen that it
-// knows of, and all that it accepted above. Nothing else can have been
-// acknowledged, if its vote was needed.
+// replayDisk simulates a power loss on a copy of the node's disk and applies all entries in its
+// log, including those that are accepted but not known to be chosen. If every quorum required this
+// node's vote, the resulting state contains all acknowledged updates.
 func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 	d := n.Disk.Clone()
 	d.PowerLoss(simdisk.LoseAll)
@@ -132,8 +134,8 @@ func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 	return store.View().(*kvstore.View), nil
 }
 
-// runWaive loses n2, the only one in dc2, and then each master that knows of the
-// waiver.
+// runWaive crashes n2, the only node in dc2, and waives that datacentre. The waiver must survive
+// three changes of master. After it is revoked, updates must wait for dc2 again.
 func runWaive(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""
@@ -171,12 +173,12 @@ func runWaive(s *sim.Stage) string {
 	s.Crash(lost)
 	s.Wait(2)
 	before = len(wr.Acked)
-	s.Until("a master that says what updates wait for", 40, func() bool {
+	s.Until("a master reports that updates are waiting for dc2", 40, func() bool {
 		return slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool { return n.Up && strings.Contains(s.Status(n).Waiting, "datacentre dc2") })
 	})
 	s.Wait(60)
 	if len(wr.Acked) > before {
-		s.Failf("%d updates were acknowledged without dc2, which counts again", len(wr.Acked)-before)
+		s.Failf("%d updates were acknowledged without dc2, which is no longer waived", len(wr.Acked)-before)
 	}
 	s.StartNode(lost)
 	s.Until("updates with dc2", 80, func() bool { return len(wr.Acked) > before+20 })

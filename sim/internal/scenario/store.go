@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// storeScenarios are about checkpoints, the log behind them, and nodes that need
-// what is gone, or have no room.
+// storeScenarios returns the scenarios for checkpoints, log removal, snapshots, full disks,
+// divergence and read-only nodes.
 func storeScenarios() []Scenario {
 	short := func(o *config.Options) {
 		o.MaxEntries = 8
@@ -24,20 +24,20 @@ func storeScenarios() []Scenario {
 		o.Compress = true
 	}
 	return []Scenario{
-		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only what no checkpoint has",
+		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only the entries after the checkpoint",
 			Bug: "collapse-too-far", script: runCollapse, opts: short},
-		{Name: "snapshot", About: "a node away past the collapse point comes back by snapshot, though it dies at every operation on the way",
+		{Name: "snapshot", About: "a node that needs collapsed entries recovers from a snapshot, although it crashes at every disk operation along the way",
 			Bug: "snapshot-mislabelled", script: runSnapshot, opts: short},
-		{Name: "short-frames", About: "a master's short messages pass, its snapshot never comes: the others don't wait for it, and one of them leads",
+		{Name: "short-frames", About: "only a master's small messages are delivered, so its snapshot never arrives: the followers stop waiting and elect a new master",
 			Bug: "all-await-snapshots", script: runShortFrames, opts: func(o *config.Options) {
 				o.MaxEntries = 2
 				o.FreezeEntries = 2
 				o.Retain = 0
 				o.Hold = 1
 			}},
-		{Name: "disk-full", About: "a cluster whose disks are full takes deletes only, and goes on by itself when there is room",
+		{Name: "disk-full", About: "a cluster whose disks are full accepts only deletes, and resumes by itself when space is freed",
 			Bug: "full-disk-stops", script: runDiskFull, opts: short},
-		{Name: "small-disk", About: "on small disks the log that nobody needs goes, whatever its retention, before an update is refused; a node that was away comes back by snapshot",
+		{Name: "small-disk", About: "on small disks, log retention is overridden before any update is refused, and an absent node recovers from a snapshot",
 			Bug: "retention-before-room", script: runSmallDisk, opts: func(o *config.Options) {
 				o.Segment = 64 << 10
 				o.MaxEntries = 0
@@ -46,9 +46,9 @@ func storeScenarios() []Scenario {
 				o.Reserve = 128 << 10
 				o.Period = 1000
 			}},
-		{Name: "divergence", About: "a node whose store has diverged is found by its digest, serves nothing, keeps the evidence and gets a snapshot",
+		{Name: "divergence", About: "a node whose store has diverged is detected by its digest, stops serving, keeps the diverged file and installs a snapshot",
 			Bug: "marks-not-compared", script: runDivergence, opts: short},
-		{Name: "read-only", About: "a read-only node refuses every update and answers reads",
+		{Name: "read-only", About: "a read-only node refuses every update and serves reads",
 			Bug: "read-only-ignored", script: runReadOnly, opts: func(o *config.Options) { o.Nodes = 1 }},
 	}
 }
@@ -60,7 +60,8 @@ func runCollapse(s *sim.Stage) string {
 	}
 	wr := s.Writer(1, 0)
 	most := 0
-	for range 150 { // at each of these instants a power loss would find no gap
+	// Verify at each step that a power loss would leave no gap between checkpoint and log.
+	for range 150 {
 		s.Wait(1)
 		if !s.OK() {
 			return ""
@@ -104,15 +105,16 @@ func runCollapse(s *sim.Stage) string {
 		st := s.Status(n)
 		replayed = max(replayed, st.ReplayThrough-min(st.ReplayFrom, st.ReplayThrough))
 		if st.Rebuilding {
-			s.Failf("n%d lacks log behind its checkpoint", n.Seat)
+			s.Failf("n%d is missing the log entries after its checkpoint", n.Seat)
 		}
 	}
 	s.Converge()
 	return fmt.Sprintf("segments=%d after_collapse=%d instances=%d replayed=%d", most, left, s.Truth.Ghost.Prefix, replayed)
 }
 
-// runSnapshot: the node misses more than the others keep, and when it is back it
-// dies at every operation of its start and of installing, each time one later.
+// runSnapshot lets a node fall so far behind that it needs a snapshot. The node then crashes
+// repeatedly during startup and installation, one disk operation later each time, until the
+// installation succeeds.
 func runSnapshot(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -137,7 +139,8 @@ func runSnapshot(s *sim.Stage) string {
 		s.StartNode(n)
 	}
 	s.StartNode(away)
-	// A process may put the snapshot in place and die before it hears of that: the next process finds it.
+	// Check the start of the log instead of the snapshot counter. A process may crash after
+	// installing the snapshot but before reporting it.
 	s.Until("a snapshot is installed", 1000, func() bool { return away.Up && away.Replica != nil && s.Status(away).Log.Base > last+1 })
 	s.Script.Starts = nil
 	s.Script.Died = nil
@@ -156,8 +159,8 @@ func runSnapshot(s *sim.Stage) string {
 	return fmt.Sprintf("missed=%d interrupted=%d commits_meanwhile=%d", missed, interrupted, len(wr.Acked))
 }
 
-// runDiskFull: first all disks are nearly full, then full, while updates come; then
-// there is room again.
+// runDiskFull runs updates while all disks are first nearly full and then completely full. After
+// space is freed, the cluster must resume without a restart.
 func runDiskFull(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -174,10 +177,11 @@ func runDiskFull(s *sim.Stage) string {
 		}
 		return lives
 	}
-	lives := setFreeSpace(32 << 20) // less than a segment
+	lives := setFreeSpace(32 << 20) // less than one log segment
 	wr := s.Writer(2, 0)
 	s.Until("updates are refused", 100, func() bool { return wr.Full > 10 })
-	acked, deleted := len(wr.Acked), 0
+	acked := len(wr.Acked)
+	deleted := 0
 	remove := func() {
 		if n := s.Serving(); n != nil {
 			key := fmt.Sprintf("w%06d", 1+deleted)
@@ -189,28 +193,29 @@ func runDiskFull(s *sim.Stage) string {
 		}
 	}
 	remove()
-	s.Until("a delete passes", 20, func() bool { return deleted == 1 })
-	s.Wait(10) // for the files of the log that are on their way out: each would make room
+	s.Until("a delete succeeds", 20, func() bool { return deleted == 1 })
+	// Wait for pending removals of log segments, which would otherwise free space later.
+	s.Wait(10)
 	setFreeSpace(1)
 	for range 10 {
 		remove()
 		s.Wait(5)
 	}
 	if s.OK() && deleted > 3 {
-		s.Failf("%d deletes went to disks that have no room at all", deleted)
+		s.Failf("%d deletes succeeded although the disks are completely full", deleted)
 	}
 	setFreeSpace(0)
 	s.Until("updates again", 150, func() bool { return len(wr.Acked) > acked+50 })
 	if setFreeSpace(0) != lives {
-		s.Failf("a process had to be started again")
+		s.Failf("a process restarted while the disks were full")
 	}
 	wr.Stopped = true
 	s.Converge()
 	return fmt.Sprintf("refused=%d deleted=%d acked_before=%d after=%d", wr.Full, deleted, acked, len(wr.Acked)-acked)
 }
 
-// runSmallDisk: each disk has room for some hundred updates' worth of log, and the
-// configuration wants all of that to stay.
+// runSmallDisk gives each disk space for the log of only a few hundred updates, while the
+// configured retention would keep the entire log.
 func runSmallDisk(s *sim.Stage) string {
 	const freeBytes = 4 << 20
 	m := s.Boot()
@@ -223,9 +228,9 @@ func runSmallDisk(s *sim.Stage) string {
 	away := s.Others(m)[0]
 	s.Crash(away)
 	wr := s.Writer(1, 0)
-	s.Until("three times as many updates as there is room for", 2000, func() bool { return len(wr.Acked) > 3*freeBytes/cluster.PageSize })
+	s.Until("three times as many updates as fit on the disk", 2000, func() bool { return len(wr.Acked) > 3*freeBytes/cluster.PageSize })
 	if wr.Full > 0 {
-		s.Failf("%d updates were refused for want of room", wr.Full)
+		s.Failf("%d updates were refused because a disk was full", wr.Full)
 	}
 	before := s.Stats.Snapshots
 	s.StartNode(away)
@@ -235,7 +240,8 @@ func runSmallDisk(s *sim.Stage) string {
 	return fmt.Sprintf("acked=%d refused=%d log_segments=%d", len(wr.Acked), wr.Full, s.Status(m).Log.Segments)
 }
 
-// runDivergence makes one follower's store diverge by one update.
+// runDivergence makes one follower's store diverge by one update, and verifies that the node
+// detects this, keeps the diverged file and rebuilds its store from a snapshot.
 func runDivergence(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -248,7 +254,7 @@ func runDivergence(s *sim.Stage) string {
 	s.Until("the store diverges", 10, func() bool { return odd.Diverged })
 	before := s.Stats.Snapshots
 	since := s.Now
-	s.Until("it is found and rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Diverged })
+	s.Until("the divergence is detected and the store is rebuilt", 200, func() bool { return s.Stats.Snapshots > before && !odd.Diverged })
 	took := s.Now - since
 	wr.Stopped = true
 	if !s.OK() {
@@ -266,14 +272,13 @@ func runDivergence(s *sim.Stage) string {
 		}
 	}
 	if err != nil || evidence == "" || compared == 0 {
-		s.Failf("digests compared %d, evidence %q in %v: %v", compared, evidence, names, err)
+		s.Failf("expected compared digests and a copy of the diverged store, got %d comparisons and copy %q among the files %v (error: %v)", compared, evidence, names, err)
 	}
 	s.Converge()
 	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.FormatTime(took))
 }
 
-// runReadOnly: the one node of a cluster gets its data, and is then started
-// read-only.
+// runReadOnly writes data to a single-node cluster and restarts the node in read-only mode.
 func runReadOnly(s *sim.Stage) string {
 	n := s.Boot()
 	if n == nil {
@@ -282,7 +287,7 @@ func runReadOnly(s *sim.Stage) string {
 	s.WriteMany(20)
 	s.Script.Config = func(_ *cluster.Node, c *replica.Config) { c.ReadOnly = true }
 	s.Restart(n)
-	s.Until("it is back", 10, func() bool { return n.Up })
+	s.Until("the node is back", 10, func() bool { return n.Up })
 	s.Wait(30)
 	refused := 0
 	for range 5 {
@@ -300,7 +305,7 @@ func runReadOnly(s *sim.Stage) string {
 	r := s.Read(n, "w000001", nil)
 	s.Wait(5)
 	if s.OK() && (r.Outcome != cluster.Success || string(r.Reply.Value) != "w000001") {
-		s.Failf("a read has outcome %d and gives %q", r.Outcome, r.Reply.Value)
+		s.Failf("a read had outcome %d and returned %q", r.Outcome, r.Reply.Value)
 	}
 	return fmt.Sprintf("refused=%d of=5 read=%q", refused, r.Reply.Value)
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 )
 
-// watchScenarios are about clients that follow a prefix.
+// watchScenarios returns the scenarios for clients that watch a key prefix.
 func watchScenarios() []Scenario {
 	return []Scenario{
-		{Name: "watcher-moves", About: "a watcher leaves a node that is cut off, and then one that dies, and misses nothing", Bug: "watch-without-master", script: runWatcherMoves},
+		{Name: "watcher-moves", About: "a watcher fails over from a partitioned node and then from a crashed node without missing a change", Bug: "watch-without-master", script: runWatcherMoves},
 	}
 }
 
@@ -19,10 +19,11 @@ func runWatcherMoves(s *sim.Stage) string {
 		return ""
 	}
 	s.Wait(5)
-	follower, group := s.Others(m)[0], s.Watchers()
+	follower := s.Others(m)[0]
+	group := s.Watchers()
 	watcher := group.Add("w")
 	watcher.Prefer = follower
-	s.Until("the watcher has the content", 10, func() bool { return watcher.Resets > 0 && watcher.Node() == follower })
+	s.Until("the watcher has the initial contents", 10, func() bool { return watcher.Resets > 0 && watcher.Node() == follower })
 	wr := s.Writer(1, 0)
 	s.Wait(3)
 	cut := s.CutOff(follower)
@@ -40,7 +41,7 @@ func runWatcherMoves(s *sim.Stage) string {
 	})
 	s.Report(group.Violation)
 	if watcher.Resets != 1 || watcher.Changes < len(wr.Acked) {
-		s.Failf("the watcher got the content %d times, and %d changes for %d updates", watcher.Resets, watcher.Changes, len(wr.Acked))
+		s.Failf("the watcher received the full contents %d times, and %d changes for %d updates", watcher.Resets, watcher.Changes, len(wr.Acked))
 	}
 	return fmt.Sprintf("changes=%d nodes=%d", watcher.Changes, watcher.Connections)
 }

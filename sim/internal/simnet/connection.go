@@ -6,40 +6,41 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// connection is what a link runs over. Production uses TCP, which loses nothing
-// until it breaks, and then a suffix of what is under way. To core a break means
-// nothing but loss, whichever end sees it: the sender drops what it has queued and what
-// comes while it dials anew; the receiver drops half a frame.
+// connection models the TCP connection of a link. TCP loses no data until the connection is reset,
+// and then loses a suffix of the data in flight. For the consensus protocol, a reset is only
+// message loss, regardless of which end detects it. The sender discards its queue and any messages
+// sent while it reconnects, and the receiver discards any partial frame.
 type connection struct {
-	// epoch counts its breaks. Frames of the connection before the last break are
-	// void from dropFrom on; those of earlier ones always.
+	// epoch counts the resets of the connection. Frames from the previous epoch are dropped if they
+	// arrive at or after dropFrom. Frames from older epochs are always dropped.
 	epoch    uint32
 	dropFrom int64
-	// deadUntil is until when what is sent is lost: there is no connection, or one
-	// that leads nowhere.
+	// deadUntil is the time until which sent messages are lost, because the connection is closed or
+	// half-open.
 	deadUntil int64
-	// rest is what has arrived of a frame that isn't complete, at a process of that
-	// life.
+	// partial holds the received bytes of an incomplete frame. partialLife identifies the process
+	// that received them.
 	partial     []byte
 	partialLife uint32
-	// timeoutAt is when TCP gives up getting through bytes that are missing; 0: none are.
+	// timeoutAt is the time at which TCP stops waiting for missing bytes, or 0 if no bytes are
+	// missing.
 	timeoutAt int64
 }
 
-// half takes what has arrived of a frame that isn't complete.
+// takePartial removes and returns the buffered bytes of an incomplete frame.
 func (c *connection) takePartial(life uint32, now int64) []byte {
 	rest := c.partial
 	c.partial = nil
 	if c.partialLife != life || c.timeoutAt != 0 && now >= c.timeoutAt {
 		c.timeoutAt = 0
-		return nil // its connections ended with the process, or this one by itself
+		return nil // the receiver restarted or the connection timed out
 	}
 	return rest
 }
 
-// miss notes that bytes went missing. They hold up all that comes behind them, though
-// not for good: small frames would take minutes to fill up a large one. Where bytes are
-// only wrong, no connection ends by itself.
+// noteMissingBytes starts a timeout after a frame was truncated. The receiver treats subsequent
+// frames as the remainder of the truncated frame, and without a timeout small frames could take
+// minutes to complete a large frame. Corruption that removes no bytes does not start a timeout.
 func (l *Link) noteMissingBytes() {
 	net := l.net
 	if l.timeoutAt == 0 {
@@ -50,29 +51,29 @@ func (l *Link) noteMissingBytes() {
 	}
 }
 
-// hurry lets TCP give up by then.
+// timeOutBy brings a pending timeout forward to soon, if it is later than that.
 func (c *connection) timeOutBy(soon int64) { c.timeoutAt = min(c.timeoutAt, soon) }
 
-// sight says who notices that a connection broke.
+// detection specifies which ends of a connection detect a reset.
 type detection uint8
 
 const (
 	seenByBoth     detection = 1 + iota
-	seenBySender             // what is under way goes on arriving, until the next connection takes its place
-	seenByReceiver           // nothing arrives any more, and the sender hears of it when it writes
-	seenByNeither            // what is sent goes nowhere until a time-out says so
+	seenBySender             // in-flight data arrives until the sender reconnects
+	seenByReceiver           // delivery stops at once, and the sender's next write fails
+	seenByNeither            // sent data is lost until a timeout expires
 	detectionEnd
 )
 
-var detectionNames = [...]string{"", "both", "its sender", "its receiver", "nobody"}
+var detectionNames = [...]string{"", "both ends", "the sender", "the receiver", "neither end"}
 
 func (s detection) String() string { return detectionNames[s] }
 
-// shares is into how many parts what is under way is divided: how many of them get
-// lost is drawn.
+// lossSteps is the granularity of data loss in a reset, which discards a random number of eighths
+// of the data in flight.
 const lossSteps = 8
 
-// reset breaks the connection.
+// reset simulates a connection reset that is detected as specified by s.
 func (l *Link) reset(s detection) {
 	net := l.net
 	net.run.Count(config.FaultReset)
@@ -91,7 +92,7 @@ func (l *Link) reset(s detection) {
 	case seenByNeither:
 		l.deadUntil += net.times.HalfOpen[c]
 	default:
-		panic("sim: a reset that neither somebody nor nobody sees")
+		panic("sim: invalid detection mode for a connection reset")
 	}
 	if !l.faultsEnabled() {
 		l.deadUntil = min(l.deadUntil, net.run.Now()+int64(net.opts.Lease)/HealedDelay)
@@ -99,11 +100,11 @@ func (l *Link) reset(s detection) {
 	l.epoch++
 	l.partial = nil
 	l.timeoutAt = 0
-	net.run.Line(trace.Network, l.from, "connection to n%d breaks, seen by %s", l.to, s)
+	net.run.Line(trace.Network, l.from, "connection to n%d reset, detected by %s", l.to, s)
 }
 
-// dropBacklog makes a connection anew whose frames would come later than that: what waits
-// on a narrow link for seconds would keep back all that is sent behind it.
+// dropBacklog replaces the connection if frames are scheduled to arrive after soon. Otherwise the
+// backlog of a slow link would delay new messages for seconds after faults have ended.
 func (l *Link) dropBacklog(soon int64) {
 	if l.latest > soon {
 		l.epoch++
@@ -114,7 +115,7 @@ func (l *Link) dropBacklog(soon int64) {
 	}
 }
 
-// void reports whether a frame of a connection that is gone has come too late.
+// stale reports whether a frame from the given connection epoch arrives too late to be delivered.
 func (l *Link) stale(epoch uint32) bool {
 	return epoch != l.epoch && (epoch+1 != l.epoch || l.net.run.Now() >= l.dropFrom)
 }

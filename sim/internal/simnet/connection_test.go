@@ -115,9 +115,9 @@ func TestExactRecoveryChecksTheCodec(t *testing.T) {
 	f := frame.AppendEnvelope(frame.Begin(nil, core.Version), &core.Envelope{From: 0, To: 1, Version: core.Version, Msg: &core.Probe{}})
 	frame.End(f, 0)
 	for name, change := range map[string]func(*Packet){
-		"that was damaged on its way":            func(p *Packet) { p.Mark = damaged },
-		"that arrived undamaged: frame checksum": func(p *Packet) { p.Frame[len(f)-1] ^= 1 },
-		"not the one that was sent":              func(p *Packet) { p.From = 2 },
+		"that was corrupted in transit":                    func(p *Packet) { p.Mark = damaged },
+		"rejected an intact frame from n0: frame checksum": func(p *Packet) { p.Frame[len(f)-1] ^= 1 },
+		"differs from the message that was sent":           func(p *Packet) { p.From = 2 },
 	} {
 		w := newWires(choice.Schedule(nil), nil)
 		p := &Packet{To: 1, FromLife: 1, ToLife: 1, Frame: bytes.Clone(f)}
@@ -129,8 +129,8 @@ func TestExactRecoveryChecksTheCodec(t *testing.T) {
 	}
 }
 
-// exact-recovery fires too when a message comes out of a good frame as another one: here the
-// decoder takes any byte but 0 for "granted", and what it makes of it is said otherwise.
+// exact-recovery also fails if an intact frame decodes to a different message. Here the
+// decoder treats any non-zero byte as "granted", so encoding the result gives different bytes.
 func TestExactRecoveryComparesDeliveredMessages(t *testing.T) {
 	body := core.AppendEnvelope(nil, &core.Envelope{From: 0, To: 1, Version: core.Version, Msg: &core.HeartbeatReply{Granted: true}})
 	at := bytes.LastIndexByte(body, 1)

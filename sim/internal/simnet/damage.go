@@ -8,22 +8,23 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Mark says what has been done to a frame on its way.
+// Mark records how the network has modified a frame.
 type Mark uint8
 
 const (
 	intact    Mark = iota
-	damaged        // it must not be accepted
-	shortened      // nor this one, of which bytes are missing
-	Replayed       // it comes out of the archive
+	damaged        // corrupted, so the receiver must reject it
+	shortened      // truncated, so the receiver must reject it
+	Replayed       // a copy of an earlier message
 )
 
-// minMissing is how many bytes are missing at least of a shortened frame. The beginning of the
-// next frame, which is its length, could be the very ones that fewer would leave out.
+// minMissing is the minimum number of bytes removed from a truncated frame. If fewer were removed,
+// the length prefix of the next frame could happen to equal the missing bytes and make the frame
+// valid again.
 const minMissing = 8
 
-// damages are the ways to damage a frame, each at a place in it. What they return
-// may begin with the frame as it was: then a bit of its last byte is turned.
+// damages lists the functions that corrupt a frame at a given offset. If the result still starts
+// with the original frame, Link.damage also flips a bit in the last byte of that frame.
 var damages = []struct {
 	fault config.Fault
 	to    func(f []byte, at int) []byte
@@ -31,17 +32,20 @@ var damages = []struct {
 	{config.FaultCorrupt, func(f []byte, at int) []byte { f[at] ^= 1 << (at % 8); return f }},
 	{config.FaultTruncate, func(f []byte, at int) []byte { return f[:max(min(at, len(f)-minMissing), 1)] }},
 	{config.FaultCorrupt, func(f []byte, at int) []byte { clear(f[at:min(at+16, len(f))]); return f }},
-	{config.FaultCorrupt, func(f []byte, at int) []byte { f[at%4] ^= 1 << (at % 8); return f }}, // its length
-	{config.FaultCorrupt, func(f []byte, at int) []byte { return append(f[:at], f[at/2:]...) }}, // a piece comes twice
+	// corrupts the length prefix
+	{config.FaultCorrupt, func(f []byte, at int) []byte { f[at%4] ^= 1 << (at % 8); return f }},
+	// repeats a range of bytes
+	{config.FaultCorrupt, func(f []byte, at int) []byte { return append(f[:at], f[at/2:]...) }},
 	{config.FaultTruncate, func(f []byte, at int) []byte {
 		return append(f[:min(at, len(f)-minMissing)], f[min(at+minMissing, len(f)):]...)
 	}},
 }
 
-// damagePositions is how many places in a frame a decision can name.
+// damagePositions is the number of distinct positions in a frame that a decision can select.
 const damagePositions = 4096
 
-// damage returns what arrives of a frame.
+// damage randomly corrupts a copy of frame f. It returns the bytes to deliver and the type of
+// corruption.
 func (l *Link) damage(id choice.Identity, f []byte) ([]byte, Mark) {
 	net := l.net
 	c := net.run.Choose(id, choice.DecideFrameDamage, choice.Odds{PPM: net.opts.Corrupt, Outcomes: len(damages) * damagePositions})
@@ -55,7 +59,7 @@ func (l *Link) damage(id choice.Identity, f []byte) ([]byte, Mark) {
 		wrong[len(f)-1] ^= 1
 	}
 	net.run.Count(d.fault)
-	net.run.Line(trace.Network, l.from, "its frame for n%d is damaged: %d of %d bytes", l.to, len(wrong), len(f))
+	net.run.Line(trace.Network, l.from, "frame to n%d corrupted: %d bytes instead of the original %d", l.to, len(wrong), len(f))
 	if len(wrong) < len(f) {
 		return wrong, shortened
 	}

@@ -1,14 +1,19 @@
-// Package simnet is the simulated network between the nodes of a cluster.
+// Package simnet simulates the network between the nodes of a cluster.
 //
-// It carries the bytes that production's codec makes of messages, and reads them as production
-// does, so that a frame that was damaged on its way is judged by the same code. Each direction
-// between two nodes is a [Link]: it delays, loses, duplicates, reorders and damages frames, and
-// its connection may break, as the run's choices say. A [Cut] is a partition.
+// Messages are encoded and decoded with the production codec, so corrupted frames exercise the real
+// validation code. Each direction between two nodes is a [Link], which can delay, drop, duplicate,
+// reorder and corrupt frames, and reset its connection. A [Cut] is a network partition.
 //
-// What the network needs of the run around it is [Run]: time, choices, and somebody who receives
-// messages.
+// The simulator provides time, random choices and message delivery through the [Run] interface.
 //
-// network.go has the way of a message, link.go what becomes of it, connection.go breaks of
-// connections, damage.go damaged frames, archive.go and haunt.go old messages that come again,
-// version.go processes of different builds.
+// # Reading order
+//
+//	network.go      sending and delivery of messages, partitions
+//	link.go         loss, delay, duplication and bandwidth limits
+//	connection.go   connection resets
+//	damage.go       frame corruption
+//	coalesce.go     simultaneous delivery of two frames
+//	replay.go       replay of old messages
+//	stale.go        replay of old responses at the start of a ballot
+//	version.go      protocol version negotiation
 package simnet

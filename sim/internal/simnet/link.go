@@ -8,46 +8,52 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Link is one direction between two nodes: what becomes of a message on it.
+// Link simulates one direction of the network path between two nodes.
 type Link struct {
 	net      *Network
 	from, to uint8
 	delay    choice.Distribution
 	connection
-	// counts numbers its messages of each kind, for their identities.
+	// counts holds the number of messages sent of each kind. It provides the sequence numbers for
+	// decision identities.
 	counts [maxKinds]uint32
-	// latest is when its last frame arrives, for FIFO and to see reordering.
+	// latest is the latest arrival time scheduled so far. It is used to enforce FIFO order and to
+	// detect reordering.
 	latest int64
-	// burst is how many of the next messages are in a bad patch.
+	// burst is the number of messages remaining in the current loss burst.
 	burst int
-	// freeAt is when the last byte that waits will have left.
+	// freeAt is the time at which all queued bytes will have been transmitted.
 	freeAt int64
-	// Clogged is until when nothing arrives, and then everything at once.
+	// CloggedUntil is the time until which frames are held back. They are then all delivered at
+	// once.
 	CloggedUntil int64
-	// Without is until when no message of a group passes.
+	// BlockedUntil holds, for each group of message kinds, the time until which the link drops that
+	// group.
 	BlockedUntil [config.KindGroupEnd]int64
-	// Short is until when only short frames pass.
+	// SmallMTUUntil is the time until which the link drops frames longer than SmallMTU.
 	SmallMTUUntil int64
-	// Broken: it stays faulty for good, in the liveness phase too.
+	// Broken is true if the link remains faulty during the liveness phase, after all other faults
+	// have ended.
 	Broken bool
-	// building is the frame that messages are being added to, first the identity of
-	// the first of them, which stands for the frame.
+	// building is the frame under construction. first is the identity of its first message, which
+	// is used for decisions about the whole frame.
 	building []byte
 	first    choice.Identity
-	// partner is a frame that waits for the next one; nil: none.
+	// held is a frame that will be delivered together with the next frame, or nil.
 	held *Packet
 }
 
-// troubled reports whether the decider may still harm what is on the link.
+// faultsEnabled reports whether faults may still be injected on the link.
 func (l *Link) faultsEnabled() bool { return !l.net.run.Healed() || l.Broken }
 
-// identify names the next message of a kind.
+// identify returns the decision identity for the next message of the given kind.
 func (l *Link) identify(kind core.MessageKind) choice.Identity {
 	l.counts[kind]++
 	return choice.Identity{A: l.from, B: l.to, Msg: kind, N: l.counts[kind]}
 }
 
-// loses says why a message never leaves, in the word of the trace; "" if it does.
+// lossReason decides whether a message is lost. It returns the trace label for the loss, or "" if
+// the message is sent.
 func (l *Link) lossReason(id choice.Identity, env *core.Envelope) string {
 	net := l.net
 	if net.Cuts[l.from][l.to] > 0 || net.blocks(env.Msg) || l.blocks(env.Msg) || net.Drop != nil && net.Drop(env.From, env.To, env.Msg) {
@@ -69,7 +75,7 @@ func (l *Link) lossReason(id choice.Identity, env *core.Envelope) string {
 	return ""
 }
 
-// stops reports whether a message is of a kind that doesn't pass here now.
+// blocks reports whether the link currently drops messages of this kind.
 func (l *Link) blocks(msg core.Message) bool {
 	for g := range config.KindGroupEnd {
 		if l.net.run.Now() < l.BlockedUntil[g] && g.Has(msg) {
@@ -79,7 +85,7 @@ func (l *Link) blocks(msg core.Message) bool {
 	return false
 }
 
-// losses are the ways in which a single message gets lost.
+// losses lists the faults that drop a single message, in the order in which they are evaluated.
 var losses = []struct {
 	fault   config.Fault
 	word    string
@@ -100,7 +106,8 @@ var losses = []struct {
 	}},
 }
 
-// injects decides whether a fault that has no option but its rate strikes a message.
+// injects decides whether fault f affects a message, using the probability in Options.Rates, and
+// counts the injection.
 func (l *Link) injects(f config.Fault, id choice.Identity) bool {
 	id.M = uint32(f)
 	if l.net.run.Choose(id, choice.DecideInject, choice.Odds{PPM: l.net.opts.Rates[f], Outcomes: 1}) == 0 {
@@ -110,17 +117,17 @@ func (l *Link) injects(f config.Fault, id choice.Identity) bool {
 	return true
 }
 
-// BrokenLoss is how much a link loses, beside all else, that stays lossy for good.
+// BrokenLoss is the additional loss probability of a permanently faulty link, in parts per million.
 const BrokenLoss = 300_000
 
-// BurstLengths is how many messages a bad patch lasts: together with the odds of
-// its beginning the two states of Gilbert and Elliott.
+// BurstLengths lists the possible lengths of a loss burst, in messages. Together with
+// Options.Burst, it defines a two-state Gilbert-Elliott loss model.
 var BurstLengths = [...]int{2, 3, 4, 5, 7, 10, 15, 25, 60}
 
-// burstLoss is how much gets lost in a bad patch.
+// burstLoss is the loss probability during a burst, in parts per million.
 const burstLoss = 800_000
 
-// inBurst goes on by one message, and reports whether a bad patch swallows it.
+// inBurst advances the burst loss model by one message and reports whether that message is dropped.
 func (l *Link) inBurst(id choice.Identity) bool {
 	net := l.net
 	if l.burst == 0 {
@@ -134,8 +141,8 @@ func (l *Link) inBurst(id choice.Identity) bool {
 	return net.run.Choose(id, choice.DecideBurstLose, choice.Odds{PPM: burstLoss, Outcomes: 1}) != 0
 }
 
-// queueFull is production's rule for the queue of a peer: with too much waiting, a
-// new message is dropped; an old one helps nobody.
+// queueFull reports whether the send queue exceeds its limit. As in production, new messages are
+// then dropped, because they would be obsolete by the time they were delivered.
 func (l *Link) queueFull() bool {
 	o := l.net.opts
 	if o.Bandwidth == 0 {
@@ -145,10 +152,11 @@ func (l *Link) queueFull() bool {
 	return waiting+int64(len(l.building)) > int64(o.Queue)
 }
 
-// nanos is a second of virtual time.
+// nanos is the number of nanoseconds in a second.
 const nanos = 1_000_000_000
 
-// departs returns when a frame of so many bytes has left.
+// departs queues a frame of the given size and returns the time at which its transmission
+// completes.
 func (l *Link) departs(size int) int64 {
 	net := l.net
 	if net.opts.Bandwidth == 0 || !l.faultsEnabled() {
@@ -158,7 +166,7 @@ func (l *Link) departs(size int) int64 {
 	return l.freeAt
 }
 
-// add puts a message into the frame being built.
+// add appends a message to the frame under construction.
 func (l *Link) add(id choice.Identity, env *core.Envelope) {
 	if len(l.building) == 0 {
 		l.building = frame.Begin(nil, env.Version)
@@ -167,12 +175,12 @@ func (l *Link) add(id choice.Identity, env *core.Envelope) {
 	l.building = frame.AppendEnvelope(l.building, env)
 }
 
-// SmallMTU is how many bytes a frame may have where only short ones pass: enough
-// for everything but values, entries and snapshots.
+// SmallMTU is the maximum frame size in bytes on a link with an MTU fault. It is large enough for
+// all messages except those that carry values, entries or snapshots.
 const SmallMTU = 300
 
-// flush sends the frame that was built: it may be damaged, come twice, and be the
-// last one of its connection.
+// flush sends the frame under construction. It may corrupt or duplicate the frame, or reset the
+// connection afterwards.
 func (l *Link) flush() {
 	if len(l.building) == 0 {
 		return
@@ -184,7 +192,7 @@ func (l *Link) flush() {
 	l.building = nil
 	if len(f) > SmallMTU && net.run.Now() < l.SmallMTUUntil {
 		net.run.Count(config.FaultTooLong)
-		net.run.Line(trace.Network, l.from, "its frame for n%d is too long: %d bytes", l.to, len(f))
+		net.run.Line(trace.Network, l.from, "frame to n%d dropped: %d bytes exceed the MTU", l.to, len(f))
 		return
 	}
 	sent := f
@@ -208,11 +216,11 @@ func (l *Link) flush() {
 	}
 }
 
-// HealedDelay bounds message delays in the liveness phase to this fraction of a
-// lease period: the bounded delay that progress may rely on.
+// HealedDelay bounds message delays in the liveness phase to the lease period divided by
+// HealedDelay. Progress is only required under this bound.
 const HealedDelay = 50
 
-// put schedules a frame's arrival.
+// put schedules the arrival of a frame. choice is an index into the link's delay distribution.
 func (l *Link) put(f []byte, mark Mark, choice int) {
 	net := l.net
 	at := l.departs(len(f)) + l.delay[choice] + l.net.Extra[l.from][l.to]

@@ -105,11 +105,11 @@ func TestMessagesOfAnIterationShareAFrame(t *testing.T) {
 
 func TestSitesHaveTheirOwnDelaysByDirection(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Delay, o.Sites, o.Far, o.FarBack = "local", 2, "late", "wan" })
-	law := func(name string) choice.Distribution { return choice.MessageDelays(name, w.opts.Lease) }
-	require.Equal(t, law("late"), w.net.Links[0][1].delay)
-	require.Equal(t, law("wan"), w.net.Links[1][0].delay)
-	require.Equal(t, law("local"), w.net.Links[0][2].delay, "n0 and n2 are at one site")
-	require.Equal(t, law("local"), w.net.Links[2][0].delay)
+	delays := func(name string) choice.Distribution { return choice.MessageDelays(name, w.opts.Lease) }
+	require.Equal(t, delays("late"), w.net.Links[0][1].delay)
+	require.Equal(t, delays("wan"), w.net.Links[1][0].delay)
+	require.Equal(t, delays("local"), w.net.Links[0][2].delay, "n0 and n2 are at one site")
+	require.Equal(t, delays("local"), w.net.Links[2][0].delay)
 }
 
 // A message comes again although it was cut off the first time, and though both

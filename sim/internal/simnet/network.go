@@ -13,50 +13,52 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Network carries frames between nodes: bytes, as the peer codec makes them, and as
-// the peer codec judges them. Each directed link (link.go) loses, copies, delays
-// and damages by the decider's word; cuts stop it.
+// Network carries frames between simulated nodes, using the production codec for encoding and
+// validation. Each directed [Link] injects faults according to the decisions of the run, and
+// partitions block links entirely.
 type Network struct {
 	run       Run
 	opts      *config.Options
 	times     distributions
-	processes []*Process          // by seat
-	Delay     choice.Distribution // within a site, and of clients
+	processes []*Process          // indexed by seat
+	Delay     choice.Distribution // delays within a site and between clients and nodes
 	Links     [config.MaxNodes][config.MaxNodes]Link
-	// Cuts counts the partitions that stop a link.
+	// Cuts holds the number of active partitions that block each link.
 	Cuts [config.MaxNodes][config.MaxNodes]int
-	// Stopped is until when no message of a group passes.
+	// BlockedUntil holds, for each group of message kinds, the time until which all links drop that
+	// group.
 	BlockedUntil [config.KindGroupEnd]int64
-	// LateUntil is until when messages may arrive that were held up before all faults ended.
+	// LateUntil is the latest arrival time of messages that a clogged link held back before fault
+	// injection ended.
 	LateUntil int64
-	// Extra delay of a link, set by scenarios.
+	// Extra is an additional delay for each link, in nanoseconds. It is set by scripted scenarios.
 	Extra [config.MaxNodes][config.MaxNodes]int64
-	// Unseen is until when clients don't reach a node.
+	// UnreachableUntil holds the time until which clients cannot reach each node.
 	UnreachableUntil [config.MaxNodes]int64
-	// Drop lets a scenario take single messages out.
+	// Drop, if not nil, reports whether to drop a message. It is set by scripted scenarios.
 	Drop func(from, to core.Seat, msg core.Message) bool
 
-	loseGroup config.KindGroup // whose messages get lost; kindGroupEnd: none's
-	replays   int              // messages of the archive that are yet to come again
+	loseGroup config.KindGroup // group selected by Options.LoseKind, or KindGroupEnd
+	replays   int              // number of pending replays
 	responses [config.MaxNodes]responseHistory
 	reader    *frame.Reader
 	arrived   stream
-	reencoded []byte          // what was taken out of a frame, encoded anew
-	envs      []core.Envelope // of one frame, for reuse
+	reencoded []byte          // scratch buffer for checkRoundTrip
+	envs      []core.Envelope // messages of the current frame, reused across frames
 }
 
-// maxKinds is above every kind of message.
+// maxKinds is an exclusive upper bound on the values of core.MessageKind.
 const maxKinds = 32
 
-// laws are the tables that a network draws times from.
+// distributions holds the distributions from which the network draws durations.
 type distributions struct{ Redial, HalfOpen, Replay, StaleResponse choice.Distribution }
 
-// New makes the network of a run, to which processes have yet to be joined.
+// New returns a network without nodes. Call [Network.Join] to add them.
 func New(run Run, opts *config.Options) *Network {
 	net := &Network{run: run, opts: opts, times: distributions{choice.RedialDelays(opts.Lease), choice.HalfOpenDurations(opts.Lease), choice.ReplayDelays(opts.Lease), choice.StaleResponseDelays(opts.Lease)},
 		Delay: choice.MessageDelays(opts.Delay, opts.Lease), loseGroup: config.GroupNamed(opts.LoseKind),
 		reader: frame.NewReader(nil, frame.MaxBody)}
-	delays := map[string]choice.Distribution{} // looked up only
+	delays := map[string]choice.Distribution{} // never iterated, so its order cannot affect the run
 	for from := range net.Links {
 		for to := range net.Links[from] {
 			name := net.opts.DelayBetween(core.Seat(from), core.Seat(to))
@@ -73,14 +75,14 @@ func New(run Run, opts *config.Options) *Network {
 	return net
 }
 
-// Join gives the process of the next seat its place.
+// Join adds a node to the network. Nodes must be added in seat order.
 func (net *Network) Join(p *Process) { net.processes = append(net.processes, p) }
 
-// Send puts one envelope on its link. It leaves at once, or shares a frame with
-// what else goes there in the same turn, and leaves with the flush.
+// Send sends a message on its link. If Options.ShareFrames is set, the message may be buffered
+// until [Network.Flush] and share a frame with other messages to the same peer.
 func (net *Network) Send(env *core.Envelope) {
 	if int(env.To) >= len(net.processes) {
-		net.run.Fail("bounded-resources", "n%d sends %s to seat %d, which does not exist", env.From, oracle.Describe(env.Msg), env.To)
+		net.run.Fail("bounded-resources", "n%d sent %s to seat %d, which does not exist", env.From, oracle.Describe(env.Msg), env.To)
 		return
 	}
 	l := &net.Links[env.From][env.To]
@@ -108,14 +110,16 @@ func (net *Network) Send(env *core.Envelope) {
 	}
 }
 
-// Flush ends a turn: what it sent leaves.
+// Flush sends the frames that a node has buffered. It is called at the end of each event loop
+// iteration.
 func (net *Network) Flush(from uint8) {
 	for to := range net.processes {
 		net.Links[from][to].flush()
 	}
 }
 
-// Heal ends what holds messages up; cuts end by themselves.
+// Heal ends the faults that delay or block messages. It does not end partitions, which expire
+// separately.
 func (net *Network) Heal() {
 	net.BlockedUntil = [config.KindGroupEnd]int64{}
 	net.UnreachableUntil = [config.MaxNodes]int64{}
@@ -124,7 +128,10 @@ func (net *Network) Heal() {
 		for to := range net.Links[from] {
 			l := &net.Links[from][to]
 			net.LateUntil = max(net.LateUntil, l.CloggedUntil)
-			l.burst, l.freeAt, l.CloggedUntil, l.deadUntil = 0, 0, min(l.CloggedUntil, net.run.Now()), min(l.deadUntil, soon)
+			l.burst = 0
+			l.freeAt = 0
+			l.CloggedUntil = min(l.CloggedUntil, net.run.Now())
+			l.deadUntil = min(l.deadUntil, soon)
 			l.BlockedUntil = [config.KindGroupEnd]int64{}
 			l.SmallMTUUntil = 0
 			l.dropBacklog(soon)
@@ -133,7 +140,7 @@ func (net *Network) Heal() {
 	}
 }
 
-// stops reports whether a message is of a kind that doesn't pass now.
+// blocks reports whether all links currently drop messages of this kind.
 func (net *Network) blocks(msg core.Message) bool {
 	for g := range config.KindGroupEnd {
 		if net.run.Now() < net.BlockedUntil[g] && g.Has(msg) {
@@ -143,8 +150,8 @@ func (net *Network) blocks(msg core.Message) bool {
 	return false
 }
 
-// Arrive brings a frame to its addressee, if it is up and in reach. A frame from
-// an earlier process of either end is delivered like any other.
+// Arrive delivers a frame if its destination is running and reachable. The frame is delivered even
+// if the sender or the receiver has restarted since it was sent.
 func (net *Network) Arrive(p *Packet) {
 	run := net.run
 	l := &net.Links[p.From][p.To]
@@ -171,13 +178,14 @@ func (net *Network) Arrive(p *Packet) {
 	}
 	if p.Mark == Replayed {
 		net.run.Count(config.FaultReplay)
-		run.Line(trace.Network, l.to, "gets a message of n%d out of the archive", l.from)
+		run.Line(trace.Network, l.to, "receives a replayed message from n%d", l.from)
 	}
 	net.read(l, p)
 }
 
-// read takes frames out of what has arrived on a connection, as production does.
-// Bytes that are wrong end it; none of them may come through as a message (exact-recovery).
+// read decodes the received bytes with the production frame reader and delivers the messages.
+// Corrupt bytes must reset the connection. If they are decoded as a message, the exact-recovery
+// check fails.
 func (net *Network) read(l *Link, p *Packet) {
 	b := p.Frame
 	wrong := p.Mark == damaged || p.Mark == shortened
@@ -213,39 +221,39 @@ func (net *Network) read(l *Link, p *Packet) {
 	}
 }
 
-// judge looks at what the codec made of a frame. A frame that it rejects ends the
-// connection.
+// checkDecode verifies that the codec accepted an intact frame or rejected a corrupt one, and
+// reports whether to deliver the frame. Rejecting a corrupt frame resets the connection.
 func (net *Network) checkDecode(l *Link, err error, wrong bool) bool {
 	switch {
 	case err == nil && wrong:
-		net.run.Fail("exact-recovery", "n%d took a frame of n%d for a good one that was damaged on its way", l.to, l.from)
+		net.run.Fail("exact-recovery", "n%d accepted a frame from n%d that was corrupted in transit", l.to, l.from)
 	case err == nil:
 		return true
 	case !wrong:
-		net.run.Fail("exact-recovery", "n%d refused a frame that n%d sent and that arrived undamaged: %v", l.to, l.from, err)
+		net.run.Fail("exact-recovery", "n%d rejected an intact frame from n%d: %v", l.to, l.from, err)
 	default:
 		net.run.Count(config.FaultReject)
-		net.run.Line(trace.Network, l.to, "rejects a frame of n%d: %v", l.from, err)
+		net.run.Line(trace.Network, l.to, "rejects a frame from n%d: %v", l.from, err)
 		l.reset(seenByReceiver)
 	}
 	return false
 }
 
-// same reports whether the envelopes taken out of a frame are the ones that were
-// sent: encoded anew, they are the same bytes.
+// checkRoundTrip verifies that encoding the decoded messages again yields the bytes that were
+// received.
 func (net *Network) checkRoundTrip(l *Link, msgs []byte) bool {
 	net.reencoded = net.reencoded[:0]
 	for i := range net.envs {
 		net.reencoded = frame.AppendEnvelope(net.reencoded, &net.envs[i])
 	}
 	if !bytes.Equal(net.reencoded, msgs) {
-		net.run.Fail("exact-recovery", "n%d decoded a message of n%d, and it is not the one that was sent", l.to, l.from)
+		net.run.Fail("exact-recovery", "n%d decoded a message from n%d that differs from the message that was sent", l.to, l.from)
 		return false
 	}
 	return true
 }
 
-// deliver hands over the envelopes of a frame that was accepted.
+// deliver passes the decoded messages of a frame to the destination process.
 func (net *Network) deliver() {
 	for i := range net.envs {
 		net.run.Receive(&net.envs[i])
@@ -253,7 +261,7 @@ func (net *Network) deliver() {
 	clear(net.envs)
 }
 
-// Break lets the links of a node stay as faulty as they are, and more, or ends that.
+// Break sets whether the links to and from a node remain faulty during the liveness phase.
 func (net *Network) Break(seat core.Seat, broken bool) {
 	for o := range net.processes {
 		net.Links[o][seat].Broken = broken
@@ -261,7 +269,7 @@ func (net *Network) Break(seat core.Seat, broken bool) {
 	}
 }
 
-// Broken reports whether all links of a node to others are broken.
+// Broken reports whether all outgoing links of a node are permanently faulty.
 func (net *Network) Broken(seat core.Seat) bool {
 	for o := range net.processes {
 		if !net.Links[seat][o].Broken {
@@ -271,7 +279,7 @@ func (net *Network) Broken(seat core.Seat) bool {
 	return true
 }
 
-// stream is the bytes of a connection that have arrived.
+// stream is an io.Reader over the bytes received on a connection.
 type stream struct{ b []byte }
 
 // Read implements io.Reader.
@@ -284,14 +292,14 @@ func (s *stream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Cut stops a set of directed links for a while.
+// Cut is a network partition, defined by the set of directed links that it blocks.
 type Cut struct {
 	Name  string
 	Links [config.MaxNodes][config.MaxNodes]bool
 	Ended bool
 }
 
-// Begin lets a partition begin.
+// Begin starts the partition c.
 func (net *Network) Begin(c *Cut) {
 	for from := range c.Links {
 		for to, cutOff := range c.Links[from] {
@@ -302,7 +310,7 @@ func (net *Network) Begin(c *Cut) {
 	}
 }
 
-// End ends it.
+// End ends the partition c. It does nothing if c has already ended.
 func (net *Network) End(c *Cut) {
 	if c.Ended {
 		return
@@ -317,7 +325,8 @@ func (net *Network) End(c *Cut) {
 	}
 }
 
-// Between returns the cut of all links from a seat of one set to one of another.
+// Between returns a one-way partition that blocks all links from the nodes in from to the nodes in
+// to.
 func Between(name string, from, to core.SeatSet) *Cut {
 	c := &Cut{Name: name}
 	for i := range c.Links {
@@ -328,7 +337,8 @@ func Between(name string, from, to core.SeatSet) *Cut {
 	return c
 }
 
-// Around returns the cut of all links into and out of a set.
+// Around returns a partition that separates the nodes in inside from the other nodes, in both
+// directions.
 func Around(name string, inside, all core.SeatSet) *Cut {
 	c := Between(name, inside, all&^inside)
 	for i := range c.Links {

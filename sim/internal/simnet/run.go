@@ -7,20 +7,22 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Run is what a network needs of the run that it is part of.
+// Run is the interface through which the network uses the rest of the simulator.
 type Run interface {
-	Now() int64   // true time, ns
-	Healed() bool // all faults have ended, but on links that stay broken
+	Now() int64   // simulated time in nanoseconds
+	Healed() bool // whether fault injection has ended, except on permanently faulty links
 	Choose(id choice.Identity, kind choice.DecisionKind, odds choice.Odds) int
 
-	// Schedule brings a packet back, to Arrive, at a true time.
+	// Schedule arranges for p to be passed to [Network.Arrive] at the given simulated time.
 	Schedule(at int64, p *Packet)
-	// Receive hands a message over to the process at its addressee's seat.
+	// Receive delivers a message to the destination process.
 	Receive(env *core.Envelope)
-	// Lies reports whether a message must not leave, since its sender's state is wrong.
+	// HasDivergedData reports whether a message carries data from a state machine that the
+	// simulator made diverge. The network drops such messages.
 	HasDivergedData(env *core.Envelope) bool
-	// Meet tells of a message between processes of different builds, or of one that can't be
-	// sent between them.
+	// NoteVersionMismatch is called for a message between processes of different versions, and for
+	// a message that cannot be sent in the negotiated version. understood reports whether the
+	// message could be sent.
 	NoteVersionMismatch(from, to uint8, understood bool)
 
 	Count(f config.Fault)
@@ -29,19 +31,19 @@ type Run interface {
 	Fail(check, format string, args ...any)
 }
 
-// Process is what others see of the process at a seat.
+// Process is the state of a node's process that is visible to the network.
 type Process struct {
 	Up             bool
-	Life           uint32 // processes started so far
-	MaxVersion     byte   // the newest version of the process, or of the last one
-	ClusterVersion byte   // what the cluster speaks, as the process knows; 0: it hasn't said
+	Life           uint32 // number of times the node has started
+	MaxVersion     byte   // highest protocol version that the latest process supports
+	ClusterVersion byte   // cluster version known to the process, or 0 if not yet reported
 }
 
-// Packet is a frame on its way.
+// Packet is a frame in transit.
 type Packet struct {
 	From, To         uint8
-	FromLife, ToLife uint32 // of the processes at both ends when it was sent
-	Epoch            uint32 // of its connection
+	FromLife, ToLife uint32 // Process.Life of both nodes when the frame was sent
+	Epoch            uint32 // connection epoch when the frame was sent
 	Mark             Mark
 	Frame            []byte
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/frame"
 )
 
-// version is what both ends of a link speak; 0: that isn't enough for one of them, so there
-// is no connection.
+// version returns the highest protocol version that both ends of the link support. It returns 0 if
+// either end requires a higher version, in which case they cannot connect.
 func (l *Link) version() byte {
 	from, to := l.net.processes[l.from], l.net.processes[l.to]
 	if v := min(from.MaxVersion, to.MaxVersion); v >= max(from.ClusterVersion, to.ClusterVersion) {
@@ -15,7 +15,8 @@ func (l *Link) version() byte {
 	return 0
 }
 
-// says reports whether a message can be sent in the version of its link, and sets that.
+// setVersion sets env.Version to the link's protocol version and reports whether the message can be
+// encoded in that version.
 func (l *Link) setVersion(env *core.Envelope) bool {
 	env.Version = l.version()
 	encodable := env.Version != 0 && env.EncodableIn(env.Version)
@@ -25,6 +26,6 @@ func (l *Link) setVersion(env *core.Envelope) bool {
 	return encodable
 }
 
-// understands reports whether an undamaged frame is of the version that its link has now:
-// else its connection ended with a process that was of another build.
+// versionMatches reports whether an intact frame uses the link's current protocol version. If it
+// does not, one end has restarted with a different binary, which closed the frame's connection.
 func (l *Link) versionMatches(f []byte) bool { return f[frame.HeaderSize] == l.version() }

@@ -62,9 +62,9 @@ func newWires(d choice.Decider, change func(*config.Options)) *wires {
 	return w
 }
 
-const hop = int64(300 * time.Microsecond) // the constant law
+const hop = int64(300 * time.Microsecond) // the "constant" delay distribution
 
-// say sends a message from n0 to n1 that carries a number.
+// send sends a message from n0 to n1 that carries a number.
 func (w *wires) send(number int) { w.sendMessage(&core.Chosen{Commit: core.Instance(number)}) }
 
 func (w *wires) sendMessage(msg core.Message) {
@@ -83,7 +83,7 @@ func (w *wires) until(t int64) {
 	w.now = max(w.now, t)
 }
 
-// heard returns the numbers that n1 has received since the last time.
+// received returns the numbers that n1 has received since the last time.
 func (w *wires) received() []int {
 	numbers := w.inbox
 	w.inbox = nil

@@ -13,7 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Held is a value that disks held at an instance in one ballot, at any time.
+// A HeldValue is a value that some nodes durably accepted for one instance in one ballot, at any
+// time during the run.
 type HeldValue struct {
 	Instance uint64 `json:"instance"`
 	Ballot   string `json:"ballot"`
@@ -22,7 +23,8 @@ type HeldValue struct {
 	Chosen   bool   `json:"chosen"`
 }
 
-// Disputed lists what disks held at some instances, such as those that a failure speaks of.
+// Disputed returns the values that nodes durably accepted for the given instances, typically the
+// instances named in a failure. The result is never nil.
 func (t *Timeline) Disputed(instances []core.Instance) []HeldValue {
 	all := []HeldValue{}
 	g := t.w.Truth.Ghost
@@ -44,7 +46,7 @@ func (t *Timeline) Disputed(instances []core.Instance) []HeldValue {
 	return all
 }
 
-// clip cuts a long text.
+// clip truncates text to n runes and appends an ellipsis if it was longer.
 func clip(text string, n int) string {
 	if r := []rune(text); len(r) > n {
 		return string(r[:n]) + "…"
@@ -52,7 +54,8 @@ func clip(text string, n int) string {
 	return text
 }
 
-// words says what a value is.
+// describeSlot describes the value in s that has the given digest. If the value is unknown, it
+// returns the digest in hexadecimal.
 func describeSlot(s *oracle.Slot, digest uint64) string {
 	for k := range s.Values {
 		if s.Values[k].Digest == digest {

@@ -1,8 +1,8 @@
-// Package timeline collects what a person wants to see of a run: messages, who led and who held a
-// lease when, injected faults, the state of every node in memory and on disk, and, where nodes
-// disagree about a value, who had which one when.
+// Package timeline records a simulated run for display. It collects messages, periods of leadership
+// and leases, injected faults, and the in-memory and durable state of every node. If nodes disagree
+// about an instance, it also reports which node held which value.
 //
-// A [Timeline] listens where the trace does (listen.go) and looks at all nodes after every event
-// (look.go); dispute.go finds the value that a failure is about. "arakoon-sim show" prints and
-// draws it.
+// A [Timeline] receives the events of the trace (events.go) and samples all nodes after every event
+// (sample.go). dispute.go finds the values involved in a failure. The command "arakoon-sim show"
+// prints a timeline or renders it as a web page.
 package timeline

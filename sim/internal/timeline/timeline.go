@@ -10,9 +10,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Timeline is what happened in one run, to look at: it listens where the trace does
-// and looks at all nodes after every event. A run without one pays nothing for it.
-// All times are true time in ns; End -1 means that something had not ended.
+// A Timeline is the record of one run, for display. It receives the events of the trace and samples
+// all nodes after every event. Runs without a timeline do not incur this cost.
+//
+// All times are true time in nanoseconds. An End of -1 means that the span, message or call had not
+// ended when the run stopped.
 type Timeline struct {
 	Entries []trace.Event `json:"entries"`
 	Arrows  []Arrow       `json:"arrows"`
@@ -20,23 +22,32 @@ type Timeline struct {
 	Cuts    []Span        `json:"cuts"`
 	Calls   []Call        `json:"calls"`
 	Chosen  []Choice      `json:"chosen"`
-	Budget  []Span        `json:"budget"` // of losses: what the cluster has lost, and can still stand
-	Healed  int64         `json:"healed"` // when the liveness phase began; -1: it did not
-	End     int64         `json:"end"`
+	// Budget describes which nodes are unavailable and which further failures the cluster can
+	// tolerate.
+	Budget []Span `json:"budget"`
+	Healed int64  `json:"healed"` // start of the liveness phase, or -1 if it was not reached
+	End    int64  `json:"end"`
 
-	w           *cluster.World
-	sent        map[string][]int   // by message: arrows under way; looked up, never ranged over
-	last        map[string]int     // by message: its last arrow, whatever became of it
-	calls       []int              // by client: index of its open call; -1: none
-	current     []*cluster.Request // by client
+	w *cluster.World
+	// sent maps an encoded message to the indexes of its arrows in flight. It is never iterated.
+	sent map[string][]int
+	// last maps an encoded message to the index of its most recent arrow.
+	last map[string]int
+	// calls holds, for each client, the index in Calls of its latest call, or -1 if it has made
+	// none.
+	calls []int
+	// current holds each client's request in flight.
+	current     []*cluster.Request
 	links       [config.MaxNodes][config.MaxNodes]bool
 	voters      core.SeatSet
 	unavailable core.SeatSet
 	exceeded    bool
-	frozen      bool // the run has failed: what the rest of the event does to the nodes hides why
+	// frozen stops sampling once the run has failed, because later state changes would hide the
+	// cause of the failure.
+	frozen bool
 }
 
-// Arrow is one message on its way.
+// An Arrow is one transmission of a message between two nodes.
 type Arrow struct {
 	From int    `json:"from"`
 	To   int    `json:"to"`
@@ -44,33 +55,35 @@ type Arrow struct {
 	End  int64  `json:"end"`
 	Kind string `json:"kind"`
 	Text string `json:"text"`
-	Fate string `json:"fate"` // heard, lost, cut, unheard (its addressee was down or cut off), flying
+	// Fate is "heard" (received), "lost", "cut" (the link was down), "unheard" (arrived, but the
+	// destination was down or disconnected) or "flying" (in flight).
+	Fate string `json:"fate"`
 
-	Again bool `json:"again"` // a copy of a message
+	Again bool `json:"again"` // true for a duplicate or replayed message
 }
 
-// Span is something that lasts.
+// A Span is a time interval with a description.
 type Span struct {
 	Begin int64  `json:"begin"`
 	End   int64  `json:"end"`
-	Until int64  `json:"until"` // it would have ended by itself then; 0: not known
+	Until int64  `json:"until"` // scheduled expiry, or 0 if unknown
 	Text  string `json:"text"`
 }
 
-// Lane is one node.
+// A Lane is the history of one node.
 type Lane struct {
 	Name    string      `json:"name"`
-	Role    string      `json:"role"`  // voter, learner or witness, with its datacentre
-	Lives   []Span      `json:"lives"` // text: how it ended
+	Role    string      `json:"role"`  // voter, learner or witness, and the datacentre
+	Lives   []Span      `json:"lives"` // process lifetimes, with the kind of exit as text
 	Stops   []Span      `json:"stops"`
-	Leases  []Span      `json:"leases"` // while it would serve reads
-	Disk    []Span      `json:"disk"`   // while the disk was slow or full
-	Pending []Span      `json:"owes"`   // while a request waits for its answer
+	Leases  []Span      `json:"leases"` // periods in which the node held the master lease
+	Disk    []Span      `json:"disk"`   // periods in which the disk was slow or full
+	Pending []Span      `json:"owes"`   // periods in which a client request was pending
 	States  []LaneState `json:"states"`
 }
 
-// LaneState is a node's state from an event on. Everything before Durable is gone with
-// the process.
+// A LaneState is the state of a node from time At until its next state. Only the fields in Durable
+// survive a crash.
 type LaneState struct {
 	At       int64  `json:"at"`
 	Up       bool   `json:"up"`
@@ -81,8 +94,8 @@ type LaneState struct {
 	Applied  uint64 `json:"applied"`
 	Last     uint64 `json:"last"`
 	Waiting  string `json:"waiting"`
-	Excused  string `json:"excused"` // why it need not recover; "" if it must
-	PPM      int64  `json:"ppm"`     // by how much its clock errs
+	Exempt   string `json:"excused"` // why the node is not required to recover, or ""
+	PPM      int64  `json:"ppm"`     // clock drift in parts per million
 	Durable  struct {
 		Promised   string `json:"promised"`
 		Commit     uint64 `json:"commit"`
@@ -91,25 +104,26 @@ type LaneState struct {
 	} `json:"durable"`
 }
 
-// Call is one operation of a client.
+// A Call is one client operation.
 type Call struct {
 	Client  int    `json:"client"`
 	Begin   int64  `json:"begin"`
 	End     int64  `json:"end"`
-	Nodes   []int  `json:"nodes"` // it asked, in order
+	Nodes   []int  `json:"nodes"` // nodes that the client contacted, in order
 	Text    string `json:"text"`
-	Outcome string `json:"outcome"` // ok, unknown, refused, open
+	Outcome string `json:"outcome"` // "ok", "unknown", "refused" or "open"
 }
 
-// Choice is when a prefix of instances was chosen, by what disks held.
+// A Choice records the time at which all instances up to Instance were chosen, as computed from the
+// contents of the disks.
 type Choice struct {
 	At       int64  `json:"at"`
 	Instance uint64 `json:"instance"`
 }
 
-// Watch lets a timeline record the run from now on.
+// Watch attaches a new timeline to w and returns it. The timeline records all subsequent events.
 func Watch(w *cluster.World) *Timeline {
-	// Lists begin empty and not nil: that is how they are to look in JSON.
+	// The slices are non-nil so that they are encoded as [] instead of null in JSON.
 	t := &Timeline{w: w, sent: map[string][]int{}, last: map[string]int{}, Healed: -1,
 		Entries: []trace.Event{}, Arrows: []Arrow{}, Cuts: []Span{}, Calls: []Call{}, Chosen: []Choice{}, Budget: []Span{}}
 	for _, n := range w.Nodes {
@@ -120,8 +134,8 @@ func Watch(w *cluster.World) *Timeline {
 	return t
 }
 
-// Between returns the timeline without what is outside a part of the run, so that a
-// long run has a page that one can work with. to 0: until its end.
+// Between returns a copy of the timeline restricted to the interval from..to, which keeps the page
+// of a long run manageable. If to is 0, the interval extends to the end of the run.
 func (t *Timeline) Between(from, to int64) *Timeline {
 	if to <= 0 {
 		to = t.End
@@ -132,14 +146,15 @@ func (t *Timeline) Between(from, to int64) *Timeline {
 	p.Chosen = within(t.Chosen, func(c *Choice) bool { return c.At >= from && c.At <= to })
 	p.Calls = within(t.Calls, func(c *Call) bool { return c.Begin <= to && (c.End < 0 || c.End >= from) })
 	overlaps := func(s *Span) bool { return s.Begin <= to && (s.End < 0 || s.End >= from) }
-	p.Cuts, p.Budget = within(t.Cuts, overlaps), within(t.Budget, overlaps)
+	p.Cuts = within(t.Cuts, overlaps)
+	p.Budget = within(t.Budget, overlaps)
 	p.Lanes = nil
 	for _, l := range t.Lanes {
 		for _, spans := range []*[]Span{&l.Lives, &l.Stops, &l.Leases, &l.Disk, &l.Pending} {
 			*spans = within(*spans, overlaps)
 		}
 		k := 0
-		l.States = within(l.States, func(s *LaneState) bool { // and the one that holds at from
+		l.States = within(l.States, func(s *LaneState) bool { // includes the state in effect at time from
 			k++
 			return s.At <= to && (k == len(l.States) || l.States[k].At > from)
 		})
@@ -158,8 +173,9 @@ func within[T any](all []T, in func(*T) bool) []T {
 	return out
 }
 
-// Picture writes porcupine's page of the part of the history that has no order, and
-// returns the calls of that part; nothing if the whole has one.
+// VisualizeHistory writes Porcupine's HTML visualization of the non-linearizable part of the client
+// history, and returns the calls in that part. If the history is linearizable, it writes nothing
+// and returns no calls.
 func (t *Timeline) VisualizeHistory(to io.Writer) ([]Call, error) {
 	report := model.Check(t.w.History.Ops, cluster.MaxSearchSteps)
 	var calls []Call

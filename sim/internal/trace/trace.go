@@ -1,27 +1,27 @@
-// Package trace has the events that a run reports. The readable trace, the timeline of a failure
-// and its page are made of the same ones.
+// Package trace defines the events that a simulation run reports. The text trace, the timeline of a
+// failure and its HTML page are all built from these events.
 package trace
 
-// Event is one thing that happened.
+// Event is one entry in the trace of a run.
 type Event struct {
-	At   int64    `json:"at"`   // true time, ns since the run began
-	Node int      `json:"node"` // a seat; -1: about no single node
+	At   int64    `json:"at"`   // simulated time, in nanoseconds since the start of the run
+	Node int      `json:"node"` // node index, or -1 for a cluster-wide event
 	Kind Kind     `json:"kind"`
 	Text string   `json:"text"`
 	Exit ExitKind `json:"ending,omitempty"`
 }
 
-// Kind says what an event is about.
+// Kind is the category of an event.
 type Kind string
 
-// The kinds of events.
+// The event categories.
 const (
 	Message Kind = "message"
-	Action  Kind = "action"  // of the spec
-	Process Kind = "process" // starts, ends, stops
-	Fault   Kind = "fault"   // of a slot, or a partition that ends
-	Job     Kind = "job"     // work beside a node's loop
-	Network Kind = "network" // connections and frames
+	Action  Kind = "action"  // an action of the TLA+ specification
+	Process Kind = "process" // a process starts, exits or pauses
+	Fault   Kind = "fault"   // a fault is injected or ends
+	Job     Kind = "job"     // a background job completes
+	Network Kind = "network" // a connection or frame event
 	Disk    Kind = "disk"
 	Clock   Kind = "clock"
 	Client  Kind = "client"
@@ -29,15 +29,15 @@ const (
 	Failure Kind = "failure"
 )
 
-// Kinds lists all kinds.
+// Kinds returns all event categories.
 func Kinds() []Kind {
 	return []Kind{Message, Action, Process, Fault, Job, Network, Disk, Clock, Client, World, Failure}
 }
 
-// Ending says how a process ended; "" for an event that ends none.
+// ExitKind describes how a process exited. It is empty for events that are not process exits.
 type ExitKind string
 
-// The ways in which a process ends.
+// The ways in which a process can exit.
 const (
 	PowerLoss  ExitKind = "power"
 	Crash      ExitKind = "crash"

@@ -1,10 +1,11 @@
-// Package watchers has the simulator's clients that follow a prefix. They run the code of production on both
-// sides (changefeed.Index, changefeed.Watcher, watch.Receiver), on any node, in messages of any size. They are
-// slow at times, lose their connections, and go on elsewhere. Check told-once judges what they hear.
+// Package watchers simulates clients that watch a key prefix. They run the production code of both
+// server and client (changefeed.Index, changefeed.Watcher and watch.Receiver) against random nodes
+// and with random message sizes. Watchers occasionally stall, lose their connection and resume on
+// another node. The told-once check verifies the changes that they receive.
 //
-// A node does nothing for a watcher, and so a run is the same with and without them: they act between its
-// events, and their choices are a named stream of the seed.
+// Watchers do not affect the nodes, so a run is identical with and without them. They run between
+// simulator events and use their own random streams.
 //
-//	crowd.go     the watchers of a run, and when they act
-//	watcher.go   one of them, and its connection
+//	group.go     the set of watchers and their scheduling
+//	watcher.go   a single watcher and its connection
 package watchers

@@ -12,32 +12,32 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// Watcher is a client that follows a prefix.
+// Watcher is a simulated client that watches a key prefix.
 type Watcher struct {
-	Flaky  bool          // it pauses, loses messages and leaves nodes by chance
-	Prefer *cluster.Node // the node that it asks next; nil: any
+	Flaky  bool          // whether the watcher randomly stalls, loses messages and disconnects
+	Prefer *cluster.Node // node to connect to next, or nil for a random node
 
-	Token                        watch.ResumeToken // of its last batch
-	Changes, Resets, Connections int               // so far
+	Token                        watch.ResumeToken // resume token of the last batch
+	Changes, Resets, Connections int               // totals since the start of the run
 
 	group        *Group
 	name, prefix string
 	rng          *choice.Stream
 	receiver     *watch.Receiver
 	checker      *oracle.WatchChecker
-	due          int64       // true time at which it acts next
-	conn         *connection // nil: it has none
+	due          int64       // simulated time of the next step
+	conn         *connection // nil while disconnected
 }
 
-// connection is a watch as its node has it. It is the changefeed.Store of its cursor.
+// connection is the server side of a watch. It implements changefeed.Store for its cursor.
 type connection struct {
 	process
 	cursor        *changefeed.Watcher
 	subscription  *changefeed.Subscription
 	doubts        uint64
 	maxBytes      int
-	ready         bool  // the index has woken it, or it has more to send
-	lastMessageAt int64 // true time of its last message
+	ready         bool  // whether the cursor may have changes to send
+	lastMessageAt int64 // simulated time of the last message
 }
 
 func newWatcher(c *Group, name, prefix string) *Watcher {
@@ -45,7 +45,7 @@ func newWatcher(c *Group, name, prefix string) *Watcher {
 		receiver: watch.NewReceiver(watch.ResumeToken{}), checker: oracle.NewWatchChecker(c.effects, prefix)}
 }
 
-// Node returns the node that serves the watcher, or nil.
+// Node returns the node that the watcher is connected to, or nil.
 func (w *Watcher) Node() *cluster.Node {
 	if w.conn == nil {
 		return nil
@@ -53,10 +53,11 @@ func (w *Watcher) Node() *cluster.Node {
 	return w.conn.node
 }
 
-// oneIn is true one time in n, for a fickle watcher.
+// oneIn returns true with probability 1/n if the watcher is flaky, and false otherwise.
 func (w *Watcher) oneIn(n int) bool { return w.Flaky && w.rng.Below(n) == 0 }
 
-// act takes some messages, or looks for a node.
+// act runs one step of the watcher, which connects, disconnects, stalls or receives up to eight
+// messages.
 func (w *Watcher) act() {
 	world := w.group.w
 	lease := int64(world.Opts.Lease)
@@ -64,7 +65,7 @@ func (w *Watcher) act() {
 	switch c := w.conn; {
 	case c == nil:
 		w.connect()
-	case !serves(c.process) || c.node.Replica.Reads().Freshness().Doubts != c.doubts || w.oneIn(40):
+	case !serves(c.process) || c.node.Replica.Reads().Freshness().Mismatches != c.doubts || w.oneIn(40):
 		w.disconnect()
 	case c.node.PausedUntil > world.Now:
 		if world.Now > c.lastMessageAt+lease {
@@ -79,8 +80,8 @@ func (w *Watcher) act() {
 	}
 }
 
-// serves reports whether a process serves watchers. As with other clients, none hears what a store says that
-// the simulator has made diverge.
+// serves reports whether process p can serve watchers. A state machine that the simulator made
+// diverge is hidden from watchers, as it is from other clients.
 func serves(p process) bool {
 	n := p.node
 	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
@@ -99,13 +100,13 @@ func (w *Watcher) connect() {
 	}
 	f := n.Replica.Reads().Freshness()
 	from := w.receiver.Resume()
-	c := &connection{process: p, cursor: changefeed.NewWatcher(w.prefix, from, f.Cluster), doubts: f.Doubts,
+	c := &connection{process: p, cursor: changefeed.NewWatcher(w.prefix, from, f.Cluster), doubts: f.Mismatches,
 		maxBytes: choice.Pick(w.rng, 9, 100, 2<<10, 32<<10), ready: true, lastMessageAt: world.Now}
 	c.advance(w.group)
 	c.subscription = w.group.indexOf(p).Subscribe(w.prefix, func() { c.ready = true })
 	w.conn = c
 	w.Connections++
-	world.Line(trace.Client, n.Id(), "%s follows %q from instance %d", w.name, w.prefix, from.Instance)
+	world.Line(trace.Client, n.Id(), "%s watches %q from instance %d", w.name, w.prefix, from.Instance)
 }
 
 func (w *Watcher) disconnect() {
@@ -113,7 +114,8 @@ func (w *Watcher) disconnect() {
 	w.conn = nil
 }
 
-// take has the node make a message, and receives it unless the connection breaks.
+// receive generates the next message on the server side and passes it to the client, unless the
+// connection fails.
 func (w *Watcher) receive() {
 	c := w.conn
 	message, more, err := c.cursor.Next(c, w.group.indexOf(c.process).Poll(c.subscription), c.maxBytes)
@@ -128,7 +130,7 @@ func (w *Watcher) receive() {
 	}
 	batches, err := w.receiver.Receive(message)
 	if err != nil {
-		w.report(oracle.Violated("told-once", "can't read a message: %v", err))
+		w.report(oracle.Violated("told-once", "cannot decode a message: %v", err))
 	}
 	for _, b := range batches {
 		w.handleBatch(b)
@@ -154,7 +156,8 @@ func (w *Watcher) report(v *oracle.Violation) {
 	}
 }
 
-// advance does what a host does after a Flush, and reports whether the connection has something to send.
+// advance updates the change feed index, as a server does after each Flush, and reports whether the
+// connection has data to send.
 func (c *connection) advance(group *Group) bool {
 	group.indexOf(c.process).Advance(c.History(), c.node.Replica.Reads().Freshness().Applied)
 	return c.ready
@@ -163,9 +166,10 @@ func (c *connection) advance(group *Group) bool {
 // History implements changefeed.Store.
 func (c *connection) History() *changefeed.History { return c.node.Machine.History() }
 
-var errApplying = errors.New("the store is ahead of what is published")
+var errApplying = errors.New("store has applied instances that are not yet visible to readers")
 
-// View implements changefeed.Store. Asking the Replica for a view would change what it does.
+// View implements changefeed.Store. It bypasses the Replica, because requesting a view from the
+// Replica would change the course of the run.
 func (c *connection) View() (changefeed.View, error) {
 	if c.node.Machine.Applied() != c.node.Replica.Reads().Applied() {
 		return nil, errApplying

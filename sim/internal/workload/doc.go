@@ -1,7 +1,8 @@
-// Package workload draws what the simulated clients ask for: one operation after the other, by
-// the run's choices.
+// Package workload generates the operations of simulated clients from the random choices of a run.
 //
-// workload.go has the operations that touch one key or a few, wide.go larger and stranger ones,
-// mixed.go sequences of any steps, users.go identities and changes of users;
-// strength.go says which state a query wants.
+//	workload.go      basic operations on keys and ranges
+//	wide.go          large values and less common operations
+//	mixed.go         sequences of random updates
+//	users.go         client identities and user management
+//	consistency.go   consistency levels of queries
 package workload

@@ -2,8 +2,8 @@ package workload
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// mixed is a sequence of any steps, in any order; one in three comes to nothing at its end.
-// The operations of the other kinds have a point, and so leave out what nobody thought of.
+// mixed returns a sequence of random updates. One in three sequences ends with a failing assertion.
+// Random sequences cover combinations that the hand-written operations miss.
 func (d *draw) mixed() Operation {
 	kinds := plainSteps
 	if d.opts.Ranges {
@@ -19,8 +19,8 @@ func (d *draw) mixed() Operation {
 	return sequenceOf(all...)
 }
 
-// anyStep is what a sequence may consist of. Only the first plainSteps of them leave keys
-// alone that aren't named, which makes histories cheaper to judge.
+// anyStep lists the updates that a random sequence can contain. The first plainSteps entries affect
+// only a single key, which makes linearizability checking cheaper.
 var anyStep = [...]func(d *draw, key string) command.Update{
 	func(d *draw, key string) command.Update { return command.Set{Key: key, Value: d.value()} },
 	func(d *draw, key string) command.Update { return command.Delete{Key: key} },

@@ -7,17 +7,19 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// Admin is the user that clients add first. It asks for most changes of users.
+// Admin is the name of the first user that clients create. Most user management requests are sent
+// as this user.
 const Admin = "u0"
 
 var userNames = [...]string{Admin, "u1", "u2", command.Anonymous}
 
-// startEvery is after how many operations a client begins anew: its start may have come to
-// nothing, or have been undone.
+// startEvery is the number of operations after which a client repeats its user setup, because the
+// setup may have failed or been undone.
 const startEvery = 30
 
-// withUsers draws an operation of a run in which clients have identities. Each client begins by
-// giving its own user a role, so that most of what it asks for is allowed.
+// withUsers returns the next operation in a run with authenticated clients. Each client first
+// creates its own user and grants it write access, so that most of its later requests are
+// permitted.
 func (d *draw) withUsers() Operation {
 	own := userNames[(int(d.client)+1)%len(userNames)]
 	start := [...]command.Update{command.AddUser{Name: Admin}, command.AddUser{Name: own},
@@ -32,7 +34,8 @@ func (d *draw) withUsers() Operation {
 	return d.operation().As(d.mostly([...]string{own, Admin}[d.below(2)]))
 }
 
-// As returns the operation with the name of its caller, as a host would give it.
+// As returns the operation wrapped with the name of the calling user, as the server does after
+// authentication.
 func (op Operation) As(user string) Operation {
 	switch {
 	case user == command.Anonymous:
@@ -44,7 +47,7 @@ func (op Operation) As(user string) Operation {
 	return op
 }
 
-// mostly returns the name, or one time in four any.
+// mostly returns name, except that one call in four returns a random user.
 func (d *draw) mostly(name string) string {
 	if d.below(4) != 1 {
 		return name
@@ -54,12 +57,13 @@ func (d *draw) mostly(name string) string {
 
 func (d *draw) user() string { return userNames[d.below(len(userNames))] }
 
-// userOperation changes users, roles or tokens, or lists them.
+// userOperation returns an operation that lists users or changes users, roles or tokens.
 func (d *draw) userOperation(caller string) Operation {
 	switch d.below(12) {
 	case 0:
 		return d.weaken(Operation{Query: command.ListUsers{}})
-	case 1: // in an open cluster another than Admin may be the first
+	case 1:
+		// If the cluster has no users yet, this can make a user other than Admin the first user.
 		return Operation{Update: command.AddUser{Name: caller}}
 	case 2, 3:
 		return Operation{Update: command.AddUser{Name: d.user()}}
@@ -76,7 +80,8 @@ func (d *draw) userOperation(caller string) Operation {
 	}
 }
 
-// grant draws a role on one key and those that begin with it, on all of the clients, or on all.
+// grant returns a random role whose prefix is a single key, the common prefix of all workload keys,
+// or empty.
 func (d *draw) grant() command.Grant {
 	key := d.key()
 	return command.Grant{Role: command.RoleRead + command.Role(d.below(3)), Prefix: [...]string{key, key, "k", ""}[d.below(4)]}

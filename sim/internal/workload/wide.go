@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// wideKinds touch one key, or a few, in all the ways that plainKinds don't;
-// wideRangeKinds are what ties all keys together, likewise.
+// wideKinds lists the additional operations on individual keys that Options.Wide enables.
+// wideRangeKinds also requires Options.Ranges.
 var wideKinds = []func(*draw) Operation{
 	(*draw).large, (*draw).empty, (*draw).multiGetAll, (*draw).assertExists, (*draw).assertAlone, (*draw).failLate, (*draw).undo,
 	(*draw).nested, (*draw).setIfAbsent, (*draw).confirmAgain, (*draw).large, (*draw).set, (*draw).get, (*draw).get,
@@ -19,7 +19,7 @@ var wideRangeKinds = []func(*draw) Operation{
 	(*draw).deleteThenSet, (*draw).call, (*draw).call, (*draw).callUnknown, (*draw).count,
 }
 
-// kinds are the operations that clients draw from.
+// operationKinds returns the operation generators that the options enable.
 func operationKinds(o *config.Options) []func(*draw) Operation {
 	kinds := plainKinds
 	if o.Ranges {
@@ -45,7 +45,7 @@ func (d *draw) large() Operation {
 	return Operation{Update: command.Set{Key: d.key(), Value: append(bytes.Repeat([]byte{'#'}, size), d.value()...)}}
 }
 
-// empty writes a value of no bytes, which is not the same as none.
+// empty writes an empty value, which is different from deleting the key.
 func (d *draw) empty() Operation {
 	return Operation{Update: command.Set{Key: d.key(), Value: []byte{}}}
 }
@@ -56,25 +56,26 @@ func (d *draw) multiGetAll() Operation {
 
 func (d *draw) assertExists() Operation { return Operation{Query: command.AssertExists{Key: d.key()}} }
 
-// assertAlone is an assertion as an update.
+// assertAlone returns an assertion that is submitted as an update instead of a query.
 func (d *draw) assertAlone() Operation {
 	key := d.key()
 	return Operation{Update: command.Assert{Key: key, Value: d.expectedValue(key)}}
 }
 
-// failLate writes, deletes, and then deletes what is gone: nothing of it may be seen.
+// failLate returns a sequence that sets a key and then deletes it twice. The second delete fails,
+// so the sequence must have no visible effect.
 func (d *draw) failLate() Operation {
 	key := d.key()
 	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.Delete{Key: key}, command.Delete{Key: key})
 }
 
-// undo leaves nothing behind, and succeeds.
+// undo returns a sequence that sets a key and then removes it. The sequence succeeds.
 func (d *draw) undo() Operation {
 	key := d.key()
 	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.AssertExists{Key: key}, command.Replace{Key: key})
 }
 
-// deeper is a sequence in a sequence in a sequence, of which the inmost may fail.
+// nested returns three nested sequences. The innermost contains an assertion that may fail.
 func (d *draw) nested() Operation {
 	key := d.key()
 	inner := command.Sequence{Updates: []command.Update{command.Nop{}, command.Assert{Key: key, Value: d.expectedValue(key)}}}
@@ -86,7 +87,7 @@ func (d *draw) setIfAbsent() Operation {
 	return Operation{Update: command.TestAndSet{Key: d.key(), Expected: command.None, Wanted: command.Some(d.value())}}
 }
 
-// confirmAgain confirms what may be there already.
+// confirmAgain returns a Confirm of the value that the client last saw, which may be a no-op.
 func (d *draw) confirmAgain() Operation {
 	key := d.key()
 	if known := d.expectedValue(key); known.Some {
@@ -95,7 +96,7 @@ func (d *draw) confirmAgain() Operation {
 	return Operation{Update: command.Confirm{Key: key, Value: d.value()}}
 }
 
-// bound draws an end of a range.
+// bound returns a random range bound.
 func (d *draw) bound() command.Bound {
 	switch d.below(4) {
 	case 0:
@@ -128,27 +129,28 @@ func (d *draw) firstWithPrefix() Operation {
 	return Operation{Query: command.PrefixKeys{Prefix: key[:min(len(key), d.below(3))], Max: d.limit()}}
 }
 
-// assertRange wants that hardly anything is there, writes, and wants the same again:
-// such an assertion doesn't see what its own sequence wrote.
+// assertRange returns a sequence that asserts the keys under a prefix, writes a key, and repeats
+// the assertion. This tests that a range assertion does not see the writes of its own sequence.
 func (d *draw) assertRange() Operation {
 	key := d.key()
 	wanted := command.AssertRange{Prefix: key, Keys: [][]string{nil, {key}}[d.below(2)]}
 	return sequenceOf(wanted, command.Set{Key: d.key(), Value: d.value()}, wanted)
 }
 
-// moveAll deletes everything and writes one key, in one step.
+// moveAll returns a sequence that atomically deletes all keys and writes one key.
 func (d *draw) moveAll() Operation {
 	return sequenceOf(command.DeletePrefix{Prefix: ""}, command.Set{Key: d.key(), Value: d.value()})
 }
 
-// deleteThenSet sets, deletes the prefix, and sets again: the first stays.
+// deleteThenSet returns a sequence that sets a key, deletes all workload keys by prefix, and sets
+// another key.
 func (d *draw) deleteThenSet() Operation {
 	key := d.key()
 	return sequenceOf(command.Set{Key: key, Value: d.value()}, command.DeletePrefix{Prefix: "k"}, command.Set{Key: d.key(), Value: d.value()})
 }
 
-// call calls the user function; without an argument, or on an absent key, it fails
-// half way.
+// call returns a call of the user function "move". The call fails if its argument is invalid or the
+// source key does not exist.
 func (d *draw) call() Operation {
 	return Operation{Update: d.move(d.key())}
 }
@@ -164,8 +166,9 @@ func (d *draw) move(from string) command.Update {
 	return command.UserFunction{Name: "move", Arg: arg}
 }
 
-// callUnknown calls what no node has, or what fails in a way that ends the connection, behind
-// a write that may not be seen. The first does not enter the log.
+// callUnknown returns a sequence in which a write is followed by a failing function call, so the
+// write must not become visible. The function is either unregistered, in which case the update
+// never enters the log, or fails with an error that closes the connection.
 func (d *draw) callUnknown() Operation {
 	call := command.UserFunction{Name: "nobody registered it", Arg: command.None}
 	write := command.Set{Key: d.key(), Value: d.value()}

@@ -12,38 +12,41 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Workload draws what clients ask for. Values are unique, so that a read says
-// which write it saw, but for locks; keys are few and skewed, so that clients collide.
+// Workload generates client operations. Written values are unique, except for locks and empty
+// values, so the result of a read identifies the write that it observed. Keys are drawn from a
+// small, skewed set to provoke conflicts between clients.
 type Workload struct {
 	opts   *config.Options
 	choose Choose
 }
 
-// Choose makes a choice of the run.
+// Choose is the function through which a Workload makes its random choices.
 type Choose func(id choice.Identity, kind choice.DecisionKind, odds choice.Odds) int
 
-// New returns the workload of a run.
+// New returns a Workload that uses the given options and source of choices.
 func New(opts *config.Options, choose Choose) Workload { return Workload{opts, choose} }
 
-// Operation is one thing that a client wants: an update or a query.
+// Operation is a client request. Either Update or Query is set.
 type Operation struct {
 	Update      command.Update
 	Query       command.Query
-	Consistency Consistency   // of a query
-	Stamp       core.Instance // of one that is AtLeast
+	Consistency Consistency   // only used for queries
+	Stamp       core.Instance // minimum applied index of an AtLeast query
 }
 
-// draw is one client operation being drawn: it numbers its decisions.
+// draw holds the state for generating one operation. Its counters give each decision a distinct
+// identity.
 type draw struct {
 	Workload
-	seen   map[string]command.Option // what the client knows of keys
+	seen   map[string]command.Option // last value that the client saw for each key
 	client uint8
 	n      uint32
 	keys   uint32
 	args   uint32
 }
 
-// Draw draws the n-th operation of a client.
+// Draw returns the n-th operation of a client. seen holds the last value that the client saw for
+// each key.
 func (wl Workload) Draw(client uint8, n uint32, seen map[string]command.Option) Operation {
 	d := &draw{Workload: wl, seen: seen, client: client, n: n}
 	if wl.opts.Users > 0 {
@@ -52,7 +55,7 @@ func (wl Workload) Draw(client uint8, n uint32, seen map[string]command.Option) 
 	return d.operation()
 }
 
-// operation draws one on keys.
+// operation returns a random operation on keys, as opposed to users.
 func (d *draw) operation() Operation {
 	kinds := operationKinds(d.opts)
 	id := choice.Identity{A: d.client, N: d.n}
@@ -65,7 +68,8 @@ func (d *draw) operation() Operation {
 	return d.weaken(kinds[d.choose(id, choice.DecideClientOp, choice.Always(len(kinds)-1))](d))
 }
 
-// KindNames are what the kinds of operations come to, each drawn once as mild as it can be.
+// KindNames returns the command name of each enabled operation generator, in the order in which
+// decisions index them.
 func KindNames(o *config.Options) (list []string) {
 	defaults := Workload{o, func(choice.Identity, choice.DecisionKind, choice.Odds) int { return 0 }}
 	for _, draws := range operationKinds(o) {
@@ -79,8 +83,8 @@ func KindNames(o *config.Options) (list []string) {
 	return list
 }
 
-// plainKinds touch one key, or a few; rangeKinds are what they are plus what ties
-// all keys together, which makes histories dearer to judge.
+// plainKinds lists the operations on a single key. rangeKinds adds operations on multiple keys and
+// ranges, which make linearizability checking more expensive.
 var plainKinds = []func(*draw) Operation{
 	(*draw).nop, (*draw).set, (*draw).set, (*draw).set, (*draw).get, (*draw).get, (*draw).get, (*draw).delete,
 	(*draw).testAndSet, (*draw).replace, (*draw).confirm, (*draw).exists, (*draw).assert, (*draw).swap, (*draw).set, (*draw).get,
@@ -90,7 +94,8 @@ var rangeKinds = append(append([]func(*draw) Operation{}, plainKinds...),
 	(*draw).sequence, (*draw).failing, (*draw).multiGet, (*draw).rangeEntries, (*draw).reverse, (*draw).prefix,
 	(*draw).deletePrefix, (*draw).count)
 
-// key draws a key: the lower of two draws, so that low ones are hot.
+// key returns a random key. It uses the lower of two random indexes, so the first keys are the most
+// frequent.
 func (d *draw) key() string {
 	k := d.opts.Keys
 	for range 2 {
@@ -100,9 +105,9 @@ func (d *draw) key() string {
 	return keyName(d.opts, k)
 }
 
-// keyName returns key number k. Long ones begin alike, for about as long as the store
-// keeps the beginning of a key in a page. Of odd ones many are the beginning of others,
-// and what follows may be any byte.
+// keyName returns the key with index k. Long keys share a prefix that is about as long as the part
+// of a key that the store keeps inline in a page. Binary keys are often prefixes of each other and
+// contain the bytes 0x00 and 0xff.
 func keyName(o *config.Options, k int) string {
 	switch {
 	case o.BinaryKeys && o.LongKeys:
@@ -118,8 +123,7 @@ func keyName(o *config.Options, k int) string {
 	}
 }
 
-// binarySuffix writes k + 1 in as many digits as it takes, of three that are the lowest byte,
-// a common one and the highest.
+// binarySuffix encodes k in bijective base 3, using the bytes 0xff, 0x00 and 'k' as digits.
 func binarySuffix(k int) (end string) {
 	for ; k > 0; k = (k - 1) / 3 {
 		end += string([]byte{"\xff\x00k"[(k-1)%3]})
@@ -127,13 +131,13 @@ func binarySuffix(k int) (end string) {
 	return end
 }
 
-// below draws a number in [0, n).
+// below returns a random number in [0, n).
 func (d *draw) below(n int) int {
 	d.args++
 	return d.choose(choice.Identity{A: d.client, N: d.n, M: d.args}, choice.DecideClientArg, choice.Odds{PPM: choice.Million - choice.Million/n, Outcomes: n - 1})
 }
 
-// value makes a value that no other operation writes.
+// value returns a value that is unique to this operation.
 func (d *draw) value() []byte {
 	d.args++
 	v := fmt.Appendf(nil, "c%d.%d.%d", d.client, d.n, d.args)
@@ -143,10 +147,12 @@ func (d *draw) value() []byte {
 	return v
 }
 
-// valueSizes are where something ends: what a leaf holds of a value, a page, and a slab of memory.
+// valueSizes lists value lengths around the store's size limits: the inline value limit of a leaf,
+// the page size, and the memtable slab size.
 var valueSizes = [...]int{511, 512, 513, 700, 1024, 1270, 2048, 4095, 4096, 4097, 8191, 8192, 8193}
 
-// guess draws what a key might hold: a value that this client wrote before, or none.
+// expectedValue returns a value for a conditional operation to compare with. It is usually the last
+// value that the client saw for key, and otherwise None.
 func (d *draw) expectedValue(key string) command.Option {
 	if known := d.seen[key]; known.Some && d.below(4) != 0 {
 		return known
@@ -154,8 +160,9 @@ func (d *draw) expectedValue(key string) command.Option {
 	return command.None
 }
 
-// lock takes a lock, or gives it back: what tells two holders apart is only that no
-// more than one of them was told that it has it.
+// lock returns an operation that acquires or releases a lock. All clients send identical bytes, so
+// only the responses distinguish them, and at most one client may be reported to have acquired the
+// lock.
 func (d *draw) lock() Operation {
 	key := d.key()
 	if d.below(2) == 0 {
@@ -198,7 +205,7 @@ func (d *draw) assert() Operation {
 	return Operation{Query: command.Assert{Key: key, Value: d.expectedValue(key)}}
 }
 
-// swap is a sequence on one key, with a test that may fail.
+// swap returns a compare-and-swap, expressed as a sequence of an assertion and a write.
 func (d *draw) swap() Operation {
 	key := d.key()
 	return Operation{Update: command.Sequence{Updates: []command.Update{
@@ -207,7 +214,7 @@ func (d *draw) swap() Operation {
 	}}}
 }
 
-// sequence writes two keys in one step, nested.
+// sequence returns a nested sequence that atomically writes two keys.
 func (d *draw) sequence() Operation {
 	return Operation{Update: command.Sequence{Updates: []command.Update{
 		command.Set{Key: d.key(), Value: d.value()},
@@ -215,7 +222,7 @@ func (d *draw) sequence() Operation {
 	}}}
 }
 
-// failing writes and then fails: nothing of it may ever be seen.
+// failing returns a sequence that writes a key and then fails. The write must never become visible.
 func (d *draw) failing() Operation {
 	return Operation{Update: command.Sequence{Updates: []command.Update{
 		command.Set{Key: d.key(), Value: d.value()},
@@ -239,7 +246,8 @@ func (d *draw) prefix() Operation {
 	return Operation{Query: command.PrefixKeys{Prefix: "k", Max: -1}}
 }
 
-// deletePrefix removes one key, or all of them.
+// deletePrefix returns a prefix deletion that covers either one key and its extensions, or all
+// workload keys.
 func (d *draw) deletePrefix() Operation {
 	if d.below(3) != 1 {
 		return Operation{Update: command.DeletePrefix{Prefix: d.key()}}

@@ -1,5 +1,5 @@
-// Package mutant has the switches that cmd/internal/mutate writes into a copy of the
-// sources. One change at most is on in a process.
+// Package mutant provides the run-time switches that cmd/internal/mutate inserts into instrumented
+// copies of the sources. At most one mutation is enabled per process.
 package mutant
 
 import (
@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Variable names the change to make, by its number.
+// Variable is the environment variable that holds the number of the mutation to enable.
 const Variable = "ARAKOON_MUTANT"
 
 var active = fromEnvironment()
@@ -15,23 +15,24 @@ var active = fromEnvironment()
 func fromEnvironment() int {
 	n, err := strconv.Atoi(os.Getenv(Variable))
 	if err != nil {
-		return 0 // none: their numbers begin at 1
+		return 0 // enables nothing, because mutations are numbered from 1
 	}
 	return n
 }
 
-// On reports whether change n is to be made.
+// On reports whether mutation n is enabled.
 func On(n int) bool { return n == active }
 
-// Not reports whether it isn't: what is behind it is left out then.
+// Not reports whether mutation n is disabled. It guards code that the mutation removes.
 func Not(n int) bool { return n != active }
 
-// Integer is what has a next one.
+// Integer is a constraint that permits the signed and unsigned integer types.
 type Integer interface {
 	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64
 }
 
-// One is the 1 that is added to an x or taken off it, and 0 as change n.
+// One returns 1, or 0 if mutation n is enabled. It is used to drop the constant from x + 1 or x -
+// 1. The second argument only determines the result type.
 func One[T Integer](n int, _ T) T {
 	if n == active {
 		return 0

@@ -98,11 +98,11 @@ func (c *checker) predict(r *wire.Request) response {
 		result := c.apply(r.Update)
 		return response{data: string(wire.AppendResult(nil, r.Op, result)), closed: result.Code.Closes()}
 	}
-	answer := command.Refused(command.CodeInconsistentRead, wire.MsgNotFresh)
+	result := command.Refused(command.CodeInconsistentRead, wire.MsgNotFresh)
 	if r.Consistency.Strictness != wire.AtLeast || r.Consistency.Stamp < futureStamp {
-		answer = c.model.Query(r.Query)
+		result = c.model.Query(r.Query)
 	}
-	return response{data: string(wire.AppendQueryResult(nil, r.Op, answer)), closed: answer.Code.Closes()}
+	return response{data: string(wire.AppendQueryResult(nil, r.Op, result)), closed: result.Code.Closes()}
 }
 
 func (c *checker) apply(u command.Update) command.Result {

@@ -74,7 +74,7 @@ func startServer(t *testing.T, v variant, clusterID string) *server {
 	_, err = c.KeyCount(ctx)
 	require.NoError(t, err, "waiting for the node to become master")
 
-	// Some requests are answered from the published status, which may lag behind that first read.
+	// Some requests are served from the published status, which may lag behind that first read.
 	require.NoError(t, harness.Poll(ctx, harness.Timeout, func() error {
 		if status := node.Status(); status.Applied == 0 || !status.Serving {
 			return errors.New("the node's status does not show that it serves")

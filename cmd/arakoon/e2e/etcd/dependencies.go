@@ -1,6 +1,6 @@
 //go:build dependencies
 
-// Package etcd has only tests. See main_test.go and README.md.
+// Package etcd contains the end-to-end tests of the etcd API. See main_test.go and README.md.
 package etcd
 
 // The tests build etcd, etcdctl and the upstream suites with the go command. These imports keep

@@ -120,6 +120,6 @@ func (s *scenario) pauseMaster(t *testing.T) time.Duration {
 
 	// Give the resumed node time to respond to the queued reads.
 	time.Sleep(500 * time.Millisecond)
-	t.Logf("%s executed %d pinned reads", master, readers.answered.Load())
+	t.Logf("%s executed %d pinned reads", master, readers.executed.Load())
 	return outage
 }

@@ -81,13 +81,13 @@ func (h *history) recordUpdate(clientID int, call int64, update command.Update, 
 }
 
 // recordQuery records a read, unless err shows that the store did not respond to it.
-func (h *history) recordQuery(clientID int, call int64, query command.Query, answer command.QueryResult, err error) {
+func (h *history) recordQuery(clientID int, call int64, query command.Query, result command.QueryResult, err error) {
 	if failure := storeError(err); failure != nil {
-		answer = command.Refused(failure.Code, failure.Message)
+		result = command.Refused(failure.Code, failure.Message)
 	} else if err != nil {
 		return
 	}
-	h.record(model.Op{Client: clientID, Call: call, Query: query, Answer: answer})
+	h.record(model.Op{Client: clientID, Call: call, Query: query, Response: result})
 }
 
 // requireLinearizable checks the history and returns the number of operations checked. If the

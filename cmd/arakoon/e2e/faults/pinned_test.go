@@ -29,15 +29,15 @@ const (
 )
 
 // pinnedReaders send consistent reads to one node and never fail over. They do not wait for
-// responses, so a paused master finds many reads queued when it resumes. It must not answer any of
+// responses, so a paused master finds many reads queued when it resumes. It must not serve any of
 // them from its outdated state.
 type pinnedReaders struct {
 	load    *workload
 	cluster *localcluster.Cluster
 	node    string
 
-	// answered counts the reads that the node has executed.
-	answered atomic.Int64
+	// executed counts the reads that the node has executed.
+	executed atomic.Int64
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 }
@@ -127,16 +127,16 @@ func (p *pinnedReaders) receive(conn net.Conn, pending <-chan pendingRead, id in
 		if reply.Err != nil && reply.Err.Code != command.CodeNotFound {
 			continue // The node refused the read, for example because it is no longer the master.
 		}
-		p.answered.Add(1)
+		p.executed.Add(1)
 		if read.counter != nil {
 			value := command.Option{Bytes: reply.Bytes, Some: reply.Err == nil}
 			p.load.counters.recordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
 			continue
 		}
-		answer := command.QueryResult{Value: reply.Bytes}
+		result := command.QueryResult{Value: reply.Bytes}
 		if reply.Err != nil {
-			answer = command.Refused(reply.Err.Code, reply.Err.Message)
+			result = command.Refused(reply.Err.Code, reply.Err.Message)
 		}
-		read.history.record(model.Op{Client: id, Call: read.call, Query: command.Get{Key: read.key}, Answer: answer})
+		read.history.record(model.Op{Client: id, Call: read.call, Query: command.Get{Key: read.key}, Response: result})
 	}
 }

@@ -16,7 +16,8 @@ import (
 var forgedCluster = core.Incarnation{6, 6, 6}
 
 // startWithForgedGenesis starts the nodes of a new cluster one by one, while the attacker claims
-// that the cluster was founded without them. A node that believed it would never become a voter.
+// that the cluster was bootstrapped without them. A node that believed it would never become a
+// voter.
 func startWithForgedGenesis(ctx context.Context, a *attacker) {
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)
 	defer cancel()

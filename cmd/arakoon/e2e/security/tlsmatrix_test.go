@@ -199,7 +199,7 @@ func (f *tlsFixture) checkCalledNode() {
 	switch {
 	case f.nodeLog == "":
 		assert.Empty(f.t, f.findInLog(calledNode, "refused a"))
-		assert.Empty(f.t, f.findInLog(calledNode, "is ignored"))
+		assert.Empty(f.t, f.findInLog(calledNode, "ignored a client certificate"))
 	case strings.HasPrefix(f.nodeLog, "refused a peer"):
 		// These lines name no port, because peers use only one.
 		f.t.Logf("node: %s", f.waitForLog(calledNode, f.nodeLog))

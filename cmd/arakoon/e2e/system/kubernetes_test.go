@@ -70,12 +70,12 @@ func (k *kubernetes) object(name string) *object {
 // secrets/NAME. It ignores other commands.
 const fakeKubectl = `kubectl() { [ "$3" != create ] || { name=$6; shift 6; install -D -t secrets/$name "${@#--from-file=}"; }; }`
 
-// runInstallGuide runs the commands of the section "Kubernetes" in docs/getting-started/install.md.
+// runInstallGuide runs the commands of "Run on Kubernetes" in docs/getting-started/cluster.md.
 func (k *kubernetes) runInstallGuide() {
-	_, section, _ := strings.Cut(readDoc(k.t, "getting-started/install.md"), "\n## Kubernetes\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	commands := submatches(`(?m)^\$ (.*)$`, section)
-	require.NotEmpty(k.t, commands, "docs/getting-started/install.md has no commands for Kubernetes")
+	_, section, _ := strings.Cut(readDoc(k.t, "getting-started/cluster.md"), "\n### Run on Kubernetes\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	commands := submatches(`(?m)^ *\$ (.*)$`, section)
+	require.NotEmpty(k.t, commands, "docs/getting-started/cluster.md has no commands for Kubernetes")
 	writeFile(k.t, filepath.Join(k.dir, filepath.Base(manifestsFile)), readDoc(k.t, manifestsFile))
 	k.mustRun("%s\n%s", fakeKubectl, strings.Join(commands, "\n"))
 }

@@ -58,7 +58,7 @@ func TestDocumentedConfigurationRunsOnThreeMachines(t *testing.T) {
 		require.Regexp(t, `(?m)^`+name+` +\w.* +arakoon_\d `, out)
 	}
 	_, err = arakoon(1, "node", "health", names[0])
-	require.ErrorContains(t, err, "open to its own machine only")
+	require.ErrorContains(t, err, "only accepts local connections")
 }
 
 // submatches returns the first group of every match of pattern in text.

@@ -22,7 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Limit: limits of a node's process
+// Limit: Process resource limits (`ulimit`)
 //
 // A node refuses to start under resource limits that are too low. Otherwise it would crash later,
 // at about the same time as all other nodes with those limits.

@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// TestConnectError: a node that is down is told from one whose admin port isn't open to us.
+// TestConnectError distinguishes a stopped node from a remote node with a local-only admin port.
 func TestConnectError(t *testing.T) {
 	refused := errors.New("connection refused")
 	for _, n := range []config.Node{{IPs: []string{"127.0.0.1"}}, {IPs: []string{"192.0.2.7", "::1"}}, {IPs: []string{"192.0.2.7"}, AdminIP: "192.0.2.7"}} {

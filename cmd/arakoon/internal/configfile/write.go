@@ -43,7 +43,8 @@ var (
 func ParseNode(text string) (n Node, err error) {
 	n.Host = text
 	if name, rest, named := strings.Cut(text, "="); named {
-		n.Name, n.Host = name, rest
+		n.Name = name
+		n.Host = rest
 		if !nodeNamePattern.MatchString(name) || name == "global" {
 			return n, fmt.Errorf("invalid node name %q: use letters, digits, _ and -", name)
 		}

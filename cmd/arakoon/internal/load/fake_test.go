@@ -18,16 +18,16 @@ import (
 type fake struct {
 	t       *testing.T
 	l       net.Listener
-	answer  func(r wire.Request) []byte // returning nil closes the connection
+	respond func(r wire.Request) []byte // returning nil closes the connection
 	wg      sync.WaitGroup
 	mu      sync.Mutex
 	updates []command.Update
 }
 
-func startFake(t *testing.T, answer func(r wire.Request) []byte) *fake {
+func startFake(t *testing.T, respond func(r wire.Request) []byte) *fake {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	f := &fake{t: t, l: l, answer: answer}
+	f := &fake{t: t, l: l, respond: respond}
 	f.wg.Go(func() {
 		for {
 			conn, err := l.Accept()
@@ -82,11 +82,11 @@ func (f *fake) serve(conn net.Conn) {
 			f.updates = append(f.updates, request.Update)
 			f.mu.Unlock()
 		}
-		answer := f.answer(request)
-		if answer == nil {
+		respond := f.respond(request)
+		if respond == nil {
 			return
 		}
-		if _, err := conn.Write(answer); err != nil {
+		if _, err := conn.Write(respond); err != nil {
 			return
 		}
 	}

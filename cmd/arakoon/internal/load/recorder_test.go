@@ -12,7 +12,7 @@ func TestARecorderFindsTheLongestStall(t *testing.T) {
 	r := NewRecorder()
 	r.base = r.base.Add(-time.Hour)
 	r.since = r.since.Add(-time.Hour)
-	r.lastAck.Store(int64(30 * time.Minute)) // as if the last answer had come then
+	r.lastAck.Store(int64(30 * time.Minute)) // as if the last response had arrived then
 	r.Ack(1, 5*time.Millisecond)
 	r.Ack(17, 7*time.Millisecond)
 	r.Fail(3, 2, errors.New("why"))

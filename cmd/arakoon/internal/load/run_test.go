@@ -95,7 +95,7 @@ func TestLostUpdatesAreNoticed(t *testing.T) {
 	require.ErrorContains(t, drive(t, d, Reads, m), "was acknowledged before")
 }
 
-func TestWrongAnswersAreNoticed(t *testing.T) {
+func TestIncorrectResponsesAreDetected(t *testing.T) {
 	for words, spoil := range map[string]func(e []client.Entry) []client.Entry{
 		"never written":     func(e []client.Entry) []client.Entry { e[0].Value[20]++; return e },
 		"value of 20 bytes": func(e []client.Entry) []client.Entry { e[0].Value = e[0].Value[:20]; return e },
@@ -122,7 +122,7 @@ func (silent) Set(ctx context.Context, _ string, _ []byte) error {
 func TestASilentStoreEndsTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, m := filled(t)
-		require.ErrorContains(t, drive(t, d, Updates, silent{m}), "no request was answered for 1h")
+		require.ErrorContains(t, drive(t, d, Updates, silent{m}), "no request succeeded for 1h")
 		require.NoError(t, d.Verify(t.Context(), m, time.Hour), "an unacknowledged update may be missing")
 	})
 }

@@ -18,17 +18,17 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// TestMain plays the parent of TestNoChildOutlivesAKilledParent if asked to.
+// TestMain acts as the parent process of TestNoChildOutlivesAKilledParent if requested.
 func TestMain(m *testing.M) {
-	if os.Getenv("PLAY_PARENT") != "" {
-		playParent()
+	if os.Getenv("RUN_PARENT") != "" {
+		runParent()
 		return
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// playParent starts a child that sleeps, prints its pid, and waits to be killed.
-func playParent() {
+// runParent starts a child that sleeps, prints its pid, and waits to be killed.
+func runParent() {
 	s := newSpawner()
 	cmd := exec.Command("sleep", "300")
 	cmd.SysProcAttr = childAttributes()
@@ -41,7 +41,7 @@ func playParent() {
 
 func TestNoChildOutlivesAKilledParent(t *testing.T) {
 	parent := exec.Command(os.Args[0])
-	parent.Env = append(os.Environ(), "PLAY_PARENT=1")
+	parent.Env = append(os.Environ(), "RUN_PARENT=1")
 	out, err := parent.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, parent.Start())
@@ -57,7 +57,7 @@ func TestNoChildOutlivesAKilledParent(t *testing.T) {
 		"the child of a killed parent still runs")
 }
 
-// gone reports whether a process has ended; one that nobody waits for counts.
+// gone reports whether a process has exited or is a zombie.
 func gone(pid int) bool {
 	if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return true
@@ -93,7 +93,7 @@ func TestOpenMakesAClusterAndFindsItAgain(t *testing.T) {
 
 func TestOpenRefuses(t *testing.T) {
 	_, err := Open(Options{Dir: filepath.Join(t.TempDir(), "a b")})
-	require.ErrorContains(t, err, "can't contain a blank")
+	require.ErrorContains(t, err, "cannot contain spaces")
 
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, ConfigName), []byte("[global]\ncluster = a\ncluster_id = c\n"+
@@ -108,10 +108,10 @@ func TestAProcessThatEndsIsNoticed(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Start("arakoon_0"))
 	_, err = c.WaitMaster(t.Context())
-	require.ErrorContains(t, err, "node arakoon_0 ended by itself: exit status 1")
+	require.ErrorContains(t, err, "node arakoon_0 exited unexpectedly: exit status 1")
 	require.Zero(t, c.PID("arakoon_0"))
-	require.ErrorContains(t, c.Kill("arakoon_0"), "doesn't run")
-	require.ErrorContains(t, c.Start("stranger"), "no node stranger")
+	require.ErrorContains(t, c.Kill("arakoon_0"), "is not running")
+	require.ErrorContains(t, c.Start("nosuchnode"), "no node nosuchnode")
 	require.NoError(t, c.Close())
 	require.ErrorContains(t, c.Start("arakoon_0"), "the cluster is closed")
 }
@@ -125,11 +125,11 @@ func TestKillAndStop(t *testing.T) {
 	for _, name := range c.Names() {
 		require.NoError(t, c.Start(name))
 	}
-	require.ErrorContains(t, c.Start("arakoon_0"), "runs already")
+	require.ErrorContains(t, c.Start("arakoon_0"), "is already running")
 	pid := c.PID("arakoon_0")
 	require.NoError(t, c.Kill("arakoon_0"))
 	require.True(t, gone(pid))
-	require.Empty(t, c.Ended(), "who is asked to end hasn't ended by itself")
+	require.Empty(t, c.Ended(), "a requested stop is not an unexpected exit")
 	require.Eventually(t, func() bool {
 		_, err := os.Stat("arakoon_1.ready")
 		return err == nil

@@ -17,8 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// fake is a node that tells of one membership after the other, and stays with the last. Without
-// any it is of the old build.
+// fake is a node that reports the given memberships in order, and then repeats the last one.
+// With no memberships, it acts as an old version that does not support the query.
 type fake struct {
 	config.Node
 	mu          sync.Mutex
@@ -34,7 +34,7 @@ func newFake(t *testing.T, name string, memberships ...client.Membership) *fake 
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			if _, err := io.ReadFull(c, request); err == nil {
-				_, _ = c.Write(f.answer())
+				_, _ = c.Write(f.response())
 			}
 			_ = c.Close()
 		}
@@ -42,7 +42,7 @@ func newFake(t *testing.T, name string, memberships ...client.Membership) *fake 
 	return f
 }
 
-func (f *fake) answer() []byte {
+func (f *fake) response() []byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.memberships) == 0 {
@@ -54,7 +54,7 @@ func (f *fake) answer() []byte {
 	return wire.AppendString(wire.AppendOK(nil), text)
 }
 
-// obeys gives it an admin port.
+// obeys starts an admin port for the fake node.
 func (f *fake) withAdminPort(t *testing.T, h http.HandlerFunc) *fake {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
@@ -72,7 +72,7 @@ func fileOf(nodes ...*fake) *config.Config {
 
 func voter(name string) client.Member { return client.Member{Name: name, Voter: true, Votes: true} }
 
-// known is what a follower says, led what the master a says.
+// known returns a membership as reported by a follower, and led as reported by the master a.
 func known(members ...client.Member) client.Membership {
 	return client.Membership{Cluster: "5a0c91e7", Rule: "majority", Members: members}
 }

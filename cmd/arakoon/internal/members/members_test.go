@@ -50,10 +50,10 @@ func TestPrepare_RefusesOldVersions(t *testing.T) {
 
 func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 	for want, file := range map[string]client.NodeFile{
-		`runs with datacentre = "west", and this file says ""`: {Cluster: "5a0c91e7", Datacentre: "west"},
-		"runs with witness = true":                             {Cluster: "5a0c91e7", Witness: true},
-		"runs with messaging_port = 7":                         {Cluster: "5a0c91e7", MessagingPort: 7},
-		"is of another cluster, 00000001":                      {Cluster: "00000001"},
+		`runs with datacentre = "west", but this configuration file specifies ""`: {Cluster: "5a0c91e7", Datacentre: "west"},
+		"runs with witness = true":             {Cluster: "5a0c91e7", Witness: true},
+		"runs with messaging_port = 7":         {Cluster: "5a0c91e7", MessagingPort: 7},
+		"belongs to another cluster, 00000001": {Cluster: "00000001"},
 	} {
 		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, "5a0c91e7"), want)
 	}
@@ -64,14 +64,14 @@ func TestSurvey_TwoClustersAreToldApartByTheFileOnly(t *testing.T) {
 	other.Cluster, other.Instance = "00000001", 99
 	file := fileOf(newFake(t, "a", known(voter("a"))), newFake(t, "b", other))
 	_, err := RunSurvey(t.Context(), file).Best()
-	require.ErrorContains(t, err, "these are two clusters")
+	require.ErrorContains(t, err, "the nodes belong to two clusters")
 	file.ClusterIncarnation = "5a0c91e7"
 	best, err := RunSurvey(t.Context(), file).Best()
 	require.NoError(t, err)
 	require.Equal(t, "a", best.Source)
 	file.ClusterIncarnation = "00000002"
 	_, err = RunSurvey(t.Context(), file).Best()
-	require.ErrorContains(t, err, "a: it is of cluster_incarnation 5a0c91e7")
+	require.ErrorContains(t, err, "a: it has cluster_incarnation 5a0c91e7")
 }
 
 func TestSurvey_KeepsAnAddressThatWorks(t *testing.T) {
@@ -107,13 +107,13 @@ func TestDo_ReportsStateAfterInterruption(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.Progress = func(string) { cancel() }
-	require.Regexp(t, `not done \(b: it copies\).*arakoon member remove b takes it back`, c.Do(ctx, addB))
+	require.Regexp(t, `not complete \(b: it copies\).*arakoon member remove b cancels the change`, c.Do(ctx, addB))
 }
 
 func TestDo_DoesNotRepeatCancelledChange(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	require.ErrorContains(t, prepared(t, newFake(t, "a", alone, joining, alone).withAdminPort(t, copying)).Do(ctx, addB), "has taken the change back")
+	require.ErrorContains(t, prepared(t, newFake(t, "a", alone, joining, alone).withAdminPort(t, copying)).Do(ctx, addB), "has cancelled the change")
 }
 
 func TestDo_UnreachableAdminPort(t *testing.T) {

@@ -38,6 +38,6 @@ func TestWhichNodesAreRequired(t *testing.T) {
 func TestUnreachableVoterMakesStoppingUnsafe(t *testing.T) {
 	ms := &client.Membership{Source: "a", Members: []client.Member{
 		{Name: "a", Voter: true, Votes: true}, {Name: "b", Voter: true, Votes: true}, {Name: "c", Voter: true, Note: "unreachable"}}}
-	require.EqualError(t, allVote(ms, otherVoters(ms, "b")), "c doesn't vote, says a (unreachable)")
+	require.EqualError(t, allVote(ms, otherVoters(ms, "b")), "c is not voting, according to a (unreachable)")
 	require.NoError(t, allVote(ms, otherVoters(ms, "c")))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// TestALogFileThatIsRemoved: a tool that rotates logs and tells nobody takes no later lines away.
+// TestALogFileThatIsRemoved checks that later lines survive a rotation without a signal.
 func TestALogFileThatIsRemoved(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "n0.log")
 	f, err := openLogFile(path)
@@ -50,7 +50,7 @@ func TestLog_ComponentsHaveLevelsOfTheirOwn(t *testing.T) {
 	require.Regexp(t, "^"+start+`0 - debug - d of=paxos\n`+start+`1 - info - two; lines of=paxos key="a\\nb"\n`+start+`2 - info - two; lines of=tlog_map .*\n$`, out.String())
 }
 
-// Limit: lines of the crash log
+// Limit: Lines in the crash log
 func TestCrashLog_HasTheLastLinesOfAllLevels(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "n0")
 	l, out := onConsole(t, config.Node{LogLevel: slog.LevelError, CrashLogs: []string{path}})

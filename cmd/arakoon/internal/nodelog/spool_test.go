@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stuck is an output that takes nothing until it is told to go on.
+// stuck is an output that blocks until the test releases it.
 type stuck struct {
 	bytes.Buffer
 	asked chan struct{}
@@ -21,7 +21,7 @@ func (s *stuck) Write(p []byte) (int, error) {
 	return s.Buffer.Write(p)
 }
 
-// Limit: text that waits for an output of a node
+// Limit: Buffered output per log destination
 func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	to := &stuck{asked: make(chan struct{}, 10), goOn: make(chan struct{})}
 	s := NewSpool(to)
@@ -43,6 +43,6 @@ func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	write("last\n")
 	CloseSpools(s)
 	want := "first\n" + strings.Repeat(line, SpoolBytes/len(line)) +
-		`{"level":"warning","msg":"lines are missing here: nobody took them","lines":2}` + "\nlast\n"
+		`{"level":"warning","msg":"log lines were dropped because the output was blocked or failed","lines":2}` + "\nlast\n"
 	require.Equal(t, want, to.String())
 }

@@ -87,11 +87,11 @@ func TestValue_EveryTag(t *testing.T) {
 
 func TestValue_RefusesWhatIsMalformed(t *testing.T) {
 	for want, body := range map[string][]byte{
-		"18 is no tag of an update":       old.Fields(18),
-		"120 is no kind of value":         old.Fields(0xff, byte('x')),
-		"2 is no boolean":                 old.Fields(16, "k", byte(2)),
-		"2 is no kind of range assertion": old.Fields(17, "p", 2, 0),
-		"its fields don't fit its length": old.Fields(old.Marked(old.Fields(6), "m"), byte(0)),
+		"18 is not a valid update tag":             old.Fields(18),
+		"120 is not a valid kind of value":         old.Fields(0xff, byte('x')),
+		"2 is not a valid boolean":                 old.Fields(16, "k", byte(2)),
+		"2 is not a valid kind of range assertion": old.Fields(17, "p", 2, 0),
+		"its fields do not match its length":       old.Fields(old.Marked(old.Fields(6), "m"), byte(0)),
 	} {
 		_, _, err := decodeValue(body)
 		require.EqualError(t, err, want)
@@ -121,21 +121,21 @@ func TestLogFile_WrittenByHand(t *testing.T) {
 	require.Equal(t, []string{"0=", "1=6:"}, got)
 }
 
-// Limit: entry of a log for `arakoon import`, key or value of a store
+// Limit: Size of a log entry, key or value for `arakoon import`
 func TestLogFile_HostileLengthsTakeNoMemory(t *testing.T) {
 	first := int64(0)
 	for _, c := range []struct {
 		name, want string
 		file       []byte
 	}{
-		{"0.tlog", "at most 64 MiB are read", old.Fields(first, 1, MaxEntryBytes+1)},
-		{"0.tlog", "ends within the entry of instance 0", old.Fields(first, 1, MaxEntryBytes)},
-		{"0.tlx", "impossible size", old.Fields("snappy", first, -1)},
-		{"0.tlx", "ends within a block", old.Fields("snappy", first, maxBlockBytes)},
-		{"0.tlx", "impossible size", old.Fields("snappy", first, string(binary.AppendUvarint(nil, maxBlockBytes)))},
-		{"0.tlf", "ends within a block", old.Fields(first, -1, []byte(old.Bzip2(old.Entry(0, old.Fields(6)))))},
+		{"0.tlog", "the limit is 64 MiB", old.Fields(first, 1, MaxEntryBytes+1)},
+		{"0.tlog", "unexpected end of data in the entry of instance 0", old.Fields(first, 1, MaxEntryBytes)},
+		{"0.tlx", "invalid block size", old.Fields("snappy", first, -1)},
+		{"0.tlx", "unexpected end of data in a block", old.Fields("snappy", first, maxBlockBytes)},
+		{"0.tlx", "invalid block size", old.Fields("snappy", first, string(binary.AppendUvarint(nil, maxBlockBytes)))},
+		{"0.tlf", "unexpected end of data in a block", old.Fields(first, -1, []byte(old.Bzip2(old.Entry(0, old.Fields(6)))))},
 		// 256 MiB of zeros.
-		{"0.tlc", "zeros stand in place", old.Fields(0, strings.Repeat(old.Bzip2(make([]byte, 1<<16)), 1<<12))},
+		{"0.tlc", "found zeros instead", old.Fields(0, strings.Repeat(old.Bzip2(make([]byte, 1<<16)), 1<<12))},
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -207,18 +207,18 @@ func TestLog_ReportsCorruptionAndLastValidInstance(t *testing.T) {
 		files files
 		last  int64
 	}{
-		"000.tlog, offset 78: the data ends within the entry of instance 2":       {files{"000.tlog": {a, b, c[:20]}}, 1},
-		"000.tlog, offset 39: the data ends within the header":                    {files{"000.tlog": {a, b[:15]}}, 0},
-		"000.tlog, offset 39: zeros stand in place":                               {files{"000.tlog": {a, make([]byte, 100)}}, 0},
-		"offset 10, at 39 of the unpacked block: the entry of instance 1 doesn't": {files{"000.tlx": {a, append(slices.Clone(b[:38]), 1)}}, 0},
-		"002.tlog, offset 0: instance 3 follows 1: a file is missing":             {files{"000.tlf": {a, b}, "002.tlog": {d}}, 1},
-		"001.tlog, offset 39: instance 1 follows 2":                               {files{"000.tlog": {a, b}, "001.tlog": {c, b}}, 2},
-		"002.tlog, offset 0: instance 1 follows 3":                                {files{"000.tlog": {a, b}, "001.tlog": {c, d}, "002.tlog": {b}}, 3},
-		"the log ends with instance 1, and had reached 3":                         {files{"000.tlog": {a, b, c, d}, "001.tlog": {b}}, 1},
-		"instance 3 follows 1":                                                    {files{"000.tlog": {a, b, set(1, "c"), d}}, 0},
-		"a marker repeats instance 0, but has number 1":                           {files{"000.tlog": {a, old.Entry(1, old.Marked(a[16:], "m"))}}, 0},
-		"001.tlog, offset 0: the log begins too late: with instance 2, and 0 is":  {files{"001.tlog": {c}}, -1},
-		"000.tlog have the same name: give the directories of one node":           {files{"000.tlog": {a}, "tlx/000.tlog": {a}}, 0},
+		"000.tlog, offset 78: unexpected end of data in the entry of instance 2":   {files{"000.tlog": {a, b, c[:20]}}, 1},
+		"000.tlog, offset 39: unexpected end of data in the header":                {files{"000.tlog": {a, b[:15]}}, 0},
+		"000.tlog, offset 39: found zeros instead":                                 {files{"000.tlog": {a, make([]byte, 100)}}, 0},
+		"offset 10, at 39 of the unpacked block: the entry of instance 1 does not": {files{"000.tlx": {a, append(slices.Clone(b[:38]), 1)}}, 0},
+		"002.tlog, offset 0: instance 3 follows 1: a file is missing":              {files{"000.tlf": {a, b}, "002.tlog": {d}}, 1},
+		"001.tlog, offset 39: instance 1 follows 2":                                {files{"000.tlog": {a, b}, "001.tlog": {c, b}}, 2},
+		"002.tlog, offset 0: instance 1 follows 3":                                 {files{"000.tlog": {a, b}, "001.tlog": {c, d}, "002.tlog": {b}}, 3},
+		"the log ends with instance 1, but contains the higher instance 3":         {files{"000.tlog": {a, b, c, d}, "001.tlog": {b}}, 1},
+		"instance 3 follows 1":                                                           {files{"000.tlog": {a, b, set(1, "c"), d}}, 0},
+		"a marker repeats instance 0, but has number 1":                                  {files{"000.tlog": {a, old.Entry(1, old.Marked(a[16:], "m"))}}, 0},
+		"001.tlog, offset 0: the log begins too late: its first instance is 2, but 0 is": {files{"001.tlog": {c}}, -1},
+		"000.tlog have the same name: pass the directories of only one node":             {files{"000.tlog": {a}, "tlx/000.tlog": {a}}, 0},
 	} {
 		_, r, err := test.files.replayed(t, 0, End)
 		require.ErrorContains(t, err, want)

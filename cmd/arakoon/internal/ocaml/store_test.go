@@ -63,7 +63,7 @@ func TestStore_DamageLosesNoKeySilently(t *testing.T) {
 		file[at] ^= 1 << (at % 8)
 	}
 	_, _, err := cabinetOf(file[:len(file)-1])
-	require.ErrorContains(t, err, "it ends here")
+	require.ErrorContains(t, err, "the file ends here")
 }
 
 func TestStore_RefusesAnOpenTransaction(t *testing.T) {
@@ -85,11 +85,11 @@ func TestDump(t *testing.T) {
 	require.Equal(t, pairs{"b\t\"\\": "\x00\xff\n\r\b'", "": ""}, got)
 
 	for want, text := range map[string]string{
-		"f, offset 0: it is empty":                  "",
-		"neither a store of the OCaml Arakoon nor":  "\"k\"\t\"v\"\n",
-		"f, offset 8: the data ends within a line":  "i: None\n\"k\"\t\"v\"",
-		`f, offset 8: "# arakoon dump" is not a`:    "i: None\n# arakoon dump\n",
-		`f, offset 16: "master: None" is not a key`: "i: None\n\"k\"\t\"v\"\nmaster: None\n",
+		"f, offset 0: the input is empty":                         "",
+		"neither a store of the OCaml Arakoon nor":                "\"k\"\t\"v\"\n",
+		"f, offset 8: unexpected end of data in a line":           "i: None\n\"k\"\t\"v\"",
+		`f, offset 8: "# arakoon dump" is not a`:                  "i: None\n# arakoon dump\n",
+		`f, offset 16: "master: None" is not a double-quoted key`: "i: None\n\"k\"\t\"v\"\nmaster: None\n",
 	} {
 		_, err := ReadDump("f", strings.NewReader(text), pairs{}.add)
 		require.ErrorContains(t, err, want)
@@ -101,7 +101,7 @@ type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
-// Limit: line of a dump for `arakoon import`
+// Limit: Line length of a dump for `arakoon import`
 func TestDump_KeepsNoEndlessLine(t *testing.T) {
 	_, err := ReadDump("f", io.MultiReader(strings.NewReader("i: None\n"), endless{}), pairs{}.add)
 	require.EqualError(t, err, "f, offset 8: the line is longer than 128 MiB")

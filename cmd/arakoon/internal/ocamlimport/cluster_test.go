@@ -67,10 +67,10 @@ func TestNodes_DoNotStartOnAPartOfAnImport(t *testing.T) {
 	second := manyKeys(t, "second")
 	require.NoError(t, n.Import(t.Context(), second))
 	require.NoError(t, CheckFinished(home))
-	require.ErrorContains(t, n.Import(t.Context(), second), "only empty directories take an import")
+	require.ErrorContains(t, n.Import(t.Context(), second), "an import requires empty directories")
 	c, stop := run(t, n)
 	defer stop()
-	require.ErrorContains(t, c.Import(t.Context(), second), "the cluster holds 1025 keys, and only an empty one")
+	require.ErrorContains(t, c.Import(t.Context(), second), "the cluster holds 1025 keys, but an import requires an empty cluster")
 }
 
 func TestCluster_ShowsAnImportThatHasNotFinished(t *testing.T) {
@@ -84,5 +84,5 @@ func TestCluster_ShowsAnImportThatHasNotFinished(t *testing.T) {
 	_, err := c.Client.DeletePrefix(t.Context(), "")
 	require.NoError(t, err)
 	c.Progress = func(string) { require.NoError(t, c.Client.Set(t.Context(), "of another client", nil)) }
-	require.ErrorContains(t, c.Import(t.Context(), content), "keep other clients away")
+	require.ErrorContains(t, c.Import(t.Context(), content), "do not let other clients write")
 }

@@ -120,12 +120,12 @@ func TestReplay_ARealNode(t *testing.T) {
 	dump, collapsed := dumpOf(349, firstSeven), copied(t, "00[78].*")
 
 	for name, options := range map[string]Options{
-		"the whole log":        {Dirs: []string{realData + "arakoon_0"}},
-		"with little memory":   {Dirs: []string{realData + "arakoon_0"}, memory: 32 << 10},
-		"behind a dump":        {Dirs: collapsed, Store: write(t, t.TempDir(), "dump", []byte(dump))},
-		"behind a piped dump":  {Dirs: collapsed, Store: "-", Input: strings.NewReader(dump)},
-		"behind head.db":       {Dirs: collapsed, Store: realData + "head.db"},
-		"behind its own store": {Dirs: collapsed, Store: realData + "arakoon_0/arakoon_0.db"},
+		"the whole log":       {Dirs: []string{realData + "arakoon_0"}},
+		"with little memory":  {Dirs: []string{realData + "arakoon_0"}, memory: 32 << 10},
+		"after a dump":        {Dirs: collapsed, Store: write(t, t.TempDir(), "dump", []byte(dump))},
+		"after a piped dump":  {Dirs: collapsed, Store: "-", Input: strings.NewReader(dump)},
+		"after head.db":       {Dirs: collapsed, Store: realData + "head.db"},
+		"after its own store": {Dirs: collapsed, Store: realData + "arakoon_0/arakoon_0.db"},
 	} {
 		c, got, err := replayed(t, options)
 		require.NoError(t, err, name)
@@ -136,7 +136,7 @@ func TestReplay_ARealNode(t *testing.T) {
 	_, _, err = replayed(t, Options{Dirs: collapsed})
 	require.ErrorIs(t, err, ocaml.ErrStartsTooLate)
 	_, _, err = replayed(t, Options{Dirs: collapsed, Store: realData + "dump-without-values.txt"})
-	require.ErrorContains(t, err, "make the dump with -dump-values")
+	require.ErrorContains(t, err, "create the dump with -dump-values")
 	_, err = Replay(t.Context(), Options{Dirs: []string{realData + "arakoon_0"}, Last: ocaml.End})
 	require.ErrorContains(t, err, `000.tlx, offset 10, at 20331 of the unpacked block: instance 42 calls the user function "update_max"`)
 }
@@ -184,11 +184,11 @@ func TestReplay_WarnsAboutAmbiguousInput(t *testing.T) {
 	dump := func(last int64) string { return write(t, t.TempDir(), "dump", []byte(dumpOf(last, pairs{"k": "v"}))) }
 	for want, options := range map[string]Options{
 		"the last entry, instance 1, changes keys": {Dirs: logOf(t, 0, nop, set)},
-		"had a part of instance 1 already":         {Dirs: logOf(t, 1, old.Fields(3, "k", old.None, old.None)), Store: dump(0)},
+		"whether instance 1 was partially applied": {Dirs: logOf(t, 1, old.Fields(3, "k", old.None, old.None)), Store: dump(0)},
 		"the log ends before the store":            {Dirs: logOf(t, 0, nop), Store: dump(1)},
-		"doesn't say of which instance":            {Dirs: logOf(t, 0, nop), Store: "-", Input: strings.NewReader("i: None\n\"k\"\t\"v\"\n")},
+		"records no instance":                      {Dirs: logOf(t, 0, nop), Store: "-", Input: strings.NewReader("i: None\n\"k\"\t\"v\"\n")},
 		"no log was given":                         {Store: dump(1)},
-		"keys of a nursery are left out":           {Dirs: logOf(t, 0, old.Fields(11, true, "left"))},
+		"keys of a nursery are not imported":       {Dirs: logOf(t, 0, old.Fields(11, true, "left"))},
 		"":                                         {Dirs: logOf(t, 0, set, nop)},
 	} {
 		c, _, err := replayed(t, options)

@@ -155,16 +155,16 @@ func TestExamine_ReportsWhyAProofIsIncomplete(t *testing.T) {
 		want string
 	}{
 		{"whole", core.RuleLocality, func(*site) {}, ""},
-		{"a voter's log is gone", core.RuleLocality, func(s *site) { require.NoError(t, os.RemoveAll(s.home("b"))) }, "the log of voter b is not at hand"},
+		{"a voter's log is gone", core.RuleLocality, func(s *site) { require.NoError(t, os.RemoveAll(s.home("b"))) }, "the log of voter b is not available"},
 		{"a voter's log is another cluster's", core.RuleLocality, func(s *site) {
 			require.NoError(t, os.Remove(filepath.Join(s.home("b"), "ID")))
-		}, "the log of voter b is not at hand"},
+		}, "the log of voter b is not available"},
 		{"a new disk", core.RuleLocality, func(s *site) {
 			require.NoError(t, os.RemoveAll(s.home("b")))
 			s.genesis.Voters[1].Incarnation[5]++ // as another disk would have it
 			s.accept("a", 2, nil, three...)
 			s.accept("b", 1, nil, three[:1]...)
-		}, "the log of b is not that of the voter"},
+		}, "the log of b is not the voter's original log"},
 		{"majority", core.RuleMajority, func(*site) {}, ""}, // two of four: nothing passes without this site
 		{"waived", core.RuleLocality, func(s *site) {
 			s.accept("b", 3, &core.Setting{Instance: 2, Waived: []string{"east"}}, three...)
@@ -200,18 +200,18 @@ func TestExamine_CountsByMajority(t *testing.T) {
 	s.accept("b", 0, nil)
 	p := s.proof("east")
 	require.Len(t, p.Doubts, 1)
-	require.Contains(t, p.Doubts[0], "the 3 voters elsewhere can have acknowledged updates without the ones here")
+	require.Contains(t, p.Doubts[0], "the 3 other voters may have acknowledged updates without this datacentre")
 }
 
 func TestExamine_RefusesWhatItCantRead(t *testing.T) {
 	s := newSite(t, core.RuleLocality)
 	_, err := s.examine("east")
-	require.ErrorContains(t, err, "the cluster was never founded")
+	require.ErrorContains(t, err, "the cluster was never bootstrapped")
 	require.NoError(t, os.RemoveAll(s.home("a")))
 	s.accept("b", 0, nil)
 	s.open("b", func(*tlog.Log) {
 		p, err := s.examine("east")
-		require.ErrorContains(t, err, "a node runs on")
+		require.ErrorContains(t, err, "a node is running in")
 		require.Nil(t, p)
 	})
 	require.NoDirExists(t, s.home("a"), "looking makes nothing")

@@ -27,7 +27,7 @@ func TestReadyWithoutAMasterThenStopping(t *testing.T) {
 	}
 
 	stopping := Announce(func() replica.Status { return replica.Status{Name: "n0"} }, slog.Default())
-	require.Equal(t, "READY=1\nSTATUS=n0 knows no master; look with: arakoon status", next())
+	require.Equal(t, "READY=1\nSTATUS=n0 has no master. Next: arakoon status", next())
 	stopping()
 	for next() != "STOPPING=1\nSTATUS=stopping" { // on a slow machine a status comes first
 	}

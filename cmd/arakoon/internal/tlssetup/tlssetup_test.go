@@ -56,5 +56,5 @@ func TestInit_OnlyAddsLines(t *testing.T) {
 	require.Equal(t, file+"\n", kept.String())
 
 	_, err = Init(cfg, Options{Dir: t.TempDir()})
-	require.ErrorContains(t, err, "the file has tls_ca_cert already")
+	require.ErrorContains(t, err, "the configuration file already sets tls_ca_cert")
 }

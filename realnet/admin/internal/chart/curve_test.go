@@ -31,7 +31,7 @@ func TestCharts(t *testing.T) {
 	require.Empty(t, new(History).Charts()[0].Line)
 }
 
-// Limit: samples for the curves of the status page
+// Limit: Samples in the status page charts
 func TestHistory_ForgetsWhatIsOlderThanHalfAnHour(t *testing.T) {
 	updates := make([]int, maxSamples)
 	updates[0], updates[1] = 1_000_000, 1500

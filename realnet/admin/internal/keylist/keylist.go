@@ -114,8 +114,8 @@ type budget struct {
 
 func (b *budget) reserve(bytes int) bool {
 	b.exhausted = b.bytes > maxKeyBytes || b.skipped >= maxSkipped
-	if bytes == kvstore.Passing {
-		b.skipped += kvstore.LongWalk
+	if bytes == kvstore.ReserveLongScan {
+		b.skipped += kvstore.LongScanEntries
 	} else {
 		b.bytes += bytes
 	}

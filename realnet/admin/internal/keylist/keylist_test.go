@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// endless is a view with any number of keys, behind so many deleted ones.
+// endless is a view with any number of keys, after the given number of deleted keys.
 type endless struct{ deleted, keyBytes, valueBytes int }
 
 func (endless) Policy() *auth.Policy { return nil }
@@ -23,8 +23,8 @@ func (v endless) QueryWithin(q command.Query, reserve func(int) bool) (a command
 	if !isRange && reserve(v.valueBytes) {
 		a.Value = []byte(strings.Repeat("v", v.valueBytes))
 	}
-	for range v.deleted / kvstore.LongWalk {
-		if isRange && !reserve(kvstore.Passing) {
+	for range v.deleted / kvstore.LongScanEntries {
+		if isRange && !reserve(kvstore.ReserveLongScan) {
 			return a
 		}
 	}
@@ -34,7 +34,7 @@ func (v endless) QueryWithin(q command.Query, reserve func(int) bool) (a command
 	return a
 }
 
-// Limit: one page of keys
+// Limit: Page size in the key browser
 func TestRead_IsBounded(t *testing.T) {
 	p, err := Read(endless{keyBytes: 2, valueBytes: maxValueBytes}, Request{})
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestRead_IsBounded(t *testing.T) {
 	require.Equal(t, []Row{{Key: strings.Repeat("0", shownBytes) + "…", Size: maxValueBytes + 1, Unread: true}}, p.Rows)
 	require.Equal(t, strings.Repeat("0", maxStartBytes-1)+"1", p.Next)
 
-	_, err = Read(endless{deleted: maxSkipped + kvstore.LongWalk}, Request{})
+	_, err = Read(endless{deleted: maxSkipped + kvstore.LongScanEntries}, Request{})
 	require.ErrorIs(t, err, errSkipped)
 }
 

@@ -1,12 +1,12 @@
 "use strict";
-// The picture: lanes over true time, on a canvas. What can be pointed at is noted
-// while it is drawn (hits), so that pointing and drawing agree.
+// This file draws the timeline on a canvas, with one lane per node. Tooltip regions are recorded in
+// hits while drawing, so that they always match the drawn shapes.
 
 const D = JSON.parse(document.getElementById("data").textContent);
 const T = D.timeline;
 const canvas = document.getElementById("picture");
 const GUTTER = 96, RULER = 26, LANE = T.lanes.length <= 3 ? 124 : 96, ROW = 22;
-const NUMBERED = 60; // so many decisions at most are drawn, each with its number
+const NUMBERED = 60; // decisions are drawn as numbered markers only if there are at most this many
 
 const GROUPS = {
   election: ["PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "TimeoutNow", "Release"],
@@ -32,7 +32,7 @@ function readColours() {
   colour.asking = colour.candidate;
 }
 
-// Which nodes the failure names, and which of them it is about.
+// guilty holds the nodes that the first line of the failure message names. They are highlighted.
 const guilty = new Set();
 if (D.failure) for (const m of D.failure.text.split(/\n|; \[/)[0].matchAll(/\bn(\d)\b/g)) guilty.add(+m[1]);
 
@@ -88,7 +88,7 @@ function label(g, text, px, y, fill, max) {
   if (px < GUTTER && max === undefined) return;
   px = Math.max(px, GUTTER + 3);
   if (max !== undefined && g.measureText(text).width >= max) return;
-  if (max === undefined) { // it stands over other things
+  if (max === undefined) { // outline the text, because it may overlap other shapes
     g.strokeStyle = colour.panel;
     g.lineWidth = 4;
     g.lineJoin = "round";
@@ -117,33 +117,33 @@ function drawLane(g, lane, n) {
   g.fillStyle = guilty.has(n) ? colour.badwash : n % 2 ? colour.panel : colour.lane;
   g.fillRect(GUTTER, top, width(), LANE);
   let last = 0;
-  for (const life of lane.lives) { // what lies between lives
+  for (const life of lane.lives) { // hatch the periods in which the node is down
     hatch(g, last, life.begin, mid(n) - 14, 28, colour.blank);
     last = endOf(life);
   }
   if (!lane.lives.length || lane.lives[lane.lives.length - 1].end >= 0) hatch(g, last, T.end, mid(n) - 14, 28, colour.blank);
   for (const s of lane.leases) {
     g.globalAlpha = .35;
-    if (goesTo(s) > endOf(s)) bar(g, endOf(s), goesTo(s), top + 12, 11, colour.lease, `this lease of n${n} would have gone on to ${seconds(goesTo(s))}`);
+    if (goesTo(s) > endOf(s)) bar(g, endOf(s), goesTo(s), top + 12, 11, colour.lease, `this lease of n${n} would have lasted until ${seconds(goesTo(s))}`);
     g.globalAlpha = 1;
-    const w = bar(g, s.begin, endOf(s), top + 12, 11, colour.lease, `n${n} would serve reads, by its lease\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+    const w = bar(g, s.begin, endOf(s), top + 12, 11, colour.lease, `n${n} holds the master lease\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
     if (w > 60) label(g, "serves reads", x(s.begin) + 5, top + 21.5, colour.panel, Math.min(w, x(endOf(s)) - GUTTER) - 8);
   }
   for (const s of lane.owes) {
     const late = endOf(s) - s.begin > D.lease;
-    bar(g, s.begin, endOf(s), top + LANE - 5, late ? 5 : 2, late ? colour.bad : colour.dim, `n${n} owes an answer: ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
-    if (late) label(g, "owes an answer", x(s.begin) + 4, top + LANE - 8, colour.bad);
+    bar(g, s.begin, endOf(s), top + LANE - 5, late ? 5 : 2, late ? colour.bad : colour.dim, `n${n} has a pending request: ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+    if (late) label(g, "request pending", x(s.begin) + 4, top + LANE - 8, colour.bad);
   }
   for (const s of lane.disk) bar(g, s.begin, endOf(s), top + LANE - 12, 5, colour.warn, `disk of n${n} is ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
   drawRoles(g, lane, n);
   for (const s of lane.stops) {
-    bar(g, s.begin, endOf(s), mid(n) - 7, 14, colour.panel, `n${n} is stopped\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+    bar(g, s.begin, endOf(s), mid(n) - 7, 14, colour.panel, `n${n} is paused\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
     hatch(g, s.begin, endOf(s), mid(n) - 7, 14, colour.warn);
-    if (x(endOf(s)) - x(s.begin) > 50) label(g, "stopped", x(s.begin) + 6, mid(n) + 21, colour.warn);
+    if (x(endOf(s)) - x(s.begin) > 50) label(g, "paused", x(s.begin) + 6, mid(n) + 21, colour.warn);
   }
 }
 
-// drawRoles draws the line of life in the colour of the role, and commit indexes.
+// drawRoles draws a node's line in the colour of its role, and labels changes of its commit index.
 function drawRoles(g, lane, n) {
   const s = lane.states;
   let free = -1e9, role = "", begun = 0;
@@ -165,7 +165,7 @@ function drawRoles(g, lane, n) {
   close(T.end);
 }
 
-// drawOverlaps shows where two nodes would serve at once.
+// drawOverlaps highlights the periods in which two nodes hold a lease.
 function drawOverlaps(g) {
   for (let a = 0; a < T.lanes.length; a++) for (let b = a + 1; b < T.lanes.length; b++) for (const s of T.lanes[a].leases) for (const r of T.lanes[b].leases) {
     const from = Math.max(s.begin, r.begin), to = Math.min(goesTo(s), goesTo(r));
@@ -176,10 +176,10 @@ function drawOverlaps(g) {
 
 function bothServe(g, n, from, to, tip) {
   const w = bar(g, from, to, laneTop(n) + 8, 19, colour.bad, tip);
-  if (w) label(g, "both serve", x(from) + 5, laneTop(n) + 21.5, colour.panel, Math.min(w, width() - x(from)) - 6);
+  if (w) label(g, "leases overlap", x(from) + 5, laneTop(n) + 21.5, colour.panel, Math.min(w, width() - x(from)) - 6);
 }
 
-// drawEnds draws how lives begin and end, over everything else of the lane.
+// drawEnds marks each start and exit of a process, on top of the rest of the lane.
 function drawEnds(g, lane, n) {
   for (const life of lane.lives) {
     mark(g, x(life.begin), mid(n), "start", colour.lease, `n${n} starts\n${seconds(life.begin)}`);

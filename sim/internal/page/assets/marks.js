@@ -1,4 +1,4 @@
-// Messages, rows below the lanes, and the lines that go through everything.
+// This file draws the messages, the rows below the lanes, and the vertical markers.
 
 function arrowEnd(a) {
   switch (a.fate) {
@@ -8,9 +8,9 @@ function arrowEnd(a) {
   }
 }
 
-let named = []; // boxes of the names of messages that were drawn
+let named = []; // bounding boxes of the labels drawn so far
 
-// free reports whether no name stands there yet, and takes the place.
+// free reports whether a label fits at this position without overlap, and if so reserves the space.
 function free(px, y, w) {
   if (named.some(b => px < b[0] + b[2] && b[0] < px + w && Math.abs(y - b[1]) < 11)) return false;
   named.push([px, y, w]);
@@ -43,9 +43,9 @@ function drawArrow(g, a, crowded, few) {
   drawHead(g, a, x1, y1, x2, y2);
   if (few && x1 > GUTTER - 40) nameArrow(g, a, x1 + (x2 - x1) * .36 + 4, y1 + (y2 - y1) * .36 + 4);
   g.globalAlpha = 1;
-  const fate = { heard: "arrives", unheard: "arrives where nobody hears it", lost: "is lost", cut: "finds no link", flying: "is still under way" }[a.fate] || a.fate;
+  const fate = { heard: "arrives", unheard: "arrives but is not received", lost: "is lost", cut: "is dropped because the link is cut", flying: "is still in flight" }[a.fate] || a.fate;
   hits.push({ seg: [x1, y1, x2, y2], at: a.sent,
-    tip: `n${a.from} → n${a.to}  ${a.again ? "again: " : ""}${a.text}\nsent ${seconds(a.sent)}, ${fate}` + (a.end >= 0 ? ` ${seconds(a.end)} (${((a.end - a.sent) / 1e6).toFixed(3)} ms)` : "") });
+    tip: `n${a.from} → n${a.to}  ${a.again ? "duplicate: " : ""}${a.text}\nsent ${seconds(a.sent)}, ${fate}` + (a.end >= 0 ? ` ${seconds(a.end)} (${((a.end - a.sent) / 1e6).toFixed(3)} ms)` : "") });
 }
 
 function nameArrow(g, a, px, y) {
@@ -107,7 +107,7 @@ function drawCall(g, c, y) {
   const failed = D.failed && D.failed.some(f => f.client === c.client && (c.end < 0 || f.end === c.end));
   const ink = failed ? colour.bad : { ok: colour.lease, unknown: colour.warn, refused: colour.dim, open: colour.warn }[c.outcome];
   g.globalAlpha = failed ? 1 : .32;
-  const w = bar(g, c.begin, endOf(c), y + 3, ROW - 6, ink, `c${c.client} asks ${c.nodes.map(n => "n" + n).join(", ")}: ${c.text}\n${c.outcome}, ${seconds(c.begin)} to ${seconds(endOf(c))}`);
+  const w = bar(g, c.begin, endOf(c), y + 3, ROW - 6, ink, `c${c.client} to ${c.nodes.map(n => "n" + n).join(", ")}: ${c.text}\n${c.outcome}, ${seconds(c.begin)} to ${seconds(endOf(c))}`);
   g.globalAlpha = 1;
   if (w !== false) label(g, c.text, x(c.begin) + 4, y + 15, failed ? colour.bg : colour.fg, Math.min(w, x(endOf(c)) - GUTTER) - 6);
 }
@@ -126,13 +126,13 @@ function drawMarks(g) {
   }
 }
 
-// drawDecisions puts the number of each decision where the run asked for it.
+// drawDecisions draws the number of each decision at the time when it was made.
 function drawDecisions(g) {
   if (D.decisions.length > NUMBERED) return;
   const taken = {};
   D.decisions.forEach((d, i) => {
     const node = /\bn(\d)\b/.exec(d.text), client = /\bc(\d+)\b/.exec(d.text), lane = node ? +node[1] : -1;
-    const r = client ? 6 : 8.5; // small enough to leave a call's words legible
+    const r = client ? 6 : 8.5; // small enough to leave a call's label legible
     const y = client ? RULER + T.lanes.length * LANE + (2 + clientRows.indexOf(+client[1])) * ROW + 3 : node ? laneTop(lane) + LANE - 22 : RULER + 8;
     const px = Math.max(x(d.at) + 8, (taken[y] || -1e9) + 2 * r + 2);
     if (d.at < view.from || d.at > view.to) return;

@@ -1,4 +1,4 @@
-// The page around the picture: header, controls, and what is true at the cursor.
+// This file implements the header, the controls, and the panels that show the state at the cursor.
 
 const $ = id => document.getElementById(id);
 const times = [...new Set([...T.entries.map(e => e.at), D.failure ? D.failure.at : T.end])].sort((a, b) => a - b);
@@ -10,7 +10,7 @@ function element(tag, text, cls) {
   return e;
 }
 
-// The last index whose value is at most t; -1 if there is none.
+// lastBy returns the last index in the sorted list whose value is at most t, or -1 if there is none.
 function lastBy(list, value, t) {
   let low = -1, high = list.length;
   while (low + 1 < high) {
@@ -23,7 +23,7 @@ function lastBy(list, value, t) {
 function fillHeader() {
   $("check").textContent = D.failure ? D.failure.check : "ok";
   $("check").classList.toggle("ok", !D.failure);
-  $("means").textContent = D.failure ? D.failure.means || "A check has fired." : "No check has fired.";
+  $("means").textContent = D.failure ? D.failure.means || "A check failed." : "All checks passed.";
   $("said").textContent = D.failure ? `${seconds(D.failure.at)} s: ${D.failure.text}` : "";
   for (const f of D.also) $("said").textContent += `\nlater ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`;
   $("facts").append(D.commit ? `commit ${D.commit} · ` : "", element("code", D.replay));
@@ -34,11 +34,11 @@ function fillHeader() {
   }
 }
 
-// fillDisputed shows what disks held at the instances that the failure names.
+// fillDisputed lists the values that nodes stored for the instances named in the failure.
 function fillDisputed() {
   if (!D.disputed || !D.disputed.length) return;
   const head = element("tr");
-  for (const t of ["instance", "ballot", "on the disks of", "value", ""]) head.append(element("th", t));
+  for (const t of ["instance", "ballot", "stored on", "value", ""]) head.append(element("th", t));
   $("disputed").append(head);
   for (const h of D.disputed) {
     const tr = element("tr");
@@ -61,8 +61,8 @@ function fillKinds() {
     l.title = GROUPS[group].join(", ");
     $("kinds").append(l);
   }
-  for (const [text, ink] of [["follower", "follower"], ["asking, candidate", "candidate"], ["master", "master"], ["serves reads by its lease (true time)", "lease"],
-    ["two serve at once", "bad"], ["learner", "learner"], ["down", "blank"], ["owes a client an answer", "dim"], ["fault; disk slow or full", "warn"]]) {
+  for (const [text, ink] of [["follower", "follower"], ["pre-vote or candidate", "candidate"], ["master", "master"], ["holds the master lease", "lease"],
+    ["overlapping leases", "bad"], ["learner", "learner"], ["down", "blank"], ["client request pending", "dim"], ["fault, or slow or full disk", "warn"]]) {
     const s = element("span"), i = element("i");
     i.style.background = `var(--${ink})`;
     s.append(i, text);
@@ -71,10 +71,10 @@ function fillKinds() {
   $("legend").append("numbers below a line: commit index · ▸ start · ✕ crash · ϟ power loss");
 }
 
-// Rows of the state table: what the process has, gone with it, and beside it what its
-// disk would give back; then what the disk has on its own.
+// These are the rows of the state table. Each has a label and an accessor. An in-memory row may also
+// have an accessor for the durable value, and is highlighted if the two values differ.
 const inMemory = [["role", s => s.role], ["ballot", s => s.ballot], ["promised", s => s.promised, s => s.durable.promised],
-  ["commit", s => s.commit], ["applied", s => s.applied], ["last accepted", s => s.last, s => s.durable.last], ["waits for", s => s.waiting]];
+  ["commit", s => s.commit], ["applied", s => s.applied], ["last accepted", s => s.last, s => s.durable.last], ["waiting for", s => s.waiting]];
 const onDisk = [["promised", s => s.durable.promised], ["commit", s => s.durable.commit], ["last accepted", s => s.durable.last],
   ["checkpoint", s => s.up ? s.durable.checkpoint : "–"]];
 
@@ -108,16 +108,16 @@ function fillState() {
   }
   table.append(groupRow("durable"));
   for (const [name, value] of onDisk) table.append(stateRow(name, at, s => [value(s), ""]));
-  table.append(groupRow("around it"));
+  table.append(groupRow("environment"));
   extra(table, "serves reads", l => during(l.leases) ? "until " + seconds(goesTo(during(l.leases))) : "no", text => text === "no" ? "down" : "serves");
-  extra(table, "clock errs", (l, n) => at[n] && at[n].ppm ? at[n].ppm + " ppm" : "no", () => "");
-  extra(table, "trouble", l => (during(l.stops) ? "stopped " : "") + (during(l.disk) ? "disk " + during(l.disk).text : "") || "–", () => "");
-  extra(table, "excused", (l, n) => at[n] && at[n].excused || "no", text => text === "no" ? "down" : "memory");
+  extra(table, "clock drift", (l, n) => at[n] && at[n].ppm ? at[n].ppm + " ppm" : "no", () => "");
+  extra(table, "faults", l => (during(l.stops) ? "paused " : "") + (during(l.disk) ? "disk " + during(l.disk).text : "") || "–", () => "");
+  extra(table, "exempt from recovery", (l, n) => at[n] && at[n].excused || "no", text => text === "no" ? "down" : "memory");
   wide(table, "budget", during(T.budget), b => b.text.startsWith("fault budget exceeded") ? "wrong" : "");
   wide(table, "links cut", during(T.cuts), () => "wrong");
 }
 
-// wide adds a row that is about all nodes.
+// wide adds a row with a single cell that spans all nodes.
 function wide(table, name, span, cls) {
   if (!span) return;
   const tr = element("tr"), td = element("td", span.text, cls(span));
@@ -159,7 +159,7 @@ function fillDecisions() {
     li.onclick = () => moveTo(d.at);
     $("decisions").append(li);
   }
-  if (D.decisions.length > most) $("decisions").append(element("li", "… shrink the run to read them all"));
+  if (D.decisions.length > most) $("decisions").append(element("li", "… shrink the run to see all decisions"));
 }
 
 function moveTo(t) {
@@ -181,7 +181,7 @@ function zoom(factor, around) {
   draw();
 }
 
-// show makes [from, to] what is seen.
+// show sets the visible time range to [from, to].
 function show(from, to) {
   view.from = Math.max(0, from);
   view.to = Math.max(to, view.from + 2e4);
@@ -267,4 +267,4 @@ fillDecisions();
 listen();
 theme(matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
 failure();
-if (T.arrows.length < 600) whole(); // a run that was shrunk is a story from its beginning
+if (T.arrows.length < 600) whole(); // a short run is easiest to read from the start

@@ -2,46 +2,53 @@ package core
 
 import "fmt"
 
-// A Bug is a planted one: it weakens a rule, so that checks can be shown to notice.
-// Bugs exist only in a build with the tag "mutants".
+// A Bug identifies an injected bug, which deliberately weakens one rule of the implementation to
+// verify that the checks detect the violation. Injected bugs exist only in binaries built with the
+// tag "mutants".
 type Bug int
 
-// BugInfo is a line of the table (bugs.go).
+// BugInfo describes an injected bug. It is one row of the table in bugs.go.
 type BugInfo struct {
-	Name   string // as Plant takes it
-	Run    string // how to show it: a command of arakoon-sim, "test NAME [PACKAGE]", or "e2e NAME SUITE"
-	Checks string // that fire then, separated by commas; "": the run has its own
-	Leaves string // what the bug leaves out
+	Name string // the name to pass to Inject
+	// Run specifies the run that detects the bug. It is "seed N", "schedule", "scenario NAME",
+	// "explorer BOUNDS", "test NAME [PACKAGE]", "e2e NAME SUITE", or the arguments of an
+	// arakoon-sim command.
+	Run string
+	// Checks lists the simulator checks that are expected to fail in that run, separated by commas.
+	// If it is empty, any failure counts.
+	Checks string
+	Leaves string // description of the faulty behaviour
 }
 
 var (
-	bugs    []BugInfo
-	planted []bool
+	bugs     []BugInfo
+	injected []bool
 )
 
-// bug adds a line to the table.
+// bug registers an injected bug and returns its identifier.
 func bug(name, run, checks, leaves string) Bug {
 	bugs = append(bugs, BugInfo{name, run, checks, leaves})
-	planted = append(planted, false)
+	injected = append(injected, false)
 	return Bug(len(bugs) - 1)
 }
 
-// Plant switches the bug of that name on.
+// Inject enables the named bug. It returns an error if there is no such bug. It must not be called
+// while a node is running on another goroutine.
 func Inject(name string) error {
 	for b := range bugs {
 		if bugs[b].Name == name {
-			planted[b] = true
+			injected[b] = true
 			return nil
 		}
 	}
-	return fmt.Errorf("core: no planted bug is called %q", name)
+	return fmt.Errorf("core: unknown injected bug %q", name)
 }
 
-// ClearInjectedBugs switches every planted bug off.
-func ClearInjectedBugs() { clear(planted) }
+// ClearInjectedBugs disables all injected bugs.
+func ClearInjectedBugs() { clear(injected) }
 
-// InjectableBugs lists all planted bugs.
+// InjectableBugs returns the descriptions of all bugs that can be injected.
 func InjectableBugs() []BugInfo { return bugs }
 
-// Planted reports whether a bug is switched on.
-func Injected(b Bug) bool { return planted[b] }
+// Injected reports whether bug b is enabled.
+func Injected(b Bug) bool { return injected[b] }

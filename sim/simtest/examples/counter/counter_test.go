@@ -23,7 +23,7 @@ func TestWrong_RepeatsAnUpdateOfUnknownOutcome(t *testing.T) {
 	assert.Contains(t, report, "after 30 additions")
 }
 
-// threeWriters add 1, ten times each.
+// threeWriters returns a program in which three writers each increment the counter ten times.
 func threeWriters(add func(*Writer, context.Context, int) error) func(*testing.T, *simtest.Cluster) {
 	return func(t *testing.T, c *simtest.Cluster) {
 		c.Invariant(func(s simtest.State) error {
@@ -46,8 +46,8 @@ func threeWriters(add func(*Writer, context.Context, int) error) func(*testing.T
 	}
 }
 
-// addAndRetry is WRONG: it takes every error for "nothing happened", and so adds twice when only the
-// answer was lost.
+// addAndRetry is a buggy version of Add that retries after every error. It adds twice if only the
+// response was lost.
 func addAndRetry(w *Writer, ctx context.Context, n int) error {
 	for {
 		old, err := w.client.MultiGetOption(ctx, []string{w.sum})

@@ -12,7 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest"
 )
 
-// With a bug in Arakoon, a master that serves reads without a lease, the history shows a stale read.
+// If a bug injected into Arakoon lets the master serve reads without a lease, the linearizability
+// check finds a stale read.
 func TestInjected_StaleReadsAreNotLinearizable(t *testing.T) {
 	require.NoError(t, core.Inject("read-without-lease"))
 	defer core.ClearInjectedBugs()

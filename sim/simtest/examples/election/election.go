@@ -1,9 +1,13 @@
-// Package election is a recipe: of some programs one leads at a time.
+// Package election is an example of leader election among several instances of an application.
 //
-// The leader renews a counter. A candidate that has seen the counter stand still for the period, on its own
-// clock, takes over with a conditional update. The leader stops by its own clock before that can happen: a
-// period after it has sent its last renewal that succeeded. This rests on clocks that run at about the same
-// rate, and on a leader that isn't paused. Where that isn't enough, use the term as package lock uses its token.
+// The leader increments a counter periodically. If a candidate sees no change in the counter for a
+// full period, measured on its own clock, it takes over with a conditional update. The leader steps
+// down before that can happen, slightly less than one period after it sent its last successful
+// renewal.
+//
+// This scheme assumes that clocks run at about the same rate and that the leader's process is not
+// paused. If those assumptions do not hold, use the term as a fencing token, as the lock example
+// does.
 package election
 
 import (
@@ -14,15 +18,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Candidate takes part in one election.
+// Candidate is a participant in a leader election.
 type Candidate struct {
 	Client *client.Client
-	Key    string        // its value is "TERM LEADER COUNTER"
-	Name   string        // one word, and unique
-	Period time.Duration // the same for all candidates
+	Key    string        // key that stores the record "TERM LEADER COUNTER"
+	Name   string        // must be unique and contain no white space
+	Period time.Duration // leadership timeout, which must be the same for all candidates
 }
 
-// record is the value of the key.
+// record is the decoded value of the election key.
 type record struct {
 	term    int
 	leader  string
@@ -34,12 +38,16 @@ func (r record) value() client.Option {
 }
 
 func parse(value client.Option) (r record) {
-	_, _ = fmt.Sscan(string(value.Bytes), &r.term, &r.leader, &r.counter) // none is the zero record
+	// An absent value yields the zero record.
+	_, _ = fmt.Sscan(string(value.Bytes), &r.term, &r.leader, &r.counter)
 	return r
 }
 
-// Lead waits until the candidate is elected, and calls work, whose context ends with the leadership.
-// Each leader has a higher term than the one before.
+// Lead blocks until the candidate is elected, and then calls work with a context that is canceled
+// when the leadership ends. Each leader has a higher term than its predecessor.
+//
+// Lead returns nil when work returns, or if the leadership expired before work could be called. It
+// returns an error if the key cannot be read, for example because ctx is done.
 func (c *Candidate) Lead(ctx context.Context, work func(ctx context.Context, term int)) error {
 	mine, sent, err := c.win(ctx)
 	if err != nil {
@@ -50,18 +58,19 @@ func (c *Candidate) Lead(ctx context.Context, work func(ctx context.Context, ter
 	end := time.AfterFunc(c.left(sent), stop)
 	defer end.Stop()
 	go c.renew(ctx, mine, func(sent time.Time) { end.Reset(c.left(sent)) })
-	if c.left(sent) > 0 { // else the answer has come too late
+	// Skip the work if the response arrived so late that the leadership has already expired.
+	if c.left(sent) > 0 {
 		work(ctx, mine.term)
 	}
 	return nil
 }
 
-// left is how long an update that was sent at that time keeps others from taking over, less a tenth of the
-// period for clocks that differ.
+// left returns how much longer the candidate may act as leader, given the time at which it sent its
+// last successful update. A tenth of the period is reserved as a margin for clock drift.
 func (c *Candidate) left(sent time.Time) time.Duration { return c.Period*9/10 - time.Since(sent) }
 
-// win waits until the key is absent or has stood still for the period, and takes it over. It returns what
-// it has written, and when it has sent that.
+// win waits until the key is absent or has not changed for one period, and then claims the
+// leadership. It returns the record that it wrote and the time at which it sent the write.
 func (c *Candidate) win(ctx context.Context) (mine record, sent time.Time, err error) {
 	seen := client.None
 	since := time.Time{}
@@ -85,7 +94,8 @@ func (c *Candidate) win(ctx context.Context) (mine record, sent time.Time, err e
 	}
 }
 
-// renew counts up until ctx ends or another candidate has taken over, and tells of each renewal that has succeeded.
+// renew increments the counter periodically until ctx is done or another candidate has taken over.
+// After each successful renewal, it calls renewed with the time at which the request was sent.
 func (c *Candidate) renew(ctx context.Context, mine record, renewed func(sent time.Time)) {
 	for time.Sleep(c.Period / 4); ctx.Err() == nil; time.Sleep(c.Period / 4) {
 		next := record{mine.term, mine.leader, mine.counter + 1}
@@ -96,7 +106,8 @@ func (c *Candidate) renew(ctx context.Context, mine record, renewed func(sent ti
 		case found == mine:
 			mine = next
 			renewed(sent)
-		case found.term == mine.term: // a renewal of unknown outcome has happened
+		case found.term == mine.term:
+			// An earlier renewal with an unknown outcome was applied.
 			mine = found
 		default:
 			return

@@ -15,14 +15,15 @@ func TestElection(t *testing.T) {
 	simtest.Run(t, simtest.Config{Linearizable: true}, threeCandidates((*Candidate).Lead))
 }
 
-func TestWrong_LeadsUntilItHearsOfASuccessor(t *testing.T) {
-	report := simtest.Fails(t, simtest.Config{Seeds: 50}, threeCandidates(leadUntilTold))
+func TestWrong_LeadsUntilItSeesASuccessor(t *testing.T) {
+	report := simtest.Fails(t, simtest.Config{Seeds: 50}, threeCandidates(leadUntilReplaced))
 	assert.Contains(t, report, "still leads")
 }
 
 type leadFunc func(*Candidate, context.Context, func(context.Context, int)) error
 
-// threeCandidates want to lead for half a minute under faults, and for a while without.
+// threeCandidates returns a program in which three candidates compete for 30 seconds with faults,
+// and then for 15 seconds without.
 func threeCandidates(lead leadFunc) func(*testing.T, *simtest.Cluster) {
 	return func(t *testing.T, c *simtest.Cluster) {
 		var o office
@@ -36,19 +37,19 @@ func threeCandidates(lead leadFunc) func(*testing.T, *simtest.Cluster) {
 		time.Sleep(30 * time.Second)
 		c.Heal()
 		time.Sleep(15 * time.Second)
-		assert.NotEmpty(t, o.swap("", 0).name, "nobody leads after the faults have ended")
+		assert.NotEmpty(t, o.swap("", 0).name, "there is no leader after the faults have ended")
 	}
 }
 
-// office sees who leads, from outside and in true time.
+// office tracks the actual leader, independently of the store.
 type office struct {
 	mu     sync.Mutex
 	leader leader
 }
 
 type leader struct {
-	name string // "": nobody
-	term int    // of the last one
+	name string // empty if there is no leader
+	term int    // term of the most recent leader
 }
 
 func (o *office) hold(ctx context.Context, t *testing.T, name string, term int) {
@@ -68,8 +69,9 @@ func (o *office) swap(name string, term int) (before leader) {
 	return before
 }
 
-// leadUntilTold is WRONG: it leads until a renewal finds another leader. One that is cut off finds nothing.
-func leadUntilTold(c *Candidate, ctx context.Context, work func(context.Context, int)) error {
+// leadUntilReplaced is a buggy version of Lead that keeps leading until a renewal finds another leader.
+// A disconnected leader never finds one.
+func leadUntilReplaced(c *Candidate, ctx context.Context, work func(context.Context, int)) error {
 	mine, _, err := c.win(ctx)
 	if err != nil {
 		return err

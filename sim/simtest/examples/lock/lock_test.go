@@ -22,14 +22,16 @@ func TestLock(t *testing.T) {
 	simtest.Run(t, simtest.Config{Linearizable: true}, threeOwners((*Held).Fenced))
 }
 
-// It is WRONG to write without the fence, for a holder may have lost the lock by the time of its write.
+// Writing without the fence is a bug, because the holder may have lost the lock by the time its
+// write is applied.
 func TestWrong_WritesWithoutTheFence(t *testing.T) {
 	unfenced := func(*Held) *client.Sequence { return client.NewSequence() }
 	report := simtest.Fails(t, simtest.Config{Seeds: 50}, threeOwners(unfenced))
 	assert.Contains(t, report, "is overwritten by")
 }
 
-// threeOwners take the lock in turn, and append their token to a journal: they read it, and write it back.
+// threeOwners returns a program in which three owners repeatedly acquire the lock and append their
+// token to a journal, using a read followed by a write.
 func threeOwners(begin func(*Held) *client.Sequence) func(*testing.T, *simtest.Cluster) {
 	return func(t *testing.T, c *simtest.Cluster) {
 		c.Always(journalOnlyGrows())
@@ -57,12 +59,14 @@ func appendToken(ctx context.Context, store *client.Client, lock *Lock, begin fu
 	if err != nil {
 		return err
 	}
-	time.Sleep(700 * time.Millisecond)                                                                   // the work
-	_ = store.Apply(ctx, begin(held).Set("journal", fmt.Appendf(journal[0].Bytes, "%03d ", held.Token))) // it may have lost the lock
+	time.Sleep(700 * time.Millisecond) // simulated work
+	// This fails if the lock has been lost in the meantime.
+	_ = store.Apply(ctx, begin(held).Set("journal", fmt.Appendf(journal[0].Bytes, "%03d ", held.Token)))
 	return nil
 }
 
-// journalOnlyGrows wants that no write is lost, and that the tokens rise.
+// journalOnlyGrows returns a check that no write to the journal is lost and that the tokens
+// increase.
 func journalOnlyGrows() func(simtest.State) error {
 	before := ""
 	return func(s simtest.State) error {
@@ -76,7 +80,7 @@ func journalOnlyGrows() func(simtest.State) error {
 	}
 }
 
-// Faults by hand tell one story exactly.
+// This test uses manual faults to reproduce one specific scenario.
 func TestLock_StaysWithALiveHolderAndLeavesOneThatIsCutOff(t *testing.T) {
 	simtest.Run(t, simtest.Config{Seeds: 1, Without: simtest.AllFaults}, func(t *testing.T, c *simtest.Cluster) {
 		ctx, ann, bob := t.Context(), c.Client(), c.Client()

@@ -21,7 +21,8 @@ func TestOutbox(t *testing.T) {
 	})
 }
 
-// It is WRONG to publish after the update has succeeded: one of unknown outcome may have succeeded as well.
+// Publishing only after a successful update is a bug, because an update with an unknown outcome may
+// also have been applied.
 func TestWrong_PublishesAfterTheUpdate(t *testing.T) {
 	report := simtest.Fails(t, simtest.Config{Seeds: 50}, func(t *testing.T, c *simtest.Cluster) {
 		var b broker
@@ -32,12 +33,12 @@ func TestWrong_PublishesAfterTheUpdate(t *testing.T) {
 			return b.publish(ctx, id, order)
 		})
 	})
-	assert.Contains(t, report, "the broker has not heard of")
+	assert.Contains(t, report, "the broker did not receive")
 }
 
 const orders = 20
 
-// shop takes orders from customers that wait for five seconds at most, and don't try again.
+// shop places orders for customers who wait for at most five seconds and never retry.
 func shop(t *testing.T, c *simtest.Cluster, b *broker, place func(context.Context, *client.Client, string, []byte) error) {
 	c.Invariant(b.agrees)
 	store := c.Client()
@@ -51,23 +52,23 @@ func shop(t *testing.T, c *simtest.Cluster, b *broker, place func(context.Contex
 	time.Sleep(10 * time.Second)
 }
 
-// broker stands for the other system.
-type broker struct{ heard sync.Map }
+// broker simulates the external system.
+type broker struct{ received sync.Map }
 
 func (b *broker) publish(_ context.Context, id string, message []byte) error {
 	time.Sleep(10 * time.Millisecond)
-	b.heard.Store(id, message)
+	b.received.Store(id, message)
 	return nil
 }
 
 func (b *broker) agrees(s simtest.State) error {
 	for id := range orders {
 		_, stored := s.Get(fmt.Sprint(Orders, id))
-		switch _, heard := b.heard.Load(fmt.Sprint(id)); {
-		case stored && !heard:
-			return fmt.Errorf("the broker has not heard of order %d", id)
-		case heard && !stored:
-			return fmt.Errorf("the broker has heard of order %d, which is not stored", id)
+		switch _, received := b.received.Load(fmt.Sprint(id)); {
+		case stored && !received:
+			return fmt.Errorf("the broker did not receive order %d", id)
+		case received && !stored:
+			return fmt.Errorf("the broker received order %d, which is not stored", id)
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestWrong_DeletesAJobToClaimIt(t *testing.T) {
 
 const jobs = 12
 
-// twoWorkers do the jobs of one producer.
+// twoWorkers returns a program in which two workers process the jobs of one producer.
 func twoWorkers(run func(*Worker, context.Context)) func(*testing.T, *simtest.Cluster) {
 	return func(t *testing.T, c *simtest.Cluster) {
 		c.Invariant(allDone)
@@ -60,7 +60,8 @@ func allDone(s simtest.State) error {
 	return nil
 }
 
-// popAndDo is WRONG: the worker that deletes a job does it. If the answer to the delete gets lost, none does.
+// popAndDo is a buggy worker that claims a job by deleting it. If the response to the delete is
+// lost, no worker runs the job.
 func popAndDo(w *Worker, ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(pause) {
 		for job, err := range w.Client.Scan(ctx, client.Prefix(Jobs)) {

@@ -1,8 +1,10 @@
-// Package settings is a recipe: a configuration that several people edit, and that programs follow.
+// Package settings is an example of a shared configuration that several clients edit and watch
+// concurrently.
 //
-// It is one value with a version. An editor reads it, changes it, and writes it back only if it is still what
-// was read; else the editor begins again (optimistic concurrency). A program watches the key, and so sees every
-// version in order, whatever fails.
+// The configuration is stored as a single value with a version number. Editors use optimistic
+// concurrency control: they read the value, modify it, and write it back only if it has not changed
+// in the meantime, retrying otherwise. Readers watch the key, so they see the versions in order
+// even when nodes or connections fail.
 package settings
 
 import (
@@ -15,14 +17,17 @@ import (
 
 const key = "settings"
 
-// Settings is the configuration.
+// Settings is one version of the shared configuration.
 type Settings struct {
-	Version int // rises by one with each edit
+	Version int // incremented by each edit
 	Values  map[string]string
 }
 
-// Edit applies change to the newest settings. It tries until that is stored or ctx ends. After an unknown
-// outcome change is applied again, maybe to its own result: let it set values, not add to them.
+// Edit applies change to the latest settings and stores the result. It retries until the write
+// succeeds, and returns an error if the settings cannot be read, for example because ctx is done.
+//
+// The change function must be idempotent. After a write with an unknown outcome, it is called
+// again, possibly on its own result.
 func Edit(ctx context.Context, c *client.Client, change func(values map[string]string)) error {
 	for ; ; time.Sleep(20 * time.Millisecond) {
 		read, edited, err := prepare(ctx, c, change)
@@ -35,7 +40,8 @@ func Edit(ctx context.Context, c *client.Client, change func(values map[string]s
 	}
 }
 
-// prepare returns the stored value, and what change makes of it.
+// prepare reads the stored settings. It returns their current encoding and the encoding after
+// applying change.
 func prepare(ctx context.Context, c *client.Client, change func(map[string]string)) (read, edited client.Option, err error) {
 	stored, err := c.MultiGetOption(ctx, []string{key})
 	if err != nil {
@@ -51,8 +57,8 @@ func prepare(ctx context.Context, c *client.Client, change func(map[string]strin
 	return stored[0], client.Some(text), err
 }
 
-// Follow calls use with the present settings and then with each later version, until ctx ends. A program that
-// was cut off for very long goes on with the newest one.
+// Follow calls use with the current settings, and then with each later version, until ctx is done.
+// After a very long disconnection, it skips ahead to the latest version.
 func Follow(ctx context.Context, c *client.Client, use func(Settings)) error {
 	for batch, err := range c.Watch(ctx, key, client.ResumeToken{}) {
 		if err != nil {

@@ -25,7 +25,8 @@ func TestWrong_TakesNoErrorForSuccess(t *testing.T) {
 
 type editFunc func(context.Context, *client.Client, func(map[string]string)) error
 
-// threeEditors add five values each, while two programs follow.
+// threeEditors returns a program in which three editors add five values each, while two readers
+// watch the settings.
 func threeEditors(edit editFunc) func(*testing.T, *simtest.Cluster) {
 	return func(t *testing.T, c *simtest.Cluster) {
 		followers := []*atomic.Pointer[Settings]{follow(t, c), follow(t, c)}
@@ -50,7 +51,7 @@ func threeEditors(edit editFunc) func(*testing.T, *simtest.Cluster) {
 	}
 }
 
-// follow runs a program, and returns the settings that it goes by.
+// follow starts a reader and returns a pointer to the latest settings that it has received.
 func follow(t *testing.T, c *simtest.Cluster) *atomic.Pointer[Settings] {
 	var current atomic.Pointer[Settings]
 	current.Store(&Settings{})
@@ -64,7 +65,8 @@ func follow(t *testing.T, c *simtest.Cluster) *atomic.Pointer[Settings] {
 	return &current
 }
 
-// editUnchecked is WRONG: TestAndSet returns no error if the test fails. It returns the value that it has found.
+// editUnchecked is a buggy editor that treats a nil error from TestAndSet as success. When the
+// comparison fails, TestAndSet returns the current value and no error.
 func editUnchecked(ctx context.Context, c *client.Client, change func(map[string]string)) error {
 	for ; ; time.Sleep(20 * time.Millisecond) {
 		read, edited, err := prepare(ctx, c, change)

@@ -5,124 +5,126 @@ package bench
 import (
 	"fmt"
 	"html"
-	"slices"
 	"strings"
 )
 
 // The dimensions of the chart, in pixels.
 const (
-	panelWidth  = 490
+	chartWidth  = 760
 	margin      = 24
-	labelWidth  = 130
-	barWidth    = 220
-	barHeight   = 13
-	rowGap      = 9
-	legendWidth = 170
+	labelWidth  = 190
+	barWidth    = 340
+	barHeight   = 16
+	rowGap      = 10
+	legendWidth = 110
 )
 
 // The attributes of the chart's text.
 const (
-	heading = `font-size="14" font-weight="600"`
-	small   = `font-size="11"`
-	grey    = `fill="#59636e"`
+	bold = `font-weight="600"`
+	grey = `fill="#59636e"`
 )
 
 // series lists the bars of a row.
 var series = []struct {
 	role   role
 	colour string
-}{{etcd, "#d98a2b"}, {base, "#aab4c0"}, {ours, "#1f6fc5"}}
+}{{ours, "#1f6fc5"}, {etcd, "#aab4c0"}}
 
-// columns lists the loads of the panels in each column of the chart.
-var columns = [][]string{{"updates", "sequences", "puts"}, {"reads", "ranges", "gets", "events"}}
+// A panel is a group of rows that were measured through the same API.
+type panel struct {
+	api   string
+	title string
+	rows  []chartRow
+}
+
+// A chartRow selects a row of the benchmark by its name.
+type chartRow struct{ name, label string }
+
+// panels selects the rows that the README shows. In each of them, both stores are used through
+// their client libraries with the same number of library instances.
+var panels = []panel{
+	{nativeAPI, "Native protocol", []chartRow{
+		{"reads_64_shared", "Reads, 64 clients"},
+		{"updates_64_shared", "Writes, 64 clients"},
+		{"updates_1_own", "Writes, 1 client"},
+	}},
+	{etcdAPI, "etcd API, with etcd's own client", []chartRow{
+		{"gets_64_spread", "Reads, 64 clients"},
+		{"puts_64_spread", "Writes, 64 clients"},
+		{"events_64_spread", "Events, 64 watchers"},
+	}},
+}
 
 // drawing accumulates SVG elements.
 type drawing struct{ strings.Builder }
 
-// chart returns an SVG bar chart. Each load has a panel with its own scale.
+// chart returns an SVG bar chart of the throughput relative to etcd. It omits the rows that were
+// not measured.
 func (p *report) chart() string {
 	var d drawing
-	d.text(margin, 34, `font-size="18" font-weight="600"`, "Requests per second, three nodes on one machine")
-	d.text(margin, 54, grey, p.setting()+". Thin lines span the slowest and the fastest round.")
-	for i, s := range series {
-		d.bar(margin+i*legendWidth, 68, barHeight, s.colour)
-		d.text(margin+i*legendWidth+20, 79, "", p.Names[s.role])
+	d.text(margin, 34, `font-size="18" `+bold, "Throughput relative to "+p.Names[etcd])
+	d.text(margin, 56, grey, "Three nodes on one machine. "+p.setting()+".")
+	for i, name := range []string{"Arakoon", "etcd"} {
+		x := chartWidth - (len(series)-i)*legendWidth
+		d.bar(x, 21, barHeight, series[i].colour)
+		d.text(x+barHeight+6, 33, "", name)
 	}
-	d.text(margin+len(series)*legendWidth, 79, grey, "In the native rows, etcd has a shared plaintext connection.")
-	height := 0
-	for column, loads := range columns {
-		y := 96
-		for _, name := range loads {
-			rows := p.filter(func(r result) bool { return r.row.loadName() == name })
-			y = d.panel(margin+column*panelWidth, y, rows)
-		}
-		height = max(height, y+margin/2)
-	}
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="12" fill="#1f2328">
-<rect width="100%%" height="100%%" fill="#fff"/>
-%s</svg>
-`, 2*panelWidth+margin, height, d.String())
-}
 
-// panel draws the rows of one load from y downwards, and returns the y coordinate below them.
-func (d *drawing) panel(x, y int, rows []result) int {
-	if len(rows) == 0 {
-		return y
-	}
-	slices.SortStableFunc(rows, func(a, b result) int { return a.row.clients - b.row.clients })
-	title := rows[0].title()
-	if rows[0].API == etcdAPI {
-		title += " through the etcd API"
-	}
-	d.text(x, y+20, heading, title)
-	y += 30
+	// All rows share one scale, so etcd's bar has the same length in each.
 	highest := 1.0
-	for _, r := range rows {
-		for _, s := range series {
-			for _, sample := range r.Samples[s.role] {
-				highest = max(highest, sample.PerSecond)
+	for _, panel := range panels {
+		for _, row := range panel.rows {
+			if r, ok := p.find(panel.api, row.name); ok {
+				highest = max(highest, r.Ratios[etcd].Median)
 			}
 		}
 	}
-	for _, r := range rows {
-		y = d.row(x, y, r, barWidth/highest) + rowGap
+
+	y := 70
+	for _, panel := range panels {
+		d.text(margin, y+22, `font-size="15" `+bold, panel.title)
+		y += 34
+		for _, row := range panel.rows {
+			if r, ok := p.find(panel.api, row.name); ok {
+				d.row(y, row.label, r, barWidth/highest)
+				y += len(series)*barHeight + rowGap
+			}
+		}
 	}
-	return y
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="13" fill="#1f2328">
+<rect width="100%%" height="100%%" fill="#fff"/>
+%s</svg>
+`, chartWidth, y+margin/2, d.String())
 }
 
-// row draws the bars of one row from y downwards, and returns the y coordinate below them.
-func (d *drawing) row(x, y int, r result, scale float64) int {
-	clients := fmt.Sprintf("%d clients", r.row.clients)
-	if r.row.clients == 1 {
-		clients = "1 client"
+// find returns the result of the named row, if that row was compared with etcd.
+func (p *report) find(api, name string) (result, bool) {
+	for _, r := range p.Rows {
+		if r.API == api && r.row.name() == name && len(r.Samples[etcd]) > 0 {
+			return r, true
+		}
 	}
-	connections := "connections: " + string(r.row.connections)
-	if r.API == tlsAPI {
-		connections += ", TLS"
-	}
-	d.text(x, y+11, "", clients)
-	d.text(x, y+24, small+" "+grey, connections)
-	x += labelWidth
+	return result{}, false
+}
+
+// row draws the bars of one row from y downwards. etcd's bar is unit pixels long.
+func (d *drawing) row(y int, label string, r result, unit float64) {
+	d.text(margin, y+barHeight+3, "", label)
 	for _, s := range series {
-		if len(r.Samples[s.role]) == 0 {
-			continue
+		width := int(unit)
+		caption := thousands(r.medians(s.role).PerSecond) + "/s"
+		attributes := grey
+		if s.role == ours {
+			ratio := r.Ratios[etcd].Median
+			width = int(unit * ratio)
+			caption = fmt.Sprintf("%.1f× (%s)", ratio, caption)
+			attributes = bold
 		}
-		rate := r.medians(s.role).PerSecond
-		lowest, highest := rate, rate
-		for _, sample := range r.Samples[s.role] {
-			lowest = min(lowest, sample.PerSecond)
-			highest = max(highest, sample.PerSecond)
-		}
-		d.bar(x, y, max(int(rate*scale), 1), s.colour)
-		fmt.Fprintf(d, `<path d="M%d %d.5H%d" stroke="#1f2328"/>`+"\n", x+int(lowest*scale), y+barHeight/2-1, x+int(highest*scale))
-		label := thousands(rate)
-		if ratio, ok := r.Ratios[etcd]; ok && s.role == ours {
-			label += fmt.Sprintf(" (%.1f × etcd)", ratio.Median)
-		}
-		d.text(x+int(highest*scale)+5, y+10, small, label)
+		d.bar(margin+labelWidth, y, width, s.colour)
+		d.text(margin+labelWidth+width+6, y+barHeight-4, attributes, caption)
 		y += barHeight
 	}
-	return y
 }
 
 func (d *drawing) bar(x, y, width int, colour string) {

@@ -4,7 +4,7 @@ package bench
 
 import (
 	"encoding/xml"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,8 +34,13 @@ func TestRatiosAreTakenWithinRounds(t *testing.T) {
 	require.NoError(t, xml.Unmarshal([]byte(p.chart()), new(struct{})))
 }
 
-func TestChartHasAPanelForEveryRow(t *testing.T) {
-	for _, r := range slices.Concat(nativeRows, tlsRows, etcdAPIRows) {
-		require.Contains(t, slices.Concat(columns...), r.loadName())
+func TestChartShowsRowsThatTheBenchmarkMeasures(t *testing.T) {
+	var p report
+	for api, rows := range map[string][]row{nativeAPI: nativeRows, tlsAPI: tlsRows, etcdAPI: etcdAPIRows} {
+		for _, r := range rows {
+			samples := map[role][]sample{ours: samplesWithRates(3000), etcd: samplesWithRates(1000)}
+			p.Rows = append(p.Rows, newResult(r.name(), api, r, samples))
+		}
 	}
+	require.Equal(t, 6, strings.Count(p.chart(), "3.0× (3,000/s)"))
 }

@@ -98,7 +98,7 @@ func checkHealthy(ctx context.Context, c *localcluster.Cluster) error {
 	for _, page := range pages {
 		switch {
 		case page.Master == "":
-			return fmt.Errorf("%s knows no master", page.Name)
+			return fmt.Errorf("%s has no master", page.Name)
 		case page.Master != pages[0].Master:
 			return fmt.Errorf("%s follows %s, but %s follows %s", page.Name, page.Master, pages[0].Name, pages[0].Master)
 		case len(page.Connected) != len(pages)-1:

@@ -222,7 +222,7 @@ func (m *member) spawn(binary string) error {
 		err := cmd.Start()
 		started <- err
 		if err == nil {
-			_ = cmd.Wait() // Members end by SIGKILL. The log explains any other exit.
+			_ = cmd.Wait() // the exit status is irrelevant, because members are stopped with SIGKILL
 		}
 	}()
 	if err := <-started; err != nil {
@@ -233,7 +233,7 @@ func (m *member) spawn(binary string) error {
 	return nil
 }
 
-// waitReady waits until the member serves clients and knows a leader.
+// waitReady waits until the member serves client requests and has a leader.
 func (m *member) waitReady(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

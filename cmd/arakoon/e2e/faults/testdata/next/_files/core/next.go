@@ -1,24 +1,26 @@
 package core
 
-// What the next version of the test build adds: a message that a master sends with its
-// heartbeats, a record that each node keeps of it, and batches with another layout.
+// This file simulates a future protocol version for the rolling upgrade tests. That version adds a
+// message that the master sends with its heartbeats, a log record in which each node stores that
+// message, and a new batch format.
 
-// KindTally is the kind of Tally.
+// KindTally is the message kind of Tally.
 const KindTally = kindEnd
 
-// Tally tells how much is chosen.
+// Tally is a message that reports the master's commit index.
 type Tally struct{ Commit Instance }
 
 // Kind implements Message.
 func (*Tally) Kind() MessageKind { return KindTally }
 
-// RecordTally keeps a Tally: 8 bytes.
+// RecordTally is the kind of the log record that stores the commit index of a Tally in 8 bytes.
 const RecordTally RecordKind = 60
 
-// KindBatchNext is a batch with its version behind the kind.
+// KindBatchNext is the value kind of a batch that has a version byte after the kind byte.
 const KindBatchNext byte = 60
 
-// onTally writes down what a master told, once every node can read that.
+// onTally appends the reported commit index to the log, but only once all nodes support the new
+// protocol version.
 func (n *Node) onTally(m *Tally) {
 	if version, _ := n.Version(); version >= Version {
 		n.append(Record{Kind: RecordTally, Bytes: appendUint64(nil, uint64(m.Commit))})

@@ -1,0 +1,50 @@
+package revisions
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// WatchChecker verifies the batches that one watcher receives, which may come from different nodes.
+// The watcher must receive exactly the model's events from its start revision up to the reported
+// progress, in order, without duplicates, and in whole revisions.
+type WatchChecker struct {
+	// Watcher holds the parameters of the watch. Its Cursor is the revision up to which all events
+	// have been received.
+	Watcher mvcc.Watcher
+}
+
+// CheckBatch verifies the next batch and advances the cursor. The model m must be at least as
+// recent as the node that produced the batch. The text of a returned error is meant to follow the
+// name of the watcher.
+func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
+	cursor := t.Watcher.Cursor
+	switch {
+	case b.Revision > m.Revision() || b.Progress > b.Revision:
+		return fmt.Errorf("received progress %d from a node at revision %d, which is impossible when the latest revision is %d", b.Progress, b.Revision, m.Revision())
+	case b.Compacted > m.compacted || b.Compacted != 0 && b.Compacted <= cursor+1:
+		return fmt.Errorf("was cancelled with compaction revision %d, but it needs revision %d and the store is compacted at %d", b.Compacted, cursor+1, m.compacted)
+	case b.Progress != 0 && b.Progress < cursor:
+		return fmt.Errorf("received progress %d, which is below its cursor %d", b.Progress, cursor)
+	}
+	t.Watcher.Cursor = max(cursor, b.Progress)
+	if want := t.between(m, cursor, b.Progress); Format(want) != Format(b.Events) {
+		return fmt.Errorf("received wrong events for revisions (%d, %d]: got %+v, want %+v", cursor, b.Progress, b.Events, want)
+	}
+	return nil
+}
+
+func (t *WatchChecker) between(m *Model, after, through int64) (events []mvcc.Event) {
+	for revision := after + 1; revision <= through; revision++ {
+		for _, e := range m.events[revision] {
+			if !t.Watcher.Previous {
+				e.Previous = mvcc.Entry{}
+			}
+			if unwanted := e.Deleted && t.Watcher.NoDelete || !e.Deleted && t.Watcher.NoPut; !unwanted && covers(t.Watcher.Span, e.Entry.Key) {
+				events = append(events, e)
+			}
+		}
+	}
+	return events
+}

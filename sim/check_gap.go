@@ -1,0 +1,133 @@
+package sim
+
+import (
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file implements the check no-log-gap, which requires the log to continue where the
+// checkpoint ends. The removal of a file can become durable before data that was written after the
+// last sync. The check therefore runs after jobs that may have removed a log segment or written a
+// checkpoint. It simulates a power loss on a copy of the disk that keeps only the pending removals
+// and renames, and on alternate runs also the size changes. The store and the log must open on that
+// copy without a gap between them. The power loss that keeps no pending operation is covered by
+// exact-recovery.
+
+// gapCheckEvery is the number of checkpoint jobs between two gap checks. Sampling is enough because
+// a checkpoint job removes no log segment. At most it completes a checkpoint that an earlier
+// removal relied on too soon.
+const gapCheckEvery = 8
+
+// needsGapCheck reports whether no-log-gap should run after the nth job of the given kind. The
+// check runs after a snapshot was renamed into place, and after a sample of the file removals,
+// checkpoint jobs and truncations of the store file.
+func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
+	seen, now := n.GapCheckCounters, n.Disk.Counters()
+	switch kind {
+	case replica.JobMaintenance:
+		n.GapCheckCounters.Removed = now.Removed
+		return now.Removed != seen.Removed && gapCheckDue(n)
+	case replica.JobImport:
+		n.GapCheckCounters.Renamed = now.Renamed
+		return now.Renamed != seen.Renamed
+	case replica.JobCheckpoint:
+		// A truncation is checked right after the job that made it, or not at all.
+		n.StoreTruncated = n.StoreTruncated && int64(nth)%max(1, n.Disk.Used()/truncateSampleBytes) == 0
+		n.KeepSizes = n.StoreTruncated || n.KeepSizes
+		return n.StoreTruncated || nth%gapCheckEvery == 0 && gapCheckDue(n)
+	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport:
+		return false
+	default:
+		panic("sim: unknown job kind " + kind.String())
+	}
+}
+
+// gapSampleBytes limits the cost of no-log-gap, which is proportional to disk usage. On a disk that
+// holds k*gapSampleBytes bytes, one in k removals or checkpoints is checked.
+const gapSampleBytes = 64 << 10
+
+// truncateSampleBytes limits how often truncations of the store file are checked: one in k on a
+// disk that holds k*truncateSampleBytes bytes. Checking every truncation on a large disk would make
+// the run too slow.
+const truncateSampleBytes = 1 << 20
+
+// gapCheckDue counts one opportunity to run no-log-gap and reports whether it is sampled.
+func gapCheckDue(n *cluster.Node) bool {
+	n.SkippedGapChecks++
+	if int64(n.SkippedGapChecks) < n.Disk.Used()/gapSampleBytes {
+		return false
+	}
+	n.SkippedGapChecks = 0
+	return true
+}
+
+// checkNoGap simulates a power loss that keeps the node's pending removals and renames but loses
+// its pending writes, and checks the resulting disk image.
+func checkNoGap(n *cluster.Node) *oracle.Violation {
+	if n.LateSyncError || n.Tap.Failed || n.Disk.Settled() {
+		// Either the durable state is unknown after an I/O error, or no operation is pending and
+		// exact-recovery already covers this state.
+		return nil
+	}
+	if n.StoreTruncated {
+		if v := checkOlderCheckpoint(n); v != nil {
+			return v
+		}
+	}
+	d := n.Disk.Clone()
+	d.SetCapacity(0)
+	rule := keepNames
+	if n.KeepSizes {
+		rule = keepNamesAndSizes
+	}
+	n.KeepSizes = !n.KeepSizes
+	n.StoreTruncated = false
+	d.PowerLoss(rule)
+	return checkImage(n, d)
+}
+
+// checkOlderCheckpoint verifies that the node could still recover if its newest checkpoint were
+// corrupt. The older checkpoint must be intact, and the log must continue from it. The check runs
+// right after a checkpoint has truncated the store file, because the truncation could have removed
+// pages of the older checkpoint.
+func checkOlderCheckpoint(n *cluster.Node) *oracle.Violation {
+	if n.Damaged || n.Diverged || !n.BothMetas() {
+		return nil
+	}
+	d := n.DurableImage()
+	metas, err := d.DurableBytes(cluster.StorePath, 0, 2*cluster.PageSize)
+	must(err)
+	must(d.Damage(cluster.StorePath, cluster.NewestMeta(metas), cluster.PageSize, func(b []byte) { clear(b) }))
+	return checkImage(n, d)
+}
+
+// keepNamesAndSizes is a power loss rule that keeps removals, renames and size changes. A
+// truncation thus takes effect, while the write that marked the truncated data as unused may be
+// lost.
+func keepNamesAndSizes(op simdisk.Op) simdisk.Fate {
+	if op.Kind == simdisk.OpSize {
+		return simdisk.Fate{Kind: simdisk.Kept}
+	}
+	return keepNames(op)
+}
+
+// keepNames is a power loss rule that keeps removals and renames and loses all other pending
+// operations.
+func keepNames(op simdisk.Op) simdisk.Fate {
+	switch op.Kind {
+	case simdisk.OpRemove, simdisk.OpRename:
+		return simdisk.Fate{Kind: simdisk.Kept}
+	case simdisk.OpWrite, simdisk.OpSize, simdisk.OpCreate:
+		return simdisk.Fate{Kind: simdisk.Lost}
+	default:
+		panic("sim: no-log-gap: unknown kind of disk operation")
+	}
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

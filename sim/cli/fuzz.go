@@ -1,0 +1,241 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// A fuzzer runs many seeds in parallel worker processes until a seed fails or the time or seed
+// limit is reached.
+type fuzzer struct {
+	profile    *profile
+	options    string // overrides for the options of every seed
+	inject     string
+	jobs       int
+	duration   time.Duration // time limit, or 0 for none
+	keepGoing  bool
+	rerunEvery uint64 // one in this many seeds is run twice
+	limit      time.Duration
+	from       uint64
+	shard      string
+	files      reportFiles
+	out        string // directory for failure artifacts, or "" to write none
+
+	mu      sync.Mutex
+	queue   *seedQueue
+	start   time.Time
+	taken   uint64
+	pending []uint64 // the current seed and its focused runs, if not yet handed out
+	rerun   bool     // whether the runs in pending are executed twice
+	closed  bool     // true once no more seeds may be handed out
+	err     error    // first error in the fuzzer itself, as opposed to a failed seed
+	tally
+	onFailure func(*failedSeed) // if not nil, called as soon as a seed fails
+}
+
+// fuzzCommand returns the command that runs many seeds.
+func fuzzCommand() *cobra.Command {
+	h := &fuzzer{}
+	var profileName string
+	var seeds uint64
+	cmd := &cobra.Command{
+		Use:   "fuzz [PROFILE:SEED] [--profile smoke|ci|soak] [--for 10m | --seeds N]",
+		Short: "Run many seeds until one fails",
+		Long: `Runs seeds in --jobs worker processes until a seed fails or the time is up.
+
+For up to three failed checks, the lowest failing seed is shrunk. The shrunk schedule and
+an HTML timeline are written to a subdirectory of --out. The last line of each failure
+report is the command that replays it.
+
+Exit codes: 0 no failure, 10 safety violation, 11 liveness bound exceeded, 12 run not
+deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminated.`,
+		Example: `  arakoon-sim fuzz --for 10m --jobs 2 --profile ci
+  arakoon-sim fuzz ci:42 --seeds 1       run one seed, and shrink it if it fails
+  arakoon-sim fuzz --seeds 100 --from 1 --options nodes=5 --keep-going
+  arakoon-sim fuzz --for 1h --profile soak --shard 3/20 --junit junit.xml`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				t, ok := parseRunID(args[0])
+				if !ok || t.profile == nil {
+					return usagef("invalid argument %s: expected a profile and a first seed, such as ci:42", args[0])
+				}
+				profileName = t.profile.name
+				h.from = t.seed
+			}
+			h.inject = injectedBugs(cmd)
+			if err := h.prepare(cmd, profileName, seeds); err != nil {
+				return err
+			}
+			return h.fuzz(cmd)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&profileName, "profile", "ci", "profile that sets the run length and the coverage targets: smoke, ci or soak")
+	f.DurationVar(&h.duration, "for", 0, "time limit (default by profile: 20s, 1m, 1h)")
+	f.Uint64Var(&seeds, "seeds", 0, "number of seeds to run, instead of --for")
+	f.Uint64Var(&h.from, "from", 0, "first seed (default: the profile's fixed seeds, then a random start)")
+	f.StringVar(&h.shard, "shard", "", "i/n: run only the seeds that are i modulo n")
+	f.IntVar(&h.jobs, "jobs", 1, "number of worker processes")
+	f.StringVar(&h.options, "options", "", "override the options of every seed: name=value,… (disables the coverage targets)")
+	f.Uint64Var(&h.rerunEvery, "again", 0, "run one in this many seeds twice and compare the runs (default by profile: 25, 50, 100)")
+	f.DurationVar(&h.limit, "limit", 0, "CPU time limit per seed (default by profile: 1m, 5m, 20m)")
+	f.BoolVar(&h.keepGoing, "keep-going", false, "continue after a failure")
+	f.StringVar(&h.out, "out", "sim-out", "directory for the timelines and schedules of failures (empty to write none)")
+	h.files.flags(f)
+	return cmd
+}
+
+// huntCommand returns a hidden copy of the fuzz command under its former name. A cobra alias would
+// be listed in the help text.
+func huntCommand() *cobra.Command {
+	cmd := fuzzCommand()
+	cmd.Use = "hunt" + strings.TrimPrefix(cmd.Use, "fuzz")
+	cmd.Hidden = true
+	return cmd
+}
+
+// prepare validates the flags, fills in defaults from the profile, and creates the seed queue.
+func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (err error) {
+	if h.profile, err = profileOf(profileName); err != nil {
+		return err
+	}
+	if _, err := h.profile.optionsOf(1, h.options); err != nil {
+		return usagef("%v", err)
+	}
+	if h.jobs < 1 || h.duration < 0 || h.rerunEvery > 100 {
+		return usagef("--jobs must be at least 1, --for must not be negative, and --again must be at most 100")
+	}
+	if h.duration == 0 && seeds == 0 {
+		h.duration = h.profile.duration
+	}
+	if h.rerunEvery == 0 {
+		h.rerunEvery = h.profile.rerunEvery
+	}
+	if h.limit <= 0 {
+		h.limit = h.profile.limit
+	}
+	fixed := h.profile.fixed
+	if h.from > 0 || cmd.Flags().Changed("from") {
+		fixed = 0
+	} else {
+		h.from = randomStart()
+	}
+	i, n, err := parseShard(h.shard)
+	if err != nil {
+		return err
+	}
+	h.queue = newSeedQueue(fixed, h.from, seeds, i, n)
+	return nil
+}
+
+// fuzz runs the seeds, writes artifacts for failures, and prints the report.
+func (h *fuzzer) fuzz(cmd *cobra.Command) error {
+	ctx, stop := untilSignal(cmd.Context())
+	defer stop()
+	if err := h.files.open(); err != nil { // fail now instead of after a long run
+		return err
+	}
+	fixed := ""
+	if h.queue.fixed > 0 {
+		fixed = fmt.Sprintf("seeds 1 to %d, then ", h.queue.fixed)
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "profile %s, %s--from %d, commit %s\n", h.profile.name, fixed, h.from, commit())
+	h.onFailure = func(f *failedSeed) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s failed check %s\n", f.run, f.Failure.Check)
+	}
+	logLine := func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
+	h.run(ctx, logLine)
+	h.explain(ctx, logLine)
+	return h.report(cmd, signalled(ctx))
+}
+
+// run executes seeds in parallel until the queue is empty, the time limit is reached, a seed fails
+// or ctx is cancelled. It passes a progress line to logLine periodically.
+func (h *fuzzer) run(ctx context.Context, logLine func(string)) {
+	h.start = time.Now()
+	runParallel(h.jobs, func() { h.job(ctx) }, func() { logLine(h.progress()) })
+}
+
+// job runs seeds one after another on a single worker until none are left.
+func (h *fuzzer) job(ctx context.Context) {
+	c := &runner{h: h, ctx: ctx}
+	defer c.stopWorker()
+	for seed, twice, ok := h.take(ctx); ok; seed, twice, ok = h.take(ctx) {
+		if err := c.runSeed(seed, twice); err != nil {
+			h.stop(err)
+			return
+		}
+	}
+}
+
+// take returns the next seed and whether to run it twice. ok is false when the worker should stop.
+func (h *fuzzer) take(ctx context.Context) (seed uint64, twice, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed || ctx.Err() != nil || h.duration > 0 && time.Since(h.start) >= h.duration {
+		return 0, false, false
+	}
+	if len(h.pending) == 0 {
+		seed, ok = h.queue.take()
+		if !ok {
+			return 0, false, false
+		}
+		h.pending = config.WithFocused(seed)
+		h.rerun = h.taken%h.rerunEvery == 0
+		h.taken++
+	}
+	seed = h.pending[0]
+	h.pending = h.pending[1:]
+	return seed, h.rerun, true
+}
+
+// stop prevents further seeds from being handed out, and records err if it is the first error.
+func (h *fuzzer) stop(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = true
+	if err != nil && h.err == nil {
+		h.err = err
+	}
+}
+
+// addResult records the result of a seed. A failure stops the fuzzer unless --keep-going is set.
+func (h *fuzzer) addResult(a *seedResult, twice bool) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tally.add(a, twice)
+	if a.Failure == nil {
+		return nil
+	}
+	f, err := h.failing(a)
+	if err != nil {
+		return err
+	}
+	h.failed = append(h.failed, *f)
+	h.closed = h.closed || !h.keepGoing
+	if h.onFailure != nil {
+		h.onFailure(f)
+	}
+	return nil
+}
+
+func (h *fuzzer) failing(a *seedResult) (*failedSeed, error) {
+	opts, err := h.profile.optionsOf(a.Seed, h.options)
+	if err == nil && a.Options != "" {
+		opts, err = config.ParseOptions(config.FaultFree(), a.Options)
+	}
+	r := cluster.Result{Seed: a.Seed, Options: opts, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults,
+		Marks: a.Marks, Virtual: a.Virtual, Decisions: make([]choice.Decision, a.Decisions)}
+	t := runID{h.profile, a.Seed}
+	return &failedSeed{Result: r, run: t.String(), name: t.args(opts, h.inject)}, err
+}

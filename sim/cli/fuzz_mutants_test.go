@@ -1,0 +1,77 @@
+//go:build mutants
+
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A range over a map in the simulator's own loop makes runs that look well, each
+// for itself. Only a second run of the same seed shows it.
+func TestFuzzFindsAMapRange(t *testing.T) {
+	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--again", "1", "--inject", "map-range", "--out", "")
+	require.Equal(t, exitDeterminism, code, out)
+	require.Contains(t, out, "FAILED  deterministic  ")
+	require.Regexp(t, `^  arakoon-sim replay smoke:\d+ --inject map-range  the full trace$`, lastLine(out))
+}
+
+func TestFuzzFindsInjectedBugsInItsWorkers(t *testing.T) {
+	dir := t.TempDir()
+	code, out, _ := call(t, "fuzz", "smoke:1", "--seeds", "200", "--inject", "vote-before-sync", "--out", dir)
+	require.Equal(t, exitSafety, code, out)
+	require.Regexp(t, `^\nFAILED  durable-before-send  smoke:\d+ `, out)
+	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .* \d+ injected faults?, \d+ events$`).FindStringSubmatch(out)
+	require.NotNil(t, found, out)
+	code, again, _ := call(t, "replay", "--quiet", found[2])
+	require.Equal(t, exitSafety, code, again)
+	page, err := os.ReadFile(found[1])
+	require.NoError(t, err)
+	require.Contains(t, string(page), "durable-before-send")
+}
+
+// The table names a run for each bug. If that run no longer detects the bug, --seek
+// writes another seed into the table.
+func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
+	t.Setenv(actEnv, "main")
+	code, out, _ := call(t, "mutants", "vote-before-sync")
+	require.Zero(t, code, out)
+	require.Regexp(t, `^mutants injected=1 detected=1 seconds=\d+$`, lastLine(out))
+
+	file := filepath.Join(t.TempDir(), "bugs.go")
+	b := bug{Name: "vote-before-sync", Run: "scenario lift", Checks: "durable-before-send"}
+	require.NoError(t, os.WriteFile(file, []byte(`bug("vote-before-sync", "scenario lift", `), 0o600))
+	var said strings.Builder
+	m := mutants{out: &said, table: file}
+	require.NoError(t, m.verify(t.Context(), b))
+	require.Zero(t, m.detected, said.String())
+	m.seek = 3
+	require.NoError(t, m.verify(t.Context(), b))
+	require.Equal(t, 1, m.detected, said.String())
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, `bug("vote-before-sync", "seed 1", `, string(text))
+}
+
+// The last line has all that made the run: bugs that the file itself names are not repeated.
+func TestInjectedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
+	const own = "../../sim/internal/replay/testdata/mutant-key-by-beginning.schedule"
+	code, out, _ := call(t, "replay", "--quiet", own)
+	require.Equal(t, exitSafety, code, out)
+	require.Contains(t, lastLine(out), "arakoon-sim replay "+own+"  ")
+
+	text, err := os.ReadFile(own)
+	require.NoError(t, err)
+	bare := filepath.Join(t.TempDir(), "bare.schedule")
+	require.NoError(t, os.WriteFile(bare, regexp.MustCompile(`(?m)^plant .*\n`).ReplaceAll(text, nil), 0o600))
+	code, out, _ = call(t, "replay", "--quiet", bare)
+	require.Zero(t, code, out)
+	code, out, _ = call(t, "replay", "--quiet", bare, "--inject", "key-by-beginning")
+	require.Equal(t, exitSafety, code, out)
+	require.Contains(t, lastLine(out), "arakoon-sim replay "+bare+" --inject key-by-beginning  ")
+}

@@ -1,0 +1,232 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"encoding/xml"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// actEnv makes this test binary act: "main" as the command itself, "NAME:SEED" as a
+// worker that, at that seed, goes wrong in the way of that name.
+const actEnv = "ARAKOON_SIM_ACT"
+
+func TestMain(m *testing.M) {
+	program = "arakoon-sim"
+	act := os.Getenv(actEnv)
+	switch {
+	case act == "main" || len(os.Args) > 1 && (act == "" && os.Args[1] == "worker" || os.Args[1] == "shrink" || os.Args[1] == "show"):
+		os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+	case act != "" && len(os.Args) > 1 && os.Args[1] == "worker":
+		actWorker(act)
+		os.Exit(0)
+	default:
+		os.Exit(m.Run())
+	}
+}
+
+// actWorker responds to every task with an empty result, except at the seed named in act.
+func actWorker(act string) {
+	name, at, _ := strings.Cut(act, ":")
+	for in, out := bufio.NewScanner(os.Stdin), json.NewEncoder(os.Stdout); in.Scan(); {
+		var t seedTask
+		if err := json.Unmarshal(in.Bytes(), &t); err != nil {
+			panic(err)
+		}
+		a := seedResult{Seed: t.Seed, Hash: t.Seed}
+		if fmt.Sprint(t.Seed) == at {
+			switch name {
+			case "die":
+				fmt.Fprintln(os.Stderr, "fatal error: out of luck")
+				os.Exit(3)
+			case "hang":
+				select {}
+			case "fail":
+				a.Failure = &cluster.Failure{Check: "agreement", Text: "two values\nand more"}
+			case "differ":
+				a.Hash = uint64(os.Getpid())
+			}
+		}
+		if err := out.Encode(a); err != nil {
+			panic(err)
+		}
+	}
+}
+
+func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
+	code, out, errs := call(t, "fuzz", "--seeds", "10", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "5")
+	require.Zero(t, code, out)
+	require.Regexp(t, `^fuzz profile=smoke seeds=10 focused=110 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
+	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
+	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
+	require.Contains(t, errs, "--from 1,")
+}
+
+func TestLostWorkersAreReportedWithTheirSeed(t *testing.T) {
+	for act, want := range map[string]struct { // each on its own: order can't matter
+		code int
+		text string
+	}{
+		"die:5":    {exitSafety, "FAILED  worker-died  smoke:5  virtual time 0.000 s  commit unknown\n  the worker exited while running this seed: exit status 3\n  fatal error: out of luck\n"},
+		"fail:5":   {exitSafety, "FAILED  agreement  smoke:5  virtual time 0.000 s  commit unknown\n  two values\n  and more\n  Two different values were chosen"},
+		"differ:4": {exitDeterminism, "FAILED  deterministic  smoke:4  virtual time 0.000 s  commit unknown\n  the first run had hash "},
+	} {
+		t.Setenv(actEnv, act)
+		code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "1", "--out", t.TempDir())
+		require.Equal(t, want.code, code, "%s: %s", act, out)
+		require.Contains(t, out, want.text)
+		require.Equal(t, "  arakoon-sim replay smoke:"+strings.Split(act, ":")[1]+"  the full trace", lastLine(out))
+	}
+}
+
+func TestHangingWorkerPrintsItsStacks(t *testing.T) {
+	t.Setenv(actEnv, "hang:3")
+	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--limit", "500ms", "--out", "")
+	require.Equal(t, exitLiveness, code, out)
+	require.Contains(t, out, "FAILED  worker-hung  smoke:3 ")
+	require.Contains(t, out, "actWorker", "the stacks are printed")
+	require.Equal(t, "  arakoon-sim replay smoke:3  the full trace", lastLine(out))
+}
+
+func TestWorkersBesideEachOtherRunAllSeeds(t *testing.T) {
+	t.Setenv(actEnv, "die:2")
+	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--keep-going", "--options", "clients=9", "--out", "", "--verbose")
+	require.Equal(t, exitSafety, code)
+	require.Contains(t, out, "seeds=20 ")
+	require.Equal(t, "  arakoon-sim replay smoke:2 --options clients=9  the full trace", lastLine(out))
+}
+
+// One failure per check is reported in detail, and the others in one line each.
+func TestFailuresAreGroupedByCheck(t *testing.T) {
+	h := fuzzer{}
+	for seed, check := range []string{"agreement", "same-state", "agreement", "same-state"} {
+		f := failedSeed{run: fmt.Sprintf("ci:%d", seed)}
+		f.Failure, f.name = &cluster.Failure{Check: check, Text: "what\nmore"}, f.run
+		h.failed = append(h.failed, f)
+	}
+	var out strings.Builder
+	h.printFailures(&out)
+	require.Equal(t, 2, strings.Count(out.String(), "FAILED  "))
+	require.Contains(t, out.String(), "failed  agreement  ci:2  what\nfailed  same-state  ci:3  what\n\nFAILED  agreement  ci:0 ")
+}
+
+func TestReportFiles(t *testing.T) {
+	t.Setenv(actEnv, "fail:7")
+	dir := t.TempDir()
+	at := func(name string) string { return filepath.Join(dir, name) }
+	code, _, _ := call(t, "fuzz", "--seeds", "10", "--from", "1", "--profile", "smoke", "--json", at("j"), "--junit", at("x"), "--out", "")
+	require.Equal(t, exitSafety, code)
+
+	var s summary
+	text, err := os.ReadFile(at("j"))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &s))
+	require.Equal(t, uint64(7), s.Failures[0].Seed)
+	require.Equal(t, "arakoon-sim replay smoke:7", s.Failures[0].Replay)
+
+	var suite junitSuite
+	text, err = os.ReadFile(at("x"))
+	require.NoError(t, err)
+	require.NoError(t, xml.Unmarshal(text, &suite))
+	require.Equal(t, 1, suite.Failures)
+	require.Equal(t, "smoke:7", suite.Cases[1].Name)
+	require.Contains(t, suite.Cases[1].Failure.Text, "replay smoke:7")
+}
+
+func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
+	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+		cmd := exec.Command(os.Args[0], "fuzz", "--for", "1h", "--profile", "smoke")
+		cmd.Env = append(os.Environ(), actEnv+"=main")
+		var out strings.Builder
+		cmd.Stdout = &out
+		errs, err := cmd.StderrPipe()
+		require.NoError(t, err)
+		require.NoError(t, cmd.Start())
+		_, err = bufio.NewReader(errs).ReadString('\n') // it has begun
+		require.NoError(t, err)
+		require.NoError(t, cmd.Process.Signal(s))
+		var exit *exec.ExitError
+		require.ErrorAs(t, cmd.Wait(), &exit)
+		require.Equal(t, 128+int(s), exit.ExitCode())
+		require.Regexp(t, `^fuzz profile=smoke seeds=\d+ `, lastLine(out.String()))
+	}
+}
+
+func TestShardsAreDisjointAndTogetherRunEverything(t *testing.T) {
+	seen := map[uint64]int{}
+	for i := range uint64(3) {
+		s := newSeedQueue(10, 1000+7*i, 20, i, 3)
+		var first []uint64
+		for seed, ok := s.take(); ok; seed, ok = s.take() {
+			require.Equal(t, i, seed%3)
+			seen[seed]++
+			first = append(first, seed)
+		}
+		require.Len(t, first, 20)
+		require.IsIncreasing(t, first)
+	}
+	for seed := uint64(1); seed <= 10; seed++ {
+		require.Equal(t, 1, seen[seed], "fixed seed %d", seed)
+	}
+	require.Len(t, seen, 60)
+	require.NotContains(t, seen, uint64(11))
+}
+
+func TestParseShard(t *testing.T) {
+	i, n, err := parseShard("2/5")
+	require.NoError(t, err)
+	require.Equal(t, [2]uint64{2, 5}, [2]uint64{i, n})
+	for _, bad := range []string{"5/5", "1", "1/0", "-1/3", "1/2x", "a/b"} {
+		_, _, err := parseShard(bad)
+		require.ErrorIs(t, err, errUsage, bad)
+	}
+}
+
+// A campaign in which something no longer happens fails and names it.
+func TestLowCoverageMissesTargets(t *testing.T) {
+	p := &profile{targetsFrom: 100, classes: 100, marks: true, events: 1000}
+	busy := seedResult{Stats: cluster.Stats{Events: 5000, Elections: 2}}
+	for _, f := range config.Faults() {
+		busy.Faults[f] = 1
+	}
+	for _, m := range cluster.Marks() {
+		busy.Marks[m] = 3
+	}
+	tallyOf := func(seeds int, a seedResult) (t tally) {
+		for range seeds {
+			t.add(&a, false)
+		}
+		return t
+	}
+	good := tallyOf(5000, busy)
+	require.Empty(t, good.misses(p))
+
+	thin := busy
+	thin.Faults[config.FaultTorn], thin.Marks[cluster.MarkBehind] = 0, 0
+	thin.Stats.Events, thin.Stats.Elections = 999, 0
+	bad := tallyOf(5000, thin)
+	require.Equal(t, []string{"never injected: torn",
+		fmt.Sprintf("mark behind: 0 seeds, want at least %d (%s)", cluster.MarkBehind.Required(5000), cluster.MarkBehind.Meaning()),
+		"median of events per seed: 999, want at least 1000", "median of elections per seed: 0, want at least 1"}, bad.misses(p))
+	few := tallyOf(99, thin)
+	require.Empty(t, few.misses(p), "too few seeds to tell")
+}
+
+func TestFuzzReportsWrongUsage(t *testing.T) {
+	for _, args := range [][]string{{"--profile", "x"}, {"--shard", "3/3"}, {"--again", "101"}, {"--jobs", "0"}, {"--for", "-1s"}} {
+		code, _, errs := call(t, append([]string{"fuzz"}, args...)...)
+		require.Equal(t, exitUsage, code, "%v", args)
+		require.NotEmpty(t, errs)
+	}
+}

@@ -1,0 +1,136 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// Runs in which disks lose durable bytes all the time, within the budget and beyond:
+// the cluster comes through, or refuses, and every class is met.
+func TestDiskCorruption(t *testing.T) {
+	t.Parallel()
+	var met config.FaultCounts
+	for seed := uint64(1); seed <= 40; seed++ {
+		o, err := config.ParseOptions(config.FaultFree(), "nodes=5,fault=1000000,rot=1000000,images=true,lease=200ms,leases=12,max-entries=16,freeze-entries=5,period=2,torn=300000,ops=40,"+
+			"faults=power+flip+zeroed+unreadable+cut-short+file-lost+phantom+misdirected+swap+rollback,campaign="+config.Campaigns[seed%2])
+		require.NoError(t, err)
+		r := RunWith(seed, o)
+		require.Nil(t, r.Failure, "seed %d with %s", seed, o)
+		met.Add(r.Faults)
+	}
+	for _, f := range []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultUnreadable, config.FaultTruncateFile, config.FaultFileLost, config.FaultLostWrite, config.FaultMisdirected,
+		config.FaultSwap, config.FaultRollback, config.FaultOverBudget, config.FaultRefused, config.FaultImage} {
+		require.NotZero(t, met[f], "%v", f)
+	}
+}
+
+// settled is a stage whose nodes have written something and are at rest.
+func settled(t *testing.T) *Stage {
+	t.Helper()
+	s := NewStage(StageOptions(3))
+	s.StartAll()
+	n := s.Master(50)
+	for range 6 {
+		s.Write(n, nil)
+		s.Wait(1)
+	}
+	s.Wait(30)
+	require.True(t, s.OK(), s.Problem)
+	return s
+}
+
+// batches returns the newest segment of a node and its batches.
+func batches(n *cluster.Node) (path string, list []oracle.Extent) {
+	segment := n.NewestSegment()
+	return cluster.SegmentPath(segment), n.Ledger.Extents[segment].List
+}
+
+// The budget knows what damage does to its node.
+func TestImpactOfCorruption(t *testing.T) {
+	s := settled(t)
+	n := s.Nodes[0]
+	path, list := batches(n)
+	mid, last := list[len(list)/2], list[len(list)-1]
+	for name, c := range map[string]struct { // each on its own: order can't matter
+		w    cluster.Corruption
+		want cluster.Impact
+	}{
+		"one copy of ID":         {cluster.Corruption{Path: cluster.IdPath, Size: 1}, cluster.Impact{}},
+		"ID gone":                {cluster.Corruption{Path: cluster.IdPath, Deleted: true}, cluster.Impact{Exemption: cluster.ExemptNeedsRepair}},
+		"one copy of the header": {cluster.Corruption{Path: path, Off: 9, Size: 1}, cluster.Impact{}},
+		"a batch in the middle":  {cluster.Corruption{Path: path, Off: mid.Off + 9, Size: 1}, cluster.Impact{Exemption: cluster.ExemptLostRecords}},
+		"the last batch":         {cluster.Corruption{Path: path, Off: last.Off + 9, Size: 1}, cluster.Impact{Undetectable: true}},
+		"the end":                {cluster.Corruption{Path: path, Off: mid.Off, Truncated: true}, cluster.Impact{Undetectable: true}},
+		"a page of the store":    {cluster.Corruption{Path: cluster.StorePath, Off: 3 * cluster.PageSize, Size: 1}, cluster.Impact{Exemption: cluster.ExemptNeedsRepair}},
+		"the word of the sync":   {cluster.Corruption{Path: cluster.StorePath, Off: 2 * cluster.PageSize, Size: 1}, cluster.Impact{}},
+	} {
+		h := n.AssessImpact(&c.w)
+		require.Equal(t, c.want.Undetectable, h.Undetectable, name)
+		require.Equal(t, c.want.Exemption, h.Exemption, name)
+	}
+}
+
+// One of three nodes may be lost, and not two; nor one whose entries nobody else has.
+func TestBudgetOfThree(t *testing.T) {
+	s := settled(t)
+	none := func(core.Instance) bool { return false }
+	require.True(t, s.Budget.Recoverable(s.Nodes[0].Self(), s.Nodes[0], none))
+	require.False(t, s.Budget.Recoverable(s.Nodes[0].Self()|s.Nodes[1].Self(), s.Nodes[0], none))
+	for _, n := range s.Nodes[1:] {
+		require.NoError(t, n.Disk.Lose(cluster.SegmentPath(n.NewestSegment())))
+	}
+	require.False(t, s.Budget.Recoverable(s.Nodes[0].Self(), s.Nodes[0], none), "only n0 has the log")
+	require.True(t, s.Budget.Recoverable(0, s.Nodes[0], none))
+	require.False(t, s.Budget.Recoverable(0, s.Nodes[0], func(i core.Instance) bool { return i == 2 }))
+}
+
+// Damage that isn't reported is found: exact-recovery looks at what a start would make of it.
+func TestExactRecoveryDetectsUnreportedDamage(t *testing.T) {
+	s := settled(t)
+	n := s.Nodes[0]
+	path, list := batches(n)
+	mid, last := list[len(list)/2], list[len(list)-1]
+	require.NoError(t, n.Disk.Damage(path, mid.Off+9, 1, func(b []byte) { b[0] ^= 1 }))
+	n.Damaged, n.Ledger.Damaged = true, true
+	fires(t, CheckRecovery(n), "exact-recovery", "would never vote again") // for no damage is known that would excuse it
+	n.Exemption = cluster.ExemptNeedsRepair
+	require.Nil(t, CheckRecovery(n))
+	require.NoError(t, n.Disk.CutShort(path, mid.Off)) // as if the rest had been taken for a torn tail
+	require.Less(t, mid.Off, last.Off)
+	fires(t, CheckRecovery(n), "exact-recovery", "")
+}
+
+// What exact-recovery asks about damage leaves the node as it was: whole, and excused if it was.
+func TestWhatIfLeavesNoTrace(t *testing.T) {
+	n := settled(t).Nodes[0]
+	n.Exemption = cluster.ExemptRolledBack
+	require.Nil(t, checkStartAfterDamage(n, config.FaultFlip, &cluster.Corruption{Path: cluster.IdPath, Size: 1}, func() byte { return 1 }))
+	require.Equal(t, cluster.ExemptRolledBack, n.Exemption)
+	require.False(t, n.Damaged || n.Ledger.Damaged)
+	require.Nil(t, CheckRecovery(n))
+}
+
+// A node that refuses its disk names file and next step.
+func TestSilentRefusals(t *testing.T) {
+	require.Equal(t, "the affected file", cluster.MissingDiagnosis(disk.ErrIO))
+	n := NewStage(StageOptions(1)).Nodes[0]
+	n.Exemption = cluster.ExemptNeedsRepair
+	fires(t, n.CheckFatalError(disk.ErrIO), "answer-in-time", "does not name the affected file")
+	n.Exemption = cluster.NotExempt
+	fires(t, n.CheckFatalError(disk.ErrIO), "liveness", "exited unexpectedly")
+}
+
+// fires wants a violation of a check that says something.
+func fires(t *testing.T, v *oracle.Violation, check, text string) {
+	t.Helper()
+	require.NotNil(t, v)
+	require.Equal(t, check, v.Check, v.Text)
+	require.Contains(t, v.Text, text)
+}

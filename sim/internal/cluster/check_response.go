@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// ResponseTimeout is the number of lease periods within which a running process must respond to a
+// request, with either a success or an explicit failure, whatever the state of the rest of the
+// cluster. The answer-in-time check enforces it, with a margin for slow clocks.
+//
+// The limit allows one period for the request to enter the pipeline or for the master to step down,
+// one while the request is in flight, and one while the master raises its ballot.
+const ResponseTimeout = 3
+
+// CheckOverdue checks that no client request has waited too long at the node.
+func (n *Node) CheckOverdue() *oracle.Violation {
+	if !n.Up || n.PausedUntil > n.W.Now {
+		return nil
+	}
+	free := n.isIdleFollower()
+	for _, r := range n.Waiting {
+		if r.Admin != nil {
+			continue // admin requests can be slow and are covered by CheckAdminAnswered
+		}
+		since := max(r.Taken, n.ResumedAt)
+		if waited := n.W.Now - max(since, n.MasterUntil); free && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowestClockPPM()/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s", n.Seat, FormatTime(waited), r)
+		}
+		if waited := n.W.Now - since; waited > ResponseTimeout*n.W.longestPeriod()*n.W.slowestClockPPM()/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s", n.Seat, FormatTime(waited), r)
+		}
+	}
+	return nil
+}
+
+// CheckAdminAnswered checks that the node has responded to all admin requests. It is called once
+// the cluster is idle.
+func (n *Node) CheckAdminAnswered() *oracle.Violation {
+	for _, r := range n.Waiting {
+		if r.Admin != nil {
+			return oracle.Violated("answer-in-time", "n%d is idle but has not responded to an admin request for %s", n.Seat, FormatTime(n.W.Now-r.Taken))
+		}
+	}
+	return nil
+}
+
+// isIdleFollower reports whether the process is not master, has no pending work, and has applied
+// all instances up to its commit index. Such a process has no reason to hold on to updates, except
+// for one lease period after stepping down, while it may be raising its ballot.
+func (n *Node) isIdleFollower() bool {
+	return !n.IsMaster && len(n.Jobs)+len(n.Inbox)+n.pendingResults == 0 && n.Replica != nil && n.Machine.Applied() == n.Replica.Status(n.Clk.At(n.W.Now)).Commit
+}
+
+// CheckRejectsPromptly checks, between two event loop iterations, that a non-master is not holding
+// requests that clients should retry on another node. A process that was master within the last
+// lease period is skipped, because it may be raising its ballot in order to serve them.
+func (n *Node) CheckRejectsPromptly(now core.Time) *oracle.Violation {
+	lately := n.W.Now-n.MasterUntil <= int64(n.Period())*n.W.slowestClockPPM()/choice.Million
+	if n.IsMaster || lately || len(n.Waiting) == 0 || len(n.Inbox)+len(n.Deferred)+len(n.connUpdates) > 0 {
+		return nil
+	}
+	updates, reads := 0, 0
+	for _, r := range n.Waiting {
+		switch {
+		case r.Op.Update != nil:
+			updates++
+		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent: // weak reads may wait for a view on any node
+			reads++
+		}
+	}
+	if queued := n.Replica.Status(now).Queued; updates > queued || updates+reads == 0 {
+		return nil // updates that were already proposed may stay undecided for longer
+	}
+	return oracle.Violated("answer-in-time", "n%d is not master but holds %d updates and %d reads that it should reject", n.Seat, updates, reads)
+}
+
+// slowestClockPPM returns an upper bound on the ratio of simulated time to local time on any node,
+// in parts per million. It includes a safety margin.
+func (w *World) slowestClockPPM() int64 {
+	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
+}
+
+// longestPeriod returns the longest lease period configured on any node, in nanoseconds.
+func (w *World) longestPeriod() int64 {
+	longest := w.Opts.Lease
+	for _, n := range w.Nodes {
+		longest = max(longest, n.Period())
+	}
+	return int64(longest)
+}

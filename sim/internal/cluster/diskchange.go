@@ -1,0 +1,179 @@
+package cluster
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// diskChangeState is the part of Node that tracks disk replacements and membership changes.
+type diskChangeState struct {
+	DiskChanges   int               // number of times that the disk was replaced
+	Moves         int               // number of moves to a machine with a new address
+	Unopened      bool              // no process has started on the current disk yet
+	Forgot        core.Acknowledged // promise and last instance before the latest rollback
+	changeSteps   uint32            // membership change steps that this node has taken
+	listed        core.SeatSet      // voters in its configuration file besides the initial ones
+	diskChangedAt core.Instance     // last chosen instance when the disk was last replaced
+}
+
+// SetDisk gives a stopped node the disk d, whose contents the ledger holds describes. The checks
+// keep a copy of the old ledger, because a ballot may still depend on the promises recorded there.
+func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
+	w := n.W
+	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
+	old := *n.Ledger
+	w.Truth.Proposals.Retire(&old)
+	w.Truth.Steps.Wiped(n.Seat)
+	*n.Ledger = *holds
+	n.Disk = d
+	n.FullUntil = 0
+	n.Verified = VerifiedStore{}
+	n.Damaged = holds.Damaged
+	n.Corrupted = false
+	n.lostWrite = nil
+	n.Exemption = NotExempt
+	n.DiskChanges++
+	n.diskChangedAt = w.Truth.Ghost.Prefix
+	n.Unopened = true
+}
+
+// ReplaceDisk gives the node an empty disk.
+func (n *Node) ReplaceDisk() {
+	n.SetDisk(n.W.newDisk(), oracle.NewLedger(n.Seat))
+	n.Diverged = false
+}
+
+// LoseLog deletes all files in the node's log directory.
+func (n *Node) LoseLog() {
+	d := n.DurableImage()
+	for _, f := range d.DurableFiles(LogDir) {
+		if err := d.Lose(f.Path); err != nil {
+			panic(err) // cannot happen, because an image has no pending operations
+		}
+	}
+	n.SetDisk(d, oracle.NewLedger(n.Seat))
+}
+
+// updateConfigFile adds the current voters to the configuration file of a node that starts without
+// a vote. No peer would contact such a node, so it needs their names. The configuration files of
+// voters are never updated.
+func (n *Node) updateConfigFile() {
+	if !n.Ledger.Votes() {
+		n.listed = n.W.Voters()
+	}
+}
+
+// applyConfigFile modifies c where the node's configuration file differs from the file used to
+// bootstrap the cluster.
+func (n *Node) applyConfigFile(c *core.Config) {
+	c.Seats[n.Seat].Address = n.W.Opts.Address(n.Seat, n.Moves)
+	for seat := range c.Seats {
+		c.Seats[seat].Learner = c.Seats[seat].Learner && !n.listed.Has(core.Seat(seat))
+	}
+	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
+	// prevent a second bootstrap.
+	if g := n.W.Truth.Ghost; g.Newest().Seats != n.W.Opts.Voters() {
+		c.ClusterIncarnation = g.Genesis.Cluster.String()
+	}
+}
+
+// DiskHealthy reports whether the node is using its own disk and that disk has no faults, so that
+// an image of the disk matches the node's ledger.
+func (n *Node) DiskHealthy() bool {
+	return n.Ledger.Genesis != nil && !n.Unopened && !n.W.Nemesis.Swapped().Has(n.Seat) &&
+		n.Exemption == NotExempt && !n.Corrupted && !n.LateSyncError && !n.MayStop && !n.Tap.Failed && n.FullUntil <= n.W.Now
+}
+
+// diskIsNew reports whether the node's disk was replaced and has not yet recorded any instance
+// chosen since. Until it has, the master may still rely on acknowledgements from the previous disk.
+func (n *Node) diskIsNew() bool { return n.DiskChanges > 0 && n.Ledger.Hard.Commit <= n.diskChangedAt }
+
+// endExemptions clears the exemption of each rolled-back node that has its vote back and has caught
+// up with all of the state that it lost. This returns the node to the loss budget.
+func (w *World) endExemptions() {
+	for _, n := range w.Nodes {
+		whole := n.Exemption == ExemptRolledBack && !n.Ledger.Hard.Promised.Less(n.Forgot.B) && n.Ledger.Hard.Commit >= n.Forgot.Through
+		if whole && n.vote() == core.VoteCounts && !w.Truth.Ghost.Changing() {
+			n.Exemption = NotExempt
+			w.Line(trace.Fault, n.Id(), "votes again and is no longer exempt from liveness")
+		}
+	}
+}
+
+// vote returns the voting status that the node's process reports, or VoteUnknown if the node is
+// down.
+func (n *Node) vote() core.Vote {
+	if !n.Up || n.Replica == nil {
+		return core.VoteUnknown
+	}
+	return n.Replica.Status(n.Clk.At(n.W.Now)).Vote
+}
+
+// votersChanged is called when an entry that changes the voters is chosen.
+func (w *World) votersChanged(c *oracle.Configuration) {
+	ids := make([]core.MemberID, len(w.Nodes))
+	for _, n := range w.Nodes {
+		ids[n.Seat] = c.Voter(n.Seat).ID
+	}
+	w.traceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
+	w.Truth.Steps.Changed(c.At, c.From, ids)
+	if c.Seats == w.Truth.Ghost.Configuration(c.At).Seats {
+		w.Counts[config.FaultReadmitted]++
+	}
+}
+
+// swapped is a pair of nodes whose disks are swapped.
+type swapped struct{ one, two *Node }
+
+// SwapDisks swaps the disks of n and the next node for span nanoseconds. Both nodes must refuse to
+// start during that time, because a data directory records its owner.
+//
+// A swap happens at most once per run. Faulty disks are never swapped, so that data loss does not
+// move between nodes. Empty disks are never swapped, because any node may use one.
+func SwapDisks(w *World, n *Node, span int64) {
+	if w.Opts.DiskCorruption == 0 || len(w.Nodes) < 2 || w.Nemesis.swaps > 0 || w.Truth.Ghost.Prefix == 0 {
+		return
+	}
+	s := &swapped{n, w.Nodes[(int(n.Seat)+1)%len(w.Nodes)]}
+	for _, n := range []*Node{s.one, s.two} {
+		if n.Damaged || n.LateSyncError || n.MayStop || n.FullUntil > w.Now || n.Unopened || n.Ledger.Incarnation.IsZero() {
+			return
+		}
+	}
+	w.Nemesis.swaps++
+	w.Counts[config.FaultSwap]++
+	w.Kill(true, s.one, s.two)
+	w.traceCluster(trace.Fault, -1, "the disks of n%d and n%d are swapped", s.one.Seat, s.two.Seat)
+	s.one.Disk, s.two.Disk = s.two.Disk, s.one.Disk
+	w.Nemesis.swapped = s
+	w.Push(Event{At: w.Now + span, Kind: EvScript, Run: w.swapBack})
+}
+
+// swapBack undoes SwapDisks. It does nothing if no disks are swapped.
+func (w *World) swapBack() {
+	s := w.Nemesis.swapped
+	if s == nil {
+		return
+	}
+	w.traceCluster(trace.Fault, -1, "n%d and n%d have their own disks again", s.one.Seat, s.two.Seat)
+	s.one.Disk, s.two.Disk = s.two.Disk, s.one.Disk
+	w.Nemesis.swapped = nil
+}
+
+// Swapped returns the nodes that currently have another node's disk.
+func (m *Nemesis) Swapped() core.SeatSet {
+	if m.swapped == nil {
+		return 0
+	}
+	return m.swapped.one.Self() | m.swapped.two.Self()
+}
+
+// IfOwnDisk calls do unless n currently has another node's disk.
+func (w *World) IfOwnDisk(n *Node, do func()) {
+	if !w.Nemesis.Swapped().Has(n.Seat) {
+		do()
+	}
+}

@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// This file injects state divergence: one node applies an update differently from the others, as it
+// would after a bit flip in memory or with non-deterministic code. The node's log remains correct,
+// so the cluster must detect the divergence by comparing digests and repair the node with a
+// snapshot. No protocol can prevent the node from returning wrong data until then, so the simulator
+// hides its responses from clients and its snapshot pages from peers.
+
+// drawDivergence randomly selects the node, if any, that will misapply its next update.
+func (m *Nemesis) drawDivergence(slot uint32) {
+	w := m.W
+	c := w.Choose(choice.Identity{N: slot}, choice.DecideDiverge, choice.Odds{PPM: w.Opts.Diverge, Outcomes: len(w.Nodes)})
+	if c == 0 || w.Opts.Period == 0 {
+		// Without periodic freeze points, an idle cluster would never compare digests.
+		return
+	}
+	if n := w.Nodes[c-1]; w.mayDiverge(n) {
+		n.WillDiverge = true
+	}
+}
+
+// mayDiverge reports whether the remaining nodes could identify the correct state and rebuild n if
+// n diverged now.
+func (w *World) mayDiverge(n *Node) bool {
+	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.diverged() == 0 && w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
+}
+
+// maybeDiverge returns the value that the node's store applies for the chosen value v. If the node
+// is due to diverge and the first update is a Set, one byte of the written value is changed. The
+// size stays the same, so that all nodes still reach their freeze points, where digests are
+// compared, at the same instances.
+func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
+	updates, err := v.Updates()
+	if !n.WillDiverge || err != nil || len(updates) == 0 {
+		return v
+	}
+	u, _ := command.Decode(updates[0])
+	caller, u := command.Caller(u)
+	set, ok := u.(command.Set)
+	if !ok || len(set.Value) == 0 || !n.W.mayDiverge(n) {
+		return v
+	}
+	n.WillDiverge = false
+	n.Diverged = true
+	n.W.Counts[config.FaultDiverge]++
+	n.W.Line(trace.Disk, n.Id(), "diverges: applies instance %d incorrectly", i)
+	set.Value = slices.Clone(set.Value)
+	// Use a different mask each time, because two nodes with the same error could form a majority.
+	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultDiverge]%255)
+	updates[0] = command.Encode(workload.Operation{Update: set}.As(caller).Update)
+	return core.EncodeBatch(updates)
+}
+
+// LeaksDivergedState reports whether msg is a snapshot chunk with pages from a diverged store. This
+// can be the case even after the node has been repaired, because a peer may still be reading an
+// earlier snapshot.
+func (n *Node) LeaksDivergedState(msg core.Message) bool {
+	chunk, ok := msg.(*core.SnapshotChunk)
+	return ok && !chunk.Gone && (n.Diverged || chunk.Instance < n.DivergedBelow)
+}
+
+// RecheckDivergence updates n.Diverged after a restart. The recovered store may be correct again,
+// because it may be an older checkpoint or a snapshot that was installed just before the crash. The
+// check compares the store's hash chain, which is available even if some pages are unreadable.
+func (n *Node) RecheckDivergence() {
+	n.DivergedBelow = 0
+	if !n.Diverged || n.Replica.Status(n.Clk.At(n.W.Now)).Rebuilding {
+		return
+	}
+	v := n.Machine.Newest()
+	defer v.Release()
+	i := v.Applied()
+	n.Diverged = i > n.W.Truth.Ghost.Prefix || v.Chain() != n.W.Truth.Reference.Chain(i)
+}

@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// In the liveness phase, a healthy core of nodes is sufficient to elect a master and choose values.
+// All of its nodes are up and all links between them work. The other nodes may be excluded, which
+// means that they stay faulty for the whole phase. Excluded nodes must not prevent the core from
+// making progress.
+
+// A permanentFault is a network fault that an excluded node keeps for the whole liveness phase. Its
+// apply function receives the excluded node, one member of the healthy core, and the flapping
+// interval in nanoseconds.
+type permanentFault struct {
+	Name  string
+	apply func(w *World, n, member *Node, interval int64)
+}
+
+// PermanentFaults lists the faults that an excluded node can have. The first is the default. The
+// names appear in saved schedules and must not change.
+var PermanentFaults = []permanentFault{
+	{"cut off", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Around("left out", n.Self(), w.Seats())) }},
+	{"deaf", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", w.Seats(), n.Self())) }},
+	{"mute", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), w.Seats())) }},
+	{"at the end of a bridge", func(w *World, n, m *Node, _ int64) {
+		w.cutPermanently(simnet.Around("left out", n.Self(), w.present()&^m.Self()|n.Self()))
+	}},
+	{"hearing one", func(w *World, n, m *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", n.Self(), w.present()))
+		w.cutPermanently(simnet.Between("left out", w.present()&^m.Self(), n.Self()))
+	}},
+	{"heard by one", func(w *World, n, m *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", w.present(), n.Self()))
+		w.cutPermanently(simnet.Between("left out", n.Self(), w.present()&^m.Self()))
+	}},
+	{"deaf for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", m.Self(), n.Self())) }},
+	{"mute for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), m.Self())) }},
+	{"flapping", func(w *World, n, _ *Node, interval int64) { w.flapForever(n, interval) }},
+	{"lossy", func(w *World, n, _ *Node, _ int64) { w.Net.Break(n.Seat, true) }},
+	{"sending no accepts", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupAccepts, Never) }},
+	{"sending no votes", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupVotes, Never) }},
+	{"sending no heartbeats", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupHeartbeats, Never) }},
+	{"out of elections", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupElections, Never) }},
+	{"sending no entries", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupCatchUp, Never) }},
+	{"sending no last words", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupHandOvers, Never) }},
+	{"sending only short frames", func(w *World, n, _ *Node, _ int64) { w.DropLongFrames(n, Never) }},
+}
+
+// FlapIntervals lists how long a flapping node stays unreachable at a time, in tenths of a lease
+// period. The node is then reachable for half as long.
+var FlapIntervals = []int64{1, 4, 8, 11, 15, 25}
+
+// ExcludeNodes randomly excludes a minority of nodes from the liveness phase, as far as the cluster
+// remains viable without them. It does nothing before the first instance is chosen, because
+// bootstrapping needs every node.
+func (w *World) ExcludeNodes() {
+	if !w.Opts.LeaveOut || w.Truth.Ghost.Prefix == 0 || w.Live.site.name != "" {
+		return
+	}
+	out := w.Budget.Unavailable()
+	var apart []func() // deferred until all excluded nodes are known
+	for range (len(w.Nodes) - 1) / 2 {
+		w.exclusionDraws++
+		k := w.exclusionDraws
+		c := w.Choose(choice.Identity{N: k}, choice.DecideLeaveOut, choice.Always(2*len(w.Nodes)))
+		n := w.Nodes[c%len(w.Nodes)]
+		if c == 0 || n.Excluded || !w.Budget.Viable(out.With(n.Seat)) {
+			continue
+		}
+		out = out.With(n.Seat)
+		n.Excluded = true
+		w.Counts[config.FaultLeaveOut]++
+		if c <= len(w.Nodes) {
+			apart = append(apart, func() { w.applyPermanentFault(k, n) })
+			continue
+		}
+		w.traceCluster(trace.Fault, int(n.Seat), "n%d stays down", n.Seat)
+		n.StaysDown = true
+		if n.Up {
+			n.Deaths++
+			n.DieAs("excluded from the liveness phase", false)
+		}
+	}
+	for _, leave := range apart {
+		leave()
+	}
+}
+
+// applyPermanentFault applies a random entry of PermanentFaults to an excluded node that keeps
+// running.
+func (w *World) applyPermanentFault(k uint32, n *Node) {
+	c := w.Choose(choice.Identity{N: k}, choice.DecideLeftOutMode, choice.Always(len(PermanentFaults)-1))
+	mode := PermanentFaults[c]
+	var members []*Node
+	for _, o := range w.Nodes {
+		if !o.Excluded {
+			members = append(members, o)
+		}
+	}
+	member := members[w.Choose(choice.Identity{N: k}, choice.DecideLeftOutPeer, choice.Always(len(members)))%len(members)]
+	interval := FlapIntervals[w.Choose(choice.Identity{N: k, M: 1}, choice.DecideLeftOutMode, choice.Always(len(FlapIntervals)-1))]
+	w.traceCluster(trace.Fault, int(n.Seat), "n%d stays faulty: %s (peer n%d)", n.Seat, mode.Name, member.Seat)
+	if c != 0 {
+		w.Counts[config.FaultLeftOutPartly]++
+	}
+	mode.apply(w, n, member, interval*int64(w.Opts.Lease)/10)
+}
+
+// present returns the set of nodes that are not excluded.
+func (w *World) present() (set core.SeatSet) {
+	for _, n := range w.Nodes {
+		if !n.Excluded {
+			set = set.With(n.Seat)
+		}
+	}
+	return set
+}
+
+// flapForever alternately isolates and reconnects n for as long as it is excluded.
+func (w *World) flapForever(n *Node, interval int64) {
+	if !n.Excluded {
+		return // the quiet period has ended
+	}
+	c := simnet.Around("left out", n.Self(), w.Seats())
+	w.cutPermanently(c)
+	w.Push(Event{At: w.Now + interval, Kind: EvScript, Run: func() {
+		w.Net.End(c)
+		w.Push(Event{At: w.Now + interval/2, Kind: EvScript, Run: func() { w.flapForever(n, interval) }})
+	}})
+}
+
+// cutPermanently applies a partition that lasts until the end of the run or of the current quiet
+// period.
+func (w *World) cutPermanently(c *simnet.Cut) {
+	w.Net.Begin(c)
+	w.permanentCuts = append(w.permanentCuts, c)
+}
+
+// lossy reports whether the node is excluded and its links drop messages at random.
+func (n *Node) lossy() bool { return n.Excluded && n.W.Net.Broken(n.Seat) }

@@ -1,0 +1,62 @@
+package cluster
+
+import "github.com/openvstorage/arakoon-go/sim/internal/trace"
+
+// A quiet period stops all faults temporarily. As at the end of a run, the cluster must recover and
+// become idle. Faults and clients then resume from the resulting state. Many bugs appear only when
+// faults stop, and without quiet periods that would happen only once per run.
+
+// ScheduleQuietPeriods schedules a quiet period every Options.QuietInterval lease periods, leaving
+// at least one such interval before the final liveness phase.
+func (w *World) ScheduleQuietPeriods() {
+	every := int64(w.Opts.QuietInterval) * int64(w.Opts.Lease)
+	for at := every; every > 0 && at+every <= w.End(); at += every {
+		w.Push(Event{At: at, Kind: EvScript, Run: w.beginQuietPeriod})
+	}
+}
+
+// End returns the simulated time at which fault injection stops permanently.
+func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.Opts.Leases) }
+
+// beginQuietPeriod starts a quiet period, unless the previous one is still in progress. Runs that
+// have exceeded the loss budget or have unbounded clock drift get no quiet periods.
+func (w *World) beginQuietPeriod() {
+	if w.Healed || w.Budget.Exceeded || w.Opts.Drift {
+		return
+	}
+	w.inQuietPeriod = true
+	w.Heal()
+}
+
+// endQuietPeriod resumes fault injection and restarts the client workload.
+func (w *World) endQuietPeriod() {
+	w.traceCluster(trace.World, -1, "the quiet period ends")
+	w.Coverage.Hit(MarkQuietPeriod)
+	w.Healed = false
+	w.inQuietPeriod = false
+	w.restoreSite(w.Live.site)
+	w.Live = Liveness{W: w, Campaigns: w.Live.Campaigns}
+	w.restoreExcluded()
+	for _, c := range w.Clients {
+		c.Begin()
+	}
+	w.Bulk.Begin()
+}
+
+// restoreExcluded removes the permanent faults of all excluded nodes and restarts those that are
+// down.
+func (w *World) restoreExcluded() {
+	for _, c := range w.permanentCuts {
+		w.Net.End(c)
+	}
+	w.permanentCuts = nil
+	w.Net.Heal()
+	for _, n := range w.Nodes {
+		n.Excluded = false
+		if n.StaysDown {
+			n.StaysDown = false
+			w.Push(Event{At: w.Now, Kind: EvStart, Node: n.Id()})
+		}
+		w.Net.Break(n.Seat, false)
+	}
+}

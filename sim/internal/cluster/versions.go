@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"errors"
+	"maps"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// This file simulates rolling upgrades and downgrades. In some runs, a process may start with the
+// previous binary, which supports one protocol version less. Once the cluster has moved to the
+// newer version, such a process is rejected by its peers or refuses to open its data directory. The
+// node is then upgraded permanently.
+
+// drawVersion randomly selects the protocol version that the node's next process supports.
+func (n *Node) drawVersion() {
+	w := n.W
+	n.MaxVersion = core.Version
+	n.ClusterVersion = 0
+	if n.upgraded || w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}) == 0 {
+		return
+	}
+	n.MaxVersion = core.OldestVersion
+	w.Counts[config.FaultOldVersion]++
+}
+
+// upgradeIfTooOld upgrades and restarts the node if err shows that its binary is too old for its
+// data directory. It reports whether that was the case.
+func (n *Node) upgradeIfTooOld(err error) bool {
+	if !errors.As(err, new(*core.NewerError)) || n.MaxVersion == core.Version {
+		return false
+	}
+	n.W.TraceExit(trace.FatalError, n.Id(), "exits with an error: %v", err)
+	n.upgraded = true
+	n.Deaths++
+	n.End()
+	n.Disk.Crash()
+	n.W.Push(Event{At: n.W.Now, Kind: EvStart, Node: n.Id()})
+	return true
+}
+
+// ScheduleUpgrade simulates an operator who upgrades an old binary because peers reject it or
+// cannot send it the entries in their logs. A production node logs a warning in both cases.
+func (n *Node) ScheduleUpgrade() {
+	w := n.W
+	if n.upgraded || n.MaxVersion == core.Version {
+		return
+	}
+	n.upgraded = true
+	life := n.Life
+	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/4, Kind: EvScript, Run: func() {
+		if n.Up && n.Life == life && !n.StaysDown {
+			w.Restart(n)
+		}
+	}})
+}
+
+// observeVersion records the cluster's protocol version as reported by the node's process. since is
+// the instance at which that version took effect.
+func (n *Node) observeVersion(version byte, since core.Instance) {
+	n.W.Coverage.hitIf(n.ClusterVersion != 0 && version > n.ClusterVersion && since != 0, MarkVersion)
+	n.ClusterVersion = version
+}
+
+// functions describes which user functions are missing from a node's binary.
+type functions struct {
+	LacksFunction string                     // function to omit at the next start, or empty
+	Missed        *core.MissingFunctionError // error with which a process last exited
+}
+
+// available returns the given functions, without the omitted one.
+func (f *functions) available(all command.Functions) command.Functions {
+	some := maps.Clone(all)
+	delete(some, f.LacksFunction)
+	return some
+}
+
+// stoppedForMissingFunction reports whether err was caused by a call to the omitted user function.
+// If so, the node's next process includes that function.
+func (f *functions) stoppedForMissingFunction(err error) bool {
+	if !errors.As(err, &f.Missed) || f.Missed.Function != f.LacksFunction {
+		return false
+	}
+	f.LacksFunction = ""
+	return true
+}
+
+// submit passes an update to the replica.
+func (n *Node) submit(r *Request) {
+	n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
+		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)})
+}
+
+// isVersionRefusal reports whether an update was rejected because some node's binary is too old or
+// lacks a user function. That condition can last for the whole run, so the client does not retry.
+func isVersionRefusal(err error) bool {
+	var refusal *command.Error
+	return errors.Is(err, replica.ErrOldVersion) || errors.As(err, new(*core.CallRefusedError)) ||
+		errors.As(err, &refusal) && command.AboutCall(refusal.Message)
+}
+
+// checkVersion fails the same-state check if an update was applied before all nodes supported the
+// protocol version that it requires. Comparing states would not reveal this, because simulated old
+// binaries run the current store code. A real old binary would apply the update differently and
+// diverge.
+func (n *Node) checkVersion(r *Request) {
+	needs := command.NeedsVersion(r.Op.Update)
+	if needs != 0 && needs > n.W.Truth.Ghost.VersionAt(r.Instance) {
+		n.W.Fail("same-state", "n%d applied %s at instance %d, before all nodes supported protocol version %d", n.Seat, r.Describe(), r.Instance, needs)
+	}
+}

@@ -1,0 +1,241 @@
+package config
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+)
+
+// focusedSeedStep separates the seeds of focused runs from ordinary seeds. For example,
+// 20000000000007 is the seed of the second focused run that accompanies seed 7.
+const focusedSeedStep = 10_000_000_000_000
+
+// IsFocused reports whether seed selects a focused run, which simulates a small cluster for a few
+// seconds with one kind of fault.
+//
+// Most bugs require only a few events to coincide. This is unlikely in a large run with many
+// unrelated faults, but happens quickly across many small runs. Ordinary seeds cover the bugs that
+// need a long history or several kinds of faults.
+func IsFocused(seed uint64) bool { return seed >= focusedSeedStep }
+
+// WithFocused returns seed followed by one derived seed for each focused preset. The focused runs
+// together take about half of the total time. If seed is already focused, it is returned alone.
+func WithFocused(seed uint64) []uint64 {
+	all := []uint64{seed}
+	if IsFocused(seed) {
+		return all
+	}
+	for k := range FocusedPresets {
+		all = append(all, seed+uint64(k+1)*focusedSeedStep)
+	}
+	return all
+}
+
+// FocusedPresets lists the presets of focused runs. Seeds select a preset by index, so new presets
+// must be appended.
+var FocusedPresets = []preset{
+	// Disks lose durable data, and reads of the remaining data occasionally return corrupt bytes.
+	{"bare disks", func(o *Options, s *choice.Stream) {
+		o.minimize(FaultRestart, FaultPower, FaultFlip)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(choice.Pick(s, FaultZeroed, FaultTruncateFile, FaultFileLost, FaultUnreadable, FaultLostWrite, FaultMisdirected, FaultRollback))
+		}
+		o.Nodes = choice.Pick(s, 2, 2, 3)
+		o.DiskCorruption = choice.Million
+		o.Misread = choice.Pick(s, 0, 400_000)
+		o.Cache = choice.Pick(s, 0, 1)
+	}},
+	// A single node restarts repeatedly while its log is continuously truncated.
+	{"bare starts", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRestart)
+		o.Nodes = 1
+		o.Misread = choice.Million
+		o.Leases = choice.Pick(s, 4, 6)
+		o.Ops = choice.Pick(s, 30, 100)
+		o.Keys = 1
+		o.Bulk = 10
+		o.shortLog()
+		o.MaxEntries = choice.Pick(s, 4, 8)
+		o.FreezeEntries = 4
+		o.Period = 1
+	}},
+	// Stalled checkpoints fill the memtable while leadership changes.
+	{"bare memory", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultDropMaster)
+		o.Nodes = choice.Pick(s, 2, 3)
+		o.Think = "busy"
+		o.Ops = 100
+		o.Keys = 1
+		o.Bulk = 30
+		o.FreezeEntries = 1
+		o.Stall = 300_000
+		o.AdminRequests = 300_000
+	}},
+	// A running node with minimal caches reads data that has been corrupted on disk.
+	{"bare reads", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultFlip)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(FaultRestart).With(FaultIsolate)
+		}
+		o.Fault = choice.Million
+		o.DiskCorruption = choice.Million
+		o.SlowJob = 300_000
+		o.Cache = 1
+		o.Pages = 1 << 12
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 10
+		o.Ops = 100
+		o.Think = "busy"
+		o.Bulk = 30
+		o.FreezeEntries = 10
+	}},
+	// State machines diverge while nodes fall behind a log with short retention.
+	{"bare digests", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultIsolate)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(FaultIsolateMaster).With(FaultKillMaster).With(FaultPauseMaster)
+		}
+		o.shortLog()
+		o.Diverge = choice.Million
+		o.Period = 1
+		o.FreezeEntries = choice.Pick(s, 5, 20)
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 6
+		o.Clients = 4
+		o.Ops = 100
+		o.Think = "busy"
+		o.Lose = choice.Pick(s, 0, 100_000)
+		o.SlowJob = choice.Pick(s, 0, 300_000)
+		o.LeaveOut = s.Below(2) == 0
+		o.Sync = choice.Pick(s, "fast", "slow")
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(FaultUnreadable)
+			o.DiskCorruption = choice.Million
+		}
+		o.Weak = choice.Pick(s, 0, 700_000)
+	}},
+	// Power losses make nodes lose their commit index, and one node never fully recovers.
+	{"bare remains", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultPowerAll, FaultPowerMost)
+		if s.Below(2) == 0 {
+			o.shortLog()
+			o.FreezeEntries = choice.Pick(s, 5, 20)
+		}
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 4
+		o.Clients = 2
+		o.Ops = 60
+		o.Think = "busy"
+		o.Power = choice.Million
+		o.Lost = 700_000
+		o.Period = 1
+		o.Fault = choice.Million
+		o.Lose = choice.Pick(s, 0, 100_000, 300_000)
+		o.LeaveOut = true
+	}},
+	// The most recent writes are lost in a two-node cluster in which only one node may be master
+	// and the other node's log is corrupt.
+	{"bare losses", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultCrashAll, FaultFlip)
+		o.Nodes = 2
+		o.Masters = core.SeatSet(0).With(1)
+		o.Fault = choice.Million
+		o.DiskCorruption = choice.Million
+		o.AdminRequests = choice.Million
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 10
+		o.Ops = 5
+		o.Keys = 1
+		o.Cache = 1
+		o.Sync = "disk"
+		o.Lost = choice.Million
+		o.WritebackError = choice.Pick(s, 500_000, choice.Million)
+		o.Evict = choice.Million
+		o.ExposeFreed = true
+		o.FreezeEntries = 5
+		o.Period = 1
+		o.Hold = 5
+	}},
+	// Log file headers are corrupted repeatedly, until both copies of a header are affected.
+	{"bare heads", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultFlip)
+		o.Fault = choice.Million
+		o.DiskCorruption = choice.Million
+		o.HeaderCorruption = choice.Million
+		o.Period = 1
+		o.Lease = 200*time.Millisecond
+		o.Leases = 40
+		o.Ops = choice.Pick(s, 0, 10)
+		o.Keys = 1
+	}},
+	// One datacentre has a single voter, which must therefore store every update.
+	{"bare sites", func(o *Options, _ *choice.Stream) {
+		o.onlyFaults(FaultRestart)
+		o.Datacentres = 2
+		o.Rule = core.RuleLocality.String()
+		o.Masters = core.SeatSet(0).With(0)
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 40
+		o.Clients = 4
+		o.Ops = 30
+		o.Think = "busy"
+		o.Delay = "exponential"
+		o.Lose = 300_000
+		o.Sync = "disk"
+		o.Batch = 300
+		o.Fault = choice.Million
+		o.Power = choice.Million
+		o.Lost = 500_000
+		o.JobCrash = 50_000
+		o.Period = 1
+	}},
+	{"bare members", focusedMembers},
+	// MVCC clients use locks and watches while stores are restored from checkpoints and snapshots.
+	{"bare revisions", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRestart, FaultIsolate, FaultForceSnapshot, choice.Pick(s, FaultPower, FaultPowerAll), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.Lease = choice.Pick(s, 200*time.Millisecond, time.Second)
+		o.Leases = 6
+		o.Ops = 5
+		o.MVCCClients = 2
+		o.Delay = choice.Pick(s, "local", "lan")
+		o.Sync = choice.Pick(s, "fast", "disk")
+		o.Lose = choice.Pick(s, 0, 0, 100_000)
+		if s.Below(3) > 0 {
+			o.shortLog()
+		}
+		o.FreezeEntries = choice.Pick(s, 20, 100)
+		o.Vacuum = choice.Pick(s, 0, 1)
+		o.Chunk = choice.Pick(s, 0, 4_000)
+	}},
+}
+
+// minimize is like simplify, but also removes network faults and makes the run short and small.
+func (o *Options) minimize(faults ...Fault) {
+	o.simplify(faults...)
+	o.Delay = "local"
+	o.FIFO = true
+	o.Lose = 0
+	o.Duplicate = 0
+	o.Reset = 0
+	o.Replay = 0
+	o.LeaseReplay = 0
+	o.StaleResponse = 0
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 10
+	o.Clients = 1
+	o.Ops = 20
+	o.Pipeline = 0
+}
+
+// onlyFaults resets o to fault-free options with one client, and then enables the given faults in
+// most time slots.
+func (o *Options) onlyFaults(faults ...Fault) {
+	*o = FaultFree()
+	o.Clients = 1
+	o.Ranges = false
+	o.Fault = 700_000
+	for _, f := range faults {
+		o.Faults = o.Faults.With(f)
+	}
+}

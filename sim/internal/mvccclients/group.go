@@ -1,0 +1,160 @@
+package mvccclients
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
+	"github.com/openvstorage/arakoon-go/model/revisions"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// Group manages the MVCC clients of a run. There are Options.MVCCClients clients of each type.
+type Group struct {
+	Counts Counts
+
+	w       *cluster.World
+	checker *oracle.MVCC
+	fence   oracle.Fence
+	clients []*client
+	indexes map[process]*mvcc.Index // never iterated
+	enabled bool                    // whether a client has successfully enabled the MVCC store
+}
+
+// Counts holds the number of operations and events that the clients have checked.
+type Counts struct{ Updates, Queries, FollowerReads, Events, Compacted, FencedWrites, FencedOut int }
+
+// process identifies one process lifetime of a node, from its start until it stops.
+type process struct {
+	node *cluster.Node
+	life uint32
+}
+
+// client holds the state that is common to all types of clients.
+type client struct {
+	*Group
+	mvcctest.Generator
+	act     func()
+	due     int64            // simulated time of the next step
+	pending *cluster.Request // update in flight, or nil
+}
+
+// New returns a Group with the clients that the options of w specify.
+func New(w *cluster.World) *Group {
+	c := &Group{w: w, checker: oracle.NewMVCC(w.Truth.Ghost), indexes: map[process]*mvcc.Index{}}
+	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
+		writer := c.add("writer", k)
+		writer.act = writer.write
+		locker := &locker{client: c.add("locker", k), lease: int64(k+1) * leasesPerLocker}
+		locker.act = locker.step
+		watcher := &watcher{client: c.add("revised watcher", k)}
+		watcher.act = watcher.step
+		reader := &reader{client: c.add("revised reader", k)}
+		reader.act = reader.step
+	}
+	return c
+}
+
+func (c *Group) add(kind string, k int) *client {
+	name := fmt.Sprint(kind, " ", k)
+	added := &client{Group: c, Generator: mvcctest.Generator{Name: fmt.Sprint(k), Below: choice.NamedStream(c.w.Seed, name).Below}}
+	c.clients = append(c.clients, added)
+	return added
+}
+
+// Act runs one step of each client that is due.
+func (c *Group) Act() {
+	for _, one := range c.clients {
+		if c.w.Now >= one.due {
+			one.sleep(1 + one.Below(8))
+			one.Revision = c.checker.Newest().Revision()
+			one.pending = nil
+			one.act()
+		}
+	}
+}
+
+// sleep schedules the client's next step after n/64 lease periods.
+func (c *client) sleep(n int) { c.due = c.w.Now + int64(c.w.Opts.Lease)*int64(n)/64 }
+
+// submit sends an update to the current lease holder, if there is one, and suspends the client for
+// up to two lease periods. done is called only if the update succeeds.
+func (c *client) submit(u command.Update, done func(*cluster.Request)) {
+	holder := c.w.Truth.Leases.Holder
+	if c.w.Healed || holder == core.NoSeat {
+		return
+	}
+	n := c.w.Nodes[holder]
+	c.pending = &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), Node: n.Id(), Sent: c.w.Now}
+	c.pending.OnResponse = func(r *cluster.Request) {
+		if r != c.pending {
+			return
+		}
+		c.sleep(1 + c.Below(4))
+		if r.Outcome == cluster.Success {
+			done(r)
+		}
+	}
+	c.sleep(128)
+	c.w.Push(cluster.Event{At: c.w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: c.pending})
+}
+
+// update submits an MVCC request and checks its result. If the MVCC store is not enabled yet, it
+// submits the update that enables the store instead.
+func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
+	if !c.enabled {
+		c.submit(command.EnableFeature{Name: command.FeatureRevisions}, func(*cluster.Request) { c.enabled = true })
+		return
+	}
+	c.submit(oracle.WrapMVCC(request), func(r *cluster.Request) {
+		result, err := kvstore.MVCCResultOf(r.Applied)
+		if err != nil {
+			c.report(c.w.Nodes[r.Node], oracle.Violated("revised-answers", "%s failed: %v", revisions.Format(request), err))
+			return
+		}
+		c.Counts.Updates++
+		done(result)
+		c.report(c.w.Nodes[r.Node], c.checker.CheckUpdate(r.Instance, request, result))
+	})
+}
+
+// read calls reader with the latest MVCC state of process p. It returns false if the process is
+// unavailable or the MVCC store is not enabled there.
+func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) bool {
+	if !c.available(p) {
+		return false
+	}
+	view := p.node.Machine.Newest()
+	defer view.Release()
+	r := view.MVCC()
+	if r != nil {
+		reader(r, view.Applied())
+	}
+	return r != nil
+}
+
+// available reports whether process p is running and has a state that clients may read.
+func (c *client) available(p process) bool {
+	n := p.node
+	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.Exemption == cluster.NotExempt && n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
+}
+
+func (c *client) anyProcess() process {
+	n := c.w.Nodes[c.Below(len(c.w.Nodes))]
+	return process{n, n.Life}
+}
+
+func (c *client) report(n *cluster.Node, v *oracle.Violation) {
+	if v != nil {
+		v.Text = fmt.Sprintf("on n%d: %s", n.Seat, v.Text)
+		c.w.Line(trace.Client, n.Id(), "%s", v.Text)
+		c.w.Report(v)
+	}
+}

@@ -1,0 +1,41 @@
+package oracle
+
+import "github.com/openvstorage/arakoon-go/core"
+
+// This file implements the bounded-backlog check. A node with a slow or full disk holds back the
+// messages that must wait for a sync. If requests or retries produce the same message again in the
+// meantime, the node must merge the copies instead of sending hundreds of them when the disk
+// recovers.
+
+// maxRepeats is the number of identical messages that one event loop iteration may send to a peer.
+// One more is allowed for each input of the iteration, because each input can trigger a response or
+// a retry.
+const maxRepeats = 4
+
+// CheckRepeats verifies that one event loop iteration did not send too many identical messages.
+// inputs is the number of inputs that the iteration processed.
+func CheckRepeats(sent []core.Envelope, inputs int) *Violation {
+	if len(sent) <= maxRepeats+inputs {
+		return nil
+	}
+	type messageKey struct {
+		to   core.Seat
+		text string
+		life uint64 // process ID in an Identity message, because each probing process needs its own reply
+	}
+	times := map[messageKey]int{}
+	for i := range sent {
+		if _, vote := sent[i].Msg.(*core.Accepted); vote {
+			continue // votes are small and cumulative, so repeats are harmless
+		}
+		m := messageKey{to: sent[i].To, text: Describe(sent[i].Msg)}
+		if id, ok := sent[i].Msg.(*core.Identity); ok {
+			m.life = id.ProcessID
+		}
+		times[m]++
+		if times[m] > maxRepeats+inputs {
+			return Violated("bounded-backlog", "n%d sent n%d the same message %d times in one event loop iteration (limit %d): %s", sent[i].From, m.to, times[m], maxRepeats+inputs, m.text)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,210 @@
+package oracle
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// DurableBeforeSend implements the durable-before-send check. When a message is sent, the state
+// that it claims must already be durable on the sender's disk. Messages are compared with the
+// ledgers, so sending before an fsync is detected immediately, without the need for a crash.
+type DurableBeforeSend struct {
+	ledgers []*Ledger
+	ghost   *Ghost
+	// asked holds the lease period requested in each heartbeat round. First holds the first
+	// instance that was proposed in each ballot.
+	asked map[round]time.Duration
+	First map[core.Ballot]core.Instance
+}
+
+type round struct {
+	ballot core.Ballot
+	number uint64
+}
+
+// NewDurableBeforeSend returns a check that uses the given ledgers, which are indexed by seat.
+func NewDurableBeforeSend(ledgers []*Ledger, g *Ghost) *DurableBeforeSend {
+	return &DurableBeforeSend{ledgers: ledgers, ghost: g, asked: map[round]time.Duration{}, First: map[core.Ballot]core.Instance{}}
+}
+
+// Sent checks an outgoing message against the sender's ledger.
+func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
+	l := x.ledgers[env.From]
+	if l.lostPromise && votes(env.Msg) {
+		return Violated("durable-before-send", "n%d sent %s, but must not vote because it lost its promises to disk corruption", l.seat, Describe(env.Msg))
+	}
+	if l.HeldAtRollback != nil && l.MemberAt(env.Epoch) <= l.lostID && beyond(l.HeldAtRollback, env.Msg) {
+		return Violated("durable-before-send", "n%d sent %s, but must not vote because a peer revealed that its disk lost acknowledged state", l.seat, Describe(env.Msg))
+	}
+	switch m := env.Msg.(type) {
+	case *core.Prepare:
+		return x.promised(l, m.B, env)
+	case *core.Promise:
+		return x.promise(l, m, env)
+	case *core.Accept:
+		return Earlier(x.promised(l, m.B, env), x.begins(l, m.B, m.First, m.From, env))
+	case *core.Accepted:
+		return x.accepted(l, m, env)
+	case *core.Heartbeat:
+		x.asked[round{m.B, m.Round}] = m.Period
+		return Earlier(x.promised(l, m.B, env), x.begins(l, m.B, m.First, m.First, env))
+	case *core.HeartbeatReply:
+		return x.granted(l, m, env)
+	case *core.Identity:
+		return x.identity(l, m, env)
+	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
+		return nil
+	case *core.Probe, *core.PreVote, *core.PreVoteGranted, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply:
+		// These messages make no claims about the sender's disk. Their commit indexes are covered
+		// by the commit-is-chosen check.
+		return nil
+	default:
+		panic("sim: unknown message type in the durable-before-send check")
+	}
+}
+
+// votes reports whether msg may only be sent by a node whose promises are intact.
+func votes(msg core.Message) bool {
+	switch m := msg.(type) {
+	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat:
+		return true
+	case *core.HeartbeatReply:
+		return m.Granted
+	default:
+		return false
+	}
+}
+
+// promised checks that the sender's durable promise is at least ballot b.
+func (x *DurableBeforeSend) promised(l *Ledger, b core.Ballot, env *core.Envelope) *Violation {
+	if l.Hard.Promised.Less(b) {
+		held := "no promise"
+		if !l.Hard.Promised.IsZero() {
+			held = "only a promise for ballot " + l.Hard.Promised.String()
+		}
+		return Violated("durable-before-send", "n%d sent %s before its promise for ballot %v was durable (its disk has %s)", l.seat, Describe(env.Msg), b, held)
+	}
+	return nil
+}
+
+// begins checks that all messages of a ballot state the same first instance, and that no earlier
+// instance is proposed. Votes are cumulative from the first instance, so an earlier instance would
+// escape the check of Accepted messages.
+func (x *DurableBeforeSend) begins(l *Ledger, b core.Ballot, first, from core.Instance, env *core.Envelope) *Violation {
+	before, known := x.First[b]
+	if !known {
+		x.First[b] = first
+		before = first
+	}
+	if first != before || from < first {
+		return Violated("durable-before-send", "n%d sent %s, but that ballot began at instance %d", l.seat, Describe(env.Msg), before)
+	}
+	return nil
+}
+
+// promise checks that the promise is durable and that it reports the sender's votes in lower
+// ballots. Votes in higher ballots may be missing, because they can be cast while the message waits
+// for its sync.
+func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelope) *Violation {
+	if v := x.promised(l, m.B, env); v != nil {
+		return v
+	}
+	k := 0
+	for i := m.From; i <= l.Last; i++ {
+		top, ok := l.voted(i, m.B)
+		if !ok {
+			continue
+		}
+		for k < len(m.Entries) && m.Entries[k].Instance < i {
+			k++
+		}
+		if k == len(m.Entries) || m.Entries[k].Instance != i || m.Entries[k].Ballot.Less(top.Ballot) {
+			return Violated("durable-before-send", "n%d sent %s, which omits its durable vote for instance %d in ballot %v", l.seat, Describe(m), i, top.Ballot)
+		}
+	}
+	return nil
+}
+
+// accepted checks that every acknowledged instance is durable in the message's ballot. It skips
+// instances up to the sender's commit index and before the ballot's first proposal.
+func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Envelope) *Violation {
+	if !l.VotesAt(x.First[m.B]) {
+		return Violated("durable-before-send", "n%d sent %s, but is not a voter", l.seat, Describe(m))
+	}
+	for i := max(m.Commit+1, x.First[m.B]); i <= m.Through; i++ {
+		if !l.Holds(i, m.B) {
+			return Violated("durable-before-send", "n%d sent %s before instance %d was durable in that ballot", l.seat, Describe(m), i)
+		}
+	}
+	return nil
+}
+
+// granted checks that the promise and the lease period of a grant are durable. The node needs both
+// in order to honour the grant after a restart.
+func (x *DurableBeforeSend) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envelope) *Violation {
+	if !m.Granted {
+		return nil
+	}
+	if v := x.promised(l, m.B, env); v != nil {
+		return v
+	}
+	period, ok := x.asked[round{m.B, m.Round}]
+	if !ok {
+		return Violated("durable-before-send", "n%d granted a lease that was never requested: %s", l.seat, Describe(m))
+	}
+	if l.Hard.LongestLease < period {
+		return Violated("durable-before-send", "n%d granted a lease of %v in %s, but its durable longest lease is only %v, so a restart would end the grant early", l.seat, period, Describe(m), l.Hard.LongestLease)
+	}
+	return nil
+}
+
+// identity checks that the incarnation, genesis and adoptions in an Identity message are durable on
+// the sender's disk, and that each initial voter reported as an adopter has stored the genesis.
+func (x *DurableBeforeSend) identity(l *Ledger, m *core.Identity, env *core.Envelope) *Violation {
+	if env.FromInc != l.Incarnation {
+		return Violated("durable-before-send", "n%d reported incarnation %v, but its log directory has incarnation %v", l.seat, env.FromInc, l.Incarnation)
+	}
+	if m.Blank {
+		if l.Genesis != nil && !l.JustBootstrapped {
+			return Violated("durable-before-send", "n%d reported that it has no genesis, but its disk contains one", l.seat)
+		}
+		return nil
+	}
+	if m.Genesis == nil {
+		return nil // the node is about to write a genesis
+	}
+	if l.Genesis == nil {
+		return Violated("durable-before-send", "n%d sent a genesis that is not durable on its disk", l.seat)
+	}
+	for s := range core.Seat(len(x.ledgers)) {
+		if m.Adopted.Has(s) && x.ledgers[s].Genesis == nil && x.ledgers[s].MemberOf(l.Genesis) {
+			return Violated("durable-before-send", "n%d reported that n%d adopted the genesis, but that node's disk has no genesis", l.seat, s)
+		}
+		if m.Adopted.Has(s) && s != l.seat && !l.adopted.Has(s) {
+			return Violated("durable-before-send", "n%d reported that n%d adopted the genesis before the adoption was durable in its own log", l.seat, s)
+		}
+	}
+	return nil
+}
+
+// CheckResponseChosen verifies that a response to a client depends only on chosen instances.
+func CheckResponseChosen(g *Ghost, seat core.Seat, i core.Instance) *Violation {
+	if i > g.Prefix {
+		return Violated("durable-before-send", "n%d sent a client the result of instance %d, but only instances through %d are chosen", seat, i, g.Prefix)
+	}
+	return nil
+}
+
+// CheckChosenInOwnBallot verifies that an update that a node reports as successful was chosen in
+// one of that node's ballots. An identical update chosen in another master's ballot could belong to
+// a different client.
+func CheckChosenInOwnBallot(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
+	s := g.slot(i)
+	for _, v := range s.Votes {
+		if v.Ballot.Member == member && g.Configuration(i).Majority(v.Seats) {
+			return nil
+		}
+	}
+	return Violated("durable-before-send", "n%d reported a client's update as successful, but instance %d was chosen in ballot %v of another node", seat, i, s.Ballot)
+}

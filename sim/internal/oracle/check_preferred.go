@@ -1,0 +1,51 @@
+package oracle
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// PreferredBackoff implements the part of the liveness check that applies to preferred masters.
+// After each ballot in which a preferred node commits nothing, it must wait twice as long before
+// requesting leadership again. Otherwise it would interrupt a working master every few lease
+// periods indefinitely.
+type PreferredBackoff [config.MaxNodes]struct {
+	life     uint32
+	failures int         // ballots started since the node last committed a value
+	last     core.Time   // start of the latest ballot, on the node's clock
+	ballot   core.Ballot // latest ballot that the node started
+}
+
+// maxBackoffShift is the maximum number of times that the backoff doubles.
+const maxBackoffShift = 6
+
+// Traced updates the backoff state of a node from one of its trace events.
+func (w *PreferredBackoff) Traced(seat core.Seat, life uint32, now core.Time, e *core.Event) {
+	s := &w[seat]
+	if s.life != life {
+		s.life = life
+		s.failures = 0
+	}
+	switch e.Action {
+	case core.ActStart:
+		s.failures++
+		s.last = now
+		s.ballot = e.Ballot
+	case core.ActCommit:
+		s.failures = 0
+	default: // irrelevant to this check
+	}
+}
+
+// CheckReply verifies that a heartbeat reply does not request leadership during the backoff. It
+// ignores replies that were created before the node's latest campaign. Such replies are sent at the
+// instant of the campaign, or belong to an older ballot and were waiting for a sync.
+func (w *PreferredBackoff) CheckReply(seat core.Seat, now core.Time, period time.Duration, m *core.HeartbeatReply) *Violation {
+	s := &w[seat]
+	if since := now.Sub(s.last); m.WantsToLead && s.failures > 0 && since > 0 && !m.B.Less(s.ballot) && since < 2*period<<min(s.failures, maxBackoffShift) {
+		return Violated("liveness", "n%d requested leadership %s after its last ballot, which is too soon after %d failed ballots with a lease period of %s", seat, since, s.failures, period)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package watchers
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// maxKeys is the number of keys above which randomly added watchers stop. The limit is needed
+// because the checker copies all keys of the model after each update.
+const maxKeys = 64
+
+// Group manages all watchers of a run.
+type Group struct {
+	// Violation is the first violation that a watcher detected, or nil. It is only reported at the
+	// end of the run, because a bug in the store also affects watchers, and other checks diagnose
+	// such a bug more precisely.
+	Violation *oracle.Violation
+
+	w        *cluster.World
+	effects  *oracle.Effects
+	watchers []*Watcher
+	indexes  map[process]*changefeed.Index // never iterated
+}
+
+// process identifies one process lifetime of a node, from its start until it stops.
+type process struct {
+	node *cluster.Node
+	life uint32
+}
+
+// New returns a Group without watchers.
+func New(w *cluster.World) *Group {
+	return &Group{w: w, effects: oracle.NewEffects(w.Truth.Ghost), indexes: map[process]*changefeed.Index{}}
+}
+
+// Draw adds up to three random watchers and gives some processes a small change feed. The watched
+// prefixes match the keys that package workload generates.
+func (c *Group) Draw() {
+	rng := choice.NamedStream(c.w.Seed, "watchers")
+	for range rng.Below(4) {
+		c.Add(choice.Pick(rng, "", "k", "k", "k0", "k1", "kk", "k\xff")).Flaky = true
+	}
+	c.w.Script.Store = func(o *kvstore.Options) { o.HistoryBytes = choice.Pick(rng, 0, 0, 8<<10, 1<<10) }
+}
+
+// Add adds a watcher for prefix. The watcher stays connected to a node for as long as the node
+// serves it.
+func (c *Group) Add(prefix string) *Watcher {
+	w := newWatcher(c, fmt.Sprint("watcher ", len(c.watchers)), prefix)
+	c.watchers = append(c.watchers, w)
+	return w
+}
+
+// Act runs one step of each watcher that is due.
+func (c *Group) Act() {
+	for _, w := range c.watchers {
+		if c.w.Now >= w.due && c.Violation == nil && (!w.Flaky || c.effects.Keys() <= maxKeys) {
+			w.act()
+		}
+	}
+}
+
+func (c *Group) indexOf(p process) *changefeed.Index {
+	if c.indexes[p] == nil {
+		c.indexes[p] = &changefeed.Index{}
+	}
+	return c.indexes[p]
+}

@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/mvccclients"
+)
+
+// The first focused runs for the MVCC store reach every situation that its checks cover.
+func TestMVCCClients_ReachWhatIsChecked(t *testing.T) {
+	var counts mvccclients.Counts
+	var snapshots uint64
+	for k := uint64(1); min(counts.Updates, counts.Queries, counts.FollowerReads, counts.Events, counts.Compacted, counts.FencedWrites, counts.FencedOut, int(snapshots)) == 0; k++ {
+		require.Less(t, k, uint64(30), "all runs together have only %+v and %d snapshots", counts, snapshots)
+		for _, seed := range config.WithFocused(k) {
+			if o := config.Swarm(seed); o.MVCCClients > 0 {
+				w := New(seed, o, choice.NewRandom(seed))
+				crowd := w.Checks.(*checks).mvcc
+				crowd.Counts = counts
+				require.Nil(t, w.Run().Failure, "arakoon-sim run %d", seed)
+				counts, snapshots = crowd.Counts, snapshots+w.Stats.Snapshots
+			}
+		}
+	}
+	t.Logf("%+v", counts)
+}

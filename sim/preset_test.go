@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// Every preset makes options that can be printed and read back, and a run of its faults
+// that passes.
+func TestPresets_AreRunsLikeAnyOther(t *testing.T) {
+	for k, th := range slices.Concat(config.Presets, config.ExtraPresets, config.SingleNodePresets, config.FocusedPresets) {
+		t.Run(th.Name, func(t *testing.T) {
+			o := config.Swarm(uint64(k + 1))
+			th.Apply(&o, choice.NamedStream(uint64(k), "theme"))
+			back, err := config.ParseOptions(config.FaultFree(), o.String())
+			require.NoError(t, err)
+			require.Equal(t, o, back)
+			o.Leases, o.Ops = 4, 20
+			r := New(uint64(k+1), o, choice.NewRandom(uint64(k+1))).Run()
+			require.Nil(t, r.Failure)
+			require.NotZero(t, o.Faults)
+		})
+	}
+}
+
+// Every preset is drawn, and not by every seed.
+func TestPresets_AreDrawn(t *testing.T) {
+	drawn, without := map[string]bool{}, 0
+	for seed := range uint64(400) {
+		if name := config.PresetOf(seed); name != "" {
+			drawn[name] = true
+		} else {
+			without++
+		}
+	}
+	require.Len(t, drawn, len(config.Presets)+len(config.ExtraPresets)+len(config.SingleNodePresets))
+	require.Greater(t, without, 160)
+}
+
+// A seed's run has a focused run of each kind beside it, and they have none.
+func TestFocusedRunsComeWithEachSeed(t *testing.T) {
+	all := config.WithFocused(7)
+	require.EqualValues(t, 7, all[0])
+	require.Len(t, all[1:], len(config.FocusedPresets))
+	for k, seed := range all[1:] {
+		require.True(t, config.IsFocused(seed))
+		require.Equal(t, config.FocusedPresets[k].Name, config.PresetOf(seed))
+		require.Equal(t, []uint64{seed}, config.WithFocused(seed))
+		o := config.Swarm(seed)
+		require.LessOrEqual(t, time.Duration(o.Leases)*o.Lease, 10*time.Second)
+	}
+	require.False(t, config.IsFocused(7))
+}
