@@ -55,7 +55,7 @@ func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
 	h.cfg.MaxVersion = OldestVersion
 	_, err := New(h.cfg, h.durable, c.now)
 	newer := new(NewerError)
-	require.True(t, errors.As(err, &newer), "an old build starts: %v", err)
+	require.True(t, errors.As(err, &newer), "an old binary starts: %v", err)
 	require.Equal(t, &NewerError{Cluster: Version, Since: since, MaxVersion: OldestVersion}, newer)
 }
 
@@ -91,7 +91,7 @@ func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) 
 }
 
 // The seat of a wiped disk counts, though that has no vote any more; one that is silent
-// may come back with the older build.
+// may come back with the older binary.
 func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	c := newCluster(t, 3)
 	c.elect()

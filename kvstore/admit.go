@@ -9,8 +9,9 @@ import (
 )
 
 // Admit implements core.StateMachine. It checks that the update can be decoded, is within the
-// limits, and calls only registered user functions. The error is a *command.Error that can be sent
-// to the client.
+// limits, and calls only registered user functions. It also rejects unknown features, malformed
+// MVCC requests, and MVCC requests that only the master may propose. The error is a *command.Error
+// that can be sent to the client.
 func (s *Store) Admit(update []byte) error {
 	u, err := command.Decode(update)
 	if err != nil {

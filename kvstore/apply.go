@@ -12,8 +12,9 @@ import (
 // batch, and none for a control entry. Each result is a command.Result, an mvcc.Result, or a
 // *Pending whose value has not been read yet.
 //
-// A value that cannot be decoded changes nothing. After Apply returns an error, the store is
-// unusable.
+// A value that cannot be decoded changes no keys, but is still hashed into the apply chain. After
+// Apply returns an error, every later call returns the same error until Adopt or Reset replaces the
+// state.
 func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
@@ -65,9 +66,9 @@ func (s *Store) failure(i core.Instance) error {
 	return nil
 }
 
-// freezeIfMemtableFull freezes the mutable memtable early if it has reached the checkpoint limits
+// freezeIfMemtableFull freezes the mutable memtable early if it has reached either checkpoint limit
 // divided by Options.MemtablesPerPoint. Nodes with little memory use this to keep their memtables
-// small.
+// small. It does nothing if that option is 1, the store has no file, or a checkpoint is pending.
 func (s *Store) freezeIfMemtableFull() {
 	c := &s.counters
 	n := s.opts.MemtablesPerPoint
@@ -127,9 +128,9 @@ func (s *Store) executeUpdate(encoded []byte) outcome {
 	return s.executeAs(command.Caller(u))
 }
 
-// countWrites adds an instance to the write counters. Each update counts as at least one entry, and
-// the instance counts as at least its encoded length. The log grows even if the store does not, and
-// it can be truncated only after a checkpoint.
+// countWrites adds a batch of updates to the write counters. Control entries are not counted. A
+// batch counts as at least one entry per update, and as at least its encoded length, because the
+// log grows even if the store does not and can be truncated only after a checkpoint.
 func (s *Store) countWrites(v core.Value, updates int) {
 	if updates == 0 {
 		return
@@ -159,7 +160,7 @@ func (s *Store) recordChainDigest() {
 }
 
 // isFreezePoint reports whether the instance that was just applied is a freeze point, that is, an
-// instance at which all nodes start a checkpoint.
+// instance at which a checkpoint is due on all nodes.
 func (s *Store) isFreezePoint(v core.Value) bool {
 	if v.Kind() == core.KindCheckpoint {
 		_, err := v.Updates()
@@ -205,8 +206,10 @@ func (s *Store) freeze(point bool) {
 // spaceCheckEvery is the number of entries written between two checks of the free disk space.
 const spaceCheckEvery = 1024
 
-// freezeIfSpaceLow starts a checkpoint early, while the disk still has space for this checkpoint
-// and one more. Both are needed because freed pages can be reused only two checkpoints later.
+// freezeIfSpaceLow starts a checkpoint early, as soon as the free disk space is less than twice the
+// worst-case size of a checkpoint of the mutable memtable. Space for two checkpoints is needed
+// because freed pages can be reused only two checkpoints later. If a checkpoint is already pending,
+// it only sets spaceLow, which makes updates wait.
 //
 // Even a delete needs space, up to one page. Without the early checkpoint, the deletes that are
 // meant to free a nearly full disk could never be written.

@@ -31,8 +31,8 @@ func (a *arena) store(value []byte) entry {
 	return e
 }
 
-// slab is a bump allocator for the keys and values of a memtable or of one range scan. A single
-// live copy keeps its whole block from being garbage collected.
+// slab is a bump allocator for the keys of a memtable, or for the keys and values that one range
+// scan copies from the tree. A single live copy keeps its whole block from being garbage collected.
 type slab struct {
 	keys      strings.Builder
 	values    []byte

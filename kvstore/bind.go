@@ -7,13 +7,15 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// ErrForeign is returned, wrapped, when the store file belongs to a different log directory.
+// ErrForeign is returned, wrapped, when the store file belongs to a different log directory or
+// cluster, or is a backup.
 var ErrForeign = errors.New("kvstore: the store belongs to another log directory")
 
 // Owner implements core.StateMachine.
 func (s *Store) Owner() core.Incarnation { return s.owner.incarnation }
 
-// Keep implements core.StateMachine. An empty store is accepted for any cluster.
+// Keep implements core.StateMachine. A store that has applied no instances is accepted for any
+// cluster, unless it is a backup.
 func (s *Store) Keep(cluster core.Incarnation) error {
 	o := &s.owner
 	own := s.Cluster()

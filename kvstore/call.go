@@ -109,7 +109,8 @@ func failedCall(err error) command.Result {
 	return command.Failed(command.CodeUserFunctionFailure, err.Error())
 }
 
-// panicText describes a panic value without including memory addresses. The text is hashed into the
+// panicText describes a panic value. For a value that is neither an error nor a string, it reports
+// only the type, because the value could contain memory addresses. The text is hashed into the
 // apply chain, so it must be the same on every node.
 func panicText(p any) string {
 	switch p := p.(type) {

@@ -7,9 +7,9 @@ import (
 )
 
 // cursor is a merging iterator over the live keys, in ascending or descending order. It has up to
-// four inputs, from newest to oldest: the write set of a sequence, the mutable memtable, the
-// immutable memtable and the tree. For each key, the newest input takes precedence. An input skips
-// the ranges that are hidden by the prefix tombstones of a newer input.
+// four inputs, from newest to oldest: the uncommitted writes of a sequence or user function, the
+// mutable memtable, the immutable memtable and the tree. For each key, the newest input takes
+// precedence. An input skips the ranges that are hidden by the prefix tombstones of a newer input.
 type cursor struct {
 	memtables     [3]memtableCursor // newest first
 	memtableCount int               // number of elements of memtables in use
@@ -138,9 +138,10 @@ func (c *cursor) skipInvisible() {
 	}
 }
 
-// A long-running query reports its progress to the reserve callback of View.QueryWithin. After
-// skipping LongScanEntries deleted entries, or before looking up more than LongScanEntries entries, it calls
-// reserve with ReserveLongScan instead of a size in bytes.
+// A query signals that it is long-running by passing ReserveLongScan, instead of a size in bytes,
+// to the reserve callback of View.QueryWithin. It does so after every LongScanEntries consecutive
+// deleted entries that it skips, and before a key count that must look up more than LongScanEntries
+// keys of the mutable memtable.
 const (
 	LongScanEntries = 1000
 	ReserveLongScan = -1
@@ -441,7 +442,8 @@ func readingVisitor(fn func(key string, value []byte), failed *error) visitor {
 	}}
 }
 
-// ascend visits at most limit entries between first and last, in ascending order.
+// ascend visits at most limit entries between first and last, in ascending order. A negative limit
+// means no limit.
 func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visitor) error {
 	if limit == 0 {
 		return nil
@@ -452,7 +454,8 @@ func ascend(m *memtable, b *base, first, last command.Bound, limit int, r visito
 	return walkKeys(&c, last.AdmitsAsUpper, limit, r.boundTo(&c))
 }
 
-// descend visits at most limit entries between high and low, in descending order.
+// descend visits at most limit entries between high and low, in descending order. A negative limit
+// means no limit.
 func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor) error {
 	if limit == 0 {
 		return nil

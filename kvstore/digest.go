@@ -70,15 +70,15 @@ func (c Chain) digest(i core.Instance) core.Digest {
 //	length u32, encoded update, code u32, length u32, message,
 //	0 u8 | 1 u8 length u32 value, count u64
 //
-// with little-endian numbers. A control entry has count 0, followed by its length as u32 and its
-// value.
+// with little-endian numbers. A control entry or a malformed batch has count 0, followed by its
+// length as u32 and its value.
 //
 // From cluster version 2 on, only the length of a result's value is hashed, because a short update
 // can return a large value. The content digests cover the bytes of such values.
 //
-// The message of an authorization failure or of a failed user change is hashed as the empty string.
-// For an MVCC update, the result of summaryOf is hashed, without the message if the request was
-// rejected.
+// The message is hashed as the empty string for an authorization failure, and for a failed user
+// change, feature change, restore or MVCC update. For an executed MVCC update, the result of
+// summaryOf is hashed.
 type chainHasher struct {
 	value Chain
 	hash  hash.Hash

@@ -14,19 +14,20 @@
 //	               |              v
 //	               +-----> tree (kvstore/tree)   -> Export -> a peer's Import
 //
-// A [Store] is deterministic: the same log produces the same results, digests, contents and freeze
-// points on every node. Apply accepts any bytes as the value of an instance and returns one result
-// per update. A failed update changes nothing. This includes user functions, and sequences that
-// fail in a deeply nested step. The only input that stops the store is a call to a user function
-// that is missing from this binary, because other nodes have executed that call.
+// A [Store] is deterministic: given the same checkpoint limits and user functions, the same log
+// produces the same results, digests, contents and freeze points on every node. Apply accepts any
+// bytes as the value of an instance and, on request, returns one result per update. A failed update
+// changes nothing. This includes user functions, and sequences that fail in a deeply nested step.
+// The only input that stops the store is a call to a user function that is missing from this
+// binary, because other nodes have executed that call.
 //
 // # Memtables
 //
 // A memtable is an overlay on an older, underlying state. It holds entries (a value or a tombstone
 // per key) and prefix tombstones. A prefix tombstone records how many keys it hides, so deleting a
 // prefix does not visit the keys in the tree. An entry records whether it shadows an underlying
-// key. A set leaves this unresolved until keys are counted, so that it needs no read. The entries
-// are stored in a copy-on-write B+tree (package memtree).
+// key. A set leaves this unresolved so that it needs no read, and the key is looked up only when it
+// is counted or deleted. The entries are stored in a copy-on-write B+tree (package memtree).
 //
 // A freeze makes the mutable memtable immutable and starts a new one. When the checkpoint of the
 // immutable memtable completes, the new tree replaces both that memtable and the old tree. The
@@ -34,23 +35,27 @@
 //
 // # Checkpoints
 //
-// A freeze point is an instance at which every node freezes its memtable, because the write
-// counters have reached their limit or the master has proposed a checkpoint. The store's owner,
-// which is the node's event loop, obtains the checkpoint work in bounded slices (NextSlice), runs
-// each slice on any goroutine, and returns it (FinishSlice). Between checkpoints, slices free pages
-// and shrink the file. After a restart the store opens at its newest checkpoint, and the later
-// instances are replayed from the log.
+// A freeze point is an instance at which the write counters reach their limit or the master has
+// proposed a checkpoint. Every node freezes its memtable there, unless its previous checkpoint is
+// still pending. A node may also freeze at other instances, for example to save memory.
+//
+// The store's owner, which is the node's event loop, obtains the checkpoint work in bounded slices
+// (NextSlice), runs each slice on any goroutine, and returns it (FinishSlice). Between checkpoints,
+// slices free pages and shrink the file. After a restart the store opens at its newest usable
+// checkpoint, and the later instances are replayed from the log.
 //
 // A checkpoint also serves as a snapshot for another node. An Export returns its entries in chunks,
 // and an Import builds a new file from them next to the current store file.
 //
 // # Cost
 //
-// The cost of an update depends on its own size, not on the size of the stored data. A stored value
-// is read only to compare it with a value of the same length. Results are built only if a client is
-// waiting for them, and a large result is read when it is sent ([Pending]). Updates scan a run of
-// deleted keys only once (emptyRanges), and count the keys under a prefix using cached block sums
-// (rangeSums).
+// The cost of a built-in update of the native key space depends mainly on its own size, not on the
+// size of the stored data. A comparison reads a large stored value only if the lengths match.
+// Results are built only if a client is waiting for them, and a large result is read when it is
+// sent ([Pending]). AssertRange and MVCC updates scan a long run of deleted keys only once
+// (emptyRanges). A prefix deletion counts the keys of the immutable memtable using cached block
+// sums (rangeSums). User functions and MVCC updates have explicit limits on the bytes that they
+// read and write.
 //
 // # Views
 //
@@ -60,7 +65,7 @@
 //
 // # Watches
 //
-// Each effective write to the mutable memtable is recorded in the store's change feed (package
+// Each effective write to the native key space is recorded in the store's change feed (package
 // changefeed), so a rejected update produces no change. A restart, a snapshot installation and a
 // reset all clear the change feed.
 //

@@ -12,8 +12,8 @@ const (
 	entryPresent entry = 1 << iota
 	// entryDeleted marks a tombstone for a key that exists in the underlying state.
 	entryDeleted
-	// entryShadows is set if the key also exists in the underlying state and no prefix tombstone
-	// hides it there.
+	// entryShadows is set if the key is known to exist in the underlying state as well, and no
+	// prefix tombstone hides it there.
 	entryShadows
 	// entryUnresolved is set if the key has not been looked up in the underlying state, so it is
 	// unknown whether the entry adds a key or overwrites one.

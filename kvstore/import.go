@@ -116,8 +116,8 @@ func (s *Store) Adopt(i core.Import) error {
 	if err := s.load(t); err != nil {
 		return err
 	}
-	// Close the old file now rather than at the next checkpoint slice, because it may use as much
-	// disk space as the new one.
+	// Close the old file now, unless a reader still uses it, rather than at the next checkpoint
+	// slice, because it may use as much disk space as the new one.
 	_ = s.closeRetired()
 	return nil
 }

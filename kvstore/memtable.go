@@ -64,8 +64,8 @@ func newMemtable() memtable {
 // empty reports whether the memtable has neither entries nor prefix tombstones.
 func (m *memtable) empty() bool { return m.entries.Len() == 0 && m.cleared.Len() == 0 }
 
-// maxTouchedPages returns an upper bound on the number of leaf pages that a checkpoint of m
-// rewrites: one per entry, and one at each end of every deleted prefix.
+// maxTouchedPages returns an upper bound on the number of leaf pages that the writes in m modify
+// directly: one per entry, and one at each end of every deleted prefix.
 func (m *memtable) maxTouchedPages() int { return m.entries.Len() + 2*m.cleared.Len() }
 
 // clone returns a copy-on-write copy of m in constant time. Later writes to m must copy the tree

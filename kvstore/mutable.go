@@ -101,8 +101,8 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 }
 
 // set stores value under key. It copies both, because they would otherwise keep a large batch in
-// memory. To avoid a disk read, it does not check whether the key also exists in the base, and
-// marks a new entry as unresolved instead.
+// memory. To avoid a disk read, it does not look up the key in the base. If the key could exist
+// there, a new entry is marked as unresolved instead.
 func (m *mutableMemtable) set(key string, value []byte) {
 	m.published = nil
 	m.countWrite(len(key) + len(value))

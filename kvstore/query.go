@@ -16,9 +16,9 @@ func (v *View) Query(q command.Query) command.QueryResult {
 }
 
 // QueryWithin is like Query, but lets the caller limit the memory used by the result. It calls
-// reserve with a size in bytes before it reads a value and for each item of a list. It also calls
-// reserve with ReserveLongScan after every LongScanEntries skipped entries. If reserve returns
-// false, the query stops and the result is incomplete.
+// reserve with the size in bytes of each value and list item before adding it to the result, and
+// with ReserveLongScan during a long-running query. If reserve returns false, the result may be
+// incomplete and must be discarded.
 func (v *View) QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult {
 	caller, q := command.QueryCaller(q)
 	if err := v.policy.CheckQuery(caller, q); err != nil {

@@ -62,8 +62,8 @@ func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 // lease must either have no keys or have at least one key that user may write.
 //
 // This prevents another user from attaching a key to the lease of a lock. If such a key is attached
-// anyway, the lock's holder can still keep the lease alive. The master performs this check before
-// proposing, and it is not repeated when the update is applied.
+// anyway, the lock's holder can still keep the lease alive. The node that receives the request
+// performs this check before submitting it. The check is not repeated when the update is applied.
 func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
 	ids := mvcc.LeasesUsed(request)
 	for i := 0; v.mvcc != nil && i < len(ids) && denial == nil; i++ {
@@ -113,8 +113,8 @@ func summaryOf(r *mvcc.Result) command.Result {
 // LeaderTasks implements core.StateMachine. The concrete type of the result is *lessor.Lessor.
 func (s *Store) LeaderTasks() core.LeaderTasks { return s.lessor }
 
-// admitFeatureUpdate validates a client's FeatureUpdate. It rejects unknown features, requests that
-// only the master may propose, and attempts to set the lease clock.
+// admitFeatureUpdate validates a client's FeatureUpdate. It rejects unknown features, malformed
+// MVCC requests, requests that only the master may propose, and attempts to set the lease clock.
 func admitFeatureUpdate(u command.FeatureUpdate) error {
 	envelope, isMVCC := u.(command.MVCCUpdate)
 	if !isMVCC {
@@ -185,8 +185,9 @@ func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
 	return checkFootprint(policy, caller, mvcc.FootprintOf(space, request))
 }
 
-// checkFootprint checks that user has the roles required for the MVCC keys in f. Roles on key
-// prefixes apply to the MVCC store in the same way as to the native key space.
+// checkFootprint checks that user has the roles required for the MVCC keys in f, and the admin role
+// on all keys if f.Admin or f.Master is set. Roles on key prefixes apply to the MVCC store in the
+// same way as to the native key space.
 func checkFootprint(p *auth.Policy, user string, f mvcc.Footprint) error {
 	err := p.CheckUpdate(user, command.Nop{}) // fails if the user does not exist
 	if f.Admin || f.Master {

@@ -23,7 +23,7 @@ type Stats struct {
 	// FailedReads is the number of reads that failed on a corrupt or unreadable page.
 	FailedReads uint64
 
-	Checkpoints    int           // checkpoints completed by this process
+	Checkpoints    int           // completed by this process, excluding maintenance
 	PagesWritten   int           // pages written by the checkpoints of this process
 	Checkpoint     core.Instance // instance of the newest checkpoint
 	Keys           uint64        // number of native keys in the newest checkpoint

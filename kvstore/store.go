@@ -50,9 +50,9 @@ type Options struct {
 	// across this many memtables, each with its own local checkpoint. A higher value saves memory
 	// and does not affect digests. Zero means 1.
 	MemtablesPerPoint uint64
-	// VacuumPages is the threshold for shrinking the file. The file shrinks when more than this
-	// many pages, and more than a quarter of the file, are free. Zero selects
-	// tree.DefaultVacuumPages.
+	// VacuumPages is the threshold for shrinking the file. Normally, the file shrinks when more
+	// than this many pages, and more than a quarter of the file, are free (see
+	// tree.Options.VacuumPages). Zero selects tree.DefaultVacuumPages.
 	VacuumPages int
 	// SlicePages is the approximate number of pages that one slice of checkpoint work writes. Zero
 	// means 256.
@@ -101,7 +101,8 @@ type Store struct {
 	lessor        *lessor.Lessor
 	functionNames []string
 
-	// The following fields are owned by the apply job.
+	// The following fields are owned by the apply job while it runs. The atomic fields may be read
+	// by any goroutine.
 	applied      core.Instance
 	chain        chainHasher
 	txn          txn
@@ -111,7 +112,8 @@ type Store struct {
 	policy       atomic.Pointer[auth.Policy]
 	chainDigests []core.Digest // not yet returned by Digests
 	applyErr     error         // sticky error returned by every later Apply
-	// spaceLow is true if the disk lacks the space for two checkpoints of the mutable memtable.
+	// spaceLow is true if, at the last check, the disk lacked the space for two checkpoints of the
+	// mutable memtable.
 	spaceLow bool
 
 	owner       owner
@@ -318,8 +320,8 @@ func (s *Store) Close() error {
 }
 
 // withRepairAdvice appends recovery instructions to err if it reports a corrupt or unreadable store
-// file. It is safe to move such a file away, because its contents can be rebuilt from the log or
-// from a peer.
+// file. Such a file can be moved away, because its contents can be rebuilt from the log or from a
+// peer. The exception is a single-node cluster with a truncated log, which needs a backup.
 func (s *Store) withRepairAdvice(err error) error {
 	if !errors.Is(err, tree.ErrDamaged) && !errors.Is(err, disk.ErrIO) {
 		return err

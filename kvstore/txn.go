@@ -126,8 +126,8 @@ func (t *txn) find(key string) (v tree.Value, found bool) {
 // read returns the bytes of a value that was returned by find.
 func (t *txn) read(v *tree.Value) []byte { return t.mutable.read(v) }
 
-// ascend calls fn for at most limit entries between first and last, in ascending order. It stops
-// early if fn returns false.
+// ascend calls fn for at most limit entries between first and last, in ascending order, including
+// the uncommitted writes. A negative limit means no limit. It stops early if fn returns false.
 func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v tree.Value) bool) {
 	if limit == 0 {
 		return

@@ -37,7 +37,9 @@ func (s *Server) submitAdminWithProgress(step func(replica.Progress), done func(
 	}
 }
 
-// HandOver transfers leadership to the named node, or to the most suitable node if to is empty.
+// HandOver transfers leadership to the named node, or to the most suitable node if to is empty. If
+// this node became master less than a lease period ago, the transfer is delayed until that period
+// has passed.
 func (s *Server) HandOver(to string, done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) {
 		if !s.postpone(now, func() { s.HandOver(to, done) }) {
@@ -46,7 +48,8 @@ func (s *Server) HandOver(to string, done func(error)) {
 	})
 }
 
-// DropMaster makes this node transfer leadership, or step down if no other node takes over.
+// DropMaster makes this node transfer leadership, or step down if no other node takes over. It has
+// no effect if this node is not the master, and is delayed in the same way as HandOver.
 func (s *Server) DropMaster(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) {
 		if !s.postpone(now, func() { s.DropMaster(done) }) {

@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// The methods in this file, admin.go and backup.go implement native.Backend and admin.Backend. They
-// are safe for concurrent use.
+// The exported methods in this file, admin.go, backup.go and head.go implement native.Backend and
+// admin.Backend. They are safe for concurrent use.
 
 // Submit queues either all of the calls for the event loop or none of them. It returns
 // replica.ErrBusy if the mailbox is full and native.ErrStopped if the server has stopped.

@@ -14,7 +14,7 @@
 //	              admin <---status----- +---------+
 //
 // The ports share package guard (limits, connection slots, rate-limited warnings and the audit log)
-// and package metrics (histograms). When TLS is enabled, package tlslistener wraps each port and
+// and package metrics (histograms). Package tlslistener wraps each port that uses TLS and
 // provides the caller's identity. Package epoll allows a few goroutines to serve the small requests
 // of all clients. An optional fourth port serves the etcd API. The main program supplies its
 // implementation, package etcd, through the interfaces in package backend.
@@ -48,9 +48,9 @@
 //
 // # Failures
 //
-// Malformed input closes the connection, logs the reason and increments a counter in the status. A
-// failed fsync stops the server: no more messages are sent, the Done channel is closed, and Err
-// returns the cause.
+// Malformed input closes the connection. For a peer, the node logs a warning and increments a
+// counter in the status. For a client, it logs the reason at debug level. A failed fsync stops the
+// server: no more messages are sent, the Done channel is closed, and Err returns the cause.
 //
 // # Reading order
 //

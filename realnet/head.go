@@ -17,8 +17,9 @@ import (
 )
 
 // HeadFile is the name of the checkpoint copy that a collapse writes to Config.HeadDir, where
-// scripts written for the OCaml Arakoon expect it. A running node never reads this file, but a node
-// without a store file restores from it at startup. On a witness, it is the store file itself.
+// scripts written for the OCaml Arakoon expect it. A running node does not use the data in this
+// file, but a node without a store file restores from it at startup. On a witness, it is the store
+// file itself.
 const HeadFile = "head.db"
 
 // errNoSpace aborts a copy that would use disk space that the log or the store may need.
@@ -34,8 +35,9 @@ func (c *Config) keepsHead() bool { return c.HeadDir != "" && c.StoreFile != Hea
 func (c *Config) headPath() string { return filepath.Join(c.resolve(c.HeadDir), HeadFile) }
 
 // WriteHead writes a checkpoint and replaces head.db with a copy of it, calling progress with the
-// fraction completed. Concurrent calls run one at a time. If there is not enough disk space,
-// WriteHead logs a warning and returns nil, because a collapse must still be able to free space.
+// fraction completed. It does nothing if HeadDir is empty or head.db is the store file. Concurrent
+// calls run one at a time. If there is not enough disk space, WriteHead logs a warning and returns
+// nil, because a collapse must still be able to free space.
 func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) error {
 	if !s.cfg.keepsHead() {
 		return nil

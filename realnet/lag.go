@@ -25,9 +25,9 @@ type lagTracker struct {
 	behind bool
 }
 
-// startupTarget is the commit index at the time when the node first learned of a master. Until the
-// node has applied this instance, its state may be arbitrarily old. For example, a node with an
-// empty disk replays the entire history.
+// startupTarget is the highest instance that was known to be chosen, or that had to be replayed,
+// when the node first learned of a master. Until the node has applied this instance, its state may
+// be arbitrarily old. For example, a node with an empty disk replays the entire history.
 type startupTarget struct {
 	fixed    bool
 	instance core.Instance

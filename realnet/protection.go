@@ -21,8 +21,8 @@ type TLS struct {
 	Paths    certs.Paths
 	Protocol certs.Protocol // versions below TLS 1.2 apply only to the client port
 
-	// Service requires TLS on the client port. ValidateService also requires clients to present a
-	// certificate.
+	// Service requires TLS on the client port and the etcd port. ValidateService also requires
+	// clients to present a certificate.
 	Service, ValidateService bool
 	// Admin requires TLS on the admin port, which otherwise accepts both TLS and plaintext.
 	// ValidateAdmin also requires TLS clients to present a certificate.
@@ -114,7 +114,7 @@ func (p *protection) peerDialer() certs.Dialer {
 	return certs.Dialer{TLS: p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false), Optional: p.cfg.TLS.Optional}
 }
 
-// clientDialer returns the dialer for connections to the client ports of other nodes.
+// clientDialer returns the dialer for connections to the client and etcd ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
 	if !p.cfg.TLS.Service {
 		return certs.Dialer{}

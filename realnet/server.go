@@ -58,8 +58,8 @@ type Server struct {
 }
 
 // Start opens the node's ports, recovers its log and store, and returns a running Server. It
-// returns an error if the configuration is invalid, an address is in use, or the log cannot be
-// recovered or is locked by another process.
+// returns an error if the configuration is invalid, the TLS files cannot be loaded, a port cannot
+// be opened, or the log or the store cannot be recovered or is locked by another process.
 func Start(cfg Config) (*Server, error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 )
 
 // CheckUpdate returns nil if user may execute u. Otherwise it returns a *command.Error with
-// CodeDenied that names the first missing role. If u is an UpdateAs, the user name in it is
-// ignored.
+// CodeDenied that names the first missing role, if any. If u is an UpdateAs, the user name in it is
+// ignored. The keys of an MVCCUpdate are not checked, because the store authorizes them itself.
 func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	if p.Open() {
 		return nil

@@ -9,11 +9,12 @@
 //     acts as the user command.Anonymous, if that user has been added.
 //   - A command requires a role on every key that it could access, regardless of which keys exist.
 //     Otherwise the whole command is denied. A range must lie within a single granted prefix.
-//   - Queries and assertions require the read role, and other updates require the write role.
-//     Counting keys requires read on all keys, and calling a user function requires write on all
-//     keys.
-//   - Granting and revoking a role require admin on the prefix. Adding or removing a user, and
-//     setting another user's token, require admin on all keys.
+//   - Reading or asserting a key requires the read role, and modifying a key requires the write
+//     role. Counting keys requires read on all keys, and calling a user function requires write on
+//     all keys.
+//   - Granting and revoking a role require admin on the prefix. Adding or removing a user, setting
+//     another user's token, and enabling a feature require admin on all keys.
+//   - A Nop, listing users or features, and setting the caller's own token require no role.
 //   - The first user must be the caller, and becomes an admin on all keys. From then on there is
 //     always at least one such admin, so a cluster never becomes open again.
 //

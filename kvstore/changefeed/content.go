@@ -14,8 +14,9 @@ type Store interface {
 	History() *History
 	// View returns the most recently published view. The Watcher releases it.
 	View() (View, error)
-	// Reserve is called with the size of each entry before the entry is read. Returning false
-	// aborts the read.
+	// Reserve is called with the size of each entry before the entry is read, and with
+	// kvstore.ReserveLongScan while many deleted entries are skipped. Returning false aborts the
+	// read.
 	Reserve(bytes int) bool
 }
 

@@ -10,7 +10,9 @@ import (
 // concurrent use.
 type History struct {
 	Base, Through core.Instance
-	runs          []run // in instance order, and ignored after Through
+	// runs is sorted by instance. It may include runs of an unfinished instance after Through,
+	// which readers must ignore.
+	runs []run
 }
 
 // run is a contiguous sequence of encoded changes from one instance. An instance has several runs

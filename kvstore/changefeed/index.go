@@ -9,9 +9,10 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Index scans the history once on behalf of all watchers of a node, and wakes only the watchers
-// whose prefix is affected by a change. The other watchers do not have to read the history. The
-// zero Index is ready to use. An Index is not safe for concurrent use.
+// Index scans the history once on behalf of all watchers of a node, and wakes the watchers whose
+// prefix is affected by a change. The other watchers do not have to read the history. If changes
+// were discarded before the Index scanned them, it wakes every watcher. The zero Index is ready to
+// use. An Index is not safe for concurrent use.
 type Index struct {
 	through core.Instance // last instance that has been scanned
 	groups  []*group      // sorted by prefix

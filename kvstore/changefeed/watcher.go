@@ -8,7 +8,7 @@ import (
 )
 
 // maxScanBytes limits the bytes of history that are scanned for one message, even if few of the
-// changes match the watched prefix.
+// changes match the watched prefix. The limit is checked only between instances.
 const maxScanBytes = 1 << 20
 
 // Watcher holds the server-side state of one watch. It is not safe for concurrent use.

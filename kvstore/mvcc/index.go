@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Index reads each new event once on behalf of all watchers on a node, and wakes only the watchers
-// whose span contains the event's key. The zero value is ready to use. An Index is not safe for
-// concurrent use.
+// Index reads each new event once on behalf of all watchers on a node, and wakes the watchers whose
+// span contains the event's key. If it cannot read all new events, it wakes every watcher. The zero
+// value is ready to use. An Index is not safe for concurrent use.
 //
 // After subscribing, a watcher repeats these steps: call Poll, obtain the node's latest state, call
 // Watcher.Next, and wait to be woken unless Batch.More is set.
@@ -45,8 +45,8 @@ type Subscription struct {
 // watcher.
 type QuietRange struct{ After, Through int64 }
 
-// eventsPerAdvance is the maximum number of events that one call to Advance reads. If there are
-// more, Advance wakes all watchers, and each reads the events itself.
+// eventsPerAdvance is the approximate limit on the number of events that one call to Advance reads.
+// If events remain unread, Advance wakes all watchers, and each reads the events itself.
 const eventsPerAdvance = 1 << 16
 
 // Subscribe registers interest in the keys of span. After each Poll, Advance calls wake once, for

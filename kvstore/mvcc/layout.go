@@ -14,11 +14,15 @@ const (
 	currentPrefix  = "\x02" // maps a key to its current version
 	leasePrefix    = "\x03" // maps a lease ID to its Lease
 	attachedPrefix = "\x04" // indexes keys by lease ID, with empty values
-	closedPrefix   = "\x05" // maps the last revision of a closed run to its first revision and size
-	runsPrefix     = "\x06" // followed by a run's first revision and then endedTag or eventTag
-	endedTag       = "\x01" // maps an escaped key and a revision to the version superseded at that revision
-	eventTag       = "\x02" // maps a revision and an index to the type and key of an event
-	restoreKey     = "\x07" // stores the ID of the latest restore and its next part number
+	// closedPrefix maps the last revision of each closed history segment to its first revision and
+	// size.
+	closedPrefix = "\x05"
+	// runsPrefix is followed by the first revision of a history segment, and then by endedTag or
+	// eventTag.
+	runsPrefix = "\x06"
+	endedTag   = "\x01" // maps an escaped key and a revision to the version superseded at that revision
+	eventTag   = "\x02" // maps a revision and an index to the type and key of an event
+	restoreKey = "\x07" // stores the ID of the latest restore and its next part number
 )
 
 // Types of stored events.

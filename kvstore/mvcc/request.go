@@ -98,7 +98,8 @@ type Txn struct {
 	Then, Else []Request
 }
 
-// Compact discards the history before Revision. Earlier revisions can no longer be read or watched.
+// Compact discards the history before Revision. Earlier revisions can no longer be read, and a new
+// watch cannot start at them. A running watch continues for as long as its events are still stored.
 type Compact struct{ Revision int64 }
 
 // Grant creates a lease and returns it in Result.Leases.

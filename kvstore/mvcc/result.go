@@ -61,7 +61,7 @@ type Counters struct {
 	Clock        int64
 	Keys         int64
 	Leases       int64
-	Grants       int64 // serial number of the most recently granted lease
+	Grants       int64 // highest lease serial number used or skipped so far
 	HistoryBytes int64 // total size of the stored old versions and events
 	Restoring    bool  // true while a restore is in progress
 

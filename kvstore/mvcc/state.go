@@ -111,7 +111,7 @@ func (s *state) parse(key string, stored []byte) Entry {
 	return e
 }
 
-// load reads the version of key that is stored under slot. If there is none, it returns an Entry
+// load reads the version of key that is stored under mapKey. If there is none, it returns an Entry
 // with Version 0.
 func (s *state) load(key, mapKey string) Entry {
 	if stored, found := s.get(mapKey); found {

@@ -38,11 +38,13 @@ type Batch struct {
 	Compacted int64
 }
 
-// eventsPerBatch is the number of events after which Next stops at the next revision boundary.
+// eventsPerBatch is the number of scanned events, matching or not, after which Next stops at the
+// next revision boundary. An event with a long key counts as several.
 const eventsPerBatch = 1024
 
 // Next returns the events after the cursor and advances the cursor. Once it has collected maxBytes
-// of events, it stops at the next revision boundary.
+// of events, it stops at the next revision boundary. It may also stop earlier to bound its work.
+// Batch.More reports whether revisions remain to be read.
 //
 // The quiet argument must come from a call to Index.Poll that was made before r was obtained. The
 // zero QuietRange is always valid. If Next returns ErrUnreadable, the cursor has not moved past any

@@ -108,7 +108,8 @@ func (s *allocator) anyBelow(page uint32) bool {
 	return false
 }
 
-// maxRunSearch is the maximum number of bitmap words examined by one search for contiguous pages.
+// maxRunSearch is the maximum number of bitmap words that one call to runFrom examines when it
+// searches for contiguous pages.
 const maxRunSearch = 1024
 
 // allocateRun allocates n contiguous pages. It returns fresh = true if it had to extend the file.

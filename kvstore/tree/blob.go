@@ -4,7 +4,8 @@ import (
 	"fmt"
 )
 
-// A blob stores a large value, the part of a long key that does not fit in a cell, or both. It is a
+// A blob stores a large value, the part of a long key that does not fit in a cell, or both. A
+// checkpoint's Meta.State and Meta.Extra can also be stored in a blob (see extra.go). A blob is a
 // linked list of runs, where a run is a range of contiguous pages. In the first page of a run, the
 // count field of the header is the number of pages, and the header is followed by:
 //

@@ -2,8 +2,9 @@ package tree
 
 import "fmt"
 
-// A page with fewer than minFill bytes is merged with its right sibling. A leaf with fewer than
-// halfFill bytes is merged only if its right sibling is being rewritten anyway.
+// A new page with fewer than minFill bytes is merged with the next page of its level, if there is
+// one. A leaf with fewer than halfFill bytes is merged only if the next leaf is being rewritten
+// anyway.
 const (
 	minFill  = pageCapacity / 4
 	halfFill = pageCapacity / 2

@@ -7,7 +7,7 @@ type Bound struct {
 	Some bool
 }
 
-// Below returns the exclusive upper bound key.
+// Below returns a Bound that admits only keys less than key.
 func Below(key string) Bound { return Bound{Key: key, Some: true} }
 
 // contains reports whether key is below the bound.

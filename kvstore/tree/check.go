@@ -54,13 +54,13 @@ func (c *checker) addFinding(page uint32, format string, args ...any) {
 	c.report.Findings = append(c.report.Findings, Finding{Page: uint64(page), Text: fmt.Sprintf(format, args...)})
 }
 
-// Check verifies every page of a store file, which must not be open for writing. It verifies the
-// checksums and the key order, recomputes key counts and digests from the entries, and checks that
-// every page is either reachable or free, exactly once.
+// Check verifies the newest usable checkpoint of a store file, which must not be open for writing.
+// It verifies the checksums of all pages in use and the key order, recomputes key counts and
+// digests from the entries, and checks that every page is either reachable or free, exactly once.
 //
-// Check returns an error only if it cannot open the file or read its header. All other problems are
-// reported as findings. If progress is non-nil, it is called periodically with the number of pages
-// checked and the total number of pages.
+// Check returns an error only if it cannot open the file or finds no usable meta page. All other
+// problems are reported as findings. If progress is non-nil, it is called periodically with the
+// number of pages checked and the total number of pages.
 func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report, error) {
 	file, err := d.Open(path)
 	if err != nil {

@@ -18,8 +18,8 @@ const (
 )
 
 // Checkpoint is a checkpoint in progress. It passes through a sequence of phases, and each call to
-// Run performs a bounded slice of the work. Only the last phase, which writes the meta page, cannot
-// be split across calls.
+// Run performs a bounded slice of the work. The phases that merge changes, free pages and write the
+// free list can span several calls. Each of the other phases completes within one call.
 type Checkpoint struct {
 	t    *Tree
 	meta metaPage

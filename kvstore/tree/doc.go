@@ -15,13 +15,13 @@
 // writes and syncs one of the two meta pages. The file keeps its previous contents until the new
 // meta page is complete. A reader can therefore retain a [Root] indefinitely, and a power loss at
 // any point leaves one of the last two checkpoints intact. A checkpoint is written in slices:
-// bounded units of work that each end with an fsync.
+// bounded units of work that each sync the pages that they have written.
 //
-// Every pointer contains the page number, checkpoint number and checksum of its target, as well as
-// the key count and content digest of the subtree. A page that does not match its pointer is
-// treated as corrupt, and none of its data is returned. The checksum is stored in the pointer
-// because a checksum inside the page could not detect a lost write that left an older, valid page
-// in place.
+// Every pointer contains the page number, checkpoint number and checksum of its target. A pointer
+// to a leaf or branch also contains the key count and content digest of the subtree. A page that
+// does not match its pointer is treated as corrupt, and none of its data is returned. The checksum
+// is stored in the pointer because a checksum inside the page could not detect a lost write that
+// left an older, valid page in place.
 //
 // # Reading order
 //

@@ -136,8 +136,9 @@ func (o *inspection) walk(r ref, level int, fn func(page []byte, level int) erro
 }
 
 // Rescue salvages the readable entries of a damaged store file. It calls begin with the file's
-// metadata, and then calls fn, unless it is nil, for every readable entry of the first tree in key
-// order. For each unreadable page or entry, it calls damaged with the error and continues.
+// metadata, which omits State and Extra if they are stored in a blob. It then calls fn, unless it
+// is nil, for every readable entry of the first tree in key order. For each unreadable page or
+// entry, it calls damaged with the error and continues.
 func Rescue(d disk.Disk, path string, begin func(Meta), fn func(key, value []byte) error, damaged func(error)) error {
 	o, err := inspect(d, path)
 	if err != nil {

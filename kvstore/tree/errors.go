@@ -8,8 +8,9 @@ import (
 // Errors that callers can test for with errors.Is. In addition, a missing file is reported as
 // disk.ErrNotExist and a full disk as disk.ErrFull.
 var (
-	// ErrDamaged is returned if a page does not match the pointer to it, or if both meta pages are
-	// invalid. Data from a damaged page is never returned.
+	// ErrDamaged is returned if the file is corrupt, for example if a page does not match the
+	// pointer to it, the free list is inconsistent, or both meta pages fail their checksums. Data
+	// from a damaged page is never returned.
 	ErrDamaged = errors.New("tree: the store file is damaged")
 	// ErrForeign is returned if the file is not a store file.
 	ErrForeign = errors.New("tree: this is not a store file")

@@ -9,8 +9,8 @@ import (
 // On disk, it is a linked list of pages that contain 64-bit words. Each checkpoint prepends a group
 // of pages that holds either the complete state (a full group) or the changes since the previous
 // group (an incremental group). The meta page points to the newest group, and a full group ends the
-// list. A checkpoint that shrinks the file always writes a full group, so the list never refers to
-// pages past the end of the file.
+// list. A checkpoint that lowers the page count of the file always writes a full group, so the list
+// never refers to pages past the end of the file.
 //
 //	+0 header (count = number of words) | +16 next ref 16 | +32 flags u8 (1: full) | +40 words u64
 //

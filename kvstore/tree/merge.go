@@ -1,8 +1,9 @@
 package tree
 
-// merge traverses the old tree in key order and applies the changes of a checkpoint. It reuses
-// unchanged subtrees by copying their pointers, and rewrites all other pages. Between steps it
-// keeps only one root-to-leaf path, so a checkpoint can pause after any step.
+// merge traverses the old tree in key order and applies the changes of a checkpoint. It reuses an
+// unchanged subtree by copying its pointer, unless vacuum must move it or it must absorb an
+// underfull neighbour. Between steps it keeps only one root-to-leaf path, so a checkpoint can pause
+// after any step.
 type merge struct {
 	f        *pageReader
 	w        *writer
@@ -260,7 +261,8 @@ func (m *merge) finishEdit() error {
 	return err
 }
 
-// endLeaf finishes the current leaf. If none of its entries changed, the old page is reused.
+// endLeaf finishes the current leaf. The old page is reused unless an entry changed or open forced
+// a rewrite.
 func (m *merge) endLeaf() error {
 	l := &m.leaf
 	if err := m.clearTo(l.n); err != nil {

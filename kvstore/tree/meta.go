@@ -187,8 +187,8 @@ type metas struct {
 	rejected [firstPage]bool
 }
 
-// readMetas reads both meta slots and the file size. If neither slot is usable, it returns the more
-// informative of the two errors.
+// readMetas reads both meta slots and the file size. It returns ErrNewer if either slot has a newer
+// format. If neither slot is usable, it returns the more informative of the two errors.
 //
 // The newest meta page may be visible in the operating system's page cache even though a failed
 // fsync has lost pages that it refers to. It is therefore used only if the sync marker contains its
@@ -224,9 +224,9 @@ func readMetas(f disk.File) (m metas, err error) {
 // maxMetaRereads is the maximum number of times that readStable rereads a page.
 const maxMetaRereads = 4
 
-// readStable reads header page k until two consecutive reads return the same data, so that a single
-// misdirected read cannot determine which checkpoint is used. A page that fails with an I/O error
-// is treated as corrupt.
+// readStable rereads header page k, at most maxMetaRereads times, until two consecutive reads
+// return the same data, so that a single misdirected read cannot determine which checkpoint is
+// used. A page that fails with an I/O error is treated as corrupt.
 func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	read := func() ([]byte, error) {
 		page := make([]byte, PageSize)

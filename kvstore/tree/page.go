@@ -9,9 +9,10 @@ import (
 // PageSize is the size of a page in the store file, in bytes.
 const PageSize = 4096
 
-// headerSize is the size of the header that starts every tree, blob and free list page. Integers
-// are little-endian. A page's checksum is stored in the pointer to the page, because a checksum
-// inside the page could not detect that an older, once valid page was read instead.
+// headerSize is the size of the header that starts every leaf, branch and free list page, and each
+// run of contiguous blob pages. Integers are little-endian. A page's checksum is stored in the
+// pointer to the page, because a checksum inside the page could not detect that an older, once
+// valid page was read instead.
 //
 //	+0  kind u8 | +1 level u8 | +2 count u16 | +4 page number u32 | +8 checkpoint u64
 //

@@ -15,7 +15,8 @@ func (p pointer) totals() Totals { return Totals{p.keys, p.sum} }
 func (r *Root) Totals() Totals { return r.meta.root.totals() }
 
 // Second returns the second tree of the same checkpoint, which is empty unless Meta.TwoTrees is
-// set. The two roots share a reference count, so retaining either one retains both.
+// set. It returns nil if r is itself the second tree. The two roots share a reference count, so
+// retaining either one retains both.
 func (r *Root) Second() *Root { return r.second }
 
 // BeginBoth is like Begin, but accepts changes for both trees. It panics if m.TwoTrees is false and

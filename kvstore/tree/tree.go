@@ -16,8 +16,9 @@ type Options struct {
 	// Cache is the page cache. If it is nil, the tree allocates a private 4 MiB cache.
 	Cache *Cache
 	// VacuumPages is the threshold for shrinking the file. Vacuum starts when more than this many
-	// pages, and more than a quarter of the file, are free. If it is zero, DefaultVacuumPages is
-	// used.
+	// pages, and more than a quarter of the file, are free. An eighth of the file suffices if the
+	// disk is nearly full, and Tree.Shrink overrides the threshold. If VacuumPages is zero,
+	// DefaultVacuumPages is used.
 	VacuumPages int
 	// SlicePages is the approximate number of pages that Checkpoint.Run writes and syncs per call.
 	// The default is 256.
@@ -49,7 +50,8 @@ type Tree struct {
 
 	// vacuumResumeAt is the position at which the next checkpoint resumes the vacuum.
 	vacuumResumeAt vacuumPosition
-	// vacuumPasses counts the complete vacuum passes since the file last shrank.
+	// vacuumPasses counts the complete vacuum passes. It is reset when the file shrinks, when a
+	// checkpoint has changes, and by Shrink.
 	vacuumPasses int
 	// idleCheckpoints counts consecutive maintenance checkpoints that made no progress.
 	idleCheckpoints int
@@ -368,7 +370,8 @@ type Stats struct {
 	Height      int    // levels in the first tree, or 0 if it is empty
 	Keys        uint64 // number of keys in the first tree
 	Checkpoint  uint64 // number of the newest checkpoint
-	// NeedsMaintenance reports whether a maintenance checkpoint would free or move pages.
+	// NeedsMaintenance reports whether a maintenance checkpoint should be run, because it is
+	// expected to free or move pages, or to truncate the file.
 	NeedsMaintenance bool
 }
 

@@ -3,8 +3,8 @@ package tree
 // DefaultVacuumPages is the default value of Options.VacuumPages.
 const DefaultVacuumPages = 1024
 
-// Limits on the number of pages that one checkpoint moves for vacuum and frees from unlinked
-// subtrees.
+// One checkpoint stops moving pages for vacuum after about moveBudget pages, and stops freeing
+// unlinked subtrees after about freeBudget extents.
 const (
 	moveBudget = 2048
 	freeBudget = 16384

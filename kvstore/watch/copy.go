@@ -6,7 +6,8 @@ import (
 )
 
 // Copy is a local replica of the keys under a watched prefix. It is kept up to date by applying the
-// batches of a watch. The zero Copy is ready to use. A Copy is not safe for concurrent use.
+// batches of a watch. The zero Copy is ready to use with a watch that starts from the zero
+// ResumeToken. A Copy is not safe for concurrent use.
 type Copy struct {
 	// Entries holds the exact contents of the prefix as of the resume token Place. It is nil until
 	// the initial contents have been received completely. While the contents are being sent again,

@@ -21,8 +21,8 @@ type Backend interface {
 	Vitals() Vitals
 	// Policy returns the users and roles as of the last log entry that the node applied.
 	Policy() *auth.Policy
-	// PolicyPending reports whether the node is still catching up after a start, in which case
-	// Policy may be too stale to authorize requests.
+	// PolicyPending reports whether the node uses TLS and is still catching up after a start, in
+	// which case Policy may be too stale to authorize requests.
 	PolicyPending() bool
 	// Protection describes the node's TLS and access control settings, including any gaps in them.
 	Protection() client.Protection

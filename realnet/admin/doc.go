@@ -8,8 +8,8 @@
 //	Controller <------------------ Server <-- POST /handover, /locality, /members
 //
 // Pages are built from the state that the node last published, so they remain available if its
-// event loop hangs. Only the full /statusz and /keys may wait for the event loop, because they need
-// a view of the state machine.
+// event loop hangs. Only /keys, /watch and the full /statusz may wait for the event loop, because
+// they need a view of the state machine.
 //
 // The HTML status page shows the whole cluster. The admin ports of other nodes may be bound to
 // loopback, so the page sends a membership query to their client ports instead. Each response

@@ -230,9 +230,9 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 // unreadyAfter is how long a job may hang before the node reports that it is not ready.
 const unreadyAfter = 3 * time.Second
 
-// diskFailing fails if a disk job hangs or a data file was removed. In the first case the node
-// cannot vote, and in the second it will lose its promises when it stops. Either way, the cluster
-// tolerates one fewer failure.
+// diskFailing fails if a job hangs, usually because of its disk, or if a data file was removed. In
+// the first case the node may be unable to vote, and in the second it will lose its promises when
+// it stops. Either way, the cluster may tolerate one fewer failure.
 func diskFailing(s *Server, _ *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()

@@ -11,7 +11,7 @@ import (
 )
 
 // health returns the health summary that this node includes in membership responses. It reads only
-// published state, because every client requests it once per second.
+// published state, because by default every Go client requests the membership once per second.
 func (s *Server) health(st *replica.Status) *client.Health {
 	vitals := s.backend.Vitals()
 	return &client.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),

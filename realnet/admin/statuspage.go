@@ -20,8 +20,8 @@ type StatusPage struct {
 	Name       string `json:"name"`
 	ClusterID  string `json:"cluster_id"`
 	Role       string `json:"role"`
-	// Serving is true if this node is master, has applied its first log entry as master, and holds
-	// a lease.
+	// Serving is true if this node is master, has applied its first log entry as master, holds a
+	// lease, and has no unresolved digest mismatch with other replicas.
 	Serving     bool   `json:"serving"`
 	Master      string `json:"master,omitempty"` // empty if no master is known
 	Ballot      string `json:"ballot"`

@@ -48,12 +48,13 @@ type readOption wire.Consistency
 
 func (o readOption) consistency() wire.Consistency { return wire.Consistency(o) }
 
-// Local returns a [ReadOption] that allows any node to serve the read from its local state. The
-// result may be arbitrarily stale.
+// Local returns a [ReadOption] that allows any node that holds data to serve the read from its
+// local state. The result may be arbitrarily stale. The read fails with [ErrRefused] if it is sent
+// to a witness, which can happen if Config.Nodes lists one.
 func Local() ReadOption { return readOption{Strictness: wire.NoGuarantees} }
 
-// AtLeast returns a [ReadOption] that allows any node to serve the read, provided that it has
-// applied the log up to s. The read fails with [ErrStale] if no reachable node has done so.
+// AtLeast returns a [ReadOption] that is like [Local], but requires the node to have applied the
+// log up to s. The read fails with [ErrStale] if no reachable node has done so.
 //
 //archcheck:allow words because Arakoon's protocol calls it so
 func AtLeast(s Stamp) ReadOption {

@@ -26,8 +26,9 @@ type Config struct {
 	// FixedNodes disables node discovery. If it is true, the Client uses only the names and
 	// addresses in Nodes.
 	FixedNodes bool
-	// MembersPeriod is the interval at which the Client refreshes the list of cluster members,
-	// starting with its first call. If zero, DefaultMembersPeriod is used.
+	// MembersPeriod is the interval at which the Client refreshes the list of cluster members.
+	// Refreshing starts once the Client has found the master or a node has responded to a local
+	// read or accepted a watch. If zero, DefaultMembersPeriod is used.
 	MembersPeriod time.Duration
 
 	// TLS is the TLS configuration for all connections, typically obtained from LoadTLS. If nil,
@@ -46,16 +47,19 @@ type Config struct {
 	StallTimeout time.Duration
 	// AnswerTimeout limits the wait for the response to an update, even if the context has a later
 	// deadline. An update that was sent and then times out fails with ErrOutcomeUnknown. Large
-	// updates are allowed one extra second per 128 KiB.
+	// updates are allowed one extra second per 128 KiB. DropMaster, FlushStore and Members wait up
+	// to 20 times AnswerTimeout.
 	//
-	// A running node responds within 2.5 lease periods. If zero, DefaultAnswerTimeout is used,
-	// which is sufficient for the default lease period of 10 seconds.
+	// A running node responds to an update within 2.5 lease periods. If zero, DefaultAnswerTimeout
+	// is used, which is sufficient for the default lease period of 10 seconds.
 	AnswerTimeout time.Duration
 	// PageTimeout limits how long Scan and ScanKeys wait for each page. If zero, only their context
 	// limits the wait.
 	PageTimeout time.Duration
 	// Connections is the maximum size of a connection pool. The Client keeps two pools per node,
-	// one for updates and one for reads. If zero, DefaultConnections is used.
+	// one for updates and one for reads. Watches, user function calls and a few other requests use
+	// separate connections, which do not count towards this limit. If zero, DefaultConnections is
+	// used.
 	Connections int
 	// Dial is the function used to open connections. If nil, the Client resolves the host name for
 	// each new connection, and falls back to the most recently resolved addresses while the DNS

@@ -53,9 +53,9 @@ func (d *directory) candidates() (all []*node, nonMembers map[*node]bool) {
 	return slices.Clone(d.nodes), nonMembers
 }
 
-// readers returns the nodes that can serve local reads, in order of preference: the configured
-// nodes, then discovered voters other than witnesses, and finally removed members, whose state may
-// no longer be updated.
+// readers returns the nodes to try for local reads and watches, in order of preference: the
+// configured nodes (including any witnesses), then discovered voters other than witnesses, and
+// finally removed members, whose state may no longer be updated.
 func (d *directory) readers() []*node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -191,8 +191,8 @@ func (d *directory) startPolling(n *node) {
 	})
 }
 
-// refresh fetches the membership from n, and also from the master if n is unreachable or is not the
-// master. It returns the node to use for the next refresh.
+// refresh fetches the membership from n, and also from the master if n is unreachable or reports
+// that it is not serving as master. It returns the node to use for the next refresh.
 func (d *directory) refresh(n *node) *node {
 	c := d.client
 	m, reached := d.fetchMembers(c.ctx, n)

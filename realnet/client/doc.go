@@ -38,8 +38,8 @@
 // # Retries and unknown outcomes
 //
 // A read is retried when its connection fails or the node stops responding. An update is retried
-// only if it is certain not to have been executed, either because it was never sent or because the
-// node reported that it is not the master or is too busy to queue the update.
+// only if it is certain not to have been executed, for example because it was never sent or because
+// the node reported that it is not the master or is too busy to queue the update.
 //
 // If the connection fails after an update was sent, the context is done before the response
 // arrives, or the master loses its role while the update is in flight, the call returns
@@ -49,10 +49,11 @@
 //
 // # Membership changes
 //
-// After its first call, the Client refreshes the list of cluster members every second and whenever
-// it cannot find the master. A running Client therefore keeps working after all of the machines in
-// [Config.Nodes] have been replaced, although a new Client must be able to reach at least one of
-// them. If the servers do not report their membership, the Client uses only the configured nodes.
+// Once it is in use, the Client refreshes the list of cluster members periodically (see
+// [Config.MembersPeriod]) and whenever it cannot find the master. A running Client therefore keeps
+// working after all of the machines in [Config.Nodes] have been replaced, although a new Client
+// must be able to reach at least one of them. If [Config.FixedNodes] is set or the servers do not
+// report their membership, the Client uses only the configured nodes.
 //
 // # Watches
 //
@@ -76,8 +77,8 @@
 //	cfg.TLS, err = client.LoadTLS("ca.crt", "alice.crt", "alice.key")
 //
 // The name in the client certificate identifies the user. A call fails with [ErrDenied] if the user
-// does not have the required role. If a majority of the nodes are unreachable because TLS is
-// misconfigured, calls fail immediately with [ErrTLS] instead of retrying.
+// does not have the required role. If no node responds and a majority of them are unreachable
+// because TLS is misconfigured, calls fail immediately with [ErrTLS] instead of retrying.
 //
 // # Implementation
 //

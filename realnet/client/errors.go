@@ -18,19 +18,21 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrAssertionFailed indicates that an assertion did not hold. Nothing was changed.
 	ErrAssertionFailed = errors.New("assertion failed")
-	// ErrNoMaster indicates that no master could be reached before the context was done. Nothing
-	// was changed.
+	// ErrNoMaster indicates that no master accepted the request before the context was done,
+	// because none could be reached or the master was too busy. Nothing was changed.
 	ErrNoMaster = errors.New("no master is reachable")
 	// ErrOutcomeUnknown indicates that an update was sent but its result is unknown. The update may
 	// have been executed, or may still be executed later. The Client never retries such an update.
 	ErrOutcomeUnknown = errors.New("the outcome of the update is unknown")
-	// ErrUnavailable indicates that no node responded to a read in time.
+	// ErrUnavailable indicates that no node served a read in time, or that a node did not respond
+	// to a command that was addressed to it.
 	ErrUnavailable = errors.New("no node responded")
-	// ErrLimit indicates that a request or its response exceeds a limit of the cluster. Nothing was
-	// changed.
+	// ErrLimit indicates that a request or its response exceeds a limit of the cluster, or that an
+	// update was rejected because the disk is full. Nothing was changed.
 	ErrLimit = errors.New("a limit is exceeded")
-	// ErrStale indicates that no reachable node has applied the log up to the Stamp passed to
-	// AtLeast.
+	// ErrStale indicates that no reachable node could serve a local read, because it has not
+	// applied the log up to the Stamp passed to AtLeast or its state is not readable yet, for
+	// example just after a restart.
 	ErrStale = errors.New("no node is fresh enough")
 	// ErrUserFunction indicates that a user function failed, exceeded its resource limit, or is
 	// missing on a node. Nothing was changed.
@@ -55,12 +57,12 @@ var (
 // the underlying cause.
 type Error struct {
 	Op       string       // name of the protocol command, such as "GET"
-	Key      string       // key of the request, if it has a single key
+	Key      string       // key, prefix or name that the request refers to, or empty
 	Code     command.Code // error code from the server, or CodeOK if there is none
 	Message  string       // error message from the server
-	Endpoint string       // name and address of the node that returned Code and Message
+	Endpoint string       // node that returned Code and Message, or whose TLS setup failed
 	Attempts int          // number of attempts made
-	Failures []Failure    // most recent failure of each endpoint that failed
+	Failures []Failure    // last failure of each endpoint, or nil if Code is set
 	Err      error        // one of the package's Err variables
 	Cause    error        // underlying context or connection error, or nil
 }
@@ -146,8 +148,8 @@ func shorten(s string) string {
 	return s
 }
 
-// Retryable reports whether err is a temporary failure that is certain to have had no effect, so
-// that the call can safely be retried. This is the case for [ErrNoMaster], [ErrUnavailable] and
+// Retryable reports whether err is a temporary failure after which the call can be repeated without
+// the risk of executing an update twice. This is the case for [ErrNoMaster], [ErrUnavailable] and
 // [ErrStale].
 func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
@@ -161,7 +163,8 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 	case command.CodeAssertionFailed:
 		return ErrAssertionFailed
 	case command.CodeNoLongerMaster, command.CodeGoingDown:
-		// Reads are retried after these codes, so this case applies to updates.
+		// Reads are retried after these codes, so this case applies only to updates and to commands
+		// that are sent to a named node.
 		return ErrOutcomeUnknown
 	case command.CodeDenied:
 		return ErrDenied

@@ -21,10 +21,12 @@ type Health struct {
 	DiskLow  bool     `json:"disk_low,omitempty"`  // updates that need disk space are rejected
 	LostFile bool     `json:"lost_file,omitempty"` // one of the node's files was deleted or moved
 	Damaged  bool     `json:"damaged,omitempty"`   // corruption was detected in the store or the log
-	Diverged bool     `json:"diverged,omitempty"`  // the state differs from that of other replicas
-	Behind   bool     `json:"behind,omitempty"`    // the node lags by several seconds or more
+	Diverged bool     `json:"diverged,omitempty"`  // a digest mismatch with other replicas is unresolved
+	Behind   bool     `json:"behind,omitempty"`    // the node lags or is rebuilding its state
 	Hanging  string   `json:"hanging,omitempty"`   // description of an operation that is stuck
 	Waiting  string   `json:"waiting,omitempty"`   // reason why the node cannot participate fully
 	Awaited  []string `json:"awaited,omitempty"`   // datacentres for which updates are waiting
-	Waived   []string `json:"waived,omitempty"`    // datacentres that an operator has excluded from quorums
+	// Waived lists the datacentres that an operator has exempted from the locality rule, so that
+	// updates are committed without their acknowledgement.
+	Waived []string `json:"waived,omitempty"`
 }

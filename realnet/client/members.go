@@ -15,16 +15,20 @@ import (
 type Membership struct {
 	Source string `json:"source"` // name of the reporting node
 	Master string `json:"master"` // name of the master, according to Source
-	// Serving is true if Source is the master and the listed voters have chosen at least one value.
+	// Serving is true if Source is the master and is serving requests, which implies that the
+	// listed voters have committed at least one log entry.
 	Serving bool `json:"serving"`
-	// Cluster is the cluster incarnation, or empty if Source has not joined a cluster yet.
+	// Cluster is the cluster incarnation, a random ID that is generated when the cluster is
+	// bootstrapped. It is empty if Source has not joined a cluster yet.
 	Cluster string `json:"cluster_incarnation"`
 	Rule    string `json:"quorum_rule"`
 
 	// Instance is the log index of the latest membership entry, or 0 if the membership has not
 	// changed since bootstrap.
-	Instance uint64   `json:"at"`
-	Epoch    uint64   `json:"epoch"`    // first instance decided by the current voters
+	Instance uint64 `json:"at"`
+	// Epoch is the first log index that the current set of voters decides, or 0 if the voters have
+	// not changed since bootstrap.
+	Epoch    uint64   `json:"epoch"`
 	Voters   int      `json:"voters"`   // number of voters
 	Needed   int      `json:"needed"`   // number of votes required for a majority
 	Changing bool     `json:"changing"` // a change of voters is in progress
@@ -39,11 +43,11 @@ type Membership struct {
 type Member struct {
 	Name       string `json:"name"`
 	Voter      bool   `json:"voter"`
-	Votes      bool   `json:"votes"`     // the member is a reachable voter that has not lost its disk
+	Votes      bool   `json:"votes"`     // the member is a reachable voter that is able to vote
 	Joining    bool   `json:"joining"`   // the member will become a voter automatically
 	Leaving    bool   `json:"leaving"`   // the change in progress removes this voter
 	ID         uint64 `json:"member_id"` // ID of a voter, reassigned when its disk is replaced
-	Disk       string `json:"disk"`      // incarnation of a voter's log directory
+	Disk       string `json:"disk"`      // unique ID of a voter's log directory
 	Datacentre string `json:"datacentre"`
 	Witness    bool   `json:"witness"`
 

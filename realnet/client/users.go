@@ -27,7 +27,8 @@ const (
 //
 // Adding the first user enables access control. That user must be the one named in the client's
 // certificate, and receives the admin role on all keys. From then on, the cluster denies every
-// request that is not permitted by a role.
+// read, update and admin command that is not permitted by a role. Informational commands such as
+// [Client.Ping] remain available to all clients.
 func (c *Client) AddUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.AddUser{Name: name})
 }

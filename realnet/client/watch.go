@@ -68,17 +68,19 @@ func OnOutage(report func(error)) WatchOption { return func(w *watchState) { w.o
 // If from is the zero [ResumeToken], the watch first delivers the current contents of the prefix.
 // It then delivers every change exactly once and in order, with one [Batch] per instance (log
 // entry). If from is the token of an earlier Batch, the watch resumes after that batch. If the node
-// no longer has the required changes, the watch delivers the full contents again, starting with a
-// Batch that has Reset set. A Batch is delivered at least once per lease period, even if nothing
-// has changed.
+// no longer has the required changes, or reports that its state may have diverged, the watch
+// delivers the full contents again, starting with a Batch that has Reset set. While a node is
+// serving the watch, a Batch is delivered at least once per lease period, even if nothing has
+// changed.
 //
 // Each watch uses its own connection to any node that is not a witness, so it may briefly lag
 // behind the master. If that node fails, the watch resumes on another one. If no node is available,
 // the watch keeps retrying.
 //
-// The iteration ends after the first error, which is the context's error, [ErrClosed], [ErrDenied],
-// [ErrTLS] or [ErrRefused]. ErrRefused means that the token is ahead of the cluster's log, that the
-// prefix is longer than 4 KiB, or that the servers do not support watches.
+// The iteration ends after the first error, which matches the context's error, [ErrClosed],
+// [ErrDenied], [ErrTLS] or [ErrRefused] when tested with [errors.Is]. ErrRefused means that the
+// token is ahead of the cluster's log, that the prefix is longer than 4 KiB, or that the servers do
+// not support watches.
 func (c *Client) Watch(ctx context.Context, prefix string, from ResumeToken, opts ...WatchOption) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)

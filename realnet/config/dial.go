@@ -17,8 +17,9 @@ func (c *Config) ClientDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Se
 func (c *Config) AdminDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Service || c.TLS.Admin) }
 
 // dialer returns a plaintext dialer or, if encrypted is true, loads the client's certificate files
-// and returns a TLS dialer. Node names are not verified if TLS versions below 1.2 are enabled,
-// because clusters that serve legacy Arakoon clients have certificates without node names.
+// and returns a TLS dialer. Node names are not verified if TLS.AnyNode is set. Nor are they
+// verified if TLS versions below 1.2 are enabled, because clusters that serve legacy Arakoon
+// clients have certificates without node names.
 func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	if !encrypted {
 		return certs.Dialer{}, nil

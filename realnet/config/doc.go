@@ -15,9 +15,9 @@
 //	errors.go            Error and Warning
 //
 // options.go contains the table of all options, with their type, default, description, and whether
-// this server honours them. A test generates docs/reference/configuration.md from that table. No
-// setting is ignored silently: an unknown or ineffective one produces a Warning with the file, the
-// line and the closest known name.
+// this server honours them. A test generates docs/reference/configuration.md from that table. An
+// unknown setting produces a Warning with the file, the line and any similar known name. An ignored
+// setting also produces a Warning, unless its value matches the server's fixed behaviour.
 //
 // Errors include the file, line, cause and next step. They also carry the server's exit status,
 // which is 2 for a syntax error and 66 for a configuration that parses but is invalid.

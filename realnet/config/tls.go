@@ -15,11 +15,11 @@ type TLS struct {
 	Cert, Key string // paths of the client certificate and key, may be empty
 	Protocol  certs.Protocol
 
-	// Service enables TLS on the client port. ValidateService additionally requires a client
-	// certificate.
+	// Service requires TLS on the client port and the etcd port. ValidateService additionally
+	// requires a client certificate.
 	Service, ValidateService bool
-	// Admin enables TLS on the admin port. ValidateAdmin additionally requires a client
-	// certificate.
+	// Admin requires TLS on the admin port, which otherwise also accepts plain HTTP. ValidateAdmin
+	// additionally requires a client certificate.
 	Admin, ValidateAdmin bool
 	// Optional makes all ports accept plaintext connections in addition to TLS.
 	Optional bool

@@ -14,8 +14,8 @@ const (
 	requestBytes  = 64 << 20
 	responseBytes = 128 << 20
 	// allowanceBytes is the amount of request memory and of response memory that each connection
-	// may use outside the shared budgets. A connection that stays within its allowance never waits
-	// for memory.
+	// may use outside the shared budgets. A connection that stays within its allowance is served
+	// even while the budgets are exhausted.
 	allowanceBytes = 64 << 10
 	// gracePeriod is how long a connection may exceed its memory allowance before it can be closed
 	// to free memory for other connections.

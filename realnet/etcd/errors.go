@@ -50,7 +50,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrUnreadable, errNoState},
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
-	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // returned only to nodes that forward a request
+	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // atMaster retries, so clients rarely see this
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
 	{replica.ErrOldVersion, errFeatureOff},

@@ -21,9 +21,10 @@ func (s *Server) callTimeout() time.Duration { return 5*time.Second + 2*s.cfg.Le
 // repeatable is the set of idempotent methods, which are safe to retry after an unknown outcome.
 var repeatable = map[string]bool{readIndexMethod: true, keepAliveMethod: true, pb.Lease_LeaseTimeToLive_FullMethodName: true}
 
-// atMaster executes a request on the master. If this node is the master, it calls serve. Otherwise
-// it forwards the request to the named method on the master. It retries only if the request was
-// certainly not executed or the method is idempotent.
+// atMaster executes a request on the master. It calls serve if this node is the master or if
+// another node has already forwarded the request. Otherwise it forwards the request to the named
+// method on the master. It retries only if the request was certainly not executed or the method is
+// idempotent.
 func atMaster[Request, Response proto.Message](ctx context.Context, s *Server, method string, request Request,
 	serve func(context.Context, Request) (Response, error)) (response Response, err error) {
 	if callerOf(ctx).forwarded {

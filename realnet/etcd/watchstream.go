@@ -35,8 +35,9 @@ type watchStream struct {
 	stream pb.Watch_WatchServer
 	ctx    context.Context
 	caller *caller
-	// doubts is the value of the node's Freshness.Mismatches counter when the stream was opened.
-	// The stream ends if the counter changes.
+	// doubts is the node's count of digest mismatches (Freshness.Mismatches) at the time the stream
+	// was opened. The stream ends if the count changes, because the node's state may have diverged
+	// from that of the other replicas.
 	doubts uint64
 
 	watchers       map[int64]*watcher

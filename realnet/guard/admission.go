@@ -14,10 +14,10 @@ import (
 // cannot lock out clients, peers or operators. It is safe for concurrent use.
 //
 // Each connection occupies a slot. When all slots are taken, a new connection evicts the
-// longest-idle connection of the origin (source address) that has the most connections. Busy
-// connections are evicted last, and never in favour of a new connection from the same origin.
-// Origins marked by Slot.Trust are evicted after all others, unless they hold a large share of the
-// slots.
+// longest-idle connection of the origin (source address) that has the most connections. A busy
+// connection is evicted only if its origin has no idle ones, and never in favour of a new
+// connection from the same origin. Origins marked by Slot.Trust are evicted after all others,
+// unless they hold a large share of the slots.
 type Admission struct {
 	capacity int
 	warnings *Warnings
@@ -53,7 +53,7 @@ type Slot struct {
 var processStart = time.Now()
 
 // busy is the value of Slot.idleSince while a request is in flight. It is greater than any
-// timestamp, so busy connections are evicted last.
+// timestamp, so an origin's busy connections are evicted after its idle ones.
 const busy = math.MaxInt64
 
 // fewSlotsDivisor determines which origins rank equally for eviction: all origins with at most

@@ -1,5 +1,5 @@
 // Package guard prevents remote clients from exhausting a node's memory, file descriptors or log
-// space. It is used by the client, messaging and admin ports.
+// space. It is used by the client, messaging, admin and etcd ports.
 //
 //	new connection --> Admission.Acquire --> Slot: busy or idle --> Release, or eviction
 //	bad input -------> Warnings.Warn ------> at most one log line per cause per minute

@@ -11,7 +11,7 @@ import (
 // SetDefaults replaces zero fields with their defaults.
 type Limits struct {
 	Connections   int // concurrent client connections
-	Watchers      int // concurrent watchers, in addition to Connections
+	Watchers      int // concurrent watchers (in addition to Connections), and concurrent etcd calls
 	MailboxCalls  int // client calls queued for the event loop
 	MailboxBytes  int // bytes of client calls, and of peer messages, queued for the event loop
 	PeerQueue     int // bytes queued for sending to one peer

@@ -99,8 +99,8 @@ func (s *session) authorizeAdmin(op wire.Op) error {
 	return s.server.backend.Policy().Require(s.user, command.Grant{Role: adminRoles[op]})
 }
 
-// MsgReplaying is the error message for admin commands and local reads that are rejected because
-// Backend.PolicyPending is true.
+// MsgReplaying is the error message for admin commands, local reads and watches that are rejected
+// because Backend.PolicyPending is true.
 const MsgReplaying = "this node has just started, and doesn't know the users yet: nothing was done, try again later"
 
 var errConnectionClosed = errors.New("the connection was closed before the operation completed")

@@ -40,15 +40,16 @@ type Backend interface {
 	Maintainer
 }
 
-// Maintainer executes Arakoon's maintenance commands. The done and step callbacks run on the node
-// loop and must not block.
+// Maintainer executes Arakoon's maintenance commands. The done and step callbacks must not block.
+// They run on the node loop, except that done runs on the caller's goroutine if the command cannot
+// be queued.
 type Maintainer interface {
 	// DropMaster makes the node transfer leadership or step down if it is the master.
 	DropMaster(done func(error))
 	// Checkpoint writes the applied state to the store file.
 	Checkpoint(done func(error))
-	// Collapse removes old log files, retaining keep of them. It reports progress by calling step,
-	// and the first call provides the total number of steps.
+	// Collapse removes all but the newest keep log files, except for files that are still needed.
+	// It reports progress by calling step, and the first call provides the total number of steps.
 	Collapse(keep int, step func(replica.Progress), done func(error))
 	// WriteHead writes a copy of the store to head.db. It calls progress on the caller's goroutine
 	// with the fraction completed, and aborts if cancel is closed.

@@ -137,8 +137,9 @@ func (c *Call) failure(err error) command.Result {
 const maxDirectWrites = 512
 
 // DeliverResponses passes each response whose tag is a *Call to the session that submitted the
-// call. It writes responses directly to parked sessions, and wakes the writer goroutine of all
-// other sessions. It must be called from the node loop, and does not block.
+// call. It writes responses directly to up to maxDirectWrites sessions that are on the fast path,
+// and wakes the writer goroutine of all other sessions. It must be called from the node loop, and
+// does not block.
 func DeliverResponses(responses []replica.Response) {
 	var touched *session
 	for i := range responses {

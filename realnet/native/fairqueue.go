@@ -11,7 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// The cost of an update is its encoded size in bytes plus stepCost for each of its steps.
+// The cost of an update is its encoded size in bytes, plus stepCost for the update itself and for
+// each step if it is a sequence.
 const (
 	stepCost = 256
 	// maxCostInFlight is the total cost of in-flight updates at which further updates must wait. It

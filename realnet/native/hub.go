@@ -33,8 +33,9 @@ type hub struct {
 	index    changefeed.Index
 	watchers list.List // elements are of type *watcher
 	woken    int       // number of watchers woken by the current call to advance
-	// policy and doubts hold the values seen by the last call to advance. When either changes, all
-	// watchers are woken to check whether they may continue.
+	// policy and doubts are the access policy and the count of digest mismatches that the last call
+	// to advance observed. When either changes, all watchers are woken to check whether they may
+	// continue.
 	policy *auth.Policy
 	doubts uint64
 }

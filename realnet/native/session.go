@@ -55,7 +55,7 @@ type session struct {
 	writing     bool   // the writer is writing a batch of responses
 	ending      bool   // the final response has been written
 	dead        bool   // the socket is closed
-	parked      bool   // on the fast path, which excludes writing, ending and dead
+	parked      bool   // on the fast path (never set together with writing, ending or dead)
 	hasWriter   bool   // the writer goroutine has been started
 	responseBuf []byte // reusable buffer for respondParked
 }

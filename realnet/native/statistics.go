@@ -177,7 +177,7 @@ func (v *Server) Stats() Stats {
 }
 
 // Totals returns the total counts and latencies of the updates and reads served since the Server
-// started.
+// started. Rarely used commands such as ASSERT and NOP are not included.
 func (v *Server) Totals() (updates, reads metrics.Total) {
 	sum, _ := v.total()
 	for kind := range sum.histograms {

@@ -39,7 +39,7 @@ type watcher struct {
 	cursor       *changefeed.Watcher
 	subscription *changefeed.Subscription
 	entry        *list.Element // position in hub.watchers
-	doubts       uint64        // value of Freshness.Mismatches when the watch started
+	doubts       uint64        // count of digest mismatches when the watch started
 	wake         chan struct{} // signalled when the watcher may have work to do
 	quota        quota         // resources held for the current message
 

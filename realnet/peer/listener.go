@@ -106,8 +106,8 @@ type rejection struct {
 	detail string
 }
 
-// refusedText is the response to any hello with a wrong cluster or node name. It is deliberately
-// vague, so that an unauthenticated client cannot discover valid names.
+// refusedText is the response to a hello that is refused because of its cluster ID or node names.
+// It is deliberately vague, so that an unauthenticated client cannot discover valid names.
 const refusedText = "this node expects a different peer on this port: see its log for details"
 
 // These refusal reasons are part of the wire format and must not change. The dialling node compares

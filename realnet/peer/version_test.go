@@ -22,7 +22,7 @@ func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason
 	return version, reason, conn.Read, conn.Write
 }
 
-// A peer of an older build is welcome until the cluster has gone on; then it hears what
+// A peer of an older version is welcome until the cluster has gone on; then it hears what
 // to do, also one that was connected.
 func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
@@ -37,7 +37,7 @@ func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 	_, err := write(frameOf(core.OldestVersion, core.AppendEnvelope(nil, &e)))
 	require.NoError(t, err)
 	_, err = read(make([]byte, 1))
-	require.Error(t, err, "the connection of the old build stays open")
+	require.Error(t, err, "the connection of the old version stays open")
 	require.Empty(t, es[0].received())
 
 	version, reason, _, _ := greeted(t, es[0], old)

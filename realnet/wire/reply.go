@@ -18,11 +18,12 @@ var ErrReply = errors.New("wire: malformed response")
 // Reply is a decoded response. The command determines which fields are set:
 //
 //	PING, GET, CURRENT_STATE, STATISTICS                Bytes
+//	USER_HOOK, LIST_USERS                               Bytes
 //	WHO_MASTER, TEST_AND_SET, REPLACE, USER_FUNCTION    Option
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
-//	COLLAPSE_TLOGS, GET_DB                              Count (frames or bytes that follow)
-//	RANGE, PREFIX_KEYS                                  Keys
+//	COLLAPSE_TLOGS, GET_DB, BACKUP                      Count (frames or bytes that follow)
+//	RANGE, PREFIX_KEYS, LIST_FEATURES                   Keys
 //	RANGE_ENTRIES, REV_RANGE_ENTRIES                    Entries
 //	MULTI_GET                                           Values
 //	MULTI_GET_OPTION                                    Options

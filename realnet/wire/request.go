@@ -2,8 +2,8 @@ package wire
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// Request is a decoded command. The values in Update alias the buffer from which the command was
-// decoded. All other fields are copies.
+// Request is a decoded command. The values in Update, and the expected value of an ASSERT query,
+// alias the buffer from which the command was decoded. Keys and all other fields are copies.
 type Request struct {
 	Op                  Op
 	Consistency         Consistency    // set for queries and USER_HOOK

@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// dayFile is the file of the cluster that wrote the OCaml test data, with other addresses and homes, and a short lease.
+// dayFile is the configuration file of the cluster that wrote the OCaml test data, with other addresses and homes, and a short lease.
 func dayFile() string {
 	file := "[global]\ncluster = arakoon_0, arakoon_1, arakoon_2\ncluster_id = datac\nmaster = arakoon_0\npreferred_master = true\n" +
 		"tlog_max_entries = 50\nplugins = plugin_update_max\nlease_period = 1\ntlog_max_size = 1_048_576\n"

@@ -34,7 +34,7 @@ func read(t *testing.T, path string) string {
 	return string(b)
 }
 
-// planted returns a tree with a guard in one source, and one file of its own.
+// patchedTree returns a tree with a guard in one source, and one file of its own.
 func patchedTree(t *testing.T) *tree {
 	dir := t.TempDir()
 	tr := &tree{root: filepath.Join(dir, "root"), patches: filepath.Join(dir, "patches"), copies: filepath.Join(dir, "copies")}

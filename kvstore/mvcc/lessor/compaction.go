@@ -26,8 +26,9 @@ func (r Retention) withDefaults() Retention {
 	return Retention{Age: cmp.Or(r.Age, DefaultAge), Bytes: cmp.Or(r.Bytes, DefaultBytes)}
 }
 
-// stepsPerAge is the number of automatic compactions per Retention.Age. It is small because each
-// compaction closes a history segment, and a historical read seeks once per segment.
+// stepsPerAge is the approximate maximum number of age-based compactions per Retention.Age. It is
+// small because a compaction can close a history segment, and a historical read seeks once per
+// segment.
 const stepsPerAge = 8
 
 // compaction tracks a lower bound on the age of revisions to schedule automatic compactions. Every

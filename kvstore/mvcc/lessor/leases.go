@@ -39,7 +39,7 @@ type lease struct {
 }
 
 // restartState describes the most recent reset of all lease deadlines, which happens when this node
-// starts serving as master.
+// acquires or regains the master lease, and when a restore completes.
 type restartState struct {
 	number   uint64
 	began    core.Time
@@ -169,8 +169,9 @@ func (ls *leases) sweep() {
 }
 
 // refreshDeadline computes the deadline of l relative to the last restart, unless that has already
-// been done. A renewed lease gets its full TTL. For other leases, the ticks since the grant are
-// subtracted, except for the first tick, which may have occurred immediately after the grant.
+// been done. A lease that the master has proposed to expire keeps its deadline, and a renewed lease
+// gets its full TTL. For other leases, the ticks since the grant are subtracted, except for the
+// first tick, which may have occurred immediately after the grant.
 func (ls *leases) refreshDeadline(l *lease) {
 	if l.restartNumber == ls.lastRestart.number {
 		return
@@ -195,8 +196,9 @@ func (ls *leases) find(id int64) (l *lease, found bool) {
 	return l, found
 }
 
-// keepAlive resets the deadline of l, unless l is about to expire. It reports whether the
-// keep-alive can be acknowledged, which requires that all future masters will honour it.
+// keepAlive resets the deadline of l, unless the master has already proposed to expire l. It
+// reports whether the keep-alive can be acknowledged, which requires that all future masters will
+// honour it.
 func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 	if ls.expiring[l.Ref()] {
 		return false

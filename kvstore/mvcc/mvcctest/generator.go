@@ -13,7 +13,9 @@ type Generator struct {
 	Below    func(n int) int // returns a random number in [0, n)
 	Name     string          // included in values to distinguish them from those of other generators
 	Revision int64           // approximate current revision, updated by the caller
-	Master   bool            // whether to include requests that only the master may send
+	// Master enables the requests that only the master may send, and deletions without an upper
+	// bound.
+	Master bool
 
 	values int
 }

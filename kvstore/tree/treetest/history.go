@@ -31,7 +31,7 @@ type Result struct {
 	FailedSyncs int // injected fsync failures that were followed by a restart
 	Full        int // checkpoints aborted by a full disk
 	Older       int // checks of the checkpoint in the older meta slot
-	Cuts        int // checkpoints that truncated the file
+	Cuts        int // maintenance checkpoints that truncated the file
 }
 
 // Add adds the counters of o to r.

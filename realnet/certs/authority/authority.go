@@ -5,8 +5,8 @@
 //	ca.key              the private key of the newest CA, which nodes do not need
 //	NAME.crt, NAME.key  the certificate and key of a node or user
 //
-// All certificates expire together with the signing CA. They do not contain the cluster name,
-// because a node presents its certificate to unauthenticated clients. Keys use ECDSA P-256.
+// By default, certificates expire together with the signing CA. They do not contain the cluster
+// name, because a node presents its certificate to unauthenticated clients. Keys use ECDSA P-256.
 //
 // Reading order: authority (the CA), issue (certificates), files.
 package authority

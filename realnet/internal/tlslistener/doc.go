@@ -1,4 +1,4 @@
-// Package tlslistener terminates TLS for the ports of a node. Accept returns a connection only
+// Package tlslistener terminates TLS for the ports of a node. Accept returns a TLS connection only
 // after its handshake has succeeded, so a client that cannot complete the handshake never occupies
 // a connection slot needed by a client, peer or operator.
 //
@@ -9,7 +9,8 @@
 // concurrent handshakes, the time to complete a handshake, and the number of CPUs that compute
 // handshakes. When the first limit is reached, a new connection evicts a handshake from the address
 // that has the most. Addresses that have previously presented a valid certificate are protected
-// from eviction and wait for a CPU in a separate queue.
+// from eviction and wait for a CPU in a separate queue, as long as they hold at most a quarter of
+// the handshake slots.
 //
 // Reading order: port, handshake, conn, semaphore.
 package tlslistener

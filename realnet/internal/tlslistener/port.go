@@ -52,7 +52,7 @@ func New(cfg Config) *Port {
 
 // Stats holds the connection statistics of a Port.
 type Stats struct {
-	Failed        uint64           // total number of failed handshakes
+	Failed        uint64           // total number of failed handshakes and refused plaintext connections
 	PlaintextOpen int              // number of open plaintext connections
 	LastPlaintext *PlaintextClient // most recent plaintext connection, or nil if there was none
 }

@@ -162,8 +162,8 @@ func (t *Table) retired(disk handshake.Fingerprint) bool {
 }
 
 // missedAt reports whether all of the given addresses have been tried without finding the voter.
-// The address of the current link counts as tried, because missedAt is called only when the link,
-// if any, leads to a different disk.
+// The address of the current link counts as tried, because the result matters only when that link
+// leads to a disk other than the voter's.
 func (t *Table) missedAt(lists ...[]string) bool {
 	return !slices.ContainsFunc(slices.Concat(lists...), func(a string) bool {
 		return !t.missed[a] && (t.link == nil || t.link.Dialled != a)

@@ -144,7 +144,7 @@ func BinaryAt(t testing.TB, commit string) string {
 	RequireTools(t, "git", "tar")
 	root := Root(t)
 	if _, err := Output(root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		Skip(t, "this test needs commit %s, which is not in this clone; try git fetch --unshallow", commit)
+		Skip(t, "this test needs commit %s, which is not in this clone. Next: git fetch --unshallow", commit)
 	}
 	return buildOnce(t, commit, func(dir string) (string, error) {
 		archive := filepath.Join(dir, "src.tar")
