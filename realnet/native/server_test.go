@@ -625,18 +625,23 @@ func TestServer_HalfSentRequestsHoldUpNobody(t *testing.T) {
 		p.Send(request[:size/3])
 		half = append(half, p)
 	}
+	countClosed := func() (closed int) {
+		for _, p := range half {
+			_ = p.SetReadDeadline(time.Now().Add(10 * time.Millisecond)) // a failure also fails the read
+			if _, err := p.Reader.ReadByte(); !errors.Is(err, os.ErrDeadlineExceeded) {
+				closed++
+			}
+		}
+		return closed
+	}
+	// Send returns once the kernel has buffered the data, possibly before the server has reserved
+	// memory for the request. The first eviction shows that the budget is exhausted.
+	nettest.Eventually(t, "a stalled sender is evicted", func() bool { return countClosed() > 0 })
+
 	p := nettest.Connect(t, addr)
 	p.Send(request)
 	require.Nil(t, p.Receive(wire.OpSet).Err, "a client that sends a whole request is served")
-	ended := 0
-	for _, p := range half {
-		require.NoError(t, p.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
-		if _, err := p.Reader.ReadByte(); !errors.Is(err, os.ErrDeadlineExceeded) {
-			ended++
-		}
-	}
-	require.Positive(t, ended)
-	require.Less(t, ended, 5, "only as many end as others need memory")
+	require.Less(t, countClosed(), 5, "senders are evicted only to make memory available to others")
 }
 
 func onlyVoter() bool { return true }

@@ -85,7 +85,7 @@ func (o *Options) focusedCluster(s *choice.Stream) {
 	spares := 0
 	if o.Faults&memberChanges != 0 {
 		o.Nodes = choice.Pick(s, 1, 2, 3, 3, 3)
-		spares = 1+s.Below(2)
+		spares = 1 + s.Below(2)
 	}
 	switch s.Below(3) {
 	case 0:

@@ -233,7 +233,7 @@ var ExtraPresets = []preset{
 		o.Wide = s.Below(2) == 0
 		// The in-flight limit is so small that each value contains a single update.
 		o.Flight = 100
-		o.Segment = 1<<10
+		o.Segment = 1 << 10
 		o.Delay = "distant"
 		o.Fault = choice.Pick(s, 0, choice.Million)
 		o.Leases = 10

@@ -16,9 +16,9 @@ func SpecOptions(seed uint64) Options {
 	s := choice.NamedStream(seed, "options/spec")
 	o.specCluster(s)
 	o.Lease = choice.Pick(s, 500*time.Millisecond, time.Second, 2*time.Second)
-	o.Leases = 3+s.Below(4)
-	o.Clients = 1+s.Below(2)
-	o.Ops = 5+s.Below(10)
+	o.Leases = 3 + s.Below(4)
+	o.Clients = 1 + s.Below(2)
+	o.Ops = 5 + s.Below(10)
 	o.Datacentres = 0
 	o.Rule = "majority"
 	o.Sites = 0
@@ -88,7 +88,7 @@ var specPresets = []func(o *Options, s *choice.Stream){
 		o.Hold = 1
 		o.Segment = 0
 		o.Clients = 2
-		o.Ops = 25+s.Below(15)
+		o.Ops = 25 + s.Below(15)
 		o.Think = "spread"
 	},
 }
