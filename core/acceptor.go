@@ -7,8 +7,8 @@ import "slices"
 // the master.
 type acceptor struct {
 	promised Ballot
-	// commit is the commit index, and accepted[k] is the entry for instance commit+1+k. Neither
-	// this slice nor the log on disk contains gaps.
+	// commit is the commit index. The entries in accepted follow it without gaps, as they do in the
+	// log on disk, so accepted[k] belongs to instance commit+1+k.
 	commit   Instance
 	accepted []acceptedEntry
 	// parked buffers, in ascending order, entries that arrived before their predecessors. They are
@@ -17,8 +17,8 @@ type acceptor struct {
 	// damage describes entries lost to log corruption. The acceptor does not vote until they are
 	// recovered.
 	damage damage
-	// voidID is the highest member ID whose promises were lost in a disk rollback. The node may
-	// vote only under a higher ID.
+	// voidID is the highest member ID whose promises were lost because this node's disk was
+	// restored from an older copy. The node may vote only under a higher ID.
 	voidID MemberID
 }
 
@@ -147,9 +147,9 @@ func (n *Node) promise(b Ballot) {
 
 // refusal returns the reason why the acceptor cannot currently promise ballot b, or 0 if it can.
 //
-// An acceptor that may have an unexpired lease grant refuses to promise any other node. Otherwise a
-// new master could commit updates while the old master still serves reads under its lease, and
-// those reads would be stale.
+// While a lease that the acceptor granted may still be valid, the acceptor promises ballots only to
+// the holder of that lease. Otherwise a new master could commit updates while the old master still
+// serves reads, and those reads would be stale.
 func (n *Node) refusal(b Ballot) Refusal {
 	switch {
 	case n.identity.member == 0:
@@ -274,12 +274,12 @@ func (n *Node) acceptValues(m *Accept) {
 		i := m.From + Instance(k)
 		switch e := n.acceptor.entry(i); {
 		case i <= n.learner.commit || i > n.learner.commit+n.acceptWindow(v.Kind()):
-		case e != nil && e.ballot == m.B: // duplicate
+		case e != nil && e.ballot == m.B: // already accepted in this ballot
 		case v.Kind() == KindNoop && !n.acceptsNoops(m.Commit):
-			// too early to accept no-ops, the master will resend them
+			// Ignore the no-op until this node has caught up. The master will resend it.
 		case e == nil && i > n.acceptor.last()+1:
 			n.park(Entry{Instance: i, Ballot: m.B, Value: v})
-		case !waives && !n.withinByteLimit(i, v): // over the size limit, the master will resend it
+		case !waives && !n.withinByteLimit(i, v): // too many undecided bytes, so wait for a retransmission
 		default:
 			n.accept(i, m.B, v)
 			n.trace(Event{Action: ActAccept, Ballot: m.B, Instance: i, ValueHash: v.Hash()})
@@ -287,12 +287,12 @@ func (n *Node) acceptValues(m *Accept) {
 	}
 }
 
-// withinByteLimit reports whether accepting v for instance i keeps the undecided values within the
-// acceptor's size limit. That limit is 1.5 times the master's, because the acceptor may still hold
-// values from older ballots. The first undecided instance is exempt.
+// withinByteLimit reports whether accepting v for instance i keeps the total size of the undecided
+// values within the acceptor's limit. That limit is 1.5 times the master's, because the acceptor
+// may still hold values from older ballots. The first undecided instance is exempt.
 //
-// acceptValues skips this check for an Accept that contains a waiver, because nothing can be chosen
-// during a datacentre outage until the waiver is accepted.
+// The caller skips this check if the Accept contains a waiver, which exempts a failed datacentre
+// from the quorum. Nothing can be chosen until that waiver is accepted.
 func (n *Node) withinByteLimit(i Instance, v Value) bool {
 	return n.acceptor.fits(i, len(v), n.maxUndecidedBytes())
 }

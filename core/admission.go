@@ -16,26 +16,30 @@ import (
 // An admitted node always gets a new member ID. The promises made under its old ID may be lost, so
 // voting under that ID could break them.
 
-// applicant is the most recent Report from a node that has no vote.
+// applicant holds the most recent progress report from a node that is waiting to become a voter.
 type applicant struct {
 	Report
-	disk   Incarnation // incarnation of the sender, or zero if there is no report
+	disk   Incarnation // ID of the applicant's disk, or zero if it has not reported
 	seenAt Time
 	commit Instance // local commit index when the report arrived
-	// caughtUp reports whether the applicant was in this node's epoch and had applied, to within
-	// alpha instances, everything that was committed at the time of its previous report. If there
-	// is no recent previous report, the current commit index is used.
+	// caughtUp reports whether the applicant is keeping up with the log. It must know the current
+	// set of voters, and its applied index must be at most alpha (the pipeline depth) behind a
+	// target. The target is this node's commit index at the time of the previous report, or the
+	// current commit index if there is no recent report.
 	caughtUp bool
 }
 
 // admissions holds the master's state for membership changes. It is reset for every ballot.
 type admissions struct {
-	since    Time // when this node became master and started sending heartbeats
-	due      bool // tickAdmissions should check for a change to propose
-	freezeAt Time // earliest time to propose another freeze point to obtain a digest
-	// freezes counts the freeze points proposed to obtain an applicant's digest. Each one doubles
-	// the wait before the next, up to a limit, because computing the digest of a large store is
-	// slow.
+	since Time // when this node became master and started sending heartbeats
+	// due is set when the master should check whether a membership change needs to be proposed.
+	due bool
+	// freezeAt is the earliest time at which the master may propose another checkpoint in order to
+	// compare an applicant's data with its own.
+	freezeAt Time
+	// freezes counts the checkpoints that the master has proposed in order to verify an applicant's
+	// data. Each one doubles the wait before the next, up to a limit, because computing the digest
+	// of a large store is slow.
 	freezes int
 	poll    poll
 }
@@ -81,8 +85,9 @@ func (n *Node) sendReport(to SeatSet) {
 	n.members.reportAt = n.now.Add(n.cfg.LeasePeriod / 5)
 }
 
-// onReport handles a Report. Every node records the reports of applicants, because any node may
-// become the next master, but only the master responds with a ReportReply.
+// onReport handles a peer's progress report. Every node records the reports of peers that are
+// waiting for a vote, because any node may become the next master. Only the master responds with a
+// ReportReply.
 func (n *Node) onReport(env *Envelope, m *Report) {
 	if env.Epoch < n.members.Epoch {
 		n.replyWithIdentity(env)
@@ -108,9 +113,9 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	}
 }
 
-// onVoterReport handles a Report from a current voter. A master records the voter's address. The
-// voter may have just entered this epoch and dropped earlier messages, so any outstanding Prepare,
-// Heartbeat or TimeoutNow is retransmitted immediately.
+// onVoterReport handles a Report from a current voter. A master records the voter's address. Any
+// outstanding Prepare, Heartbeat or TimeoutNow is retransmitted immediately, because the voter may
+// have dropped it before learning of the latest change of voters.
 func (n *Node) onVoterReport(from Seat, m *Report) {
 	if n.proposer.role == RoleMaster {
 		n.proposer.progress[from].address = m.Address
@@ -142,12 +147,12 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 }
 
 // contactJoining contacts the learner that is waiting for promotion if it has not reported
-// recently. That node may have missed earlier membership changes and be reporting only to former
-// voters, so the master informs it of the current epoch.
+// recently. The learner may have missed earlier membership changes and be reporting only to former
+// voters. The master's message shows it that the voters have changed.
 func (n *Node) contactJoining() {
 	if seat := n.SeatOf(n.members.Joining); seat != NoSeat && !n.hasApplicant(seat) {
-		// The response to the Probe reveals the node's incarnation, which is needed to address the
-		// next ReportReply.
+		// The response to the Probe contains the ID of the peer's disk (its incarnation), which is
+		// needed to address later messages to it.
 		n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		n.send(seat, &ReportReply{Commit: n.learner.commit})
 	}
@@ -160,18 +165,19 @@ func (n *Node) hasApplicant(seat Seat) bool {
 	return !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.LeasePeriod) && n.differsFromVoter(seat, a)
 }
 
-// differsFromVoter reports whether the applicant a still lacks a vote. This is the case if there is
-// no voter with its name, if that voter has another disk, or if the applicant has lost the promises
-// of that voter's member ID. It returns false for a stale report that predates the applicant's
-// admission.
+// differsFromVoter reports whether the node that sent the report a still needs to be admitted as a
+// voter. It does if no voter has its name, if the voter with its name has a different disk, or if
+// it has lost the promises made under that voter's member ID. The result is false for a stale
+// report that was sent before the node was admitted.
 func (n *Node) differsFromVoter(seat Seat, a *applicant) bool {
 	v := n.voter(seat)
 	return v == nil || v.Incarnation != a.disk || v.ID <= a.VoidID
 }
 
-// lostFor reports whether the given voter has an applicant waiting to replace it and has been
-// unresponsive for at least d. If the applicant is the voter's own rolled-back disk, only lease
-// grants count as responses, because that disk still sends other messages.
+// lostFor reports whether the given voter has been unresponsive for at least d while a node with
+// the same name is waiting to replace it. The replacement may be the voter's own disk, restored
+// from an older copy. Such a node still sends messages, so only lease grants count as responses in
+// that case.
 func (n *Node) lostFor(seat Seat, d time.Duration) bool {
 	p := &n.learner.peers[seat]
 	last := max(n.proposer.admissions.since, n.proposer.progress[seat].grantedAt)
@@ -193,9 +199,9 @@ func (n *Node) mayProposeMembers() bool {
 	return n.admitsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.kindInFlight(KindMembers)
 }
 
-// tickAdmissions proposes the membership changes that the master makes automatically: address
-// updates, and the admission of applicants that are ready. It proposes a freeze point if one is
-// needed to compare an applicant's digest.
+// tickAdmissions proposes the membership changes that the master makes automatically. It updates
+// addresses, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
+// checkpoint, so that the digest of a waiting node's data can be verified.
 func (n *Node) tickAdmissions() {
 	if !n.proposer.admissions.due || !n.membersMayChange() || !n.mayProposeMembers() {
 		return
@@ -227,8 +233,9 @@ func (n *Node) proposeMembers(m Membership) {
 	n.proposeControl(MembersValue(n.members.Instance, m))
 }
 
-// freezeForDigest proposes a freeze point so that all nodes compute a content digest, and reports
-// whether it did. It backs off while the previous freeze point may still produce a digest.
+// freezeForDigest proposes a checkpoint so that all nodes compute a digest of their data, and
+// reports whether it did. Repeated calls back off, because the digest of the previous checkpoint
+// may still be in progress.
 func (n *Node) freezeForDigest() bool {
 	a := &n.proposer.admissions
 	if n.now < a.freezeAt {
@@ -300,8 +307,8 @@ func (n *Node) Joining() map[string]string {
 
 const awaitsEntry = "its promotion to voter is being committed"
 
-// whyNotCaughtUp returns the reason why the named applicant is not yet ready for a digest
-// comparison, or "" if it is ready.
+// whyNotCaughtUp returns the reason why the named node, which is waiting for a vote, is not yet
+// ready to have its data verified. It returns "" if the node is ready.
 func (n *Node) whyNotCaughtUp(name string) string {
 	seat := n.SeatOf(name)
 	a := &n.learner.peers[seat].applicant
@@ -371,9 +378,10 @@ func (n *Node) withAdmitted(name string) Membership {
 	return m.withRetired(a.disk, false)
 }
 
-// waiveLostDisks provisionally waives each datacentre in which all voters have lost their disks.
-// Otherwise updates would block on that datacentre, and so would the membership change that gives
-// it a voter again. The waiver is revoked if one of the original disks returns.
+// waiveLostDisks temporarily exempts a datacentre from the quorum if all of its voters have lost
+// their disks. Otherwise every update would wait for that datacentre, including the membership
+// change that gives it a voter again. The exemption is revoked if one of the original disks
+// returns.
 func (n *Node) waiveLostDisks() {
 	if n.identity.genesis.Rule != RuleLocality || !n.membersMayChange() {
 		return

@@ -25,10 +25,11 @@ type members struct {
 	configured []SeatConfig // nodes listed in the configuration file
 	// departed is the voter that was removed by the last change. If it was the master, it may still
 	// need to transfer leadership.
-	departed      Member
-	newestEpoch   Instance // highest epoch reported by any peer
-	resumedBallot Ballot   // ballot in which the master seeks re-election after a change of voters
-	reportAt      Time     // when the next Report is due
+	departed Member
+	// newestEpoch identifies the most recent set of voters that any peer has reported.
+	newestEpoch   Instance
+	resumedBallot Ballot // ballot in which the master seeks re-election after a change of voters
+	reportAt      Time   // when to send the next progress report to the master
 }
 
 // Membership returns the membership as of this node's commit index. It returns the zero Membership
@@ -47,29 +48,30 @@ func (n *Node) boundary() Instance {
 	return n.locality.setting.Members.Change.From
 }
 
-// proposable returns the highest instance that this node may propose. Up to that instance, the
-// voters are known and are the same voters that elected this node.
+// proposable returns the highest instance that this node may propose. All instances up to it are
+// known to be decided by the voters that elected this node.
 //
-// Beyond it, another set of voters may be in charge. A majority of the old voters need not overlap
-// a majority of that set, so two different values could be chosen (TLA+ models SWMUT_window3 and
-// SWMUT_goeson).
+// Later instances may be decided by a different set of voters. Majorities of the two sets need not
+// overlap, so proposing there could let two different values be chosen (TLA+ models SWMUT_window3
+// and SWMUT_goeson).
 func (n *Node) proposable() Instance {
 	return min(n.learner.commit+n.identity.genesis.ChangeDelay(), n.boundary()-1)
 }
 
-// pastUpdates reports whether a change of voters is pending and all instances before its boundary
-// that could contain an update are chosen.
+// pastUpdates reports whether a change of voters is pending and no more client updates can be
+// chosen before it takes effect.
 //
-// The remaining instances contain no updates, so a simple majority chooses them even under the
-// locality rule. Otherwise a datacentre outage at this point would block the log, with no instance
-// left for a waiver.
+// The remaining instances need only a simple majority, even if quorums normally include every
+// datacentre. Otherwise a datacentre outage at this point would block the log, because no instance
+// would be left for the entry that exempts the datacentre.
 func (n *Node) pastUpdates() bool {
 	return n.changingVoters() && n.learner.commit >= n.locality.setting.Members.Instance+n.alpha()
 }
 
 // fillToBoundary proposes no-ops for the instances that remain before a change of voters takes
-// effect. It does so in two rounds. The first round may be blocked by a datacentre outage, so the
-// later instances are kept free for a waiver until that round is chosen.
+// effect. It does so in two rounds, because a datacentre outage may block the first round. Until
+// that round is chosen, the later instances stay free for an entry that exempts the datacentre from
+// the quorum.
 func (n *Node) fillToBoundary() {
 	if !n.changingVoters() || len(n.proposer.backlog) > 0 || !n.Fits(len(noop)) {
 		return
@@ -87,13 +89,13 @@ func (n *Node) fillToBoundary() {
 	n.sendProposed(from, values)
 }
 
-// acceptsNoops reports whether this acceptor may accept the no-ops that precede a change of voters
-// from a master with the given commit index.
+// acceptsNoops reports whether this acceptor may accept the no-ops that fill the log before a
+// change of voters. commit is the master's commit index.
 //
-// Under the locality rule, the acceptor must first catch up to that index or commit the first of
-// the two rounds of no-ops (see fillToBoundary). Otherwise it could become master, need an
-// unavailable datacentre to choose the first round again, and find that the second round has left
-// no instance for a waiver.
+// The master proposes the no-ops in two rounds (see fillToBoundary). If quorums must include every
+// datacentre, the acceptor must first reach commit or commit the first round. Otherwise it could
+// become master during a datacentre outage and be unable to choose the first round again. The
+// second round would then occupy the instances that are needed to exempt the datacentre.
 func (n *Node) acceptsNoops(commit Instance) bool {
 	return n.identity.genesis.Rule != RuleLocality || n.learner.commit >= commit || n.pastUpdates()
 }
@@ -115,9 +117,9 @@ func (n *Node) followMembership() {
 	}
 }
 
-// settleSetting puts the pending change of voters into force once all instances before its boundary
-// are known to be chosen. It also considers the instance of the setting, which can be ahead of the
-// commit index after log corruption.
+// settleSetting puts the pending change of voters into effect once all earlier instances are known
+// to be chosen. After log corruption, the stored cluster setting can be newer than the commit
+// index, so the later of the two is used.
 func (n *Node) settleSetting() {
 	s := &n.locality.setting
 	if next := max(n.learner.commit, s.Instance) + 1; s.Members.Change.dueAt(next) {
@@ -125,9 +127,9 @@ func (n *Node) settleSetting() {
 	}
 }
 
-// crossBoundary permanently leaves the current ballot and enters the new epoch. A master that
-// remains a voter normally campaigns again immediately. Otherwise it transfers leadership to one of
-// the new voters.
+// crossBoundary permanently leaves the current ballot and switches to the new set of voters. A
+// master that remains a voter normally campaigns again immediately. Otherwise it transfers
+// leadership to one of the new voters.
 func (n *Node) crossBoundary() {
 	if n.proposer.role != RoleMaster {
 		n.stepDown()
@@ -179,10 +181,10 @@ func (n *Node) nextLeader() Seat {
 	}
 }
 
-// enterEpoch switches to the new set of voters. Unless a later epoch is already known, it sends a
-// Report to both the old and the new voters. The Report prompts lagging nodes to fetch the last
-// instances of the old epoch, and prompts a candidate to resend any Prepare that this node dropped
-// before the switch.
+// enterEpoch switches to the new set of voters and announces the switch with a Report to both the
+// old and the new voters. The Report prompts lagging nodes to catch up, and prompts a candidate to
+// resend any Prepare that this node dropped before the switch. No Report is sent if the voters are
+// known to have changed again.
 func (n *Node) enterEpoch() {
 	old := n.members.Membership
 	oldSeats := n.identity.voters
@@ -199,14 +201,14 @@ func (n *Node) enterEpoch() {
 	if n.identity.member != oldID {
 		n.onNewMemberID()
 	}
-	// Repeat the rollback check, because a new voter may be the only node that has a record of this
-	// node's acknowledgements.
+	// Check again whether this node's disk was restored from an older copy. A new voter may be the
+	// only node that has a record of this node's acknowledgements.
 	n.identity.probeAt = n.now
 	n.noteAllAdopted()
 	n.clearUnverifiedIfAlone()
 	n.saveHardState()
 	n.trace(Event{Action: ActSwitch, Instance: n.members.Epoch})
-	if n.members.Epoch >= n.members.newestEpoch { // do not report while catching up through past epochs
+	if n.members.Epoch >= n.members.newestEpoch { // stay silent while replaying old changes of voters
 		n.sendReport(oldSeats | n.identity.voters)
 	}
 }
@@ -225,8 +227,8 @@ func (n *Node) forgetVoter(seat Seat) {
 	n.forgetDigestsOf(seat)
 }
 
-// onNewMemberID resets the rollback check and the timers after this node has received a new member
-// ID or has become a learner.
+// onNewMemberID resets the timers and restarts the check for a rolled-back disk. It is called when
+// this node has received a new member ID or has become a learner.
 func (n *Node) onNewMemberID() {
 	n.identity.probeReplies = 0
 	// Delay this node's campaign, so that the successor chosen by the master goes first.
@@ -236,15 +238,16 @@ func (n *Node) onNewMemberID() {
 	}
 }
 
-// entering reports whether a chosen change that is not yet in force makes this node's disk a voter.
+// entering reports whether this node will become a voter through a membership change that is chosen
+// but not yet in effect.
 func (n *Node) entering() bool {
 	return n.locality.setting.Members.Change.Added.Incarnation == n.cfg.Incarnation
 }
 
-// noteEpoch starts catching up from the sender of a message if the sender is in a later epoch. The
-// sender does not have to be a known member, because all voters known to this node may have been
-// replaced. A master that is serving reads ignores the sender's epoch, because its lease always
-// ends before the next epoch begins.
+// noteEpoch starts catching up from the sender of a message if the sender has a newer set of voters
+// than this node. The sender does not have to be a known member, because all voters known to this
+// node may have been replaced. A master that is serving reads skips this check, because its lease
+// always ends before new voters take over.
 func (n *Node) noteEpoch(env *Envelope) {
 	if env.Epoch <= n.members.Epoch || !n.matchesClusterAndDisk(env) || n.now < n.LeaseEnd() {
 		return
@@ -266,5 +269,5 @@ func (n *Node) noteEpoch(env *Envelope) {
 	}
 }
 
-// ahead reports whether the given peer is known to be in a later epoch than this node.
+// ahead reports whether the given peer is known to have a newer set of voters than this node.
 func (n *Node) ahead(seat Seat) bool { return n.learner.peers[seat].epoch > n.members.Epoch }

@@ -13,7 +13,7 @@ const MaxEntries = 64 * 1024
 // Limits on the number of entries in a Promise and of values in an Accept. The decoder rejects
 // messages that exceed them.
 const (
-	maxPromiseEntries = 4 * 1024 // far more than a correct acceptor sends
+	maxPromiseEntries = 4 * 1024 // generous, since correct acceptors send far fewer entries
 	maxAcceptValues   = 1024
 )
 

@@ -35,22 +35,23 @@ type Config struct {
 	Seats       []SeatConfig
 	Self        Seat
 	Incarnation Incarnation // identifies this node's TLog directory
-	// NewCluster is a fresh random value that becomes the cluster's incarnation if this node
-	// bootstraps the cluster. Otherwise it is unused.
+	// NewCluster is a fresh random value that becomes the cluster's unique identifier (its
+	// incarnation) if this node bootstraps the cluster. Otherwise it is unused.
 	NewCluster Incarnation
 	// ClusterIncarnation, if not empty, restricts this node to the cluster with that incarnation,
 	// in the format of Incarnation.String. The node then never bootstraps a new cluster, even if
 	// all disks are empty.
 	ClusterIncarnation string
 	LeasePeriod        time.Duration
-	// Alpha is the value of Genesis.Alpha if this node bootstraps the cluster. Zero selects
-	// DefaultAlpha.
+	// Alpha limits how many instances beyond its commit index a master may propose updates. It is
+	// used only if this node bootstraps the cluster. Zero selects DefaultAlpha.
 	Alpha uint32
-	// Delta is the value of Genesis.Delta if this node bootstraps the cluster.
+	// Delta is the number of instances after which a chosen change of voters takes effect. It is
+	// used only if this node bootstraps the cluster. Zero selects the default.
 	Delta uint32
 	// FlightBytes limits the total size of the values that are proposed but not yet chosen. A
-	// single value may exceed the limit, and so may a waiver together with the values queued before
-	// it. Zero selects MaxFlightBytes.
+	// single value may exceed the limit. The limit is also ignored in order to propose a waiver,
+	// which exempts a failed datacentre from the quorum. Zero selects MaxFlightBytes.
 	FlightBytes int
 	// Seed seeds the random jitter of timeouts. Safety does not depend on it.
 	Seed uint64
@@ -60,8 +61,8 @@ type Config struct {
 	ProcessID uint64
 	// BootstrapWithout lists the voters that the bootstrap should not wait for.
 	BootstrapWithout []string
-	// Rule is the quorum rule for updates. It takes effect only when the cluster is bootstrapped,
-	// because the genesis records the rule permanently.
+	// Rule is the quorum rule for updates. It is fixed when the cluster is bootstrapped, and
+	// changing it later has no effect.
 	Rule Rule
 	// Masters, if not empty, is the set of nodes that are allowed to become master.
 	Masters SeatSet
@@ -86,8 +87,8 @@ type Rule uint8
 // The quorum rules. Config.Validate checks that the resulting quorums intersect.
 const (
 	RuleMajority Rule = iota
-	// RuleLocality requires a majority that includes a voter from every datacentre that is not
-	// waived.
+	// RuleLocality requires a majority that includes a voter from every datacentre, except for
+	// datacentres that have been exempted (waived).
 	RuleLocality
 )
 

@@ -20,18 +20,19 @@ type damage struct {
 	unknown []Unknown
 	// lastAccepted is the highest instance that this node is known to have accepted.
 	lastAccepted Instance
-	// extentUnknown is set if an unreadable batch may have contained instances above lastAccepted.
-	// It stays set for the lifetime of the process, so that the rollback check tolerates
-	// acknowledgements of entries that were lost and never chosen.
+	// extentUnknown is set if an unreadable part of the log may have contained instances above
+	// lastAccepted. It stays set for the lifetime of the process. Otherwise a lost entry that was
+	// acknowledged but never chosen could be mistaken for evidence of a disk rollback.
 	extentUnknown bool
-	// needsBarrier is set together with extentUnknown, and is cleared when a barrier from a ballot
+	// needsBarrier is set if the extent of the corruption is unknown and recovery is still waiting
+	// for a new master's first entry (its barrier). It is cleared when a barrier from a ballot
 	// above promisedAtStart is chosen.
 	needsBarrier    bool
 	promisedAtStart Ballot // promised ballot at startup
 	// commitAtStart is the commit index at startup. Recovery covers the instances above it.
 	commitAtStart Instance
-	// progressAt is the time of the last recovery activity: startup, an advance of the commit
-	// index, or a call to seekBarrier that raised the promise.
+	// progressAt is the last time at which recovery started, advanced the commit index, or raised
+	// the promise to force a new election.
 	progressAt Time
 }
 
@@ -56,8 +57,9 @@ func (d *damage) onBarrier(barrier Ballot) {
 }
 
 // heal completes the recovery from log corruption once every instance that this node may have
-// accepted is committed, including a new barrier if the extent of the loss is unknown. It appends a
-// RecordHealed, so that the same corruption is not reported again at the next start.
+// accepted is committed. If the extent of the loss is unknown, a new master's first entry (its
+// barrier) must be committed too. heal appends a RecordHealed, so that the same corruption is not
+// reported again at the next start.
 func (n *Node) heal() {
 	d := &n.acceptor.damage
 	if !d.any() {

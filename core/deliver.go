@@ -75,13 +75,13 @@ func (n *Node) sameCluster(env *Envelope) bool {
 	return true
 }
 
-// addressedToThisDisk reports whether a message is addressed to this node's current incarnation,
-// and counts a refusal if not.
+// addressedToThisDisk reports whether a message is addressed to the random ID of this node's
+// current disk (its incarnation). If not, it counts the message as refused.
 //
-// Between nodes that do not yet share a membership, every message that can change durable state
-// must pass this check. The incarnation is random, so a match shows that the sender has been in
-// contact with this disk. Otherwise an unsolicited message, or a delayed response to an earlier
-// disk, could make this node join the wrong cluster or install the wrong snapshot.
+// A match shows that the sender has been in contact with this disk. Between nodes that do not yet
+// share a membership, every message that can change durable state must pass this check. Otherwise
+// an unsolicited message, or a delayed response to an earlier disk, could make this node join the
+// wrong cluster or install the wrong snapshot.
 func (n *Node) addressedToThisDisk(env *Envelope) bool {
 	if env.ToInc != n.cfg.Incarnation {
 		n.countRefusal("addressed to no incarnation")
@@ -103,8 +103,8 @@ func (n *Node) fromMember(env *Envelope) bool {
 	if n.matchesClusterAndDisk(env) && n.maySend(env) {
 		return true
 	}
-	// A message from another epoch is normal during a change of voters, so it is not counted as a
-	// refusal.
+	// During a change of voters, it is normal for nodes to disagree about the membership, so such a
+	// message is not counted as refused.
 	if !n.matchesClusterAndDisk(env) || env.Epoch == n.members.Epoch {
 		n.countRefusal("sender is no member")
 	}
@@ -282,11 +282,12 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 	return env
 }
 
-// addressee returns the incarnation to which a message for the given peer is addressed. For a
-// voter, this is normally the incarnation in the membership. If the membership has none, it is zero
-// for a Probe, and otherwise the incarnation that the peer last reported. An Identity also uses the
-// reported incarnation. So does a catch-up request to a peer in a later epoch, because that peer's
-// disk may have been replaced.
+// addressee returns the disk ID (incarnation) to put in a message for the given peer.
+//
+// A voter is normally addressed by the ID in the membership. If the membership has none, a Probe is
+// addressed to zero, and other messages to the ID that the peer last reported. An Identity always
+// uses the reported ID. So does a catch-up request to a peer with a newer set of voters, because
+// that peer's disk may have been replaced.
 func (n *Node) addressee(to Seat, msg Message) Incarnation {
 	switch v := n.voter(to); {
 	case msg == nil || msg.Kind() == KindIdentity || n.ahead(to) && isCatchUpRequest(msg):
@@ -321,8 +322,9 @@ func (n *Node) broadcast(msg Message) {
 	}
 }
 
-// noteMaster records the sender of a heartbeat that was addressed to an earlier incarnation of this
-// node, so that a node that cannot vote can still redirect clients to the master.
+// noteMaster records the sender of a heartbeat as the master, although the heartbeat was addressed
+// to this node's previous disk. This lets a node that cannot vote still redirect clients to the
+// master.
 func (n *Node) noteMaster(env *Envelope) {
 	_, leads := env.Msg.(*Heartbeat)
 	if leads && n.sameCluster(env) && !n.votes() {

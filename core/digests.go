@@ -22,7 +22,7 @@ type DigestKind uint8
 // The kinds of digests.
 const (
 	DigestChain   DigestKind = 1 + iota // running hash of all applied values and their results
-	DigestContent                       // hash of all keys and values at a freeze point
+	DigestContent                       // hash of all keys and values at a checkpoint
 )
 
 const digestKinds = 2
@@ -39,7 +39,9 @@ func (k DigestKind) String() string {
 // same digest.
 type DigestReport struct {
 	Digest
-	Agree SeatSet // indexed by position in the sorted list of voters
+	// Agree is the set of voters that have the same digest. It is indexed by position in the sorted
+	// list of voters.
+	Agree SeatSet
 }
 
 // Verdict is the result of comparing this node's digests with those of its peers.
@@ -73,14 +75,16 @@ const (
 // The arrays are indexed by digest kind. A majority of the voters decides which digest is correct.
 // This includes witnesses, which apply the same entries to their own copy of the state.
 type digestTable struct {
-	kept     [digestKinds][]keptDigest // sorted by instance
+	kept     [digestKinds][]keptDigest // recent local digests, sorted by instance
 	compared [digestKinds]uint64       // number of peer digests compared so far
 	verified [digestKinds]Instance     // newest instance at which a majority agrees with this node
 	disputed [digestKinds]Instance     // newest instance with a mismatch and no majority, or 0
 	verdict  Verdict                   // overall result of the comparisons
 	reason   string                    // human-readable description of the last mismatch
-	freezeAt Time                      // when an unverified master proposes its next freeze point
-	freezes  int                       // number of freeze points proposed while unverified
+	// freezeAt is when a master with an unresolved digest mismatch next proposes a checkpoint, in
+	// order to obtain new digests.
+	freezeAt Time
+	freezes  int // number of checkpoints proposed to resolve the mismatch
 }
 
 // keptDigest is a local digest together with the checksums that peers have reported for the same
@@ -105,8 +109,8 @@ func (n *Node) Verdict() Verdict { return n.digests.verdict }
 // there has been none.
 func (n *Node) Divergence() string { return n.digests.reason }
 
-// Compared returns the number of apply chain digests and content digests from peers that this node
-// has compared with its own.
+// Compared returns how many digests from peers this node has compared with its own. chains counts
+// digests of the applied entries, and contents counts digests of the stored data.
 func (n *Node) Compared() (chains, contents uint64) {
 	return n.digests.compared[DigestChain.index()], n.digests.compared[DigestContent.index()]
 }
@@ -368,8 +372,9 @@ func (n *Node) onAgreedDigests(digests []Digest) {
 	}
 }
 
-// digestAgrees reports whether a peer's digests include a content digest that a majority has
-// confirmed, and none of them conflicts with a local digest.
+// digestAgrees reports whether a peer's digests show that its data is correct. They must include a
+// digest of the stored data that a majority has confirmed, and none of them may conflict with a
+// local digest.
 func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	for _, m := range digests {
 		if own := n.keptDigest(m.Kind, m.Instance); own != nil {
@@ -382,15 +387,16 @@ func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	return agrees
 }
 
-// maxUnverifiedFreezes is the number of freeze points that a master proposes to resolve a digest
+// maxUnverifiedFreezes is the number of checkpoints that a master proposes to resolve a digest
 // mismatch before it steps down in favour of another eligible node.
 const maxUnverifiedFreezes = 6
 
-// tickUnverified periodically proposes a freeze point while the master has an unresolved digest
-// mismatch. Updates are blocked in that state, so no new digest would be computed otherwise. If the
-// mismatch persists, the master steps down, unless no other node is allowed to become master.
-// Followers compare digests only with the master, and another master may be able to reach more of
-// them.
+// tickUnverified periodically proposes a checkpoint while the master has an unresolved digest
+// mismatch. Updates are blocked in that state, so no new digest would be computed otherwise.
+//
+// If the mismatch persists, the master steps down, unless no other node is allowed to become
+// master. Followers compare digests only with the master, and another master may be able to reach
+// more of them.
 func (n *Node) tickUnverified() {
 	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
 		return

@@ -30,8 +30,8 @@ type (
 	HandOver struct {
 		To        Seat
 		RequestID RequestID
-		// Temporary allows a preferred master to reclaim leadership later, as it does after
-		// DropMaster.
+		// Temporary allows this node to reclaim leadership later if it is configured as a preferred
+		// master.
 		Temporary bool
 	}
 	// Maintenance reports that an operator's maintenance of this node's files has started or ended.
@@ -58,8 +58,8 @@ type (
 	// Rebuild reports that the state machine has been lost and cannot be rebuilt from the local
 	// log, so the node needs a snapshot.
 	Rebuild struct{}
-	// Freeze asks the master to propose a freeze point (KindCheckpoint), at which every node starts
-	// a checkpoint.
+	// Freeze asks the master to propose a KindCheckpoint entry, which makes every node start a
+	// checkpoint at the same instance.
 	Freeze struct{}
 	// ChangeMembers submits a membership request. Its Outcome is returned by the same Step.
 	ChangeMembers struct {
@@ -120,10 +120,10 @@ type Effects struct {
 	// Entries messages. The entries themselves do not pass through the Node.
 	Feed []Feed
 
-	// Install lists peers from which the host should fetch a snapshot. Relay contains snapshot
-	// messages from nodes of this cluster, which the host handles itself.
+	// Install lists the peers from which the host should fetch a snapshot.
 	Install []SnapshotSource
-	Relay   []Envelope
+	// Relay contains snapshot messages from nodes of this cluster, which the host handles itself.
+	Relay []Envelope
 
 	// Outcomes contains the results of HandOver, Waive and ChangeMembers requests.
 	Outcomes []Outcome

@@ -17,16 +17,17 @@ type election struct {
 	granted       SeatSet  // voters that granted the pre-vote or the promise
 	promises      []receivedPromise
 	retryAt       Time // when to resend the PreVote or Prepare
-	// retryBackoff is the maximum delay before resending a Prepare that was rejected with
-	// RefusedGrant. It doubles with every retry.
+	// retryBackoff is the maximum delay before resending a Prepare that was rejected because
+	// another node's lease had not expired. It doubles with every retry.
 	retryBackoff time.Duration
 	deadline     Time // when to abandon the campaign
 	// failedElections counts the ballots in which this node timed out as candidate, or gave up as
-	// master before its barrier was chosen. It is reset when the commit index advances.
-	failedElections      int
-	retryInterval        time.Duration // interval between retransmissions of a PreVote or Prepare
-	highestRound         uint64        // highest ballot round reported by a peer
-	campaignWhenCaughtUp bool          // campaign as soon as the catch-up completes
+	// master before committing its first new entry. It is reset when the commit index advances.
+	failedElections int
+	retryInterval   time.Duration // interval between retransmissions of a PreVote or Prepare
+	highestRound    uint64        // highest ballot round reported by a peer
+	// campaignWhenCaughtUp is set if this node should campaign as soon as it has caught up.
+	campaignWhenCaughtUp bool
 	readiness            readiness
 	inMaintenance        bool // an operator is maintaining this node's files
 	lagBackoff           lagBackoff
@@ -38,9 +39,8 @@ type receivedPromise struct {
 }
 
 // maxTimeoutDoublings limits how many times the election timeouts double after failed elections.
-// The timeouts must be able to grow because promises carry the undecided values. On a slow link,
-// those may have taken most of a lease period to reach the voters, and take as long to reach the
-// candidate.
+// The timeouts must be able to grow because promises contain the undecided values, which can take
+// most of a lease period to transmit on a slow link.
 const maxTimeoutDoublings = 3
 
 func (e *election) clear() {
@@ -109,8 +109,8 @@ func (n *Node) followerWake() Time {
 }
 
 // campaignDueAt returns the time at which an eligible follower starts a campaign. The follower
-// waits for its election timeout, and for any lease grant or restart quarantine that protects
-// another node. It also waits for the back-off after stepping down, unless no other node is allowed
+// waits for its election timeout, and for the expiry of any lease that it may have granted to
+// another node. A former master also waits for its back-off to end, unless no other node is allowed
 // to become master.
 func (n *Node) campaignDueAt() Time {
 	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
@@ -129,9 +129,8 @@ func (n *Node) CampaignsAt() Time {
 	return n.campaignDueAt()
 }
 
-// tickFollower starts a campaign once the election timeout has expired and mayCampaign allows it.
-// If votesWithoutCampaigning reports true, the node polls its peers for newly chosen entries
-// instead.
+// tickFollower starts a campaign once the election timeout has expired, if this node is allowed to
+// campaign. A voter that cannot become master polls its peers for newly chosen entries instead.
 func (n *Node) tickFollower() {
 	n.tickRelease()
 	switch {
@@ -144,9 +143,10 @@ func (n *Node) tickFollower() {
 	}
 }
 
-// votesWithoutCampaigning reports whether this node is a voter of a fully bootstrapped cluster that
-// cannot become master for one of these reasons: it is a witness, is excluded by Config.Masters,
-// lacks entries from earlier epochs, or is temporarily unable to vote.
+// votesWithoutCampaigning reports whether this node is a voter that cannot become master. This is
+// the case if it is a witness, is excluded by Config.Masters, has yet to catch up with a change of
+// voters, or is temporarily unable to vote. The result is false until the cluster is fully
+// bootstrapped.
 func (n *Node) votesWithoutCampaigning() bool {
 	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
 }

@@ -78,10 +78,11 @@ func (n *Node) Forget(dropProgress bool) Position {
 	return was
 }
 
-// forgetMembers normalizes the membership state for Forget. The explorer proposes its single change
-// of voters directly, so applicants and peer configurations are irrelevant. fetchedFrom is also
-// irrelevant for a node that remains a voter, because entries from voters are accepted without a
-// prior Fetch.
+// forgetMembers clears the membership state that is irrelevant to the state-space explorer, so that
+// equivalent states compare equal. The explorer proposes its single change of voters directly, so
+// it needs neither the peers' progress reports nor their configurations. A node that remains a
+// voter also does not need to remember whom it fetched from, because it accepts entries from voters
+// without a prior Fetch.
 func (n *Node) forgetMembers() {
 	n.proposer.admissions.due = false
 	if n.members.newestEpoch <= n.members.Epoch {

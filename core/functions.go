@@ -17,7 +17,8 @@ import (
 const MaxFunctions = 1024
 
 const (
-	functionsVersion  = 5 // first protocol version with function sets and KindBatch5
+	// functionsVersion is the first protocol version in which nodes advertise their user functions.
+	functionsVersion  = 5
 	functionHashBytes = 8
 	// contactLeases is the number of lease periods for which a peer's advertised functions remain
 	// valid. It is longer than an election, so that a new master does not have to wait for a
@@ -101,7 +102,7 @@ func (n *Node) CheckCall(function string) (err error) {
 
 // awaitsFunctions reports whether a new master must still wait for the given voter to advertise its
 // user functions. The master waits for at most one lease period after its election. It does not
-// wait if the voter was known to have the function at the time of the election.
+// wait if the voter was known at the election to have the function being called.
 func (n *Node) awaitsFunctions(seat Seat, had bool) bool {
 	since := n.now
 	if n.proposer.role == RoleMaster {

@@ -10,7 +10,7 @@ import (
 // Voter describes one of the initial voters listed in a Genesis.
 type Voter struct {
 	Name   string
-	Seat   Seat // index in the configuration that bootstrapped the cluster
+	Seat   Seat // the voter's index in the configuration at bootstrap
 	Member MemberID
 	// Incarnation identifies the voter's disk. It is zero if the voter was absent at bootstrap, in
 	// which case the voter counts towards the cluster size but cannot vote.
@@ -25,10 +25,12 @@ type Genesis struct {
 	ClusterID string
 	Cluster   Incarnation
 	Alpha     uint32
-	Delta     uint32  // greater than Alpha, or 0 for the default (see ChangeDelay)
-	Rule      Rule    // quorum rule for updates
-	Version   byte    // protocol version at bootstrap, where 0 stands for version 1
-	Voters    []Voter // sorted by name, and therefore by Seat
+	// Delta is the number of instances after which a chosen change of voters takes effect. It is
+	// greater than Alpha, or 0 for the default (see ChangeDelay).
+	Delta   uint32
+	Rule    Rule    // quorum rule for updates
+	Version byte    // protocol version at bootstrap, where 0 stands for version 1
+	Voters  []Voter // initial voters, sorted by name
 }
 
 // VoterSeats returns the initial voters, excluding those that were absent at bootstrap.
@@ -52,8 +54,9 @@ func (g *Genesis) ChangeDelay() Instance {
 	return Instance(g.Delta)
 }
 
-// validDelta reports whether delta is 0 (the default), or is larger than alpha and small enough for
-// the no-ops that precede a change of voters to fit in one Accept.
+// validDelta reports whether delta is a valid delay, in instances, for a change of voters. Zero
+// selects the default and is always valid. Any other delay must exceed the pipeline depth alpha,
+// and be small enough for the no-ops that fill it to fit in one Accept.
 func validDelta(alpha, delta uint32) bool {
 	return delta == 0 || alpha < delta && delta <= maxAcceptValues
 }
@@ -136,7 +139,7 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 	case version > genesisVersion && clusterVersion > Version:
 		return nil, &NewerError{Cluster: clusterVersion, MaxVersion: Version}
 	case version == 0 || version > genesisVersion || version > 2 && clusterVersion < 2:
-		return nil, fmt.Errorf("%w: encoding version %d, cluster version %d", errGenesis, version, clusterVersion)
+		return nil, fmt.Errorf("%w: invalid combination of encoding version %d and cluster version %d", errGenesis, version, clusterVersion)
 	}
 	g := &Genesis{Version: clusterVersion, ClusterID: d.Text(), Cluster: d.incarnation(), Alpha: d.U32()}
 	if version > 3 {
@@ -169,10 +172,10 @@ func (g *Genesis) validate() error {
 	}
 	for i, v := range g.Voters {
 		if v.Seat >= MaxSeats || v.Member == 0 {
-			return fmt.Errorf("%w: voter %q has seat %d, member %d", errGenesis, v.Name, v.Seat, v.Member)
+			return fmt.Errorf("%w: voter %q has an invalid index (%d) or member ID (%d)", errGenesis, v.Name, v.Seat, v.Member)
 		}
 		if i > 0 && v.Seat <= g.Voters[i-1].Seat {
-			return fmt.Errorf("%w: voters out of order", errGenesis)
+			return fmt.Errorf("%w: the node indexes of the voters are not strictly increasing", errGenesis)
 		}
 	}
 	return nil

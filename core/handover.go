@@ -20,13 +20,15 @@ import "fmt"
 
 // handOver holds the state of a leadership transfer while the old master is still leading.
 type handOver struct {
-	active       bool
-	target       Seat // NoSeat selects any voter that is ready
-	requestID    RequestID
-	forPreferred bool // requested by a preferred master rather than by an operator
-	temporary    bool // this node may reclaim leadership later if it is preferred
-	deadline     Time // when to abandon the transfer and resume normal operation
-	heartbeatAt  Time // when to send the next heartbeat to check the voters' progress
+	active    bool
+	target    Seat // intended successor, or NoSeat for any voter that is ready
+	requestID RequestID
+	// forPreferred is set if a preferred master requested the transfer, rather than an operator.
+	forPreferred bool
+	// temporary is set if this node may reclaim leadership later as a preferred master.
+	temporary   bool
+	deadline    Time // when to abandon the transfer and resume normal operation
+	heartbeatAt Time // when to send the next heartbeat to check the voters' progress
 	// notBefore is the earliest time at which a preferred master may trigger another transfer after
 	// a failed one.
 	notBefore Time
@@ -61,7 +63,8 @@ func (n *Node) onHandOver(in HandOver) {
 }
 
 // cannotHandOver returns an Outcome that explains why leadership cannot currently be transferred to
-// the given node, or to any node if to is NoSeat. It returns done if the transfer can start.
+// the given node, or to any node if to is NoSeat. It returns the zero Outcome if the transfer can
+// start.
 func (n *Node) cannotHandOver(to Seat) Outcome {
 	switch {
 	case n.proposer.role != RoleMaster:
@@ -204,7 +207,7 @@ func (n *Node) resign(to Seat) {
 // sends after a leadership transfer. They are retransmitted until this node promises a higher
 // ballot, or for at most a quarter of a lease period.
 type releaseNotice struct {
-	ballot    Ballot // zero if there is nothing to send
+	ballot    Ballot // ballot being released, or zero if there is nothing to send
 	commit    Instance
 	successor Seat
 	resendAt  Time // time of the next retransmission
@@ -251,9 +254,9 @@ func (n *Node) dropGrant(b Ballot) {
 	n.trace(Event{Action: ActRelease, Ballot: b})
 }
 
-// onRelease handles a leadership transfer on an acceptor (spec: Drop) by dropping the lease grant.
-// If this node was following the released ballot, it gives the successor a quarter of a lease
-// period to take over before it campaigns itself.
+// onRelease drops this acceptor's lease grant after the master has stepped down to transfer
+// leadership (spec: Drop). If this node was following that master, it delays its own campaign by a
+// quarter of a lease period so that the successor can take over.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)
 	if m.B != n.acceptor.promised || n.proposer.role != RoleFollower {

@@ -6,37 +6,41 @@ import (
 	"slices"
 )
 
-// identity holds this node's cluster membership and bootstrap state (spec TLogIdentity). A node
-// without a genesis is blank and only exchanges identities with its peers.
+// identity holds this node's cluster membership and bootstrap state (spec TLogIdentity). Until a
+// node has the cluster's bootstrap record (the genesis), it only exchanges identities with its
+// peers.
 //
-// A node whose incarnation is not listed in the membership is a learner, regardless of its
-// configuration file. A wiped disk has lost its promises and accepted entries, so letting it vote
-// could allow a chosen value to be overwritten.
+// A node is a voter only if the membership lists its current disk, regardless of its configuration
+// file. A wiped disk has lost its promises and accepted entries, so letting it vote could allow a
+// chosen value to be overwritten.
 type identity struct {
 	genesis *Genesis
-	// adopted is the set of initial voters that are known to have stored the genesis durably. It is
-	// indexed by the Seat values in the genesis.
+	// adopted is the set of initial voters that are known to have durably stored the cluster's
+	// bootstrap record. It uses the node indexes in that record, not those of the local peer table.
 	adopted     SeatSet
-	member      MemberID // 0 if this incarnation is not a voter
+	member      MemberID // this node's member ID, or 0 if it is not a voter
 	voters      SeatSet  // current voters, including those that were absent at bootstrap
 	otherVoters []Seat   // voters with a known incarnation, excluding this node
 
 	electionQuorum Quorum
-	joins          bool // the node started with an existing state machine but no log
+	// joins is set if the node started with an existing state machine but no log.
+	joins bool
 
-	// The pending fields hold a genesis and a set of adopters that have been appended to the log.
-	// They take effect once the append at pendingPosition is durable.
+	// pending and pendingAdopted are new values for genesis and adopted that have been appended to
+	// the log. They take effect once the append at pendingPosition is durable.
 	pending         *Genesis
 	pendingAdopted  SeatSet
 	pendingPosition Position
 
 	// The following fields are used during bootstrap and are not persisted.
-	blanks            SeatSet // voters that reported to this incarnation that they are blank
+	blanks            SeatSet // voters that have reported being available for a bootstrap
 	blankIncarnations []Incarnation
 	bootstrapWithout  SeatSet // voters excluded by --bootstrap-without
 	probeAt           Time
 
-	probeReplies SeatSet // peers that have responded to this process's rollback check
+	// probeReplies is the set of peers that have responded since startup to the probe that checks
+	// whether this node's disk was rolled back.
+	probeReplies SeatSet
 }
 
 func (id *identity) allAdopted() bool {
@@ -62,8 +66,8 @@ func (n *Node) restoreIdentity(r Restored) error {
 		}
 		n.enterCluster(r.Genesis)
 	}
-	// This node evidently has the genesis, even if the RecordAdopted that follows it in the log was
-	// lost.
+	// Count this node as having stored the genesis, even if the separate log record of that fact
+	// was lost.
 	if v := n.genesisVoter(r.Genesis); v != nil {
 		n.identity.adopted = n.identity.adopted.With(v.Seat)
 	}
@@ -101,7 +105,7 @@ func (n *Node) checkGenesis(g *Genesis) error {
 	return nil
 }
 
-// enterCluster activates a genesis, which must already be durable.
+// enterCluster makes this node part of the cluster that g describes. g must already be durable.
 func (n *Node) enterCluster(g *Genesis) {
 	n.identity.genesis = g
 	n.seatMembers()
@@ -185,8 +189,9 @@ func (n *Node) replyWithIdentity(env *Envelope) {
 	if asks {
 		identity.ProcessID = probe.ProcessID
 	}
-	// Also report the acknowledgements to a voter in an earlier epoch, because its outdated
-	// membership may not include this node in its rollback check.
+	// Include the peer's past acknowledgements, so that it can detect a rollback of its disk. Do so
+	// even without a request if its membership is outdated, because it may not know that it should
+	// ask this node.
 	if (asks || env.Epoch < n.members.Epoch) && n.fromVoter(env) {
 		identity.Acked = n.learner.peers[env.From].acked
 		identity.AckedBy = n.voter(env.From).ID
@@ -229,9 +234,9 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 		}
 		n.noteAdopted(m.Adopted)
 		checked := *m
-		// Acked states what this node has acknowledged to the sender. Only voters receive
-		// acknowledgements, so ignore Acked unless the sender is a voter or is in a later epoch.
-		// Also ignore it if its ballot is implausibly high.
+		// m.Acked is the highest ballot and instance that this node has acknowledged to the sender.
+		// Only voters receive acknowledgements, so ignore the field unless the sender is a voter or
+		// has a newer membership. Also ignore it if the ballot is implausibly high.
 		if !n.fromVoter(env) && env.Epoch <= n.members.Epoch || !n.ballotPlausible(env.From, m) {
 			checked.Acked = Acknowledged{}
 		}
@@ -241,12 +246,12 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 	}
 }
 
-// noteBlank records that a voter has reported itself blank, and bootstraps the cluster if possible.
+// noteBlank records that a voter has reported belonging to no cluster, and bootstraps the cluster
+// if possible.
 //
-// The report must be addressed to this node's current incarnation (see addressedToThisDisk). A
-// delayed report to an earlier incarnation may come from a voter that has since joined a cluster,
-// and counting it could create a second cluster with a conflicting log (TLA+ model
-// IDMUT_staleblank).
+// The report must be addressed to this node's current disk (see addressedToThisDisk). A delayed
+// report to an earlier disk may come from a voter that has since joined a cluster. Counting it
+// could create a second cluster with a conflicting log (TLA+ model IDMUT_staleblank).
 func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 	if voters != n.voterHash() {
 		n.countRefusal("another list of voters in a peer's configuration")
@@ -258,10 +263,10 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 }
 
 // tryGenesis bootstraps the cluster if this node is the first voter in name order and every other
-// voter has reported that it is blank. Voters excluded by --bootstrap-without are ignored, provided
-// that a majority remains.
+// voter has reported that it belongs to no cluster. Voters excluded by --bootstrap-without are
+// ignored, provided that a majority remains.
 //
-// A majority of blank voters is not sufficient. If most disks of an existing cluster were wiped,
+// Reports from a majority are not sufficient. If most disks of an existing cluster were wiped,
 // those nodes would bootstrap a new, empty cluster while the remaining node still held the data.
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.identity.bootstrapWithout
@@ -297,8 +302,8 @@ func (n *Node) tryGenesis() {
 	n.keepGenesis(g, SeatSet(0).With(n.cfg.Self))
 }
 
-// adopt stores a genesis received from a peer. This node becomes a voter only if the genesis lists
-// its incarnation. Otherwise it becomes a learner.
+// adopt stores the cluster's bootstrap record g, which was received from a peer. This node becomes
+// a voter only if g lists its current disk. Otherwise it becomes a learner.
 func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 	if err := n.checkGenesis(g); err != nil {
 		n.countRefusal("genesis does not fit the configuration")
@@ -343,8 +348,8 @@ func (n *Node) noteAllAdopted() {
 	}
 }
 
-// onIdentityDurable activates the pending genesis and set of adopters once they have been synced to
-// disk.
+// onIdentityDurable puts pending changes to the bootstrap state into effect once they have been
+// synced to disk.
 func (n *Node) onIdentityDurable() {
 	if n.identity.pendingPosition == 0 || !n.log.isDurable(n.identity.pendingPosition) {
 		return

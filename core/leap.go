@@ -7,20 +7,22 @@ import "math"
 // with the highest possible round would make all future elections impossible.
 const MaxLeap = 1 << 32
 
-// MaxPeriods is the maximum ratio of the lease period that a master requests to this node's
-// configured period. The limit is needed because a grant cannot be withdrawn, and the longest
-// period ever granted also determines the quarantine after every restart.
+// MaxPeriods limits the lease period that a master may request, as a multiple of this node's
+// configured period. The limit is needed because a grant cannot be withdrawn. In addition, the
+// longest period ever granted determines how long the node refuses other candidates after every
+// restart.
 const MaxPeriods = 10
 
-// halfOfRounds is the highest round that this node accepts from a ballot more than MaxLeap above
-// its promise, no matter how often a peer repeats the ballot.
+// halfOfRounds is the absolute upper limit on the round of a ballot that is more than MaxLeap
+// rounds ahead of this node's promise. A higher round is rejected no matter how often a peer
+// repeats it.
 const halfOfRounds = 1 << 63
 
 // leap tracks ballots that exceed this node's promise by more than MaxLeap. The cluster may really
 // have advanced that far while this node was offline, and the node must eventually be able to
 // rejoin. The limit therefore doubles every lease period for as long as such ballots keep arriving.
 type leap struct {
-	doubled uint8  // number of times the limit has been doubled
+	doubled uint8  // number of times the limit on ballot jumps has been doubled
 	nextAt  Time   // earliest time of the next doubling, or 0 if the limit was never exceeded
 	from    Seat   // sender of the most recently rejected ballot
 	ballot  Ballot // most recently rejected ballot, or zero if there is none
@@ -39,8 +41,7 @@ func (n *Node) ballotPlausible(from Seat, msg Message) bool {
 	period := n.cfg.LeasePeriod
 	switch {
 	case l.nextAt == 0 || n.now >= l.nextAt.Add(2*period):
-		// This is the first excessive ballot, or the first in a long time, so start again from
-		// MaxLeap.
+		// No ballot has exceeded the limit recently, so reset the limit to MaxLeap.
 		l.doubled = 0
 		l.nextAt = n.now.Add(period)
 	case n.now >= l.nextAt:

@@ -19,7 +19,7 @@ type learner struct {
 	source         Seat          // most recently queried peer, for round-robin selection
 	fetchDeadline  Time          // when to try the next peer, or Never if no Fetch is pending
 	fetchStartedAt Time          // when the missing entries were first requested, or 0
-	fetchTimeout   time.Duration // adapts to the latency of the previous response
+	fetchTimeout   time.Duration // how long to wait for a Fetch response, based on recent latency
 	fetchThrough   Instance      // last instance to fetch
 
 	installing bool // the host is installing a snapshot
@@ -29,21 +29,26 @@ type learner struct {
 
 // peer holds the information that this node has about another node.
 type peer struct {
-	incarnation Incarnation // as last reported by the peer, or zero if unknown
+	incarnation Incarnation // the peer's last reported disk ID, or zero if unknown
 	commit      Instance    // highest commit index that the peer has reported
-	// waitingSince is when this node first requested, so far without a response, entries that the
-	// peer claims to have. It is 0 if there is no such request.
+	// waitingSince is the time of the oldest unanswered request for entries that the peer claims to
+	// have, or 0 if there is none.
 	waitingSince Time
 	acked        Acknowledged
 	config       peerConfig
 	protocol     peerVersion
 	functions    peerFunctions
-	vote         peerVote // used only for status reporting
+	vote         peerVote // the peer's ability to vote, used only for status reporting
 
-	voter       *Member     // nil if the peer is not a voter in the current epoch
-	voterSeenAt Time        // time of the last message from the incarnation that holds the vote
-	applicant   applicant   // latest Report from a non-voting node with this name
-	epoch       Instance    // the peer's epoch, recorded only if later than the local one
+	// voter is the peer's entry in the membership, or nil if the peer is not a current voter.
+	voter *Member
+	// voterSeenAt is the time of the last message from the disk that the membership lists for this
+	// voter.
+	voterSeenAt Time
+	applicant   applicant // the peer's latest progress report while it has no vote
+	// epoch identifies the peer's set of voters. It is recorded only if it is newer than this
+	// node's.
+	epoch       Instance
 	fetchedFrom Incarnation // incarnation to which the last Fetch was addressed
 }
 
@@ -155,10 +160,11 @@ func (n *Node) fetchNow(from Seat, commit Instance) {
 }
 
 // tickLearner retries with the next peer when a Fetch has timed out. It cycles through all voters
-// and all nodes in later epochs, because the peer that is known to be ahead may be unreachable, and
-// others may have the entries without having reported it. A node in RoleLearner receives no
-// heartbeats, so it polls continuously. A node that has lost its state machine requests a snapshot
-// instead of entries.
+// and all nodes with a newer membership. The peer that is known to be ahead may be unreachable, and
+// others may have the entries without having reported it.
+//
+// A non-voting node receives no heartbeats, so it polls continuously. A node that has lost its
+// state machine requests a snapshot instead of entries.
 func (n *Node) tickLearner() {
 	if n.learner.fetchDeadline == Never || n.now < n.learner.fetchDeadline {
 		return
@@ -216,8 +222,8 @@ func (n *Node) poll() {
 	}
 }
 
-// sources returns the nodes from which entries may be fetched: the voters, and any node that is in
-// a later epoch.
+// sources returns the nodes from which entries may be fetched: the voters, and any node that has a
+// newer set of voters than this node.
 func (n *Node) sources() SeatSet {
 	sources := n.identity.voters
 	for seat := range Seat(len(n.learner.peers)) {

@@ -10,12 +10,18 @@ import (
 // clock. Timestamps from different nodes are never compared.
 type lease struct {
 	// The following fields hold the acceptor's state.
-	grant            Ballot        // ballot of the most recent grant
-	grantEnd         Time          // expiry time of the grant
-	longestPeriod    time.Duration // longest period ever granted, persisted in the hard state
-	quarantineEnd    Time          // end of the restart quarantine
-	quarantineBallot Ballot        // only this ballot's owner can get a promise during the quarantine
-	released         Ballot        // highest ballot released by its master, never granted again
+	grant         Ballot        // ballot of the most recent grant
+	grantEnd      Time          // expiry time of the grant
+	longestPeriod time.Duration // longest period ever granted, persisted in the hard state
+	// quarantineEnd is the end of the restart quarantine, during which a lease granted before the
+	// restart may still be valid.
+	quarantineEnd Time
+	// quarantineBallot is the ballot that was promised before the restart. Until quarantineEnd,
+	// this node promises ballots only to its owner.
+	quarantineBallot Ballot
+	// released is the highest ballot that its master gave up in a leadership transfer. No further
+	// lease is granted for it.
+	released Ballot
 	// seenMaster is the master that most recently contacted this node while the node was unable to
 	// vote. It is valid until seenMasterUntil.
 	seenMaster      Seat
@@ -70,10 +76,9 @@ func (l *lease) quarantined(now Time, m MemberID) bool {
 	return now < l.quarantineEnd && m != l.quarantineBallot.Member
 }
 
-// endQuarantine ends the restart quarantine early when a master has released ballot b, provided
-// that the ballot promised before the restart belongs to the same node and is no higher than b.
-// That node has permanently left both ballots, so any lease granted to it before the restart is
-// void.
+// endQuarantine stops honouring leases from before the restart if their holder has given up ballot
+// b. This requires that the ballot promised before the restart has the same owner as b and is no
+// higher. The owner has then permanently left both ballots, so those leases are void.
 func (l *lease) endQuarantine(b Ballot) {
 	if b.Member == l.quarantineBallot.Member && !b.Less(l.quarantineBallot) {
 		l.quarantineEnd = 0
@@ -84,8 +89,8 @@ func (l *lease) grantedToOther(now Time, m MemberID) bool {
 	return now < l.grantEnd && m != l.grant.Member
 }
 
-// freeAt returns the time from which neither a lease grant nor the restart quarantine prevents this
-// node from promising a ballot to member m.
+// freeAt returns the earliest time at which this node may promise a ballot to member m without
+// violating a lease, including any lease granted before a restart.
 func (l *lease) freeAt(m MemberID) Time {
 	var at Time
 	if m != l.quarantineBallot.Member {
@@ -130,8 +135,8 @@ func (n *Node) heartbeat() {
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
 		Digests: n.digestReports()})
-	// Move the heartbeats to the front of the send queue. The values that a new master proposes
-	// again can take most of a lease period to transmit.
+	// Move the heartbeats to the front of the send queue. Otherwise they could wait behind a new
+	// master's re-proposed values, which can take most of a lease period to transmit.
 	if others > 0 {
 		n.effects.Send = append(slices.Clone(n.effects.Send[others:]), n.effects.Send[:others]...)
 	}
@@ -155,8 +160,8 @@ func (n *Node) grantTo(b Ballot, period time.Duration) {
 	n.lease.grantEnd = end
 }
 
-// grantIsDurable reports whether the hard state on disk is recent enough for the restart quarantine
-// to cover a grant in ballot b for the given period.
+// grantIsDurable reports whether the hard state on disk is recent enough that, after a restart,
+// this node would still honour a lease granted in ballot b for the given period.
 func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
 }

@@ -12,24 +12,27 @@ import (
 // update can be recovered from any single datacentre that was not waived at the time. See "Locality
 // and waivers" in DESIGN.md.
 type locality struct {
-	setting Setting // result of applying the control entries up to the commit index
-	quorum  Quorum  // quorum for updates under the current setting
+	// setting is the cluster-wide configuration as of the commit index.
+	setting Setting
+	quorum  Quorum // quorum for updates under the current setting
 
-	// lastWaiver is the last instance in which this master proposed a waiver in its current ballot.
-	// waiting lists the admin requests whose waivers are not yet chosen.
+	// lastWaiver is the last instance in which this master, in its current ballot, proposed to
+	// exempt a datacentre from the quorum or to end an exemption.
 	lastWaiver Instance
-	waiting    []waiverRequest
+	// waiting lists the admin requests to change an exemption whose entries are not yet chosen.
+	waiting []waiverRequest
 }
 
-// waiverRequest is a pending Waive request, which completes when the given instance is chosen.
+// waiverRequest is a pending admin request to exempt a datacentre from the quorum or to end the
+// exemption. It completes when its log entry is chosen.
 type waiverRequest struct {
 	instance  Instance
 	requestID RequestID
 }
 
-// maxWaivers is the default number of extra instances beyond the window for updates that are
-// reserved for waivers. During a datacentre outage the window can fill up with proposals that
-// cannot be chosen until a waiver is accepted.
+// maxWaivers is the default number of extra instances that are reserved for waivers, the entries
+// that exempt a datacentre from the quorum. During a datacentre outage, the normal pipeline window
+// can fill up with proposals that cannot be chosen until a waiver is accepted.
 const maxWaivers = MaxSeats
 
 // zone returns the voters in the given datacentre.
@@ -47,8 +50,8 @@ func (m Membership) zone(datacentre string, seatOf func(string) Seat) (zone Seat
 // Datacentres returns the datacentres of the initial voters, sorted by name.
 func (g *Genesis) Datacentres() []string { return g.Membership().Datacentres() }
 
-// updateQuorum returns the quorum that m's voters need to choose an update, given the quorum rule
-// and the waived datacentres.
+// updateQuorum returns the quorum that m's voters need to choose an update under the given rule. No
+// vote is required from the datacentres listed in waived.
 func (m Membership) updateQuorum(rule Rule, waived []string, seatOf func(string) Seat) (q Quorum) {
 	for _, v := range m.Voters {
 		q.voters = q.voters.With(seatOf(v.Name))
@@ -97,9 +100,9 @@ func (n *Node) quorum() Quorum {
 	return n.members.updateQuorum(n.identity.genesis.Rule, waived, n.SeatOf)
 }
 
-// Awaited returns the datacentres whose missing votes are blocking the master's oldest proposal,
-// and which an operator may want to waive. It returns nil unless a majority has voted for the
-// proposal and a quarter of a lease period has passed.
+// Awaited returns the datacentres whose missing votes are blocking the master's oldest proposal. An
+// operator may want to exempt them from the quorum. It returns nil unless a majority has voted for
+// the proposal and a quarter of a lease period has passed.
 func (n *Node) Awaited() (datacentres []string) {
 	if len(n.proposer.inFlight) == 0 || n.identity.genesis.Rule != RuleLocality {
 		return nil
@@ -117,15 +120,15 @@ func (n *Node) Awaited() (datacentres []string) {
 	return datacentres
 }
 
-// waiverCounts reports whether an uncommitted waiver with the given votes already applies to the
-// instances before it.
+// waiverCounts reports whether an uncommitted entry that exempts a datacentre from the quorum has
+// enough votes to apply to the instances before it.
 func (n *Node) waiverCounts(votes SeatSet) bool {
 	return n.electionQuorum().Met(votes)
 }
 
-// noteChosen processes the value v that was chosen for instance i. A waiver, version upgrade or
-// membership updates the setting. A barrier may allow a node with a corrupt log to finish its
-// recovery.
+// noteChosen processes the value v that was chosen for instance i. Entries that change the quorum,
+// the protocol version or the membership update the cluster setting. A new master's first entry
+// (its barrier) may allow a node with a corrupt log to finish its recovery.
 func (n *Node) noteChosen(i Instance, v Value) {
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
@@ -165,9 +168,9 @@ func (n *Node) restoreSetting(setting []byte) error {
 	return nil
 }
 
-// onWaive handles an admin request to waive or restore a datacentre by proposing a waiver. The
-// master accepts the request even before its barrier is chosen, because the barrier cannot be
-// chosen while a required datacentre is down.
+// onWaive handles an admin request to exempt a datacentre from the quorum or to end the exemption.
+// The master accepts the request even before its first entry (the barrier) is chosen, because that
+// entry cannot be chosen while a required datacentre is down.
 func (n *Node) onWaive(in Waive) {
 	if o := n.waiveRefused(in); o != done {
 		n.reportOutcome(in.RequestID, o)
@@ -188,8 +191,8 @@ func (n *Node) onWaive(in Waive) {
 	n.locality.waiting = append(n.locality.waiting, waiverRequest{i, in.RequestID})
 }
 
-// hasSlotForWaiver reports whether a waiver that is proposed after all queued values would still be
-// within the range of instances that acceptors accept.
+// hasSlotForWaiver reports whether an instance is available, after all queued values, for an entry
+// that exempts a datacentre from the quorum. Acceptors reject instances that are too far ahead.
 func (n *Node) hasSlotForWaiver() bool {
 	return n.nextInstance()+Instance(len(n.proposer.backlog)) <= n.proposable()
 }
@@ -200,7 +203,7 @@ func (n *Node) reportOutcome(id RequestID, o Outcome) {
 }
 
 // waiveRefused returns an Outcome that explains why this node cannot process the Waive request, or
-// done if it can.
+// the zero Outcome if it can.
 func (n *Node) waiveRefused(in Waive) Outcome {
 	g := n.identity.genesis
 	switch {
@@ -213,17 +216,18 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)):
-		// The last instances before a change of voters are chosen by a simple majority, so an entry
-		// that restores a datacentre could be chosen without a vote from that datacentre.
+		// The last instances before a change of voters need only a simple majority. An entry that
+		// makes a datacentre required again could therefore be chosen without a vote from that
+		// datacentre.
 		return votersChanging
 	default:
 		return done
 	}
 }
 
-// newestSetting returns the setting that results from applying all in-flight waivers, and the
-// instance of the last such waiver, or 0 if there is none. The backlog need not be searched,
-// because mayProposeBacklog lets waivers bypass the window.
+// newestSetting returns the cluster setting with all in-flight datacentre exemptions (waivers)
+// applied. It also returns the instance of the last such entry, or 0 if there is none. Queued
+// values need not be searched, because a waiver never waits for space in the pipeline window.
 func (n *Node) newestSetting() (s Setting, i Instance) {
 	s = n.locality.setting
 	for k, w := range n.waivers {
@@ -247,8 +251,9 @@ func (n *Node) waivers(yield func(k int, w Waiver) bool) {
 	}
 }
 
-// proposeWaiver proposes a waiver and returns its instance. The waiver is placed after all entries
-// recovered during the election, and before the barrier if the barrier has not been proposed yet.
+// proposeWaiver proposes a change to a datacentre's exemption from the quorum, and returns its
+// instance. The entry follows all entries recovered during the election. It precedes the master's
+// barrier if the barrier has not been proposed yet.
 func (n *Node) proposeWaiver(w Waiver) Instance {
 	v := WaiverValue(w)
 	i := n.learner.commit + Instance(len(n.proposer.inFlight)+len(n.proposer.backlog)) + 1
@@ -263,10 +268,10 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 	return i
 }
 
-// mayProposeBacklog reports whether the first value in the backlog may be proposed now. Its
-// instance must not exceed proposable. The value must also stay within the limits of alpha
-// instances and Config.FlightBytes in flight, unless the backlog contains a waiver, which may be
-// needed to unblock the values in flight.
+// mayProposeBacklog reports whether the first queued value may be proposed now. Its instance must
+// be one that the current voters are known to decide. The limits on the number and size of
+// in-flight values also apply, unless an entry that exempts a datacentre from the quorum is queued.
+// That entry may be needed to unblock the values in flight.
 func (n *Node) mayProposeBacklog() bool {
 	if n.nextInstance() > n.proposable() {
 		return false

@@ -36,8 +36,8 @@ const (
 	MemberOpAdd MemberOp = 1 + iota
 	// MemberOpAddLearner adds a learner that is not promoted automatically.
 	MemberOpAddLearner
-	// MemberOpPromote makes a learner a voter, or restores the vote of a disk that had been
-	// replaced.
+	// MemberOpPromote makes a learner a voter. It can also return the vote to a node's original
+	// disk after a replacement disk has taken it over.
 	MemberOpPromote
 	// MemberOpReplace is like MemberOpAdd, but removes the voter named by MemberRequest.Old in the
 	// same change.
@@ -50,7 +50,7 @@ const (
 // membership request is accepted. Older responses are not used, because they could include a voter
 // that has just failed, and the change could then leave the cluster without a quorum.
 type poll struct {
-	since  Time // 0 if no poll has started
+	since  Time // start time of the poll, or 0 if none has started
 	commit Instance
 }
 
@@ -176,8 +176,8 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	case m.Joining == name && m.Replaces == o.Old:
 		return n.pendingVote(name)
 	case o.Op == MemberOpAdd && m.Replaces == "" && n.isConfiguredJoiner(name) && n.isConfiguredJoiner(m.Joining):
-		// Both nodes are listed in the configuration file, so they will be added one after the
-		// other.
+		// The configuration file lists both new nodes, so wait for the current one to be added
+		// first.
 		return n.pendingVote(m.Joining)
 	case m.Joining != "":
 		return n.refusedOneAtATime()
@@ -199,9 +199,9 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	return n.proposeIfViable(o, m, Change{Removed: o.Old, Added: *m.Find(name)})
 }
 
-// whyCannotAdd returns the reason why the membership m, which includes the new member added, is
-// invalid, or "" if it is valid. The new member may reuse the address of old, the voter that it
-// replaces.
+// whyCannotAdd returns the reason why a new member cannot be added, or "" if it can. m must already
+// include the new member. old names the voter being replaced, whose address the new member may
+// reuse.
 func (m Membership) whyCannotAdd(added Member, old string) string {
 	for _, v := range slices.Concat(m.Voters, m.Learners) {
 		if v.Address != "" && v.Address == added.Address && v.Name != added.Name && v.Name != old {
@@ -253,8 +253,9 @@ func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome 
 	}
 }
 
-// responsiveVoters returns the master itself and every voter that has granted a heartbeat sent at
-// or after the time since, and whose log ends at most alpha instances before the instance holding.
+// responsiveVoters returns the master and the voters that are alive and up to date. A voter is
+// alive if it granted a heartbeat that was sent no earlier than since. It is up to date if its log
+// is at most one pipeline window (alpha instances) short of the given instance.
 func (n *Node) responsiveVoters(since Time, holding Instance) SeatSet {
 	seats := SeatSet(0).With(n.cfg.Self)
 	for _, seat := range n.identity.otherVoters {
@@ -293,9 +294,9 @@ func (n *Node) whyUnviable(c Change, up SeatSet) string {
 }
 
 // whyUnviableNow is like whyUnviable, but if the change removes the current master, it also
-// requires another node that can take over. This is either the added voter, if mayLead accepts it,
-// or a voter in up that has reported its readiness. The report is needed because the voter's own
-// configuration file may prevent it from becoming master.
+// requires another node that can take over. That can be the added voter, if it is allowed to become
+// master, or a running voter that has reported being ready to lead. The report is needed because a
+// voter's own configuration file may prevent it from becoming master.
 func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
 	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
 	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
@@ -305,8 +306,9 @@ func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
 	return "no other node is ready to lead: the others are lagging or their configuration files do not allow them to be master (see arakoon status)"
 }
 
-// whyDatacentreUnviable returns the reason why the given voters could not satisfy the locality rule
-// if only those in live are running, or "" if they could.
+// whyDatacentreUnviable returns the reason why the voters could not form a quorum that includes
+// every required datacentre, or "" if they could. It assumes that only the voters in live are
+// running.
 func (n *Node) whyDatacentreUnviable(voters, live []Member) string {
 	for _, v := range voters {
 		dc := v.Datacentre
@@ -342,7 +344,7 @@ func (n *Node) mayLead(v Member) bool {
 // peerConfig records the hash of the voter list in a peer's configuration file (see voterHash).
 type peerConfig struct {
 	voters uint64
-	seenAt Time // 0 if the peer has never reported the hash
+	seenAt Time // when the peer last reported the hash, or 0 if never
 }
 
 // admitListed starts adding a node that has caught up and is listed as a voter in all configuration
@@ -384,9 +386,10 @@ func (n *Node) configsAgree(seats SeatSet) bool {
 	return agree
 }
 
-// proposeListed proposes adding the configured node s as a learner that is marked for promotion,
-// and reports whether it did. It applies the checks of an explicit MemberOpAdd request, but uses
-// the heartbeat responses of the last half lease period instead of starting a fresh round.
+// proposeListed proposes adding the node s from the configuration file as a learner that will be
+// promoted to voter, and reports whether it did. It applies the same checks as an operator's
+// request to add a node. To determine which voters are alive, it uses the heartbeat responses of
+// the last half lease period instead of starting a new round.
 func (n *Node) proposeListed(s SeatConfig) bool {
 	m := n.members.Membership
 	added := Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}

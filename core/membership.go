@@ -10,7 +10,7 @@ import (
 // Member describes a voter or learner in the cluster's membership.
 type Member struct {
 	Name string
-	ID   MemberID // 0 for a learner
+	ID   MemberID // the voter's member ID, or 0 for a learner
 	// Incarnation identifies the disk that holds the member's vote. It is zero for a learner, and
 	// for a voter that was absent at bootstrap.
 	Incarnation Incarnation
@@ -24,9 +24,10 @@ type Member struct {
 // Change describes a change of voters that removes one voter, adds one voter, or does both
 // atomically.
 type Change struct {
-	From    Instance // first instance that the new voters decide, or 0 if there is no change
-	Removed string   // name of the voter to remove, if any
-	Added   Member   // voter to add, if its Name is not empty
+	// From is the first instance that the new voters decide, or 0 if there is no change.
+	From    Instance
+	Removed string // name of the voter to remove, if any
+	Added   Member // voter to add, if its Name is not empty
 }
 
 // Membership lists the nodes that belong to a cluster (Conf in the TLogSwitch spec). The genesis
@@ -35,11 +36,11 @@ type Change struct {
 type Membership struct {
 	Cluster  Incarnation
 	Instance Instance // instance of the entry that defined this membership, or 0 for the genesis
-	// Epoch is the first instance that Voters decide, or 0 for the initial voters. It uniquely
-	// identifies the set of voters.
+	// Epoch uniquely identifies the set of voters. It is the first instance that they decide, or 0
+	// for the initial voters.
 	Epoch    Instance
-	Voters   []Member // sorted by name, never empty
-	Learners []Member // sorted by name
+	Voters   []Member // voting members, sorted by name and never empty
+	Learners []Member // non-voting members, sorted by name
 	// Joining is the name of the learner that becomes a voter once it has caught up. Replaces is
 	// the name of the voter that is removed by the same change. Either may be empty.
 	Joining, Replaces string
@@ -60,8 +61,8 @@ const (
 	MaxMembers      = 24
 	MaxNameBytes    = 255
 	MaxAddressBytes = 255
-	// MaxMembershipBytes is the maximum size of an encoded Membership. It leaves enough of
-	// MaxSettingBytes for a waiver of every datacentre.
+	// MaxMembershipBytes is the maximum size of an encoded Membership. It leaves enough space in an
+	// encoded Setting to list every datacentre as exempt from the quorum.
 	MaxMembershipBytes = 2800
 
 	maxRetired = 8
@@ -135,9 +136,10 @@ func (m Membership) withoutLearner(name string) Membership {
 	return m
 }
 
-// withRetired returns a copy of m in which disk has been added to or removed from the Retired list.
-// disk may also be the result of removedName. The list keeps at most maxRetired disks and
-// maxRetired names, and evicts the oldest entry of the same kind.
+// withRetired returns a copy of m in which disk has been added to the Retired list if retired is
+// true, and removed from it otherwise. disk may also stand for the name of a removed node (see
+// removedName). The list keeps at most maxRetired disks and maxRetired names, and evicts the oldest
+// entry of the same kind.
 func (m Membership) withRetired(disk Incarnation, retired bool) Membership {
 	m.Retired = slices.DeleteFunc(slices.Clone(m.Retired), func(d Incarnation) bool { return d == disk })
 	if !retired || disk.IsZero() {

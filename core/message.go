@@ -43,7 +43,7 @@ type Envelope struct {
 	// From and To are indexes into the local peer table. The receiving host translates them,
 	// because each process numbers its peers independently.
 	From, To Seat
-	Cluster  Incarnation // zero until the sender has joined a cluster
+	Cluster  Incarnation // ID of the sender's cluster, or zero if it has not joined one
 	FromInc  Incarnation // incarnation of the sender's TLog directory
 	ToInc    Incarnation // expected incarnation of the recipient, or zero if unknown
 	// Epoch identifies the sender's current set of voters. Promises, votes and lease grants count
@@ -77,14 +77,16 @@ type (
 	// acknowledged to the sender. This lets the recipient detect that its disk was rolled back (see
 	// rollback.go).
 	Identity struct {
-		Blank     bool
-		Voters    uint64
-		Genesis   *Genesis
-		Adopted   SeatSet // indexed by the Seat values in the genesis
+		Blank   bool
+		Voters  uint64
+		Genesis *Genesis
+		// Adopted is the set of initial voters that are known to have stored the Genesis. It uses
+		// the node indexes in the Genesis.
+		Adopted   SeatSet
 		ProcessID uint64
 		Acked     Acknowledged
-		// AckedBy is the member ID under which the recipient acknowledged Acked, or 0 if
-		// unspecified.
+		// AckedBy is the member ID that the recipient had when it sent the acknowledgements in
+		// Acked, or 0 if unspecified.
 		AckedBy MemberID
 	}
 
@@ -216,7 +218,8 @@ type (
 	// epoch, and while its address differs from the address recorded in the log.
 	Report struct {
 		Applied Instance
-		// VoidID is the highest member ID whose promises the sender has lost.
+		// VoidID is the highest member ID that the sender can no longer use, because a rollback of
+		// its disk lost the promises made under that ID.
 		VoidID MemberID
 		// Damaged reports that the sender cannot vote yet because its log is corrupt.
 		Damaged bool

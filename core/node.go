@@ -199,8 +199,9 @@ func (n *Node) onTimers() {
 	}
 }
 
-// carriedWake returns the time at which the requests carried over from this node's previous ballot
-// fail. It returns Never if there are no such requests or the node is master again.
+// carriedWake returns the time at which to fail the client requests that are still pending from
+// this node's previous ballot. It returns Never if there are no such requests or the node is master
+// again.
 func (n *Node) carriedWake() Time {
 	if len(n.proposer.carried) == 0 || n.proposer.role == RoleMaster {
 		return Never

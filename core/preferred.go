@@ -52,8 +52,8 @@ func (n *Node) eligibleToLead() bool {
 type readiness struct {
 	readySince Time // start of the current period of readiness, or Never if not ready
 	// declinedUntil is the time until which a preferred master does not ask for leadership, because
-	// an operator made it step down. Never means until the node has been master again or is
-	// restarted. It is 0 if no operator has intervened.
+	// an operator made it step down. If it is Never, the restriction lasts until the node becomes
+	// master again or restarts. It is 0 if no operator has intervened.
 	declinedUntil Time
 	// failedBallots counts the ballots that a preferred master has started since it last committed
 	// an entry as master. Each one doubles the wait before it asks for leadership. Otherwise a node
@@ -65,10 +65,11 @@ type readiness struct {
 // waits before asking for leadership.
 const maxPreferredBackoff = 6
 
-// updateReadiness reports, on a heartbeat with the given commit index, whether this node could take
-// over as master. The node must be eligible, have committed to within alpha instances of the
-// master, and have at most 2*alpha committed instances left to apply. afterSilence indicates that
-// the previous lease grant had expired, which restarts the period of readiness.
+// updateReadiness reports whether this node could take over as master. It is called for each
+// heartbeat, with the master's commit index. The node must be eligible, be at most one pipeline
+// window behind the master, and have at most two windows of committed instances left to apply.
+// afterSilence indicates that the previous lease grant had expired, in which case the time spent
+// ready is counted from zero again.
 func (n *Node) updateReadiness(commit Instance, afterSilence bool) bool {
 	ready := n.readyToLead() && n.learner.commit+n.alpha() >= commit && n.learner.applied+2*n.alpha() >= n.learner.commit
 	switch {
@@ -101,7 +102,8 @@ func (n *Node) decline(temporary bool) {
 
 // onMaintenance prevents a preferred master from asking for leadership during maintenance. If the
 // node was made to step down temporarily and is ready to lead, it asks as soon as the maintenance
-// ends. It skips the usual stability period, because it did not lose leadership through a fault.
+// ends. It does not have to prove its stability first, because it did not lose leadership through a
+// fault.
 func (n *Node) onMaintenance(running bool) {
 	n.election.inMaintenance = running
 	r := &n.election.readiness

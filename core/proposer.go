@@ -10,27 +10,32 @@ type proposer struct {
 	ballot Ballot
 
 	// The following fields are used only while this node is master.
-	first    Instance   // first instance proposed in this ballot
-	barrier  Instance   // instance of this ballot's barrier, which precedes new updates and reads
+	first Instance // first instance proposed in this ballot
+	// barrier is the instance of the entry that a new master must commit before it proposes updates
+	// or serves reads.
+	barrier  Instance
 	inFlight []proposal // inFlight[k] is the proposal for instance commit+1+k
 	// backlog contains the values that the master has queued but not yet proposed. After an
-	// election, these are the entries recovered from promises, then any waivers, then the barrier.
+	// election, it starts with the entries recovered from promises. Any datacentre exemptions come
+	// next, and the master's barrier entry is last.
 	backlog []Entry
 	pace    pace
 	// commitNoticeAt is when the commit index is sent in a separate message, unless another message
 	// has carried it by then.
 	commitNoticeAt Time
 
-	// carried contains the requests that were in flight when this node left its ballot to campaign
-	// in a higher one. They stay pending until the new barrier is chosen, and fail if the node is
-	// not master again by carriedUntil (see stepdown.go).
+	// carried contains the client requests that were in flight when this node left its ballot to
+	// campaign in a higher one. They stay pending until the node commits its first new entry as
+	// master. They fail if it is not master again by carriedUntil (see stepdown.go).
 	carried      []Proposed
 	carriedUntil Time
 
 	bump ballotBump
 
-	progress   []progress // indexed by Seat, nil unless this node is master
-	handOver   handOver   // leadership transfer in progress, if any
+	// progress holds the replication progress of each voter, indexed by Seat. It is nil unless this
+	// node is master.
+	progress   []progress
+	handOver   handOver // leadership transfer in progress, if any
 	admissions admissions
 }
 
@@ -118,8 +123,8 @@ func (n *Node) proposeNext(v Value, id RequestID) Instance {
 	return i
 }
 
-// onFreeze proposes a freeze point, which makes every node start a checkpoint. The request is
-// dropped if no value can be proposed at present.
+// onFreeze proposes an entry that makes every node start a checkpoint. The request is dropped if no
+// value can be proposed at present.
 func (n *Node) onFreeze() {
 	if n.FreeSlots() > 0 {
 		n.proposeFreeze()
@@ -161,8 +166,7 @@ func (n *Node) becomeMaster() {
 	n.heartbeat()
 }
 
-// proposeBacklog proposes as many queued values as the window allows. The queue contains the
-// entries recovered during the election, any waivers, and the barrier.
+// proposeBacklog proposes as many queued values as the pipeline window allows.
 func (n *Node) proposeBacklog() {
 	from := n.nextInstance()
 	var values []Value
@@ -184,10 +188,10 @@ func (n *Node) sendProposed(from Instance, values []Value) {
 	}
 }
 
-// reclaimRequest returns the ID of the request that this node proposed as entry e in an earlier
-// ballot, or 0 if there is none, and removes the request from the carried list. It matches on
-// instance and ballot rather than on the value, because another client may have submitted identical
-// bytes.
+// reclaimRequest finds the pending client request that this node proposed as entry e in an earlier
+// ballot. It removes the request from proposer.carried and returns its ID, or 0 if there is none.
+// It matches on instance and ballot rather than on the value, because another client may have
+// submitted identical bytes.
 func (n *Node) reclaimRequest(e Entry) RequestID {
 	for k, c := range n.proposer.carried {
 		if c.Instance == e.Instance && c.Ballot == e.Ballot {
@@ -266,10 +270,10 @@ func (n *Node) sendCommitNotice() {
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: n.learner.commit + 1})
 }
 
-// resend retransmits to a peer the in-flight proposals above match. asOf is the send time of the
-// heartbeat to which the peer responded. Proposals made since then are skipped, because they may
-// still be in transit. If the peer has all the entries but its vote is missing, resend sends an
-// Accept without values to make it vote again.
+// resend retransmits the in-flight proposals after instance match, which is the end of the peer's
+// log. asOf is the send time of the heartbeat to which the peer responded. Proposals made since
+// then are skipped, because they may still be in transit. If the peer has all the entries but its
+// vote is missing, resend sends an Accept without values to make it vote again.
 func (n *Node) resend(to Seat, match Instance, asOf Time) {
 	from := max(match, n.learner.commit) + 1
 	base := n.learner.commit + 1
@@ -332,7 +336,8 @@ func (n *Node) leaveBallot() {
 	}
 }
 
-// failCarried fails the requests carried over from an earlier ballot with OutcomeUnknown.
+// failCarried fails the client requests that are still pending from an earlier ballot. Their
+// outcome is reported as unknown.
 func (n *Node) failCarried() {
 	for _, c := range n.proposer.carried {
 		n.effects.Failed = append(n.effects.Failed, Failure{c.RequestID, OutcomeUnknown})

@@ -55,7 +55,7 @@ const maxEnumerated = 15
 func CheckIntersect(a, b Quorum) error {
 	all := a.voters | b.voters
 	if all.Len() > maxEnumerated {
-		return fmt.Errorf("core: %d voters, at most %d allowed", all.Len(), maxEnumerated)
+		return fmt.Errorf("core: cannot check the quorums of %d voters, the maximum is %d", all.Len(), maxEnumerated)
 	}
 	if !a.Met(a.voters) || !b.Met(b.voters) {
 		return fmt.Errorf("core: no set of voters meets the quorum rules %v and %v", a, b)
@@ -63,18 +63,16 @@ func CheckIntersect(a, b Quorum) error {
 	// It is sufficient to check each set that satisfies a against its complement.
 	for s := all; s != 0; s = (s - 1) & all {
 		if a.Met(s) && b.Met(all&^s) {
-			return fmt.Errorf("core: quorums %v and %v do not intersect: seats %v and %v", a, b, s, all&^s)
+			return fmt.Errorf("core: quorums %v and %v do not intersect: they are met by the disjoint node sets %v and %v", a, b, s, all&^s)
 		}
 	}
 	return nil
 }
 
-// checkQuorums verifies that every election quorum intersects every other quorum that the protocol
-// uses: update quorums, lease quorums and other election quorums.
-//
-// Update quorums are checked for the two extremes, with no datacentre waived and with all of them
-// waived. Every other combination of waivers lies between the two, so its quorums intersect as
-// well.
+// checkQuorums verifies that every election quorum intersects every quorum for updates, leases and
+// elections. Update quorums are checked for the two extremes, with a vote required from every
+// datacentre and from none. Every other set of required datacentres lies between the two, so its
+// quorums intersect as well.
 func (g *Genesis) checkQuorums(voters SeatSet) error {
 	m := g.Membership()
 	seatOf := func(name string) Seat { return g.Voters[slices.Index(namesOf(m.Voters), name)].Seat }

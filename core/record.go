@@ -10,8 +10,8 @@ type HardState struct {
 	// value. It is safe for the stored index to lag behind the real one.
 	Commit Instance
 	// LongestLease is the longest lease period that this node has ever granted, excluding the
-	// margin for clock drift, or 0 if it has never granted a lease. It determines the length of the
-	// restart quarantine.
+	// margin for clock drift, or 0 if it has never granted a lease. After a restart, it determines
+	// how long the node assumes that an earlier grant may still be valid.
 	LongestLease time.Duration
 }
 
@@ -21,8 +21,11 @@ type RecordKind uint8
 // The kinds of log records.
 const (
 	RecordAccepted RecordKind = 1 // an accepted entry, with its Value in Bytes
-	RecordGenesis  RecordKind = 2 // Bytes contains the output of EncodeGenesis
-	RecordAdopted  RecordKind = 3 // Bytes contains Restored.Adopted as a little-endian uint64
+	// RecordGenesis holds the cluster's bootstrap record, encoded by EncodeGenesis.
+	RecordGenesis RecordKind = 2
+	// RecordAdopted holds the set of initial voters that are known to have stored the bootstrap
+	// record, as a little-endian uint64.
+	RecordAdopted RecordKind = 3
 	// RecordSetting contains the output of EncodeSetting in Bytes. It supersedes earlier records of
 	// the same kind.
 	RecordSetting RecordKind = 4
@@ -56,7 +59,7 @@ type Entry struct {
 // Restored is the durable state that the host recovers at startup and passes to New.
 type Restored struct {
 	HardState
-	Genesis *Genesis // nil if the node has not joined a cluster
+	Genesis *Genesis // the cluster's bootstrap record, or nil if the node has not joined one
 	Adopted SeatSet  // initial voters that are known to have stored the genesis
 	Setting []byte   // the newest encoded Setting, or nil if there is none
 	// Applied is the last instance that is durable in the state machine. It must not exceed Commit.
@@ -70,8 +73,8 @@ type Restored struct {
 	// Reach is the highest instance that this node is known to have accepted. It can lie beyond the
 	// end of Entries, which stops at the first corrupt entry.
 	Reach Instance
-	// Forgotten reports whether the log contains a RecordForgotten. ForgottenID is the highest
-	// member ID in any such record.
+	// Forgotten reports whether the log records that this disk was rolled back to an older copy.
+	// ForgottenID is the highest member ID that such a rollback has invalidated.
 	Forgotten   bool
 	ForgottenID MemberID
 	// Joins reports that the state machine was created with a different log directory. In that case

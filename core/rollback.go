@@ -35,8 +35,9 @@ func (n *Node) recordAcknowledged(from Seat, b Ballot, through Instance) {
 	a.Through = max(a.Through, through)
 }
 
-// probeForRollback sends a Probe to each voter that has not yet responded to this process's
-// rollback check. No probes are needed once a rollback has been detected.
+// probeForRollback asks the other voters what this node has acknowledged to them, in order to
+// detect whether its disk was restored from an older copy. It skips voters that have responded
+// since startup, and does nothing once a rollback has been detected.
 func (n *Node) probeForRollback() {
 	for _, seat := range n.identity.otherVoters {
 		if !n.identity.probeReplies.Has(seat) && !n.forgotten() {
@@ -80,8 +81,9 @@ func (n *Node) forgotten() bool {
 	return n.identity.member != 0 && n.identity.member <= n.acceptor.voidID
 }
 
-// restoreVoidID restores the highest void member ID from the log. A RecordForgotten without an ID
-// refers to the ID that the genesis assigned to this node.
+// restoreVoidID reads from the recovered state the highest member ID that a disk rollback has
+// invalidated. If the record of the rollback has no ID, it refers to the ID that this node was
+// given at bootstrap.
 func (n *Node) restoreVoidID(r Restored) {
 	n.acceptor.voidID = r.ForgottenID
 	if v := n.genesisVoter(r.Genesis); r.Forgotten && v != nil {
@@ -89,19 +91,19 @@ func (n *Node) restoreVoidID(r Restored) {
 	}
 }
 
-// everyID is the value of voidID that voids all member IDs. It marks a disk whose log may have
-// forked from the cluster's log.
+// everyID is a sentinel that invalidates all member IDs, so that the node can never vote again. It
+// marks a disk whose log may have diverged from the cluster's log.
 const everyID MemberID = math.MaxUint32
 
-// Forked reports whether this node's disk was rolled back to a time when the node was the only
-// voter, and the cluster has since moved to a later epoch. The node may have chosen entries on its
-// own that conflict with the cluster's log, so it cannot catch up. A forked node permanently stops
-// voting and ignores all messages, including requests for entries.
+// Forked reports whether this node's log may conflict with the cluster's log. This happens if its
+// disk was rolled back to a time when it was the only voter, and the voters have changed since. The
+// node may then have chosen entries on its own, so it cannot catch up. A forked node permanently
+// stops voting and ignores all messages, including requests for entries.
 func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
 
-// detectFork marks this node as forked if it is the only voter and receives a message from a later
-// epoch that it did not initiate. No change of voters can be chosen without the only voter, so the
-// node's disk must have been rolled back.
+// detectFork marks this node's log as diverged from the cluster's if the node is the only voter and
+// a peer reports a change of voters that it did not make. No such change can be chosen without the
+// only voter, so the node's disk must have been rolled back.
 func (n *Node) detectFork(env *Envelope) {
 	if env.Epoch > n.members.Epoch && n.matchesClusterAndDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changingVoters() {
 		n.stepDown()

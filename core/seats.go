@@ -85,8 +85,8 @@ func (n *Node) freeSeat() Seat {
 	return free
 }
 
-// seatMembers activates the membership in the current setting, or the genesis membership if there
-// has been no change. It adds all members to the peer table and recomputes the quorums.
+// seatMembers puts the current membership into effect. It adds all members to the peer table and
+// recomputes the quorums.
 func (n *Node) seatMembers() {
 	n.members.Membership = n.locality.setting.Members
 	if n.members.Instance == 0 {

@@ -15,11 +15,11 @@ type Setting struct {
 	Waived   []string // datacentres exempt from the locality rule, sorted by name
 	Version  byte     // cluster protocol version, or 0 if unchanged since bootstrap
 	Since    Instance // instance at which Version took effect
-	// Provisional is the subset of Waived that the master waived automatically because the
-	// datacentre's disks were lost. Such a waiver ends when the datacentre gets a new voter or one
-	// of the lost disks returns.
+	// Provisional lists the datacentres in Waived that the master exempted from the quorum
+	// automatically because their disks were lost. Such an exemption ends when the datacentre gets
+	// a new voter or one of the lost disks returns.
 	Provisional []string
-	Members     Membership // zero if the membership is unchanged since bootstrap
+	Members     Membership // current membership, or zero if unchanged since bootstrap
 }
 
 // Waiver exempts one datacentre from the locality quorum rule, or ends the exemption. It is the
@@ -30,14 +30,14 @@ type Setting struct {
 // waiver would undo an earlier one.
 type Waiver struct {
 	Datacentre string
-	Waived     bool // false if the datacentre's votes are required again
+	Waived     bool // true to exempt the datacentre, false to require its votes again
 	// Provisional marks a waiver that the master issued automatically because of a lost disk. It
 	// never overrides a waiver issued by an operator.
 	Provisional bool
 }
 
-// MaxDatacentreBytes is the maximum length of a datacentre name. It ensures that a Setting in which
-// every datacentre is waived fits in MaxSettingBytes.
+// MaxDatacentreBytes is the maximum length of a datacentre name. It ensures that a Setting that
+// lists every datacentre fits in MaxSettingBytes.
 const MaxDatacentreBytes = 60
 
 // The current versions of the Setting and Waiver encodings. A Setting is written in the lowest
@@ -45,10 +45,12 @@ const MaxDatacentreBytes = 60
 // version 2, so that an older binary can report which protocol version is required.
 const (
 	settingVersion = 3
-	waiverVersion  = 2 // version 1 contained a complete setting
+	// waiverVersion is 2 because the obsolete version 1 encoded a complete Setting instead of a
+	// single change.
+	waiverVersion = 2
 )
 
-// Has reports whether the given datacentre is waived.
+// Has reports whether the given datacentre is exempt from the quorum.
 func (s Setting) Has(datacentre string) bool { return slices.Contains(s.Waived, datacentre) }
 
 // WithWaiver returns the setting that results from applying the waiver w, chosen at instance i. It
@@ -85,9 +87,9 @@ func withName(names []string, name string, in bool) (out []string) {
 
 // InForce returns the setting that applies to instance i, which must be greater than s.Instance.
 //
-// When a change of voters takes effect, the waiver of a datacentre that has lost its last voter
-// ends. Otherwise a datacentre added later under the same name would start out waived. A
-// provisional waiver also ends when its datacentre gets a new voter.
+// A change of voters can end a datacentre's exemption from the quorum. The exemption ends if the
+// datacentre loses its last voter, so that a datacentre added later under the same name does not
+// inherit it. An automatic (provisional) exemption also ends when the datacentre gets a new voter.
 func (s Setting) InForce(i Instance) Setting {
 	c := s.Members.Change
 	if !c.dueAt(i) {
@@ -246,7 +248,7 @@ func DecodeSetting(b []byte) (Setting, error) {
 	case version > settingVersion && s.Version > Version:
 		return Setting{}, &NewerError{Cluster: s.Version, Since: s.Since, MaxVersion: Version}
 	case version == 0 || version > settingVersion || s.Version == 1:
-		return Setting{}, fmt.Errorf("core: invalid setting: encoding version %d, cluster version %d", version, s.Version)
+		return Setting{}, fmt.Errorf("core: setting has an invalid combination of encoding version %d and cluster version %d", version, s.Version)
 	}
 	s.Instance = d.instance()
 	for range d.U8() {

@@ -14,11 +14,12 @@ type StateMachine interface {
 	// Owner returns the incarnation of the log directory to which the state is bound, or zero if it
 	// is not bound.
 	Owner() Incarnation
-	// Keep allows a subsequent Bind to take over state that is bound to a different log directory,
-	// and ensures that a restart recovers the newest checkpoint. cluster is the cluster incarnation
-	// of the new log, or zero if that log has not joined a cluster. Keep returns an error if the
-	// state is a backup, belongs to a different cluster, or is not empty and does not record its
-	// cluster.
+	// Keep allows a subsequent Bind to reuse state that belongs to a different log directory. It
+	// also ensures that a restart recovers the newest checkpoint. cluster identifies the cluster of
+	// the new log, and is zero if that log has not joined one.
+	//
+	// Keep returns an error if the state is a backup or belongs to a different cluster. It also
+	// returns an error for non-empty state whose cluster is unknown.
 	Keep(cluster Incarnation) error
 	// Bind binds the state to the log directory with the given incarnation. It returns an error if
 	// the state is bound to a different directory, unless Keep was called first. Bind is called
@@ -59,16 +60,18 @@ type StateMachine interface {
 	// progress. While it is full, applying pauses and a master admits no new updates. Full must not
 	// be called during Apply.
 	Full() bool
-	// Dirty reports whether anything has been applied since the last freeze point. It must not be
-	// called during Apply.
+	// Dirty reports whether anything has been applied since the memtable was last frozen for a
+	// checkpoint. It must not be called during Apply.
 	Dirty() bool
 	// Immutable returns the last instance in the immutable memtable, which is waiting to be
 	// checkpointed or is being checkpointed. It returns 0 if there is no such memtable. It must not
 	// be called during Apply.
 	Immutable() Instance
 	// Freeze makes the current memtable immutable so that it is checkpointed, for a clean shutdown
-	// or at an operator's request. Unlike a freeze point in the log, it is local and does not
-	// affect any digest. It returns false if there is already an immutable memtable, or if both
+	// or at an operator's request. Unlike a checkpoint that the log triggers, this is local to the
+	// node and does not affect any digest.
+	//
+	// Freeze returns false if there is already an immutable memtable, or if the two most recent
 	// checkpoints already reflect the current state. It must not be called during Apply.
 	Freeze() bool
 	// Need returns an upper bound, in bytes, on the additional disk space that the running
@@ -88,8 +91,8 @@ type StateMachine interface {
 	// disk.ErrFull, the store file must not be used again.
 	NextSlice(log bool) Slice
 	FinishSlice(s Slice) error
-	// Shrink makes subsequent slices return unused space in the store file to the file system, even
-	// if the amount is small.
+	// Shrink makes subsequent background work return unused space in the store file to the file
+	// system, even if the amount is small.
 	Shrink()
 	// Checkpoints returns the instances of the two most recent durable checkpoints. A restart may
 	// recover from either of them.
@@ -132,16 +135,16 @@ type LeaderTasks interface {
 	// Observe processes the changes that have been applied or installed from a snapshot since the
 	// previous call. It must not be called during Apply.
 	Observe(now Time)
-	// Lead is called when this node has acquired or regained the master lease in ballot b and
-	// Observe has processed its barrier. The methods below are called only while the node holds
-	// that lease.
+	// Lead is called when this node has acquired or regained the master lease in ballot b, after
+	// Observe has processed the first entry of that ballot. The methods below are called only while
+	// the node holds that lease.
 	Lead(now Time, b Ballot)
 	// Due returns the time at which Updates should next be called. It returns Never if there is no
 	// work before the next call to Observe or Query.
 	Due() Time
-	// Updates returns a batch of at most MaxLeaderTaskBytes for the master to propose. The batch
-	// may be lost, or may be chosen under a later master. It is empty if this call's bounded amount
-	// of work produced no updates.
+	// Updates returns a batch of updates for the master to propose, at most MaxLeaderTaskBytes in
+	// size. The batch may be lost, or may be chosen under a later master. Each call does a bounded
+	// amount of work, so the batch may be empty.
 	Updates(now Time) [][]byte
 	// Query handles a query from the host. If ready is false, the query is retried after each call
 	// to Observe.

@@ -14,14 +14,15 @@ import (
 // it campaigns in a higher ballot.
 type ballotBump struct {
 	higherPromise Ballot // highest promise reported by a voter, or zero if there is none
-	dueAt         Time   // when to campaign, postponed while that ballot's owner is active
+	// dueAt is when to campaign. It is postponed while the owner of the higher ballot is active.
+	dueAt Time
 }
 
 // onHigherCommit handles a peer that reports a higher commit index than the master's. The master
 // permanently leaves its ballot, catches up as a follower, and only then campaigns again.
 //
-// As an exception, the master stays if the peer fails to deliver the entries, provided that those
-// instances were recovered during the election and can still be chosen in this ballot.
+// There is one exception, for a peer that fails to deliver the entries. The master then stays if it
+// recovered those instances during its election and can still get them chosen in this ballot.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
 	n.notePeerCommit(from, commit)
 	if n.withholdsEntries(from) && commit < n.proposer.barrier && n.canChoose() {
@@ -32,9 +33,10 @@ func (n *Node) onHigherCommit(from Seat, commit Instance) {
 	n.campaignWhenCaughtUp()
 }
 
-// canChoose reports whether the oldest proposal can still reach a quorum. Peers that have already
-// committed that instance do not vote for it. The majority that elected this master excludes such
-// peers, but the locality rule may need one if its datacentre has no other voter.
+// canChoose reports whether the oldest proposal can still reach a quorum, given that peers that
+// have already committed the instance do not vote for it. A simple majority is always possible,
+// because the voters that elected this master had not committed it. A quorum that must include
+// every datacentre may not be, if such a peer is the only voter in its datacentre.
 func (n *Node) canChoose() bool {
 	votes := n.identity.voters
 	for seat := range n.learner.peers {
@@ -65,8 +67,8 @@ func (n *Node) onHigherPromise(promised Ballot) {
 	}
 }
 
-// noteProposer postpones a pending ballot bump if a proposer is active in ballot b, and b is at
-// least the promise that triggered the bump.
+// noteProposer postpones the master's planned campaign in a higher ballot, because a rival proposer
+// is active in ballot b. It does nothing if b is below the promise that prompted the campaign.
 func (n *Node) noteProposer(b Ballot) {
 	if n.proposer.role == RoleMaster && !n.proposer.bump.higherPromise.IsZero() && !b.Less(n.proposer.bump.higherPromise) {
 		n.proposer.bump.dueAt = n.now.Add(n.cfg.LeasePeriod * 2 / 5)
@@ -96,7 +98,7 @@ func (n *Node) stepDownAndBackOff() {
 	}
 	n.stepDown()
 	if n.lease.grant.Member == n.identity.member {
-		n.lease.grantEnd = 0 // the lease is revoked, so the grant to this node protects nothing
+		n.lease.grantEnd = 0 // the master's lease is revoked, so drop its grant to itself
 		n.trace(Event{Action: ActDrop, Ballot: n.lease.grant})
 	}
 	n.election.abstainUntil = n.now.Add(2 * n.cfg.LeasePeriod)
@@ -122,8 +124,8 @@ func (n *Node) tickMaster() {
 		return
 	}
 	if n.learner.commit >= n.proposer.barrier {
-		// The instances of the requests carried over from the previous ballot are now chosen. The
-		// host responds to those requests when it applies the instances.
+		// The client requests that were pending from the previous ballot are now decided. The host
+		// responds to them when it applies their instances.
 		n.proposer.carried = n.proposer.carried[:0]
 		n.lease.stepDownAt = min(n.lease.stepDownAt, n.now.Add(n.cfg.LeasePeriod))
 	}
@@ -193,10 +195,11 @@ type lag struct {
 	since  Time
 }
 
-// These durations are in lease periods. lagsAfter is how long a follower must be stuck before it
-// reports the lag. The other two bound the back-off before a master steps down again for lagging
-// followers. If only that master has the entries, it will be re-elected, so the back-off doubles
-// each time until another master commits an entry.
+// Timing of the master's step-down for lagging followers, in lease periods. A follower reports that
+// it lags after being stuck for lagsAfter. A master that has stepped down for this reason waits
+// between minLagBackoff and maxLagBackoff before doing so again. The wait doubles each time until
+// another master commits an entry, because a node that alone has the entries keeps being
+// re-elected.
 const (
 	lagsAfter     = 2
 	minLagBackoff = 4

@@ -8,12 +8,14 @@ import "time"
 type Event struct {
 	Action    Action
 	Ballot    Ballot
-	Instance  Instance      // instance that the action applies to, if any
-	ValueHash uint64        // hash of the value, if the action involves one
-	From      Seat          // peer involved in the action, if any
-	Round     uint64        // heartbeat round, for lease actions
-	Quorum    SeatSet       // voters whose promises elected the master, for ActMaster
-	Period    time.Duration // lease period, or the longest period granted for ActRestart
+	Instance  Instance // instance that the action applies to, if any
+	ValueHash uint64   // hash of the value, if the action involves one
+	From      Seat     // peer involved in the action, if any
+	Round     uint64   // heartbeat round, for lease actions
+	Quorum    SeatSet  // voters whose promises elected the master, for ActMaster
+	// Period is the lease period. For ActRestart, it is the longest period that the node has ever
+	// granted.
+	Period time.Duration
 	// Promised, Commit and Role are the node's state after the action.
 	Promised Ballot
 	Commit   Instance
@@ -86,7 +88,8 @@ func (r Role) String() string { return roleNames[r] }
 // before the first Step.
 func (n *Node) Restarted() []Event {
 	e := Event{Promised: n.acceptor.promised, Commit: n.learner.commit, Role: n.proposer.role, Period: n.lease.longestPeriod}
-	// For ActRestart, Round is 0 if the node has never granted a lease.
+	// A restart event uses Round to indicate whether the node has ever granted a lease (0 if it has
+	// not).
 	e.Action = ActRestart
 	e.Round = uint64(n.lease.longestPeriod)
 	events := []Event{e}

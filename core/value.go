@@ -24,8 +24,9 @@ const (
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
 	// master's ballot: round u64, member u32.
 	KindBarrier byte = 2
-	// KindCheckpoint is a freeze point, at which every node starts a checkpoint. The payload is a
-	// u64 serial number that only serves to distinguish freeze points.
+	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
+	// freeze point. The payload is a u64 serial number that only serves to distinguish these
+	// entries.
 	KindCheckpoint byte = 3
 	// KindLocality contains a Waiver, which exempts a datacentre from the locality quorum rule or
 	// ends the exemption (see locality.go).
@@ -54,10 +55,10 @@ const (
 	// MaxBatchBytes limits the total size of the updates in a batch that has more than one update.
 	MaxBatchBytes = 4 << 20
 	MaxValueBytes = 48 << 20
-	// MaxFlightBytes limits the total size of the values that are proposed but not yet chosen,
-	// unless there is only one such value or a waiver is waiting. After a failover, these values
-	// must fit in one Promise message, and the new master must be able to propose them again within
-	// a lease period.
+	// MaxFlightBytes limits the total size of the values that are proposed but not yet chosen.
+	// After a failover, these values must fit in one Promise message, and the new master must be
+	// able to propose them again within a lease period. The limit does not apply to a single value,
+	// or while an entry that exempts a datacentre from the quorum is queued.
 	MaxFlightBytes = 9 << 20
 )
 
@@ -138,17 +139,17 @@ func (v Value) Updates() ([][]byte, error) {
 	switch v[0] {
 	case KindBarrier:
 		if len(v) != 13 {
-			return nil, fmt.Errorf("%w: barrier of %d bytes", errValue, len(v))
+			return nil, fmt.Errorf("%w: barrier entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindCheckpoint:
 		if len(v) != 9 {
-			return nil, fmt.Errorf("%w: freeze point of %d bytes", errValue, len(v))
+			return nil, fmt.Errorf("%w: checkpoint entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindLocality:
 		if len(v) > 1+MaxSettingBytes {
-			return nil, fmt.Errorf("%w: waiver of %d bytes", errValue, len(v))
+			return nil, fmt.Errorf("%w: datacentre waiver entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindVersion:
@@ -161,7 +162,7 @@ func (v Value) Updates() ([][]byte, error) {
 		return nil, err
 	case KindNoop:
 		if len(v) != 1 {
-			return nil, fmt.Errorf("%w: no-op of %d bytes", errValue, len(v))
+			return nil, fmt.Errorf("%w: no-op entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
 	case KindBatch, KindBatch2, KindBatch5:
@@ -173,7 +174,7 @@ func (v Value) Updates() ([][]byte, error) {
 
 func batchUpdates(b []byte) ([][]byte, error) {
 	if len(b) < 4 {
-		return nil, fmt.Errorf("%w: batch of %d bytes", errValue, len(b))
+		return nil, fmt.Errorf("%w: batch of %d bytes is too short for its header", errValue, len(b))
 	}
 	n := binary.LittleEndian.Uint32(b)
 	b = b[4:]

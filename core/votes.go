@@ -12,13 +12,16 @@ type Vote uint8
 
 // The voting states of a node.
 const (
-	VoteUnknown   Vote = iota // there is no recent information about the node
-	VoteCounts                // the node is able to vote
-	VoteNone                  // the node is not a voter, or the cluster is not bootstrapped
-	VoteNewDisk               // the voter's disk was wiped or replaced
-	VoteForgotten             // the voter's disk was rolled back and has lost promises
-	VoteDamaged               // the voter's log is corrupt and has not been repaired yet
-	VoteRetired               // the disk lost its vote to a replacement and must be promoted again
+	VoteUnknown Vote = iota // there is no recent information about the node
+	VoteCounts              // the node is able to vote
+	// VoteNone means that the node is not a voter, or that the cluster is not bootstrapped.
+	VoteNone
+	VoteNewDisk   // the voter's disk was wiped or replaced
+	VoteForgotten // the voter's disk was rolled back and has lost promises
+	VoteDamaged   // the voter's log is corrupt and has not been repaired yet
+	// VoteRetired means that a replacement disk has taken over this disk's vote. Only an operator
+	// can give the vote back.
+	VoteRetired
 )
 
 var voteNames = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
@@ -29,8 +32,8 @@ func (v Vote) String() string { return voteNames[v] }
 // Lost reports whether v describes a voter that is currently unable to vote.
 func (v Vote) Lost() bool { return v >= VoteNewDisk }
 
-// peerVote is the last observed voting state of a peer. A state that indicates a lost vote expires
-// at until.
+// peerVote is the last observed voting state of a peer. An observation that the peer cannot vote is
+// valid only for a limited time.
 type peerVote struct {
 	vote  Vote
 	until Time
@@ -99,7 +102,7 @@ func (n *Node) noteVote(env *Envelope) {
 	}
 	if n.fromVoter(env) {
 		n.learner.peers[env.From].voterSeenAt = n.now
-		if env.Epoch != n.members.Epoch { // the sender may have a different member ID in that epoch
+		if env.Epoch != n.members.Epoch { // the sender may have another member ID under its own membership
 			return
 		}
 	}
@@ -110,7 +113,7 @@ func (n *Node) noteVote(env *Envelope) {
 		vote = m.Reason.vote()
 	case *PreVoteGranted, *Promise, *Accepted, *HeartbeatReply, *Accept, *Heartbeat, *Prepare:
 		vote = VoteCounts
-	default: // other messages are also sent by nodes that cannot vote
+	default: // other message kinds do not show whether the sender can vote
 	}
 	if v != nil && v.Incarnation != env.FromInc {
 		vote = VoteNewDisk
@@ -137,7 +140,7 @@ func (r Refusal) vote() Vote {
 // sendVoteStatus notifies a peer that this node has lost or regained the ability to vote. The
 // notification is a Nack with a zero ballot.
 func (n *Node) sendVoteStatus(to Seat) {
-	if n.identity.member != 0 { // peers can recognize a non-voter by its incarnation
+	if n.identity.member != 0 { // a non-voter sends nothing, because peers recognize it by its disk ID
 		n.send(to, &Nack{Reason: max(RefusedPromised, n.refusal(n.nextBallot())), Promised: n.acceptor.promised, Commit: n.learner.commit})
 	}
 }

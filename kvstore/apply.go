@@ -66,9 +66,10 @@ func (s *Store) failure(i core.Instance) error {
 	return nil
 }
 
-// freezeIfMemtableFull freezes the mutable memtable early if it has reached either checkpoint limit
-// divided by Options.MemtablesPerPoint. Nodes with little memory use this to keep their memtables
-// small. It does nothing if that option is 1, the store has no file, or a checkpoint is pending.
+// freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables
+// small on nodes with little memory. It freezes the mutable memtable once it reaches its share
+// (1/Options.MemtablesPerPoint) of the entry limit or byte limit. It does nothing if that option is
+// 1, the store has no file, or a checkpoint is pending.
 func (s *Store) freezeIfMemtableFull() {
 	c := &s.counters
 	n := s.opts.MemtablesPerPoint
@@ -78,8 +79,8 @@ func (s *Store) freezeIfMemtableFull() {
 	}
 }
 
-// execute executes the value of instance i and adds it to the apply chain. It returns the results,
-// if wanted is true, and the number of updates.
+// execute executes the value of instance i and adds it to the running hash of applied instances. It
+// returns the number of updates and, if wanted is true, their results.
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
 	s.txn.calls.beginInstance(v)
 	updates, err := v.Updates()
@@ -128,9 +129,12 @@ func (s *Store) executeUpdate(encoded []byte) outcome {
 	return s.executeAs(command.Caller(u))
 }
 
-// countWrites adds a batch of updates to the write counters. Control entries are not counted. A
-// batch counts as at least one entry per update, and as at least its encoded length, because the
-// log grows even if the store does not and can be truncated only after a checkpoint.
+// countWrites adds a batch of updates to the counters that trigger checkpoints. Control entries are
+// not counted.
+//
+// Updates that write nothing still grow the log, which can be truncated only after a checkpoint. A
+// batch therefore counts as at least one entry per update, and as at least its encoded length in
+// bytes.
 func (s *Store) countWrites(v core.Value, updates int) {
 	if updates == 0 {
 		return
@@ -144,12 +148,13 @@ func (s *Store) countWrites(v core.Value, updates int) {
 	c.memtableBytes += bytes
 }
 
-// chainDigestEvery is the interval, in instances, at which the apply chain is recorded for
-// comparison with other nodes. It is also recorded at every freeze point.
+// chainDigestEvery is the number of instances between two samples of the apply chain, the running
+// hash that nodes compare to detect divergence. A sample is also taken at every cluster-wide
+// checkpoint.
 const chainDigestEvery = 1024
 
-// maxChainDigests limits the number of apply chain digests that are buffered until the next call to
-// Digests. The oldest are dropped first.
+// maxChainDigests is the maximum number of samples of the apply chain hash that are buffered until
+// the next call to Digests. The oldest are dropped first.
 const maxChainDigests = 64
 
 func (s *Store) recordChainDigest() {
@@ -169,9 +174,10 @@ func (s *Store) isFreezePoint(v core.Value) bool {
 	return s.counters.entries >= s.opts.CheckpointEntries || s.counters.bytes >= s.opts.CheckpointBytes
 }
 
-// onFreezePoint resets the write counters and freezes the mutable memtable. A node that is still
-// writing its previous checkpoint skips the freeze. It resets the counters nevertheless, so that
-// its next freeze point matches that of the other nodes.
+// onFreezePoint is called at each instance where all nodes are due to checkpoint. It resets the
+// write counters and freezes the mutable memtable. If the previous checkpoint is still being
+// written, it only resets the counters, so that this node stays on the same checkpoint schedule as
+// the others.
 func (s *Store) onFreezePoint() {
 	s.counters.entries = 0
 	s.counters.bytes = 0
@@ -206,13 +212,13 @@ func (s *Store) freeze(point bool) {
 // spaceCheckEvery is the number of entries written between two checks of the free disk space.
 const spaceCheckEvery = 1024
 
-// freezeIfSpaceLow starts a checkpoint early, as soon as the free disk space is less than twice the
-// worst-case size of a checkpoint of the mutable memtable. Space for two checkpoints is needed
-// because freed pages can be reused only two checkpoints later. If a checkpoint is already pending,
-// it only sets spaceLow, which makes updates wait.
+// freezeIfSpaceLow starts a checkpoint early when the disk is nearly full. Even a delete needs up
+// to one page of space, so without an early checkpoint the deletes that are meant to free the disk
+// could never be written.
 //
-// Even a delete needs space, up to one page. Without the early checkpoint, the deletes that are
-// meant to free a nearly full disk could never be written.
+// Space is low if the disk cannot hold two worst-case checkpoints of the mutable memtable. Two are
+// needed because freed pages can be reused only two checkpoints later. If a checkpoint is already
+// pending, freezeIfSpaceLow only sets spaceLow, which makes updates wait.
 func (s *Store) freezeIfSpaceLow() {
 	b := s.base.p.Load()
 	c := &s.counters
@@ -230,7 +236,8 @@ func (s *Store) freezeIfSpaceLow() {
 // Applied implements core.StateMachine.
 func (s *Store) Applied() core.Instance { return s.applied }
 
-// Chain returns the apply chain after the last Apply. It must not be called during Apply.
+// Chain returns the running hash of all applied instances and their results. It must not be called
+// during Apply.
 func (s *Store) Chain() Chain { return s.chain.value }
 
 // History returns the changes made by the most recent instances. It may include instances that the

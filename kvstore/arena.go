@@ -10,7 +10,7 @@ type arena struct {
 	keys      slab
 	values    valueBlocks
 	used      int // bytes used in the current block
-	block     int // index of the current block in values
+	block     int // index of the current block in arena.values
 	blockSize int // size of the current block, or 0 if none is allocated
 }
 
@@ -31,8 +31,9 @@ func (a *arena) store(value []byte) entry {
 	return e
 }
 
-// slab is a bump allocator for the keys of a memtable, or for the keys and values that one range
-// scan copies from the tree. A single live copy keeps its whole block from being garbage collected.
+// slab is a bump allocator. It holds either the keys of a memtable, or the keys and values that a
+// range scan copies from the tree. A block cannot be garbage collected while any slice of it is in
+// use.
 type slab struct {
 	keys      strings.Builder
 	values    []byte

@@ -30,19 +30,23 @@ type immutableMemtable struct {
 	// embedded memtable is set, not the metadata or the write counters.
 	mvcc *immutableMemtable
 
-	writtenEntries, writtenBytes uint64 // totals written to this memtable
+	writtenEntries, writtenBytes uint64 // total entries and bytes written to this memtable
 
-	// netKeySums caches range sums of entry.netKeys. Only the apply job uses it.
+	// netKeySums caches the net number of keys that each range of entries adds, to speed up
+	// counting keys by prefix. Only the goroutine that runs Apply uses it.
 	netKeySums rangeSums[entry]
-	// hiddenKeySums caches range sums of prefixTombstone.hiddenKeys. Only the apply job uses it.
+	// hiddenKeySums caches the number of keys that each range of prefix tombstones hides, to speed
+	// up counting keys by prefix. Only the goroutine that runs Apply uses it.
 	hiddenKeySums rangeSums[prefixTombstone]
 
-	progress     atomic.Uint32       // checkpoint progress, from 0 to progressScale
-	netKeysCache atomic.Pointer[int] // nil until cachedNetKeys has succeeded
+	progress atomic.Uint32 // checkpoint progress, from 0 to progressScale
+	// netKeysCache is the cached net change in the key count, or nil if it has not been computed
+	// yet.
+	netKeysCache atomic.Pointer[int]
 }
 
-// file is an open store file with a count of its readers. After a snapshot has replaced the file,
-// it is closed once the count reaches zero.
+// file is a reference-counted open store file. A file that has been replaced by a snapshot is
+// closed when its last reader releases it.
 type file struct {
 	tree  *tree.Tree
 	views atomic.Int64
@@ -70,8 +74,8 @@ func (b *base) release() {
 	b.file.views.Add(-1)
 }
 
-// atomicBase holds the current base. The apply job installs the immutable memtable and the event
-// loop replaces the tree. Both use compare-and-swap, so neither blocks the other.
+// atomicBase holds the current base. Apply updates it when freezing a memtable, and the event loop
+// updates it when a checkpoint completes. Both use compare-and-swap, so neither blocks the other.
 type atomicBase struct{ p atomic.Pointer[base] }
 
 // acquire retains and returns the current base. The caller must release it.
@@ -116,8 +120,9 @@ func (b *base) keyCountBounds() (lo, hi int) {
 	return lo + imm.keyDelta, lo + imm.keyDelta + imm.unresolved
 }
 
-// ascendingLookup returns a function that checks whether a key exists in the base. It is optimized
-// for keys in ascending order, because it keeps the pages on the path to the previous key.
+// ascendingLookup returns a function that checks whether a key exists in the base. The function
+// keeps the pages from its previous lookup, so it is fastest when called with keys in ascending
+// order.
 func (b *base) ascendingLookup() lookup {
 	below := b.treeLookup()
 	return func(key string) (bool, error) {
@@ -207,7 +212,7 @@ func (b *base) findWith(find treeFind, key string) (v tree.Value, found bool, er
 	return find(b.root, key)
 }
 
-// findOver looks up key in m and then in the underlying base b.
+// findOver looks up key in the memtable m, and then in the older state b that m overlays.
 func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool, err error) {
 	return m.findWith((*tree.Root).Find, b, key)
 }

@@ -29,8 +29,9 @@ func (s *Store) Keep(cluster core.Incarnation) error {
 	return o.file.tree.Sync()
 }
 
-// Bind implements core.StateMachine. If Keep allowed the store to move to a new log directory, the
-// store file records the new directory at its next checkpoint.
+// Bind implements core.StateMachine. It associates the store with a log directory. Moving to a
+// different directory requires a successful call to Keep, and is recorded in the store file at the
+// next checkpoint.
 func (s *Store) Bind(incarnation core.Incarnation) error {
 	o := &s.owner
 	if o.file != nil && o.incarnation != incarnation && !o.mayRebind {

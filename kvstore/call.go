@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// keySpace gives a user function access to the state as the current update sees it. It is
-// implemented by txn.
+// keySpace is the interface through which a user function reads and writes keys, including the
+// uncommitted writes of the current update. It is implemented by txn.
 type keySpace interface {
 	find(key string) (v tree.Value, found bool)
 	read(v *tree.Value) []byte
@@ -24,14 +24,16 @@ type keySpace interface {
 // calls executes the user function calls of a transaction.
 type calls struct {
 	functions command.Functions
-	// checked is true if the current batch uses a format in which the master has verified that all
-	// called functions exist, and in which calls are limited to command.MaxCallBytes. Batches in
-	// older formats must be replayed without these rules, as they were originally executed.
+	// checked is true if the current batch has a format that guarantees two things: the master has
+	// verified that the called functions exist, and calls are limited to command.MaxCallBytes.
+	// Batches in older formats must be replayed without these rules, as they were originally
+	// executed.
 	checked bool
-	// bytesLeft is the part of command.MaxCallBytes that the current update has not used yet.
+	// bytesLeft is the number of bytes that the user functions of the current update may still read
+	// or write (see command.MaxCallBytes).
 	bytesLeft int64
-	// missing is set if a called function is not registered in this binary. The store must then
-	// stop.
+	// missing is the error for a call to a function that is not registered in this binary, or nil.
+	// If it is set, the store must stop.
 	missing *core.MissingFunctionError
 }
 
@@ -54,9 +56,9 @@ func (c *calls) charge(bytes int) bool {
 	return c.bytesLeft >= 0
 }
 
-// execute calls a user function. If the call exceeds the byte budget, it fails regardless of the
-// function's result, because the function may have recovered from the panic that was meant to abort
-// it.
+// execute calls a user function. A call that exceeds the byte budget is aborted by a panic. Because
+// the function could recover from that panic, such a call fails regardless of what the function
+// returns.
 func (c *calls) execute(keys keySpace, u command.UserFunction) command.Result {
 	fn := c.functions[u.Name]
 	if fn == nil {
@@ -109,9 +111,9 @@ func failedCall(err error) command.Result {
 	return command.Failed(command.CodeUserFunctionFailure, err.Error())
 }
 
-// panicText describes a panic value. For a value that is neither an error nor a string, it reports
-// only the type, because the value could contain memory addresses. The text is hashed into the
-// apply chain, so it must be the same on every node.
+// panicText describes a panic value. The text must be the same on every node, because nodes compare
+// hashes of their results. A value other than an error or a string could contain memory addresses,
+// so only its type is reported.
 func panicText(p any) string {
 	switch p := p.(type) {
 	case error:

@@ -21,8 +21,8 @@ type checkpoint struct {
 // slice is a bounded unit of checkpoint work.
 type slice struct {
 	tree *tree.Checkpoint
-	// err is the result of Run. A non-nil error ends the checkpoint and is then returned by
-	// Tree.Finish.
+	// err is the result of Run. An error ends the checkpoint, and Tree.Finish returns the same
+	// error.
 	err error
 }
 
@@ -76,8 +76,8 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
-// Full implements core.StateMachine. It reports whether the mutable memtable is growing faster than
-// the immutable memtable is being checkpointed.
+// Full implements core.StateMachine. It reports whether updates must wait for the pending
+// checkpoint.
 //
 // The mutable memtable may grow freely to half of its limit, and beyond that only in proportion to
 // the checkpoint's progress. A slow checkpoint therefore throttles updates instead of stalling
@@ -169,8 +169,8 @@ func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree
 	return t.Begin(state, changes{&m.memtable})
 }
 
-// FinishSlice implements core.StateMachine. After disk.ErrFull, the immutable memtable is kept and
-// the next slice restarts the checkpoint.
+// FinishSlice implements core.StateMachine. If the disk is full, the immutable memtable is kept and
+// the next call to NextSlice restarts the checkpoint.
 func (s *Store) FinishSlice(done core.Slice) error {
 	o := &s.owner
 	if !o.sliceRunning {
@@ -221,8 +221,9 @@ func (s *Store) publishCheckpoint(c *checkpoint) {
 	}
 }
 
-// assertSameKeyCount panics if next cannot have the same number of keys as b. This stops the node
-// before it serves reads from a checkpoint that has lost or gained keys.
+// assertSameKeyCount panics if the key counts before and after a checkpoint (b and next) are known
+// to differ. This stops the node before it serves reads from a checkpoint that has lost or gained
+// keys.
 func assertSameKeyCount(b, next *base) {
 	lo, hi := b.keyCountBounds()
 	if from, to := next.keyCountBounds(); from < lo || to > hi {
@@ -230,8 +231,8 @@ func assertSameKeyCount(b, next *base) {
 	}
 }
 
-// recordContentDigest saves the content digest of a completed checkpoint if it was taken at a
-// freeze point, where other nodes have a digest to compare it with.
+// recordContentDigest saves the content digest of a completed checkpoint for comparison with other
+// nodes. It ignores local checkpoints, because other nodes have no digest for the same instance.
 func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 	if !m.meta.atFreezePoint {
 		return

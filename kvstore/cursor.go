@@ -15,13 +15,13 @@ type cursor struct {
 	memtableCount int               // number of elements of memtables in use
 	tree          treeCursor
 	descending    bool
-	// current is the index of the input that holds the current key. The value memtableCount denotes
-	// the tree, and -1 means that the cursor is not positioned at a key.
+	// current identifies the input that holds the current key. It is an index into memtables, or
+	// memtableCount for the tree, or -1 if the cursor is not positioned at a key.
 	current int
 	// knownEmpty, if not nil, caches ranges without live keys. Ascending scans use and extend it.
 	knownEmpty *emptyRanges
-	// reserve, if not nil, is called with ReserveLongScan after every LongScanEntries skipped
-	// entries. The scan ends if it returns false.
+	// reserve is an optional callback that can cancel a long scan by returning false. It is called
+	// with ReserveLongScan each time the cursor has skipped LongScanEntries deleted entries.
 	reserve func(bytes int) bool
 }
 
@@ -138,10 +138,10 @@ func (c *cursor) skipInvisible() {
 	}
 }
 
-// A query signals that it is long-running by passing ReserveLongScan, instead of a size in bytes,
-// to the reserve callback of View.QueryWithin. It does so after every LongScanEntries consecutive
-// deleted entries that it skips, and before a key count that must look up more than LongScanEntries
-// keys of the mutable memtable.
+// These constants let the caller of View.QueryWithin detect a long-running query. Such a query
+// calls the reserve callback with ReserveLongScan instead of a size in bytes. This happens each
+// time a scan skips LongScanEntries consecutive deleted entries. It also happens before a key count
+// that must look up more than LongScanEntries keys of the mutable memtable.
 const (
 	LongScanEntries = 1000
 	ReserveLongScan = -1
@@ -184,7 +184,7 @@ func (c *cursor) peekKey() (key string, some bool) {
 	}
 }
 
-// skipTo moves all inputs forward to the given bound. An open bound exhausts them.
+// skipTo moves all inputs forward to the given bound, or to their end if it is unbounded.
 func (c *cursor) skipTo(to tree.Bound) {
 	for i := range c.memtableCount {
 		c.memtables[i].ok = false
@@ -221,8 +221,8 @@ func (c *cursor) resolveOrSkip() bool {
 	return false
 }
 
-// nearest returns the index of the input whose key comes first in the direction of the scan, using
-// the same numbering as cursor.current. Ties go to the newest input.
+// nearest returns the index of the input whose key comes first in the direction of the scan. The
+// tree is numbered after the memtables. Ties go to the newest input.
 func (c *cursor) nearest() int {
 	best := -1
 	for i := range c.memtableCount {
@@ -421,9 +421,9 @@ func seekLast(c *cursor, high command.Bound) {
 // key and value.
 const listItemOverhead = 48
 
-// visitor receives the entries of a scan. For each entry, reserve is called with its size, and then
-// fn is called with the entry, whose value may not have been read from the file yet. The scan ends
-// when either function returns false.
+// visitor holds the callbacks of a scan. For each entry, the scan calls reserve with the entry's
+// size and then passes the entry to fn. A large value has not been read from the file at that
+// point. The scan ends when either callback returns false.
 type visitor struct {
 	reserve func(bytes int) bool // nil if memory is not limited
 	fn      func(key string, value tree.Value) bool
@@ -466,7 +466,7 @@ func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor
 	return walkKeys(&c, low.AdmitsAsLower, limit, r.boundTo(&c))
 }
 
-// boundTo returns a callback for walkKeys that visits the current entry of c.
+// boundTo returns a callback for walkKeys that passes the current entry of c to the visitor.
 func (r visitor) boundTo(c *cursor) func(string) bool {
 	return func(key string) bool {
 		v := c.value()

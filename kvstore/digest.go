@@ -14,9 +14,9 @@ import (
 // empty store is zero.
 type Digest = tree.Digest
 
-// contentSum returns the content digest in the form that nodes exchange: a hash of the key count, d
-// and rest. The rest argument contains the totals of the MVCC tree, if there is one, followed by
-// the encoded policy, if there are users.
+// contentSum returns the content digest in the form that nodes exchange. It hashes the key count,
+// the digest d of the native keys, and the remaining state in rest. The remaining state is the key
+// count and digest of the MVCC tree, if any, followed by the encoded access policy, if any.
 func contentSum(keys uint64, d Digest, rest []byte) [16]byte {
 	sum := sha256.Sum256(append(appendTotals(nil, tree.Totals{Keys: keys, Sum: d}), rest...))
 	return [16]byte(sum[:16])
@@ -45,7 +45,8 @@ func contentDigest(root *tree.Root) core.Digest {
 	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), rest)}
 }
 
-// maxScratch is a size in bytes that exceeds chainBuffer. Only tests use it, to build large values.
+// maxScratch is the size, in bytes, that tests use to build values larger than the hash buffer
+// (chainBuffer).
 const maxScratch = 64 << 10
 
 // chainBuffer is the number of bytes that are buffered before they are hashed. A larger buffer does
@@ -58,7 +59,7 @@ type Chain [sha256.Size]byte
 // String returns the full hash in hexadecimal.
 func (c Chain) String() string { return hex.EncodeToString(c[:]) }
 
-// digest converts c, the apply chain after instance i, to the form that nodes exchange.
+// digest converts the running hash c, taken after instance i, to the form that nodes exchange.
 func (c Chain) digest(i core.Instance) core.Digest {
 	return core.Digest{Instance: i, Kind: core.DigestChain, Sum: [16]byte(c[:16])}
 }
@@ -97,8 +98,8 @@ func (c *chainHasher) begin(i core.Instance, updates int) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(updates))
 }
 
-// hashUpdate hashes an update and its outcome. If whole is true, it includes value, which holds the
-// bytes returned by the update. Otherwise it includes only their length.
+// hashUpdate hashes an update and its outcome. The value argument is the value that the update
+// returned. Its bytes are hashed if whole is true, and only its length otherwise.
 func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, value []byte, whole bool) {
 	c.hashBytes(update)
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(o.Code))
@@ -115,13 +116,13 @@ func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, valu
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, uint64(o.Count))
 }
 
-// maxChainedText is the maximum length, in bytes, of a failure message in the apply chain before
-// cluster version 2.
+// maxChainedText is the maximum number of bytes of a failure message that are hashed for a batch
+// written before cluster version 2.
 const maxChainedText = 1 << 20
 
-// chainsValues reports whether the apply chain includes the result values and long failure messages
-// of a batch, as it did before cluster version 2. This depends on the batch's own format rather
-// than the current cluster version, so that a replay produces the same hash on every node.
+// chainsValues reports whether the result values and long failure messages of a batch are hashed in
+// full, as they were before cluster version 2. The answer depends on the batch's format rather than
+// the current cluster version, so that a replay produces the same hash on every node.
 func chainsValues(batch core.Value) bool { return batch.Kind() == core.KindBatch }
 
 // hashBytes hashes b, preceded by its length. A large b bypasses the buffer. The buffer always

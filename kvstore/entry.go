@@ -10,16 +10,16 @@ type entry uint64
 const (
 	// entryPresent is set in every entry, so that no entry is zero.
 	entryPresent entry = 1 << iota
-	// entryDeleted marks a tombstone for a key that exists in the underlying state.
+	// entryDeleted marks a tombstone, which hides a key in the older state underneath the memtable.
 	entryDeleted
-	// entryShadows is set if the key is known to exist in the underlying state as well, and no
-	// prefix tombstone hides it there.
+	// entryShadows is set if the entry is known to override a live key in the older state
+	// underneath the memtable. A key that is hidden by a prefix tombstone is not live.
 	entryShadows
-	// entryUnresolved is set if the key has not been looked up in the underlying state, so it is
-	// unknown whether the entry adds a key or overwrites one.
+	// entryUnresolved is set if it is unknown whether the entry adds a key or overwrites one,
+	// because the key has not been looked up in the older state underneath the memtable.
 	entryUnresolved
-	// entryWholeBlock is set if the value occupies a whole block. The length and offset bits are
-	// then unused.
+	// entryWholeBlock is set if the value occupies a whole arena block. The entry's length and
+	// offset bits are then unused.
 	entryWholeBlock
 )
 

@@ -128,7 +128,7 @@ type export struct {
 	root        *tree.Root
 	file        *file
 	manifest    manifest
-	failedReads *atomic.Uint64 // points to Store.failedReads
+	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
 }
 
 // Export implements core.StateMachine.
@@ -260,8 +260,9 @@ func eachEntry(b []byte, fn func(key string, value []byte) error) error {
 	return nil
 }
 
-// checkChunk verifies that a chunk is well formed and that its keys are in ascending order. If some
-// is true, the keys must also be greater than last.
+// checkChunk verifies that a snapshot chunk is well formed and that its keys are in ascending
+// order. The some argument is true if there is a previous key, last, which all keys must then
+// follow.
 func checkChunk(b []byte, last string, some bool) error {
 	return eachEntry(b, func(key string, _ []byte) error {
 		if some && key <= last {

@@ -15,7 +15,7 @@ type snapshotImport struct {
 	manifest manifest
 	builder  *tree.Builder
 	lastKey  string
-	begun    bool // true once lastKey is valid
+	begun    bool // true once at least one key has been imported
 	finished bool // true once the rename is durable
 }
 
@@ -116,8 +116,8 @@ func (s *Store) Adopt(i core.Import) error {
 	if err := s.load(t); err != nil {
 		return err
 	}
-	// Close the old file now, unless a reader still uses it, rather than at the next checkpoint
-	// slice, because it may use as much disk space as the new one.
+	// Close the old file now if no reader uses it. Waiting for the next checkpoint step would waste
+	// disk space, because the old file may be as large as the new one.
 	_ = s.closeRetired()
 	return nil
 }

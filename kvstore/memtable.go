@@ -39,15 +39,16 @@ type memtable struct {
 	entries entryMap
 	values  valueBlocks // storage for the values of the entries
 	cleared prefixMap
-	// keyDelta is the net change in the key count relative to the underlying state. It excludes the
-	// entries that are counted in unresolved.
+	// keyDelta is the number of keys that the memtable adds minus the number that it deletes. It
+	// excludes entries for which it is not yet known whether they add or overwrite a key.
 	keyDelta int
-	// shadowing is the number of entries, including tombstones, whose key is known to exist in the
-	// underlying state.
+	// shadowing is the number of entries, including tombstones, that are known to override a key in
+	// the older state underneath the memtable.
 	shadowing int
 	// tombstones is the number of entries that mark a deleted key.
 	tombstones int
-	// unresolved is the number of entries whose key has not been looked up in the underlying state.
+	// unresolved is the number of entries for which it is not yet known whether they add or
+	// overwrite a key.
 	unresolved int
 	// blobs is the number of values written that are too large to be stored inline in the tree,
 	// including values that have since been overwritten.
@@ -117,9 +118,9 @@ func (m *memtable) adjustCounts(e entry, by int) {
 	}
 }
 
-// entryCounts holds the same counters as memtable, restricted to the entries under one prefix.
-// foundBelow is the number of unresolved entries whose key turned out to exist in the underlying
-// state.
+// entryCounts holds the number of memtable entries of each kind under one prefix. The fields match
+// the counters in memtable. In addition, foundBelow counts the entries that had to be looked up and
+// turned out to overwrite a key.
 type entryCounts struct{ entries, shadowing, tombstones, unresolved, foundBelow int }
 
 // netKeys returns the net change in the key count: the number of keys added minus the number of
@@ -176,8 +177,7 @@ func (m *memtable) netKeys(below lookup) (int, error) {
 	return m.keyDelta + t.unresolved - t.foundBelow, err
 }
 
-// clearedBelow returns the number of underlying keys that are hidden by the prefix tombstones under
-// prefix.
+// clearedBelow returns the number of keys hidden by the prefix tombstones that start with prefix.
 func (m *memtable) clearedBelow(prefix string) int {
 	sum := 0
 	ascendPrefix(&m.cleared, prefix, func(_ string, c prefixTombstone) { sum += c.hiddenKeys })
@@ -190,8 +190,9 @@ func (m *memtable) countCleared(prefix string) (n int) {
 	return n
 }
 
-// unclearedBelow returns the number of underlying keys with the given prefix that no prefix
-// tombstone hides. The below argument is the total number of such keys, hidden or not.
+// unclearedBelow returns the number of keys with the given prefix that exist underneath the
+// memtable and are not hidden by a prefix tombstone. The below argument is their number including
+// the hidden ones.
 func (m *memtable) unclearedBelow(prefix string, below int) int {
 	if m.cleared.Len() == 0 {
 		return below
@@ -202,9 +203,9 @@ func (m *memtable) unclearedBelow(prefix string, below int) int {
 	return below - m.clearedBelow(prefix)
 }
 
-// clear deletes all keys with the given prefix and returns how many were deleted. The keys argument
-// is the number of such keys in the underlying state. These are hidden by a single prefix
-// tombstone, and the memtable's own entries with the prefix are removed.
+// clear deletes all keys with the given prefix and returns how many were deleted. It removes the
+// memtable's own entries, and hides the older keys underneath with a single prefix tombstone. The
+// keys argument is the number of those older keys.
 func (m *memtable) clear(prefix string, keys int, below lookup) (int, error) {
 	left := m.unclearedBelow(prefix, keys)
 	t, err := m.countEntries(prefix, below)

@@ -31,8 +31,8 @@ type meta struct {
 	// nodes checkpoint.
 	atFreezePoint  bool
 	chain          Chain
-	entries        uint64 // entries written since the last freeze point
-	bytes          uint64 // bytes written since the last freeze point
+	entries        uint64 // entries written since the last cluster-wide checkpoint
+	bytes          uint64 // bytes written since the last cluster-wide checkpoint
 	setting        []byte // encoded core.Setting, or nil if there is none
 	contentDigests []core.Digest
 }

@@ -6,23 +6,23 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// mutableMemtable is the memtable that updates write to. It overlays the base and is owned by the
-// apply job. It must count writes identically on every node, because the counts determine the
-// instances at which all nodes checkpoint.
+// mutableMemtable is the memtable that updates write to. It is not safe for concurrent use. It must
+// count writes identically on every node, because the counts determine the instances at which all
+// nodes checkpoint.
 type mutableMemtable struct {
 	memtable
-	base       *base       // retained while Apply runs, nil otherwise
-	published  *memtable   // clone shared by views, reset to nil by every write
+	base       *base       // older state underneath the memtable, non-nil only while Apply runs
+	published  *memtable   // read-only clone shared by views, reset to nil by every write
 	arena      arena       // storage for keys and values
-	knownEmpty emptyRanges // cached ranges without live keys in the memtable or the base
-	// err is the first error from reading the base. Once it is set, the state is invalid.
+	knownEmpty emptyRanges // cache of key ranges that contain no live keys
+	// err is the first error from reading the store file. Once it is set, the memtable is invalid.
 	err error
 
 	// changes records each effective write for watchers. It is nil for the memtable of the MVCC
 	// store.
 	changes *changefeed.Recorder
 
-	writtenEntries, writtenBytes int // totals for the instance that is being applied
+	writtenEntries, writtenBytes int // entries and bytes written by the instance that is being applied
 }
 
 func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
@@ -37,7 +37,7 @@ func (m *mutableMemtable) reset() {
 	m.arena = arena{}
 }
 
-// fail records a failed read of the base. Apply returns the first such error.
+// fail records an error from reading the store file. Apply returns the first such error.
 func (m *mutableMemtable) fail(err error) {
 	if m.err == nil {
 		m.err = err
@@ -88,7 +88,8 @@ func (m *mutableMemtable) has(key string) bool {
 	return m.hasBelow(key)
 }
 
-// hasBelow reports whether key exists in the base and is not hidden by a prefix tombstone.
+// hasBelow reports whether key exists in the older state underneath the memtable and is not hidden
+// by a prefix tombstone.
 func (m *mutableMemtable) hasBelow(key string) bool {
 	if m.covers(key) {
 		return false
@@ -100,9 +101,9 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 	return found
 }
 
-// set stores value under key. It copies both, because they would otherwise keep a large batch in
-// memory. To avoid a disk read, it does not look up the key in the base. If the key could exist
-// there, a new entry is marked as unresolved instead.
+// set stores a copy of key and value. Referencing the originals would keep their whole batch in
+// memory. To avoid a disk read, set does not check whether the key already exists underneath the
+// memtable. If it might, the new entry is marked entryUnresolved.
 func (m *mutableMemtable) set(key string, value []byte) {
 	m.published = nil
 	m.countWrite(len(key) + len(value))

@@ -13,8 +13,8 @@ import (
 // mutable memtable, an immutable memtable, and a tree, which is the second tree in the store file.
 // Both maps are frozen and checkpointed together.
 
-// second returns the base of the MVCC store: its immutable memtable and its tree. The result is
-// valid while b is retained.
+// second returns the MVCC store's counterpart of b, which consists of the MVCC immutable memtable
+// and tree. The result is valid while b is retained.
 func (b *base) second() *base {
 	second := &base{file: b.file}
 	if b.immutable != nil {
@@ -30,8 +30,8 @@ func (b *base) second() *base {
 type mapReader struct {
 	memtable    *memtable
 	base        *base
-	knownEmpty  *emptyRanges   // nil when reading from a view
-	failedReads *atomic.Uint64 // nil in the apply job, which counts failed reads itself
+	knownEmpty  *emptyRanges   // cache of key ranges without live keys, or nil when reading from a view
+	failedReads *atomic.Uint64 // counter of failed reads, or nil during Apply, which counts them itself
 	err         error
 }
 
@@ -93,8 +93,9 @@ func (r *mapReader) countInTree(from, to string) int {
 	return int(n)
 }
 
-// countOver returns the number of live keys in [from, to) when m is overlaid on the state described
-// by countBelow and below.
+// countOver returns the number of live keys in [from, to) in the memtable m combined with the older
+// state underneath it. The countBelow function counts keys in that older state, and below looks up
+// a single key in it.
 func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from, to string) int, below lookup) int {
 	n := countBelow(from, to)
 	first, covered := m.covering(from)
@@ -121,16 +122,17 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 }
 
 // mvccSpace gives updates read and write access to the MVCC store. It implements mvcc.Space and is
-// owned by the apply job.
+// not safe for concurrent use.
 type mvccSpace struct {
 	mapReader
 	mutable mutableMemtable
 	lessor  *lessor.Lessor
-	// used is true if the instance that is being applied has accessed the MVCC store. The base is
-	// set only while used is true.
+	// used is true if the instance that is being applied has accessed the MVCC store. The base
+	// fields are nil while it is false.
 	used bool
 
-	// resultBytes is the total size of the large results of the instance that is being applied.
+	// resultBytes is the total size of the large results returned so far by the current instance.
+	// It is checked against maxInstanceResults.
 	resultBytes int
 }
 
@@ -141,7 +143,8 @@ func newMVCCSpace(k *lessor.Lessor) *mvccSpace {
 	return s
 }
 
-// use attaches s to the MVCC part of b for the rest of the current instance, and returns s.
+// use prepares s for use by the current instance, with b as the state underneath its memtable. It
+// returns s.
 func (s *mvccSpace) use(b *base) *mvccSpace {
 	if !s.used {
 		s.base = b.second()

@@ -17,9 +17,10 @@ import (
 // be called exactly once.
 type Pending struct {
 	value tree.Value
-	// base is retained to pin the pages that hold the value. It is nil if the value is in memory.
+	// base is a reference to the checkpoint that holds the value, which keeps its pages from being
+	// reused. It is nil if the value is in memory.
 	base        *base
-	failedReads *atomic.Uint64 // points to Store.failedReads
+	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
 }
 
 // maxCopiedValue is the size, in bytes, of the largest value that is copied into a result
@@ -82,8 +83,7 @@ func (p *Pending) Release() {
 }
 
 // ResultOf converts a result returned by Apply to a command.Result. A *Pending is read and
-// released. An mvcc.Result is reduced to the summary that is hashed into the apply chain, with the
-// revision in Count.
+// released. An mvcc.Result is reduced to a summary, with the revision in Count.
 func ResultOf(result any) command.Result {
 	if p, isPending := result.(*Pending); isPending {
 		defer p.Release()

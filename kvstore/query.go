@@ -10,7 +10,7 @@ import (
 )
 
 // Query evaluates q against the view. Lists are ordered as documented in package command. The whole
-// query fails if it encounters a corrupt page or if the view's policy denies it to the caller.
+// query fails if it encounters a corrupt page or if the caller is not authorized.
 func (v *View) Query(q command.Query) command.QueryResult {
 	return v.QueryWithin(q, func(int) bool { return true })
 }
@@ -215,8 +215,9 @@ func (v *View) keys(first, last command.Bound, limit int32, reserve func(int) bo
 	return command.QueryResult{Keys: keys}, err
 }
 
-// When a result list reaches shortList items, its capacity is grown in one step to the query's
-// limit, but at most to longList. Most lists are either very short or reach their limit.
+// Most result lists are either very short or reach the query's limit. To avoid repeated
+// reallocation, a list that reaches shortList items grows directly to that limit, capped at
+// longList.
 const (
 	shortList = 16
 	longList  = 1024

@@ -17,7 +17,8 @@ const (
 	unknownSum = math.MinInt
 )
 
-// prefix returns the sum of value(key, v) over the entries of m whose keys have the given prefix.
+// prefix returns the sum of the value function over the entries of m whose keys have the given
+// prefix.
 func (s *rangeSums[V]) prefix(m sortedMap[V], prefix string, value func(string, V) int) (sum int) {
 	from := rank(m, prefix)
 	to := m.Len()
@@ -47,7 +48,7 @@ func (s *rangeSums[V]) block(m sortedMap[V], k int, value func(string, V) int) i
 	return s.blocks[k]
 }
 
-// sumOf returns the sum of value(key, v) over the entries with indexes in [from, to).
+// sumOf returns the sum of the value function over the entries of m with indexes in [from, to).
 func sumOf[V any](m sortedMap[V], from, to int, value func(string, V) int) (sum int) {
 	first, _, _ := m.GetAt(from)
 	m.Ascend(first, func(key string, v V) bool {

@@ -13,9 +13,10 @@ import (
 // argument is an encoded mvcc.Part. It requires the admin role on all keys, and enables the feature
 // "revisions".
 //
-// The store executes a restore itself, but the log carries it as a user function call because not
-// every binary of this protocol version supports it. This way the master rejects a restore while
-// any node lacks support, and such a node stops instead of continuing with a diverged state.
+// Not every binary of this protocol version supports restores. A restore is therefore logged as a
+// user function call, so that the checks for missing functions apply. The master rejects the
+// restore while any node lacks support. A node without support that finds one in the log stops
+// instead of diverging.
 const RestoreFunction = "arakoon.restore"
 
 // WithRestore returns a copy of functions that also contains RestoreFunction, so that a node admits
@@ -24,7 +25,7 @@ func WithRestore(functions command.Functions) command.Functions {
 	all := command.Functions{}
 	maps.Copy(all, functions)
 	all[RestoreFunction] = func(command.Tx, command.Option) (command.Option, error) {
-		// This text is hashed into the apply chain, so it must not change.
+		// This text must not change, because nodes compare hashes of their results.
 		return command.None, errors.New("it can't be a step of a sequence")
 	}
 	return all

@@ -18,17 +18,18 @@ var ErrRevisionsOff error = &command.Error{Code: command.CodeNotSupported,
 // These limits, in bytes, apply to all MVCC updates of one instance together. They are needed
 // because a short update can write or return many megabytes.
 const (
-	// Once an instance has written more than maxInstanceWrites, its remaining MVCC updates fail.
-	// All nodes must use the same limit, so it can change only with the cluster version.
+	// maxInstanceWrites is the number of bytes that one instance may write before its remaining
+	// MVCC updates fail. All nodes must use the same limit, so it can change only with the cluster
+	// version.
 	maxInstanceWrites = 256 << 20
-	// Once the large results of an instance exceed maxInstanceResults, further large results are
-	// dropped and their clients receive an error.
+	// maxInstanceResults limits the total size of the large MVCC results of one instance. Further
+	// large results are dropped, and their clients receive an error.
 	maxInstanceResults = 64 << 20
 )
 
-// ballotKey is an internal key in the MVCC map that sorts before all keys of package mvcc. Its
-// value is the highest ballot whose barrier (a new master's first log entry) has been applied since
-// the MVCC store was enabled.
+// ballotKey is the internal key under which the MVCC store records the ballot of the latest master.
+// The value is updated when a new master's first log entry (its barrier) is applied, and never
+// decreases. The key sorts before all keys of package mvcc.
 const ballotKey = "\x00ballot"
 
 // MVCC returns a reader for the MVCC store, or nil if the feature "revisions" is disabled. Each
@@ -58,12 +59,14 @@ func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 	return command.Errorf(command.CodeUnknownFailure, "this node cannot read its store: %v", r.Err())
 }
 
-// CheckLeases returns nil if user may use the leases in the request (see mvcc.LeasesUsed). Each
-// lease must either have no keys or have at least one key that user may write.
+// CheckLeases returns nil if user may use the leases in the request (see mvcc.LeasesUsed). This
+// prevents a user from attaching a key to the lease of another user's lock.
 //
-// This prevents another user from attaching a key to the lease of a lock. If such a key is attached
-// anyway, the lock's holder can still keep the lease alive. The node that receives the request
-// performs this check before submitting it. The check is not repeated when the update is applied.
+// A lease may be used if it has no keys, or if user may write at least one of its keys. One key
+// suffices so that a lock's holder can keep the lease alive even if another user did attach a key.
+//
+// The node that receives the request performs this check before submitting it. The check is not
+// repeated when the update is applied.
 func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
 	ids := mvcc.LeasesUsed(request)
 	for i := 0; v.mvcc != nil && i < len(ids) && denial == nil; i++ {
@@ -96,8 +99,8 @@ func MVCCResultOf(result any) (mvcc.Result, error) {
 	return mvcc.Result{}, ResultOf(result).Err()
 }
 
-// summaryOf returns the part of an MVCC result that is hashed into the apply chain. The rest of the
-// result is determined by the state.
+// summaryOf returns the part of an MVCC result that is hashed for comparison with other nodes. The
+// rest of the result is determined by the state.
 func summaryOf(r *mvcc.Result) command.Result {
 	summary := command.Result{Count: int(r.Revision)}
 	switch {
@@ -185,9 +188,9 @@ func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
 	return checkFootprint(policy, caller, mvcc.FootprintOf(space, request))
 }
 
-// checkFootprint checks that user has the roles required for the MVCC keys in f, and the admin role
-// on all keys if f.Admin or f.Master is set. Roles on key prefixes apply to the MVCC store in the
-// same way as to the native key space.
+// checkFootprint checks that user has the permissions listed in f. Roles on key prefixes apply to
+// the MVCC store in the same way as to the native key space. A request with f.Admin or f.Master set
+// requires the admin role on all keys.
 func checkFootprint(p *auth.Policy, user string, f mvcc.Footprint) error {
 	err := p.CheckUpdate(user, command.Nop{}) // fails if the user does not exist
 	if f.Admin || f.Master {
@@ -232,9 +235,9 @@ func resultBytes(r *mvcc.Result) (n int) {
 	return n
 }
 
-// endMVCCInstance finishes an instance for the MVCC store. It records the ballot if v is a barrier,
-// and adds the MVCC write counts and any read error to those of the native memtable. The native
-// memtable's base must still be retained.
+// endMVCCInstance performs the MVCC bookkeeping at the end of an instance. If v is a new master's
+// first log entry (barrier), it records the ballot. It also transfers the MVCC write counts and any
+// read error to the main memtable. The caller must not have released that memtable's base yet.
 func (s *Store) endMVCCInstance(v core.Value) {
 	space := s.mvcc
 	native := &s.txn.mutable
@@ -256,8 +259,8 @@ func (s *Store) endMVCCInstance(v core.Value) {
 	space.resultBytes = 0
 }
 
-// loadMVCC initializes the MVCC store from b and loads all leases into the lessor. b must not have
-// an immutable memtable.
+// loadMVCC initializes the MVCC store from the checkpoint in b and loads all leases into the
+// lessor. b must not have an immutable memtable.
 func (s *Store) loadMVCC(b *base) error {
 	if b.root == nil || !b.root.Meta().TwoTrees {
 		s.mvcc = nil

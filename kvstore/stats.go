@@ -11,7 +11,7 @@ import (
 
 // Stats holds statistics about a store, for status output and metrics.
 type Stats struct {
-	Tree  tree.Stats // zero if there is no store file
+	Tree  tree.Stats // statistics of the store file, or zero if there is none
 	Cache tree.CacheStats
 
 	MutableEntries, ImmutableEntries int // number of entries in each memtable
@@ -23,14 +23,14 @@ type Stats struct {
 	// FailedReads is the number of reads that failed on a corrupt or unreadable page.
 	FailedReads uint64
 
-	Checkpoints    int           // completed by this process, excluding maintenance
+	Checkpoints    int           // checkpoints completed by this process, excluding maintenance checkpoints
 	PagesWritten   int           // pages written by the checkpoints of this process
 	Checkpoint     core.Instance // instance of the newest checkpoint
 	Keys           uint64        // number of native keys in the newest checkpoint
 	Content        Digest        // content digest of the native keys in the newest checkpoint
 	ContentDigests []core.Digest // content digests of recent checkpoints, oldest first
 
-	MVCC mvcc.Counters // zero if the MVCC store is disabled
+	MVCC mvcc.Counters // counters of the MVCC store, or zero if it is disabled
 }
 
 // Bytes estimates how many bytes a scan of the whole store reads.
@@ -73,7 +73,7 @@ func entriesIn(m *memtable) int {
 
 // Progress returns the name of the running checkpoint task, the amount of work done, and the total
 // amount. The name is empty if no checkpoint is running. Progress must be called from the event
-// loop while no slice is running.
+// loop, and not between NextSlice and FinishSlice.
 func (s *Store) Progress() (task string, done, total uint64) {
 	switch r := s.owner.running; {
 	case r == nil:
@@ -93,7 +93,7 @@ func (s *Store) Progress() (task string, done, total uint64) {
 // exceed the file size. Branch pages and the free list are added to that.
 const (
 	pageBytes  = 4096
-	needBranch = 16      // allow one branch or free list page per this many other pages
+	needBranch = 16      // one extra branch or free list page is assumed per this many pages
 	needFixed  = 1 << 20 // fixed allowance in bytes
 )
 
@@ -123,9 +123,9 @@ func (s *Store) mutableSpace(fileBytes int64) int64 {
 	return checkpointSpace(fileBytes, s.counters.memtableBytes, s.Policy(), &s.txn.mutable.memtable, s.mvccMemtable())
 }
 
-// checkpointSpace returns an upper bound on the bytes that a checkpoint of the policy and the
-// memtables adds to a file of fileBytes. size is the number of bytes written to the memtables. Nil
-// memtables are ignored.
+// checkpointSpace returns an upper bound on how much a checkpoint of the memtables and the access
+// policy grows the store file, in bytes. fileBytes is the current size of the file, and size is the
+// number of bytes written to the memtables. Nil memtables are ignored.
 func checkpointSpace(fileBytes int64, size uint64, policy *auth.Policy, memtables ...*memtable) int64 {
 	var entries, blobs int64
 	for _, m := range memtables {

@@ -46,16 +46,16 @@ type Options struct {
 	// CheckpointBytes is the number of written bytes that triggers a checkpoint. Zero selects
 	// DefaultCheckpointBytes.
 	CheckpointBytes uint64
-	// MemtablesPerPoint splits the writes between two cluster-wide checkpoints (freeze points)
-	// across this many memtables, each with its own local checkpoint. A higher value saves memory
-	// and does not affect digests. Zero means 1.
+	// MemtablesPerPoint is the number of memtables that the writes between two cluster-wide
+	// checkpoints are split across. Each memtable is written in its own local checkpoint. A higher
+	// value saves memory and does not affect digests. Zero means 1.
 	MemtablesPerPoint uint64
 	// VacuumPages is the threshold for shrinking the file. Normally, the file shrinks when more
 	// than this many pages, and more than a quarter of the file, are free (see
 	// tree.Options.VacuumPages). Zero selects tree.DefaultVacuumPages.
 	VacuumPages int
-	// SlicePages is the approximate number of pages that one slice of checkpoint work writes. Zero
-	// means 256.
+	// SlicePages is the approximate number of pages that a checkpoint writes in one step
+	// (core.Slice). Zero means 256.
 	SlicePages int
 	// HistoryBytes limits the size of the recent changes that are kept for watchers. Zero selects
 	// DefaultHistoryBytes.
@@ -91,18 +91,18 @@ func (o *Options) tree() tree.Options {
 	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages}
 }
 
-// Store is the state machine of one node. It implements core.StateMachine, whose documentation
-// specifies which methods are called by the apply job, which are called by the owner (the node's
-// event loop), and which may run concurrently.
+// Store is the replicated state machine of one node. It is used by the node's event loop and by the
+// job that applies chosen values. See core.StateMachine for which of them may call each method, and
+// for which methods may run concurrently.
 type Store struct {
 	opts          Options
-	base          atomicBase // shared by the apply job and the event loop
+	base          atomicBase // newest checkpoint and immutable memtable, shared by Apply and the event loop
 	changes       *changefeed.Recorder
 	lessor        *lessor.Lessor
 	functionNames []string
 
-	// The following fields are owned by the apply job while it runs. The atomic fields may be read
-	// by any goroutine.
+	// While a job that applies chosen values is running, only that job may access the following
+	// fields. The exceptions are the atomic fields, which any goroutine may read.
 	applied      core.Instance
 	chain        chainHasher
 	txn          txn
@@ -110,7 +110,7 @@ type Store struct {
 	counters     counters
 	setting      atomic.Pointer[[]byte]
 	policy       atomic.Pointer[auth.Policy]
-	chainDigests []core.Digest // not yet returned by Digests
+	chainDigests []core.Digest // samples of the apply chain hash that Digests has not returned yet
 	applyErr     error         // sticky error returned by every later Apply
 	// spaceLow is true if, at the last check, the disk lacked the space for two checkpoints of the
 	// mutable memtable.
@@ -127,11 +127,12 @@ type counters struct {
 	entries, bytes uint64
 	// memtableEntries and memtableBytes count the writes to the current mutable memtable.
 	memtableEntries, memtableBytes uint64
-	// entriesAtSpaceCheck is the value of memtableEntries when free disk space was last checked.
+	// entriesAtSpaceCheck is the number of entries that had been written to the mutable memtable
+	// when free disk space was last checked.
 	entriesAtSpaceCheck uint64
 }
 
-// owner holds the state that is accessed only by the node's event loop, never by the apply job.
+// owner holds the state that only the node's event loop accesses. Apply never touches it.
 type owner struct {
 	file        *file   // nil if the store is in-memory or the file is not yet created
 	retired     []*file // replaced files that views may still read
@@ -139,7 +140,7 @@ type owner struct {
 	// mayRebind is set when Keep succeeds. It allows Bind to associate the store with a different
 	// log directory.
 	mayRebind         bool
-	contentDigests    []core.Digest // content digests of the most recent freeze points
+	contentDigests    []core.Digest // content digests of the most recent cluster-wide checkpoints
 	unreportedDigests []core.Digest // content digests not yet returned by Digests
 	running           *checkpoint
 	sliceRunning      bool  // true between NextSlice and FinishSlice

@@ -22,10 +22,11 @@ type txn struct {
 	atomic     bool        // true while a sequence or user function is running
 	writeSet   memtable    // uncommitted writes, empty unless atomic is true
 	knownEmpty emptyRanges // cached ranges deleted by the prefix tombstones in writeSet
-	// maxFailureText is the maximum length, in bytes, of a failure message in the apply chain.
+	// maxFailureText is the maximum number of bytes of a failure message that are hashed for
+	// comparison with other nodes.
 	maxFailureText int
-	// longFailureText, if not empty, is hashed into the apply chain instead of the failure message
-	// that is sent to the client, which is truncated at a lower limit.
+	// longFailureText is a longer version of the failure message that is sent to the client. If it
+	// is not empty, it is hashed for comparison with other nodes in place of that message.
 	longFailureText string
 }
 
@@ -34,16 +35,16 @@ type txn struct {
 type outcome struct {
 	command.Result
 	value tree.Value
-	some  bool // true if value is set
+	some  bool // true if the update returned a value
 	// mvccResult is the full result of an MVCC update. The embedded Result then holds only a
 	// summary.
 	mvccResult *mvcc.Result
-	// textUnchained excludes Message from the apply chain hash, so that its wording may differ
-	// between versions.
+	// textUnchained is true if Message is left out of the hash that nodes compare, so that its
+	// wording may differ between versions.
 	textUnchained bool
 }
 
-// chainedText returns the message of o that is hashed into the apply chain.
+// chainedText returns the failure message of o as it is hashed for comparison with other nodes.
 func (t *txn) chainedText(o *outcome) string {
 	if o.textUnchained {
 		return ""
@@ -231,8 +232,8 @@ func (t *txn) assertRange(u command.AssertRange) command.Result {
 }
 
 // keysBefore calls fn, in ascending order, for each key with the given prefix that existed before
-// the current sequence and has not been removed by one of its DeletePrefix steps. It stops early if
-// fn returns false.
+// the current sequence. It skips keys that the sequence has removed with DeletePrefix, and stops
+// early if fn returns false.
 func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 	c := newCursor(t.mutable.base, &t.mutable.memtable)
 	c.knownEmpty = &t.mutable.knownEmpty

@@ -43,7 +43,7 @@ func (s *Store) executeAs(caller string, u command.Update) outcome {
 }
 
 // policyOutcome converts err, which is nil or a *command.Error, to the outcome of an update. The
-// error message is excluded from the apply chain, so its wording may differ between versions.
+// message is left out of the hash that nodes compare, so its wording may differ between versions.
 func policyOutcome(err error) outcome {
 	var failure *command.Error
 	if !errors.As(err, &failure) {

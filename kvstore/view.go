@@ -24,7 +24,7 @@ type View struct {
 	chain       Chain
 	policy      *auth.Policy
 	refs        atomic.Int64
-	failedReads *atomic.Uint64 // points to Store.failedReads
+	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
 }
 
 // Retain implements core.View.
@@ -53,7 +53,7 @@ func (v *View) Release() {
 // Applied returns the last instance that is reflected in the view.
 func (v *View) Applied() core.Instance { return v.applied }
 
-// Chain returns the apply chain hash as of the view's last instance.
+// Chain returns the running hash of all instances in the view and their results.
 func (v *View) Chain() Chain { return v.chain }
 
 // KeyCount returns the number of keys. It must look up recently set keys in the tree to determine

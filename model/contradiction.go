@@ -6,15 +6,15 @@ import (
 	"sort"
 )
 
-// Contradiction narrows a Violation down to two operations. The operation later has the first
-// response that no order can explain. The operation earlier returned before later was called, and
-// this constraint causes the violation: the history would be linearizable if the two overlapped.
-// earlier is nil if the response was not valid at any earlier time either.
+// Contradiction narrows a linearizability violation down to two operations. The result later is the
+// first operation whose response no order can explain. The result earlier is an operation that
+// returned before later was called, such that the violation would disappear if the two overlapped.
+// It is nil if the response would not have been valid at any earlier time either.
 func (r Report) Contradiction() (earlier *Op, later Op) {
 	ended := known(r.Failed)
 	slices.SortStableFunc(ended, func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
 	unknown := slices.DeleteFunc(slices.Clone(r.Failed), func(op Op) bool { return !op.Unknown })
-	// Binary search is valid in both cases, because adding responses or delaying a call can only
+	// Both searches below can be binary, because adding responses or delaying a call can only
 	// reduce the set of valid orders.
 	last := sort.Search(len(ended)-1, func(k int) bool { return r.violated(asOf(ended, unknown, k)) })
 	later = ended[last]

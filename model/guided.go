@@ -35,11 +35,11 @@ func (c Checker) CheckWithLog(history []Op, order ChosenLog) (searched Report, l
 // unknown, and sorts first.
 type logPosition struct {
 	instance core.Instance
-	step     int // starts at 1
+	step     int // position within the instance, starting at 1
 }
 
-// queryStep is the step assigned to queries, which observe the effects of all updates in their
-// instance.
+// queryStep is the position of a query within its log instance. It sorts last, because a query
+// observes the effects of all updates in that instance.
 const queryStep = math.MaxInt
 
 func (p logPosition) compare(q logPosition) int {

@@ -24,7 +24,7 @@ func (c Checker) checkPartition(part []Op, r *Report) {
 	}
 	for i, ops := range [][]Op{known(part), plausible(part), part} {
 		if i > 0 && len(ops) == len(r.tried) {
-			continue // same operations as in the previous attempt
+			continue // skip this attempt, which would repeat the previous one
 		}
 		r.tried = ops
 		r.Verdict = c.search(operations(ops))
@@ -70,9 +70,9 @@ func known(part []Op) []Op {
 	return slices.DeleteFunc(slices.Clone(part), func(op Op) bool { return op.Unknown })
 }
 
-// plausible returns the operations with a known outcome, plus the updates with an unknown outcome
-// that either wrote a value that a client observed or may have done something other than write
-// values.
+// plausible returns the operations that are likely to be needed to explain a history. These include
+// all operations with a known outcome. An update with an unknown outcome is included if a client
+// observed a value that it writes, or if it may have effects other than writing values.
 func plausible(part []Op) []Op {
 	seen := map[string]bool{}
 	for _, op := range part {

@@ -46,7 +46,8 @@ type logChecker struct {
 	ops     []*operation
 	// at holds the operations with a known outcome, by instance. It is never iterated over.
 	at map[core.Instance][]*operation
-	// unknown holds the updates with an unknown outcome, by encoding. It is never iterated over.
+	// unknown holds the updates with an unknown outcome, keyed by their encoded form. It is never
+	// iterated over.
 	unknown  map[string][]*operation
 	interest command.Footprint
 	store    store
@@ -140,8 +141,9 @@ func (f *logChecker) steps(i core.Instance) ([]step, error) {
 	return steps, nil
 }
 
-// checkInstance checks the operations recorded at instance i against the steps executed in that
-// instance. It then assigns the unmatched steps to updates with an unknown outcome.
+// checkInstance checks the operations recorded at instance i against the updates that the log
+// executed in that instance. Any remaining log updates are matched to operations whose outcome is
+// unknown.
 func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 	for _, o := range f.at[i] {
 		if o.Query != nil {
@@ -171,9 +173,9 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 	return nil
 }
 
-// earliestUnassigned selects, among identical updates, the earliest call that has no step yet. If
-// any of the updates can match a step, so can the earliest. With several candidates the choice is
-// only a guess, which the linearizability search verifies.
+// earliestUnassigned picks the operation to match to a log update when several identical operations
+// qualify. It returns the earliest call that is still unmatched, because that call fits whenever
+// any of them does. The choice is only a guess, which the linearizability search verifies.
 func earliestUnassigned(equal []*operation) *operation {
 	first := equal[0]
 	for _, o := range equal {

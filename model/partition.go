@@ -34,11 +34,11 @@ func footprint(op Op) command.Footprint {
 	return command.Keys(op.Update)
 }
 
-// groups is a union-find structure that merges keys accessed by the same operation. A key that no
-// operation mentions explicitly is always absent, so a range is merged only with the mentioned keys
-// that it covers.
+// groups is a union-find structure that merges the keys accessed by the same operation. A range
+// covers only the keys that some operation names explicitly, because no other key can exist in the
+// store.
 type groups struct {
-	keys   []string // in ascending order
+	keys   []string // all keys that the operations name, in ascending order
 	parent []int    // parent index of each key, where a root is its own parent
 	ofOp   []int    // index of one key of each operation, or -1 if it has no keys
 }

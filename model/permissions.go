@@ -73,15 +73,15 @@ func requiredRole(request any) (role command.Role, start string) {
 		return command.RoleAdmin, c.Grant.Prefix
 	case command.RevokeRole:
 		return command.RoleAdmin, c.Grant.Prefix
-	default: // AddUser and RemoveUser
+	default: // AddUser and RemoveUser require the admin role on all keys
 		return command.RoleAdmin, ""
 	}
 }
 
 // mayReadBetween reports whether the user may read the range from first to last. This is the case
-// if the range cannot contain any key, or if a single grant covers all keys that it can contain.
-// The function tests a few probe keys, which include the lowest possible key in the range and a
-// highest key that is longer than all bounds and prefixes.
+// if the range is necessarily empty, or if a single grant covers all of it. The function decides by
+// testing a few sample keys. They include the lowest possible key in the range, and a very high key
+// that is longer than all bounds and prefixes.
 func (us users) mayReadBetween(name string, first, last command.Bound) bool {
 	long := strings.Repeat("\xff", len(first.Key)+len(last.Key)+1025)
 	tried := state{{key: ""}, {key: "\x00"}, {key: first.Key}, {key: first.Key + "\x00"}, {key: last.Key}, {key: long}}

@@ -30,7 +30,8 @@ func (us users) grantsOf(name string) []command.Grant {
 	return grants
 }
 
-// hasRole reports whether the user has at least the given role on all keys with the prefix start.
+// hasRole reports whether the user has at least the given role on all keys that begin with the
+// given prefix.
 func (us users) hasRole(name string, role command.Role, start string) bool {
 	return slices.ContainsFunc(us.grantsOf(name), func(g command.Grant) bool {
 		return g.Role >= role && strings.HasPrefix(start, g.Prefix)

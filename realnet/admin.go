@@ -15,8 +15,9 @@ import (
 // nil on success or else with the error. The callback normally runs on the event loop goroutine and
 // must not block.
 
-// submitAdmin runs give on the event loop goroutine and calls done when the Replica responds to the
-// tag. If the request cannot be queued, it calls done immediately with the error.
+// submitAdmin submits an admin request by running give on the event loop goroutine. give must pass
+// its tag argument to the Replica, whose response then triggers done. If the request cannot be
+// queued, done is called immediately with the error.
 func (s *Server) submitAdmin(done func(error), give func(r *replica.Replica, now core.Time, tag any)) {
 	s.submitAdminWithProgress(nil, done, give)
 }
@@ -58,10 +59,10 @@ func (s *Server) DropMaster(done func(error)) {
 	})
 }
 
-// postpone schedules again to run once this node has been master for a full lease period. It
-// returns false if no delay is needed. Without the delay, repeated requests to give up leadership
-// could depose every master before it serves a client. It must be called on the event loop
-// goroutine.
+// postpone delays a request to give up leadership until this node has been master for a full lease
+// period. Without the delay, repeated requests could depose every master before it serves a client.
+// postpone schedules the callback again for that time, or returns false if no delay is needed. It
+// must be called on the event loop goroutine.
 func (s *Server) postpone(now core.Time, again func()) bool {
 	since := s.loop.leadsSince(now)
 	left := since.Add(s.cfg.LeasePeriod).Sub(now)
@@ -72,7 +73,8 @@ func (s *Server) postpone(now core.Time, again func()) bool {
 	return true
 }
 
-// Waive exempts a datacentre from the locality rule or, if waived is false, removes the exemption.
+// Waive exempts a datacentre from the locality rule, so that updates commit without its
+// acknowledgement. If waived is false, it removes the exemption.
 func (s *Server) Waive(datacentre string, waived bool, done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) })
 }
@@ -107,8 +109,8 @@ func (s *Server) Shrink(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) })
 }
 
-// BeginMaintenance prevents this node from reclaiming leadership as a preferred node until end is
-// called.
+// BeginMaintenance prevents this node from automatically taking over leadership, even if it is
+// configured as a preferred master. The restriction lasts until end is called.
 func (s *Server) BeginMaintenance() (end func()) {
 	if s.mail.putTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) }) != nil {
 		return func() {}

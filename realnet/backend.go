@@ -62,9 +62,10 @@ func (s *Server) singleton() bool {
 	return !slices.ContainsFunc(s.cfg.Nodes, func(n peer.Node) bool { return !n.Learner && n.Name != s.cfg.Name })
 }
 
-// LocalView returns this node's newest view and its instance, requesting a view from the event loop
-// if none is published. It returns nil if the state is not readable, or if the server is overloaded
-// or stopping. The caller must release the view.
+// LocalView returns the newest snapshot of this node's state machine and the last instance applied
+// in it. If no snapshot is published, it requests one from the event loop. It returns nil if the
+// state is not readable, or if the server is overloaded or stopping. The caller must release the
+// view.
 func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	if view, at, ok := s.Reads().Local(); ok {
 		return view.(*kvstore.View), at

@@ -163,8 +163,8 @@ func removeCopies(d disk.Disk, storeFile string) error {
 const (
 	maxBackups = 2           // maximum number of concurrent backups
 	backupWait = time.Minute // how long a client waits for a backup slot
-	// backupReserve is the number of bytes that backups leave free on the disk. It is capped at
-	// half of the space that was free when they started.
+	// backupReserve is the number of bytes that backups must leave free on the disk. The reserve is
+	// capped at half of the space that was free when the backups started.
 	backupReserve = 512 << 20
 	// minBackupRate is the minimum rate, in bytes per second, at which a client must read its
 	// backup while another client is waiting for a slot.
@@ -244,8 +244,9 @@ func (b *backups) checkSpace(more int64) error {
 	return nil
 }
 
-// tooSlow reports whether a client that has read taken bytes since began is below minBackupRate
-// while another client is waiting for a slot.
+// tooSlow reports whether a backup download should be aborted because it is slower than
+// minBackupRate while another client is waiting. taken is the number of bytes downloaded so far,
+// and began is the start of the download.
 func (b *backups) tooSlow(taken int64, began time.Time) bool {
 	d := time.Since(began)
 	return b.waiting.Load() > 0 && d > backupGrace && float64(taken) < minBackupRate*d.Seconds()

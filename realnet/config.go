@@ -27,9 +27,9 @@ type Config struct {
 	Nodes   peer.Nodes
 	Name    string // name of this node, which must be listed in Nodes
 	Release string // release version of the binary, reported in metrics
-	// ClusterIncarnation restricts this node to the cluster with the given incarnation, in the
-	// format shown in the status. If it is empty, the node may join any cluster or bootstrap a new
-	// one.
+	// ClusterIncarnation restricts this node to one cluster. It is the random ID that was generated
+	// when that cluster was bootstrapped, as shown in the status. If it is empty, the node may join
+	// any cluster or bootstrap a new one.
 	ClusterIncarnation string
 
 	// Home is the node's data directory. TLogDir is the log directory, either absolute or relative
@@ -44,9 +44,9 @@ type Config struct {
 	// ".db".
 	StoreDir  string
 	StoreFile string
-	// HeadDir is the directory of HeadFile, either absolute or relative to Home. If it is empty, no
-	// such file is written. After writing each chunk of the file, the node sleeps for
-	// HeadThrottling times the duration of the write.
+	// HeadDir is the directory of head.db, the copy of the store that a log collapse writes. It is
+	// either absolute or relative to Home. If it is empty, no copy is written. HeadThrottling is
+	// the ratio of pause time to write time while the copy is being written.
 	HeadDir        string
 	HeadThrottling float64
 	// Disk holds the log and the store file. If it is nil, the operating system's file system is
@@ -105,8 +105,8 @@ type Config struct {
 	Functions command.Functions // user functions, which must behave identically on all nodes
 	Limits    guard.Limits
 	Log       *slog.Logger // if nil, log output is discarded
-	// LogComponents adds the LogComponent attribute to log records from the components for which
-	// the OCaml Arakoon has separate log levels.
+	// LogComponents enables a log attribute that names the component that wrote each record. Only
+	// the components that have their own log level in the OCaml Arakoon are named.
 	LogComponents bool
 
 	// These listeners, if set, are used instead of listening on the node's configured addresses.
@@ -145,8 +145,8 @@ func orDefault64(v *int64, d int64) {
 	}
 }
 
-// bySeat orders nodes by their peer index: first voters and then learners, each sorted by name.
-// Adding or removing a learner therefore does not change the index of any voter.
+// bySeat compares nodes in the order of the peer table: first voters and then learners, each sorted
+// by name. Adding or removing a learner therefore does not change the index of any voter.
 func bySeat(a, b peer.Node) int {
 	switch {
 	case a.Learner == b.Learner:

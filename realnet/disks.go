@@ -12,9 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// A log segment may use at most one sixteenth of its disk. The disk must hold several segments for
-// the reserve, for preallocation and for replay after a restart, and checkpoints need space as
-// well.
+// A log segment may use at most one sixteenth of its disk. The disk must also hold the emergency
+// space reserve, preallocated segments, the segments to replay after a restart, and checkpoints.
 const (
 	segmentsPerDisk = 16
 	minDisk         = 64 << 20 // minimum size of the log disk, in bytes

@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// HeadFile is the name of the checkpoint copy that a collapse writes to Config.HeadDir, where
-// scripts written for the OCaml Arakoon expect it. A running node does not use the data in this
-// file, but a node without a store file restores from it at startup. On a witness, it is the store
+// HeadFile is the name of the copy of the store that a log collapse writes to Config.HeadDir.
+// Scripts written for the OCaml Arakoon expect the file there. A running node does not use its
+// data, but a node without a store file restores from it at startup. On a witness, it is the store
 // file itself.
 const HeadFile = "head.db"
 
@@ -129,9 +129,9 @@ func (s *Server) setHeadAside(d disk.Disk, why string) error {
 	return errors.Join(d.Rename(HeadFile, aside), d.SyncDir("."))
 }
 
-// prepareStore opens the directory of head.db and handles a head.db that remains after the node's
-// other files were lost. It reports whether the store file was restored from head.db. The caller
-// must hold the lock on the store directory.
+// prepareStore opens the directory of head.db, the copy of the store that a log collapse writes. It
+// also handles the case in which only that copy is left. It reports whether the store file was
+// restored from head.db. The caller must hold the lock on the store directory.
 func (s *Server) prepareStore() (fromHead bool, err error) {
 	c := &s.cfg
 	if c.StoreFile == HeadFile && c.resolve(c.StoreDir) != c.resolve("") {
@@ -161,9 +161,10 @@ func (s *Server) prepareStore() (fromHead bool, err error) {
 	return false, nil
 }
 
-// dropOldWitnessStore moves a witness's store file aside if the witness has no log, so that it
-// starts from scratch after its home directory was wiped. The store file is kept in a different
-// directory and may belong to a cluster that no longer exists.
+// dropOldWitnessStore moves a witness's store file aside if the witness has no log. The store file
+// is kept outside the home directory, so it survives when an operator wipes that directory. The
+// witness must then start from scratch, because the file may belong to a cluster that no longer
+// exists.
 func (s *Server) dropOldWitnessStore() error {
 	if exists, err := tlog.Exists(s.logDisk, "."); exists || err != nil {
 		return err
@@ -192,8 +193,8 @@ func (s *Server) copyHeadToStore() error {
 }
 
 // undoStoreFromHead removes a store file that was restored from head.db during a failed startup, so
-// that the operator has only one file to deal with. It returns failure with the path of head.db
-// added.
+// that the operator has only one file to deal with. It returns the startup error, annotated with
+// the path of head.db.
 func (s *Server) undoStoreFromHead(failure error) error {
 	return errors.Join(fmt.Errorf("%w (the store was restored from %s)", failure, s.cfg.headPath()), s.storeDisk.Remove(s.cfg.StoreFile))
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// A node is considered behind if it takes longer than behindAfter to apply the entries that it
-// knows to be chosen. It has caught up again once that takes no longer than caughtUpWithin.
+// A node is considered behind if it takes longer than behindAfter to apply the log entries that are
+// known to be chosen. It is considered caught up again once this delay is at most caughtUpWithin.
 const (
 	behindAfter    = 2 * time.Second
 	caughtUpWithin = behindAfter / 8
@@ -19,15 +19,16 @@ const (
 // the cluster as soon as its vote is needed. Lag is measured in time instead of instances, because
 // instances vary widely in size.
 type lagTracker struct {
-	known  bool          // true if a master is known and target and since are valid
-	target core.Instance // highest instance known to be chosen when since was set
+	known  bool          // true while a master is known, which makes the other fields valid
+	target core.Instance // highest instance known to be chosen when the measurement began
 	since  core.Time
 	behind bool
 }
 
-// startupTarget is the highest instance that was known to be chosen, or that had to be replayed,
-// when the node first learned of a master. Until the node has applied this instance, its state may
-// be arbitrarily old. For example, a node with an empty disk replays the entire history.
+// startupTarget is the log position that a node must reach after startup before its state is
+// reasonably recent. Until then the state may be arbitrarily old, for example because a node with
+// an empty disk replays the entire history. The position is fixed when the node first learns of a
+// master. It covers all instances that were then known to be chosen or had to be replayed.
 type startupTarget struct {
 	fixed    bool
 	instance core.Instance

@@ -26,7 +26,7 @@ type loop struct {
 	r            *replica.Replica
 	mail         *mailbox
 	workers      *workers
-	setVersion   func(version byte, since core.Instance) // reports the cluster's protocol version
+	setVersion   func(version byte, since core.Instance) // passes the cluster's protocol version to the transport
 	setDirectory func(peer.Directory)
 	send         func([]core.Envelope)
 	respond      func([]replica.Response)
@@ -47,9 +47,9 @@ type loop struct {
 	statusAt        core.Time
 	publishedMaster core.Seat
 	lag             lagTracker
-	behind          atomic.Bool // copy of lag.behind for other goroutines
+	behind          atomic.Bool // true if the node lags the master, readable by any goroutine
 	startupTarget   startupTarget
-	starting        atomic.Bool  // true until startupTarget is reached
+	starting        atomic.Bool  // true until the node has caught up after startup
 	lastIteration   atomic.Int64 // time of the last iteration, reported by /livez
 
 	store    *kvstore.Store        // store to sample, or nil to disable sampling
@@ -190,7 +190,7 @@ func (l *loop) setPeers(seats []core.Peer) {
 }
 
 // meet asks the Replica to add the named node to the peer table. The returned channel is closed
-// once the transport has the updated table or the request has failed. It is safe for concurrent
+// once the transport has the updated table or the request has failed. meet is safe for concurrent
 // use.
 func (l *loop) meet(name string) <-chan struct{} {
 	done := make(chan struct{})
@@ -214,9 +214,9 @@ func (l *loop) finishLastJobs() {
 	l.finishJobs(&in, core.Time(l.lastIteration.Load()))
 }
 
-// publishIfDue publishes the status if statusInterval has elapsed or the master has changed. It
-// returns the deadline for the next iteration, which is wake or, if earlier, the time at which a
-// postponed status must be published.
+// publishIfDue publishes the status if statusInterval has elapsed or the master has changed. wake
+// is the planned time of the next event loop iteration. The function returns that time, moved
+// earlier if necessary so that a postponed status is published on schedule.
 func (l *loop) publishIfDue(now, wake core.Time) core.Time {
 	due := l.statusAt.Add(statusInterval)
 	if now < due && l.r.Master() == l.publishedMaster {
@@ -265,8 +265,8 @@ func (l *loop) sampleStore(now core.Time) {
 	l.sample.Store(f)
 }
 
-// wait blocks until input arrives or until wake. A timer that is already set to an earlier time is
-// left unchanged, because resetting it costs more than an extra iteration.
+// wait blocks until input arrives or the deadline wake is reached. A timer that is already set to
+// an earlier time is left unchanged, because resetting it costs more than an extra iteration.
 func (l *loop) wait(now, wake core.Time) {
 	if wake <= now {
 		return

@@ -39,7 +39,7 @@ type mailbox struct {
 	in        inputs
 	callBytes int
 	peerBytes int
-	drained   *sync.Cond // blocks peer readers while peerBytes is at its limit
+	drained   *sync.Cond // blocks peer readers while too many peer bytes are queued
 	closed    bool
 	signalled bool
 

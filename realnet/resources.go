@@ -16,8 +16,9 @@ const memoryOverhead = 640 << 20
 // maximum size to be held in the queues, the log and the memtables at the same time.
 const minMemory = 192 << 20
 
-// outsideHeap specifies that 1/outsideHeap of the memory limit is reserved for memory that the Go
-// runtime does not manage, such as the binary, file pages and kernel socket buffers.
+// outsideHeap is the divisor that determines the share of the memory limit (one eighth) that is
+// reserved for memory outside the Go runtime. Examples are the binary, file pages and kernel socket
+// buffers.
 const outsideHeap = 8
 
 // FitProcess raises the process's resource limits and adjusts c and the garbage collector to the

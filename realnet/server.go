@@ -168,8 +168,8 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 // position. An fsync is about a third faster if it does not have to extend the file.
 const preallocate = 4 << 20
 
-// reserveSegments is the amount of disk space that the log reserves for use when the disk is full,
-// in segments.
+// reserveSegments is the size, in log segments, of the space that the log sets aside for use when
+// the disk is full.
 const reserveSegments = 2
 
 // random fills b with bytes from the system's random number generator, which cannot fail on Linux.

@@ -15,14 +15,14 @@ import (
 // copy without a gap between them. The power loss that keeps no pending operation is covered by
 // exact-recovery.
 
-// gapCheckEvery is the number of checkpoint jobs between two gap checks. Sampling is enough because
-// a checkpoint job removes no log segment. At most it completes a checkpoint that an earlier
-// removal relied on too soon.
+// gapCheckEvery is the number of checkpoint jobs between two runs of the no-log-gap check. Sampling
+// is enough, because a checkpoint job does not remove log segments. It can only complete a
+// checkpoint whose segments were removed too early.
 const gapCheckEvery = 8
 
-// needsGapCheck reports whether no-log-gap should run after the nth job of the given kind. The
-// check runs after a snapshot was renamed into place, and after a sample of the file removals,
-// checkpoint jobs and truncations of the store file.
+// needsGapCheck reports whether the no-log-gap check should run after a node's nth background job
+// of the given kind. The check always runs after a snapshot was renamed into place. File removals,
+// checkpoint jobs and truncations of the store file are only sampled.
 func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 	seen, now := n.GapCheckCounters, n.Disk.Counters()
 	switch kind {
@@ -33,7 +33,8 @@ func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 		n.GapCheckCounters.Renamed = now.Renamed
 		return now.Renamed != seen.Renamed
 	case replica.JobCheckpoint:
-		// A truncation is checked right after the job that made it, or not at all.
+		// Only a sample of the store file's truncations is checked. Clear the flag if this one is
+		// skipped, so that it does not trigger a check after a later job.
 		n.StoreTruncated = n.StoreTruncated && int64(nth)%max(1, n.Disk.Used()/truncateSampleBytes) == 0
 		n.KeepSizes = n.StoreTruncated || n.KeepSizes
 		return n.StoreTruncated || nth%gapCheckEvery == 0 && gapCheckDue(n)
@@ -44,8 +45,8 @@ func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 	}
 }
 
-// gapSampleBytes limits the cost of no-log-gap, which is proportional to disk usage. On a disk that
-// holds k*gapSampleBytes bytes, one in k removals or checkpoints is checked.
+// gapSampleBytes limits the cost of the no-log-gap check, which is proportional to disk usage. On a
+// disk that holds k*gapSampleBytes bytes, one in k file removals or checkpoints is checked.
 const gapSampleBytes = 64 << 10
 
 // truncateSampleBytes limits how often truncations of the store file are checked: one in k on a
@@ -53,7 +54,8 @@ const gapSampleBytes = 64 << 10
 // the run too slow.
 const truncateSampleBytes = 1 << 20
 
-// gapCheckDue counts one opportunity to run no-log-gap and reports whether it is sampled.
+// gapCheckDue reports whether to run the no-log-gap check now. The more data the disk holds, the
+// more calls return false between two checks.
 func gapCheckDue(n *cluster.Node) bool {
 	n.SkippedGapChecks++
 	if int64(n.SkippedGapChecks) < n.Disk.Used()/gapSampleBytes {
@@ -67,8 +69,8 @@ func gapCheckDue(n *cluster.Node) bool {
 // its pending writes, and checks the resulting disk image.
 func checkNoGap(n *cluster.Node) *oracle.Violation {
 	if n.LateSyncError || n.Tap.Failed || n.Disk.Settled() {
-		// Either the durable state is unknown after an I/O error, or no operation is pending and
-		// exact-recovery already covers this state.
+		// There is nothing to check. Either an I/O error has made the durable state unknown, or no
+		// disk operation is pending and the exact-recovery check already covers this state.
 		return nil
 	}
 	if n.StoreTruncated {
@@ -103,9 +105,9 @@ func checkOlderCheckpoint(n *cluster.Node) *oracle.Violation {
 	return checkImage(n, d)
 }
 
-// keepNamesAndSizes is a power loss rule that keeps removals, renames and size changes. A
-// truncation thus takes effect, while the write that marked the truncated data as unused may be
-// lost.
+// keepNamesAndSizes decides whether a pending disk operation survives a simulated power loss. Only
+// removals, renames and size changes survive. A truncation thus takes effect, while the write that
+// marked the truncated data as unused may be lost.
 func keepNamesAndSizes(op simdisk.Op) simdisk.Fate {
 	if op.Kind == simdisk.OpSize {
 		return simdisk.Fate{Kind: simdisk.Kept}
@@ -113,8 +115,8 @@ func keepNamesAndSizes(op simdisk.Op) simdisk.Fate {
 	return keepNames(op)
 }
 
-// keepNames is a power loss rule that keeps removals and renames and loses all other pending
-// operations.
+// keepNames decides whether a pending disk operation survives a simulated power loss. Only removals
+// and renames survive.
 func keepNames(op simdisk.Op) simdisk.Fate {
 	switch op.Kind {
 	case simdisk.OpRemove, simdisk.OpRename:

@@ -15,8 +15,9 @@ import (
 // copy, and no durable data may be missing. Writes that were still pending may be present or
 // absent.
 
-// midJobSampleBytes limits the cost of the mid-job check, which is proportional to disk usage. One
-// directory sync in k+1 is checked on a disk that holds k*midJobSampleBytes bytes.
+// midJobSampleBytes limits how often recovery is checked before a directory sync, because the cost
+// of that check is proportional to disk usage. On a disk that holds k*midJobSampleBytes bytes, one
+// sync in k+1 is checked.
 const midJobSampleBytes = 16 << 10
 
 // InsideJob implements cluster.Observer. It checks recovery from a power loss right before a
@@ -38,8 +39,8 @@ func midJobCheckDue(n *cluster.Node) bool {
 		// No operation is pending, so the exact-recovery check between jobs covers this state.
 		return false
 	}
-	// Always check a start on a nearly empty disk, because all later state depends on the files
-	// that it creates.
+	// Always check while a node is starting on a nearly empty disk, because all later state depends
+	// on the files that it creates then.
 	first := !n.Up && n.Disk.Used() <= smallDisk
 	n.SkippedDirSyncs++
 	if int64(n.SkippedDirSyncs) <= n.Disk.Used()/midJobSampleBytes && !first {
@@ -49,8 +50,8 @@ func midJobCheckDue(n *cluster.Node) bool {
 	return true
 }
 
-// smallDisk is the disk usage, in bytes, up to which the mid-job check tries every power loss rule
-// instead of one. Small disks, as at first boot, are cheap to check and have more ways to fail.
+// smallDisk is the usage, in bytes, up to which a disk is checked with all of midJobRules instead
+// of only one. Small disks, as at first boot, are cheap to check and have more ways to fail.
 const smallDisk = 64 << 10
 
 // checkMidJob checks the disk images that a power loss at the current operation could leave.
@@ -76,7 +77,8 @@ func checkMidJob(n *cluster.Node) *oracle.Violation {
 }
 
 // checkMidJobImage simulates a power loss on a copy of the node's disk and checks recovery from it.
-// left has one letter per pending operation: k if it is kept, l if it is lost.
+// The string left has one letter per pending disk operation: 'k' if the operation is kept, 'l' if
+// it is lost.
 func checkMidJobImage(n *cluster.Node, left string) *oracle.Violation {
 	d := n.Disk.Clone()
 	d.SetCapacity(0)
@@ -94,9 +96,9 @@ func checkMidJobImage(n *cluster.Node, left string) *oracle.Violation {
 	return n.Ledger.CheckPowerLossRecovery(&opened.Restored)
 }
 
-// A keepRule reports whether a pending disk operation survives a power loss. named is true if the
-// operation creates, renames or removes a file. names is the number of such operations up to and
-// including this one.
+// A keepRule reports whether a pending disk operation survives a power loss. The argument named is
+// true for a directory operation (creating, renaming or removing a file). The argument names counts
+// the directory operations up to and including this one.
 type keepRule func(names int, named bool) bool
 
 // fates applies the rule to the pending operations and returns one letter for each: k if it is
@@ -117,9 +119,10 @@ func (kept keepRule) fates(pending []simdisk.Op) string {
 	return string(left)
 }
 
-// midJobRules are the power loss rules of the mid-job check. The first loses only the first
-// directory operation. The second keeps the directory operations but loses all file contents. The
-// third keeps the file contents and only the first directory operation.
+// midJobRules decide which pending operations survive a power loss in the middle of a job. The
+// first rule loses only the first directory operation. The second keeps the directory operations
+// but loses all file contents. The third keeps the file contents and only the first directory
+// operation.
 var midJobRules = []keepRule{
 	func(names int, named bool) bool { return !named || names > 1 },
 	func(_ int, named bool) bool { return named },

@@ -58,9 +58,8 @@ func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	return n.Ledger.CheckRecovery(&opened.Restored, n.W.Truth.Ghost)
 }
 
-// fullOpenEvery specifies that one disk image in this many is opened with tlog.Open, which rewrites
-// the newest segment. The other images are only read, which is cheaper. Simulated restarts exercise
-// the rewrite anyway.
+// One in fullOpenEvery disk images is opened with tlog.Open, which rewrites the newest log segment.
+// The other images are only read, which is cheaper. Simulated restarts exercise the rewrite anyway.
 const fullOpenEvery = 8
 
 // openImage returns the log state that node n would recover from the disk image d.
@@ -98,8 +97,9 @@ func verifyLog(d *simdisk.Mem) error {
 	return err
 }
 
-// checkStoredSettings verifies that the membership, the waivers and the cluster version recorded in
-// the checkpoint and in the log match the chosen entries.
+// checkStoredSettings verifies that the cluster settings recorded in the checkpoint and in the log
+// match the chosen entries. These settings are the membership, the cluster version, and the
+// datacentres that are exempt from quorums.
 func checkStoredSettings(n *cluster.Node, store *cluster.VerifiedStore, opened *tlog.Opened) *oracle.Violation {
 	if n.Diverged {
 		return nil

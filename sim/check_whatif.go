@@ -17,13 +17,13 @@ import (
 // valid data.
 var WhatIfFaults = []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultTruncateFile, config.FaultFileLost, config.FaultUnreadable}
 
-// whatIfStartEvery specifies that one process start in this many is followed by a check with
-// hypothetical damage. The files that a start writes have their own weak spots, such as the first
-// batch of a segment.
+// Once in whatIfStartEvery process starts, a copy of the disk is corrupted and checked right after
+// the start. The files that a start writes have their own vulnerable parts, such as the first batch
+// of a log segment.
 const whatIfStartEvery = 4
 
-// whatIf may corrupt a copy of the node's disk at a random position, and then checks recovery from
-// that copy.
+// whatIf randomly decides whether to test recovery from corruption. If so, it corrupts a copy of
+// the node's disk at a random position and checks recovery from that copy.
 func whatIf(n *cluster.Node) *oracle.Violation {
 	n.WhatIfChecks++
 	id := choice.Identity{A: n.Id(), N: n.WhatIfChecks, B: 1}
@@ -55,7 +55,9 @@ func checkStartAfterDamage(n *cluster.Node, class config.Fault, at *cluster.Corr
 	if h.Undetectable || cluster.Corruptors[class].Apply(d, at, bit) != nil {
 		return nil
 	}
-	was := n.Exemption // restored below, so that an exempt node stays exempt
+	// Save whether the node is exempt from having to recover, so that this can be restored after
+	// the check.
+	was := n.Exemption
 	n.Damaged = true
 	n.Ledger.Damaged = true
 	n.Exemption = h.Exemption

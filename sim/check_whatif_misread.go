@@ -45,9 +45,9 @@ func whatIfMisread(n *cluster.Node, id choice.Identity, class config.Fault, at *
 		class, at.Off, at.Path, n.Seat, summarize(&want[0]), summarize(&want[1]), which, cluster.Misreadings[kind].Word, summarize(&got[0]), summarize(&got[1]))
 }
 
-// trimExtraEntries removes from got the entries that were recovered beyond the first damaged entry,
-// provided that they are correct. A misdirected read may have found a valid copy of the damaged
-// value elsewhere in the log.
+// trimExtraEntries removes the entries that got has in addition to those in want, provided that
+// they are correct. Extra entries are not an error, because a misdirected read may find a valid
+// copy of a damaged entry elsewhere in the log.
 func trimExtraEntries(n *cluster.Node, got, want [2]core.Restored) [2]core.Restored {
 	same := func(a, b core.Entry) bool { return a.Instance == b.Instance && a.Ballot == b.Ballot }
 	for k := range got {
@@ -65,9 +65,9 @@ func summarize(r *core.Restored) string {
 	return fmt.Sprintf("(promise %v, commit index %d, %d entries above, damage %v)", r.Promised, r.Commit, len(r.Entries), r.Unknown)
 }
 
-// recoverWithMisread opens the log on d twice. During the first recovery, the read with the given
-// number returns wrong data as specified by shift. It returns both recovered states and the number
-// of reads in the first recovery.
+// recoverWithMisread opens the log on d twice. It returns both recovered states and the number of
+// disk reads in the first recovery. During that recovery, one read returns wrong data. The
+// arguments read and shift are passed to d.Misread to select that read and its error.
 func recoverWithMisread(n *cluster.Node, d *simdisk.Mem, read int, shift int64) (given [2]core.Restored, reads int, err error) {
 	before := d.Counters().Reads
 	d.Misread(read, shift)

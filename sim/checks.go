@@ -37,7 +37,9 @@ func (c *checks) Restarted(n *cluster.Node) {
 	n.RecheckDivergence()
 	c.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
-	returned := n.Unopened && n.Ledger.Genesis != nil // the spec checker has not tracked this disk
+	// If this is the first start on a replacement disk that already holds a log, the spec checker
+	// has not seen the writes to that disk and cannot verify them.
+	returned := n.Unopened && n.Ledger.Genesis != nil
 	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
 	c.checkRecovered(n, "its disk")
 	c.Synced(n)
@@ -71,9 +73,9 @@ func (c *checks) Sent(env *core.Envelope) {
 	c.w.Report(c.Commits.Sent(env))
 	c.w.Report(c.HandOvers.Sent(env))
 	if c.w.Opts.Rule != core.RuleLocality.String() && !c.w.Nodes[env.From].Damaged {
-		// The size limit does not apply under the locality rule, where a waiver must be delivered
-		// regardless of size. It also does not apply to a node with a damaged disk, which may have
-		// lost its commit index.
+		// Check the message size, with two exceptions. If quorums must include every datacentre, an
+		// entry that exempts a datacentre must be delivered regardless of size. A node with a
+		// damaged disk may have lost its commit index.
 		c.w.Report(rules.CheckMessageSize(env, c.w.Opts.FlightBytes()))
 	}
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
@@ -94,15 +96,16 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	c.w.Report(same)
 }
 
-// Counted checks a node's progress toward the next freeze point.
+// Counted checks that all nodes agree on whether to start a checkpoint at instance i. dirty is true
+// if the store has changes that no started checkpoint covers.
 func (c *checks) Counted(n *cluster.Node, i core.Instance, dirty bool) {
 	if !n.Diverged {
 		c.w.Report(c.Applies.CheckFreezePoint(n.Seat, i, dirty))
 	}
 }
 
-// checkRecovered checks a state that a node has loaded from its disk or from a snapshot, instead of
-// applying it instance by instance.
+// checkRecovered checks a state that a node has loaded from its disk or from a snapshot, as opposed
+// to one that it built by applying log entries.
 func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	c.Applies.Recovered(n.Seat, n.Machine.Applied())
 	if n.Diverged {
@@ -119,8 +122,8 @@ func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	c.w.Report(c.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
 }
 
-// checkSetting verifies that the membership and the waivers that a process uses match the chosen
-// entries.
+// checkSetting verifies that a process uses the membership and the datacentre exemptions that the
+// chosen entries specify.
 func (c *checks) checkSetting(n *cluster.Node, when string) {
 	s := n.Replica.Status(n.Clk.At(c.w.Now))
 	c.w.Report(c.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
@@ -161,7 +164,8 @@ func (c *checks) Marked(n *cluster.Node, m core.Digest) {
 	}
 }
 
-// Sliced checks that a node does not spend too many jobs on store maintenance.
+// Sliced is called after each step of checkpoint or vacuum work on a node's store. It checks that
+// the node does not take too many steps without completing a checkpoint.
 func (c *checks) Sliced(n *cluster.Node) {
 	newest, _ := n.Machine.Checkpoints()
 	c.w.Report(n.StoreMaintenance.CheckSlice(n.Seat, newest, int(n.Machine.Stats().Tree.FileBytes/cluster.PageSize)))
@@ -197,8 +201,8 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w.Coverage.Traced(n, e)
 	switch e.Action {
 	case core.ActStart:
-		// Campaigns of an exempt node are not counted. A node that cannot read its disk starts,
-		// campaigns and stops repeatedly until it is repaired.
+		// Do not count the campaigns of a node that is not required to recover. For example, a node
+		// that cannot read its disk starts, campaigns and stops repeatedly until it is repaired.
 		if n.Exemption == cluster.NotExempt {
 			w.Live.Campaigns++
 		}
@@ -230,7 +234,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		w.Report(rules.CheckLogReleased(n.Seat, n.Replica.Status(n.Clk.At(w.Now))))
 		n.ResetFetches() // the log starts again after the snapshot
 		c.checkRecovered(n, "its snapshot")
-	default: // other actions are checked through their effects
+	default: // other actions need no bookkeeping here
 	}
 	if w.Tracing() {
 		w.Line(trace.Action, n.Id(), "%v b=%v i=%d promised=%v commit=%d %v", e.Action, e.Ballot, e.Instance, e.Promised, e.Commit, e.Role)

@@ -27,7 +27,7 @@ type Stage struct {
 // scenarios".
 type ScenarioResult struct {
 	Name    string
-	Bug     string // injected bug that must make the scenario fail
+	Bug     string // name of an injected bug that the scenario must detect
 	Problem string `json:"Trouble"` // first failure, or "" if the scenario passed
 	Metrics string `json:"Figures"` // space-separated name=value pairs
 }
@@ -81,9 +81,9 @@ func (s *Stage) Wait(tenths int64) {
 	}
 }
 
-// Until runs the simulation until cond is true, and reports whether the scenario has not failed. If
-// cond is still false after the given number of tenths of a lease period, Until records a failure
-// that includes the description what.
+// Until runs the simulation until cond is true, for at most the given number of tenths of a lease
+// period. On timeout, it records a failure that describes the awaited condition as what. It returns
+// false if the scenario has failed.
 func (s *Stage) Until(what string, tenths int64, cond func() bool) bool {
 	deadline := s.Now + s.Lease(tenths)
 	for s.OK() && !cond() {
@@ -97,8 +97,8 @@ func (s *Stage) Until(what string, tenths int64, cond func() bool) bool {
 	return s.OK()
 }
 
-// Master waits until a node serves consistent reads and returns that node. It returns nil on
-// timeout or if the scenario has failed.
+// Master waits until a node serves consistent reads and returns that node. The timeout is in tenths
+// of a lease period. Master returns nil on timeout or if the scenario has failed.
 func (s *Stage) Master(tenths int64) *cluster.Node {
 	if !s.Until("a master", tenths, func() bool { return s.Serving() != nil }) {
 		return nil
@@ -132,7 +132,8 @@ next:
 	return all
 }
 
-// CutOff partitions the given nodes from the rest of the cluster until the returned cut is ended.
+// CutOff partitions the given nodes from the rest of the cluster. The partition lasts until the
+// caller ends the returned Cut.
 func (s *Stage) CutOff(nodes ...*cluster.Node) *simnet.Cut {
 	var in core.SeatSet
 	for _, n := range nodes {
@@ -252,7 +253,8 @@ func (wr *Writer) Lost(n *cluster.Node) (keys []string) {
 	return keys
 }
 
-// Converge ends all faults and runs the liveness phase, in which all nodes must apply a new update.
+// Converge ends all faults and verifies that the cluster recovers: all nodes must apply a new
+// update.
 func (s *Stage) Converge() {
 	if !s.OK() {
 		return
@@ -268,9 +270,9 @@ func (s *Stage) Boot() *cluster.Node {
 	return s.Master(40)
 }
 
-// AwaitReplacement sends an update to the master m, which must be unable to commit it, and waits
-// until another node is master and has committed an update. It returns the time until the new
-// master was serving, in nanoseconds.
+// AwaitReplacement waits for the master m, which must be unable to commit, to be replaced. It sends
+// m an update, and waits until another node is master and has committed an update. It returns the
+// time until the new master was serving, in nanoseconds.
 func (s *Stage) AwaitReplacement(m *cluster.Node) int64 {
 	r := s.Write(m, nil)
 	start := s.Now
@@ -294,8 +296,8 @@ func (s *Stage) WriteMany(updates int) {
 	wr.Stopped = true
 }
 
-// LeaveBehind crashes the node away and writes until the other nodes have removed the log entries
-// that it needs. The node can then only catch up from a snapshot.
+// LeaveBehind crashes the given node, and then writes updates until the other nodes have removed
+// the log entries that it has missed. The node can then only catch up from a snapshot.
 func (s *Stage) LeaveBehind(away *cluster.Node) {
 	s.Crash(away)
 	s.WriteMany(300)
@@ -335,8 +337,8 @@ func (s *Stage) Leaders(tenths int64) (seats []core.Seat) {
 	return seats
 }
 
-// WipeDisk kills the node's process and replaces its disk with an empty one. It ignores the fault
-// budget.
+// WipeDisk kills the node's process and replaces its disk with an empty one, even if the cluster
+// cannot tolerate another loss.
 func (s *Stage) WipeDisk(n *cluster.Node) {
 	if n.Up {
 		n.DieAs("disk is wiped", false)
@@ -345,8 +347,8 @@ func (s *Stage) WipeDisk(n *cluster.Node) {
 }
 
 // RetryAdmin sends the admin request o to all running nodes repeatedly until one of them executes
-// it. On timeout it records a failure that includes the description what. It reports whether the
-// scenario has not failed.
+// it. On timeout, it records a failure that describes the request as what. It returns false if the
+// scenario has failed.
 func (s *Stage) RetryAdmin(what string, o cluster.AdminOp, tenths int64) bool {
 	obeyed := false
 	for end := s.Now + s.Lease(tenths); s.OK() && !obeyed; {

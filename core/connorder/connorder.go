@@ -19,9 +19,11 @@ package connorder
 //
 // The zero value is ready to use. A Pipeline is not safe for concurrent use.
 type Pipeline[R any] struct {
-	pending   []entry[R] // started requests whose responses are not yet sent, oldest first
-	responded uint64     // number of responses sent, which is also the number of pending[0]
-	limit     uint64     // total responses before the connection closes, or 0 if unlimited
+	pending []entry[R] // started requests whose responses are not yet sent, oldest first
+	// responded is the number of responses sent. It is also the sequence number of the oldest
+	// pending request.
+	responded uint64
+	limit     uint64 // total responses before the connection closes, or 0 if unlimited
 }
 
 type entry[R any] struct {

@@ -63,8 +63,9 @@ func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
 	return size, to, nil
 }
 
-// Discard skips the next frame without allocating memory for it. It calls proceed after
-// approximately every interval bytes, and returns io.ErrUnexpectedEOF if proceed returns false.
+// Discard skips the next frame without allocating memory for it. It calls the function proceed
+// periodically, approximately once per interval bytes. If proceed returns false, Discard stops and
+// returns io.ErrUnexpectedEOF.
 func (f *Reader) Discard(interval int, proceed func() bool) error {
 	if err := f.await(HeaderSize); err != nil {
 		return err

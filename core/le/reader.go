@@ -10,8 +10,10 @@ import "encoding/binary"
 // set, and that read and all later reads return zero values. The caller therefore needs to check
 // for failure only once, at the end. Reader never panics.
 type Reader struct {
-	Rest   []byte // unread input
-	Failed bool   // may also be set by the caller to reject an invalid field
+	Rest []byte // unread input
+	// Failed is set when a read runs past the end of the input. The caller may also set it to
+	// reject an invalid field.
+	Failed bool
 }
 
 // Done reports whether all reads succeeded and the input has been fully consumed.

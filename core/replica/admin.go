@@ -9,8 +9,8 @@ import (
 
 // adminRequests tracks the admin requests that are in progress.
 type adminRequests struct {
-	// byID holds the tags of the requests that are waiting for a core.Outcome. The tag of a
-	// leadership transfer is its *handOver.
+	// byID maps each admin request that the Node has not completed yet to the caller's tag. For a
+	// leadership transfer, the value is the *handOver.
 	byID        map[core.RequestID]any
 	handOvers   []*handOver // leadership transfers waiting to be retried
 	checkpoints []checkpointWait
@@ -24,8 +24,8 @@ type adminRequests struct {
 type checkpointWait struct {
 	tag      any
 	instance core.Instance // instance that the newest checkpoint must include
-	// both requires the older checkpoint to include instance as well, so that the log up to that
-	// instance can be removed.
+	// both is true if the older of the two checkpoints on disk must also include the requested
+	// instance. Only then can the log up to that instance be removed.
 	both     bool
 	shrink   bool // shrink the store file after the checkpoint
 	forSpace bool // requested because of low disk space, not by an operator
@@ -45,8 +45,9 @@ type collapseRequest struct {
 	step, steps int
 }
 
-// Waive exempts a datacentre from the locality rule or, if waived is false, removes the exemption.
-// The result is delivered as a Response with the given tag.
+// Waive exempts a datacentre from the locality quorum rule, so that updates can be chosen without
+// its votes. If waived is false, its votes are required again. The result is delivered as a
+// Response with the given tag.
 func (r *Replica) Waive(now core.Time, datacentre string, waived bool, tag any) {
 	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.registerRequest(tag)})
 }
@@ -112,7 +113,8 @@ func (r *Replica) Checkpoint(tag any) {
 }
 
 // Maintenance records the start or end of an operator's maintenance operation on this node's files.
-// A preferred node does not reclaim leadership while any such operation is running.
+// While such an operation is running, the node does not reclaim leadership even if it is a
+// preferred master.
 func (r *Replica) Maintenance(now core.Time, begins bool) {
 	if begins {
 		r.admin.maintenance++
@@ -149,8 +151,8 @@ func (r *Replica) Collapse(leave int, tag any) {
 // tickAdmin triggers requested checkpoints and completes the requests whose checkpoints have been
 // written.
 func (r *Replica) tickAdmin(now core.Time) {
-	// A node that is shutting down does not fetch a snapshot, so it will never have a state to
-	// checkpoint.
+	// A node without a valid state needs a snapshot, but none is fetched during shutdown. Complete
+	// the pending requests now, because no checkpoint will ever be written.
 	if r.rebuilding && r.stopping.begun {
 		r.completeCheckpointWaits()
 	}
@@ -163,7 +165,7 @@ func (r *Replica) tickAdmin(now core.Time) {
 		switch {
 		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
 			left = append(left, w)
-		case w.forSpace: // log maintenance will remove the obsolete segments
+		case w.forSpace: // no caller is waiting, and log maintenance removes the old segments
 		case w.shrink:
 			r.beginShrinking(now, w.tag)
 		case w.both:
@@ -182,10 +184,12 @@ func (r *Replica) tickAdmin(now core.Time) {
 		r.checkpointer.nextSliceAt = now
 		return
 	}
-	// There is nothing to freeze, which happens in two cases. Both checkpoints may already contain
-	// the current state but have been written by an earlier process, in which case no log is
-	// removed. Alternatively, an older snapshot, which is already durable, has replaced the state
-	// since the request was made.
+	// No new checkpoint can be written, so complete the requests now. This happens in two cases:
+	//
+	//   - An earlier process already wrote the current state to both checkpoints. No log is removed
+	//     in this case.
+	//   - An older snapshot, which is already durable, has replaced the state since the request was
+	//     made.
 	r.completeCheckpointWaits()
 	r.beginRemoving(now)
 }
@@ -222,8 +226,9 @@ func (r *Replica) noteCollapseProgress(now core.Time) {
 	}
 }
 
-// reportCollapseSteps sends a progress response to each collapse request for every unreported step
-// up to the one returned by reached.
+// reportCollapseSteps reports progress to the callers that are waiting for the collapse. For each
+// request, reached returns the current step, and one response is sent for every step not yet
+// reported.
 func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseRequest) int) {
 	for i := range c.requests {
 		o := &c.requests[i]

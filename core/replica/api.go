@@ -7,9 +7,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Result is the state machine's result for one update or one call to QueryLeader. It is interpreted
-// only by the state machine and the host. The host must pass the result of an update to
-// core.ReleaseResult after use. The Replica releases the results that it does not deliver.
+// Result is the state machine's result for one update or one call to QueryLeader. It is opaque to
+// the Replica.
+//
+// After using the result of an update, the host must release it with core.ReleaseResult. The
+// Replica itself releases any results that it does not deliver.
 type Result = any
 
 // View is an immutable, reference-counted snapshot of the state machine that supports concurrent
@@ -70,8 +72,8 @@ type Progress struct{ Step, Steps int }
 // Output lists the actions that the host must perform after a Flush. The host must check Fatal
 // first, and then handle the other fields in the order in which they are declared.
 type Output struct {
-	// Version is the cluster's protocol version, which has been in effect since instance Since. The
-	// host must stop exchanging messages with peers that support only older versions.
+	// Version is the cluster's protocol version, and Since is the instance at which it took effect.
+	// The host must stop exchanging messages with peers that support only older versions.
 	Version byte
 	Since   core.Instance
 	// Peers is the peer table, indexed by core.Seat. It is set in the first Output and whenever the
@@ -101,7 +103,7 @@ const (
 	JobSync        JobKind = iota // writes and syncs the log
 	JobApply                      // applies consecutive chosen instances
 	JobRead                       // reads log entries to apply or to send to a peer
-	JobCheckpoint                 // writes a checkpoint slice or compacts the store file
+	JobCheckpoint                 // writes part of a checkpoint or compacts the store file
 	JobMaintenance                // maintains the log's files or checks free disk space
 	JobExport                     // reads a snapshot chunk for a peer
 	JobImport                     // imports a snapshot chunk or installs the snapshot

@@ -18,12 +18,12 @@ type applier struct {
 	applied core.Instance
 	busy    bool // true while entries are being read or applied
 
-	// view is the published view, or nil if there is none. The applier holds one reference to it on
-	// behalf of the published readState.
+	// view is the state machine snapshot that readers currently use, or nil if there is none. The
+	// applier holds a reference to it for as long as it is published.
 	view         View
 	viewInstance core.Instance // last instance included in view
-	// viewJobsLeft is the number of upcoming apply jobs that will create a view even if no further
-	// read arrives.
+	// viewJobsLeft counts down the apply jobs that will still create a view for readers. Each read
+	// resets it, so view creation stops only when reads do.
 	viewJobsLeft int
 }
 
@@ -36,7 +36,7 @@ func (a *applier) currentView() View {
 }
 
 // swapView replaces the view and returns the old one. The caller must call publish before releasing
-// the old view, so that the published readState never refers to a released view.
+// the old view, because readers could otherwise obtain a released view.
 func (a *applier) swapView(v View, at core.Instance) (old View) {
 	old = a.view
 	a.view = v
@@ -61,10 +61,11 @@ func (e *appliedInstance) releaseResults() {
 
 // applyJob applies consecutive chosen entries to the state machine.
 type applyJob struct {
-	sm       StateMachine
-	entries  []core.Entry
-	wanted   []bool // wanted[i] is true if clients await the results of entries[i]
-	view     View   // created after the last entry if makeView is set
+	sm      StateMachine
+	entries []core.Entry
+	wanted  []bool // wanted[i] is true if clients await the results of entries[i]
+	// view is a snapshot of the state after the last entry. It is created only if makeView is true.
+	view     View
 	makeView bool
 	done     []appliedInstance
 	err      error

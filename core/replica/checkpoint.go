@@ -13,14 +13,16 @@ import (
 // diskFullRetry is the delay before retrying a write that failed because the disk was full.
 const diskFullRetry = 250 * time.Millisecond
 
-// maxPause is the maximum pause between two slices of a checkpoint.
+// maxPause is the maximum pause between two consecutive jobs that write a checkpoint.
 const maxPause = 50 * time.Millisecond
 
-// After a checkpoint, compaction of the store file is suspended for cooldownFactor times the
-// duration of the checkpoint, up to maxCooldown. Under load the next checkpoint follows soon and
-// reuses the free pages that compaction would have truncated. After startup, compaction is
-// suspended for maxCooldown because the previous load may resume. Low disk space or a Shrink
-// request ends the suspension early.
+// These constants set the cooldown after a checkpoint, during which the store file is not
+// compacted. Compaction would be wasted under load, because the next checkpoint follows soon and
+// reuses the free pages.
+//
+// The cooldown lasts cooldownFactor times as long as the checkpoint took, up to maxCooldown. After
+// startup it lasts maxCooldown, because the previous load may resume. Low disk space or a Shrink
+// request ends it early.
 const (
 	cooldownFactor = 4
 	maxCooldown    = time.Minute
@@ -35,18 +37,18 @@ type checkpointer struct {
 	// position is the log position that must be durable before the frozen state is written.
 	// Otherwise a crash could leave the store file ahead of the log.
 	position       core.Position
-	busy           bool      // true while a slice job is running
-	sliceStartedAt core.Time // start time of the most recent slice
-	// nextSliceAt is the earliest start time of the next slice, or core.Never while the checkpoint
-	// is waiting for the log to be synced.
+	busy           bool      // true while a checkpoint or compaction job is running
+	sliceStartedAt core.Time // start time of the most recent checkpoint or compaction job
+	// nextSliceAt is the earliest time at which the next checkpoint or compaction job may start. It
+	// is core.Never while the checkpoint is waiting for the log to be synced.
 	nextSliceAt core.Time
 	// startedAt is the start time of the current checkpoint, or core.Never if no checkpoint is
 	// being written.
 	startedAt     core.Time
 	cooldownUntil core.Time // store file compaction is suspended until this time
-	mayHaveWork   bool      // true if the state machine may have another slice to run
-	// dirtySince is the time since which changes have been waiting for a freeze point, or
-	// core.Never if there are no such changes. Each attempt to propose a freeze point resets it to
+	mayHaveWork   bool      // true if checkpoint or compaction work may remain
+	// dirtySince is the time since which applied changes have been waiting for a checkpoint to be
+	// triggered, or core.Never if there are none. Each attempt to trigger a checkpoint resets it to
 	// the current time.
 	dirtySince core.Time
 	// written is true once this process has completed a checkpoint or installed a snapshot. It is
@@ -68,8 +70,7 @@ func (c *checkpointer) init(sm StateMachine, now core.Time) {
 // shrink is a pending request to shrink the store file.
 type shrink struct {
 	tag any
-	// checkpoints counts the checkpoints completed since shrinking began. Each of them reuses free
-	// pages.
+	// checkpoints is the number of checkpoints completed since shrinking began.
 	checkpoints int
 }
 
@@ -110,8 +111,9 @@ func (c *checkpointer) endCooldown(now core.Time) {
 	c.cooldownUntil = min(c.cooldownUntil, now)
 }
 
-// noteApplied updates the Replica from the state machine's current memory usage, frozen state,
-// unfrozen changes and digests. It must not be called while an apply job is running.
+// noteApplied refreshes the Replica's copy of the state machine's status, such as whether its
+// memory is full and whether it needs a checkpoint. It also reports new digests to the Node. It
+// must not be called while an apply job is running.
 func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
@@ -122,7 +124,7 @@ func (r *Replica) noteApplied(now core.Time) {
 		c.position = r.appended
 		c.mayHaveWork = true
 		if c.nextSliceAt == c.cooldownUntil {
-			c.nextSliceAt = now // the cooldown delays compaction but never a checkpoint
+			c.nextSliceAt = now // start now, because only compaction has to wait for the cooldown
 		}
 	}
 	switch dirty := r.sm.Dirty(); {
@@ -141,9 +143,9 @@ func (r *Replica) reportDigests(now core.Time) {
 	}
 }
 
-// freezeDue returns the time at which the master should propose a freeze point, or core.Never.
-// Followers also track dirtySince, so that a newly elected master can propose an overdue freeze
-// point immediately.
+// freezeDue returns the time at which the master should propose a freeze point (a log entry that
+// makes every node write a checkpoint), or core.Never. Followers track the age of their changes
+// too, so that a new master can propose an overdue freeze point immediately.
 func (r *Replica) freezeDue() core.Time {
 	if r.checkpointer.dirtySince == core.Never || r.node.FreeSlots() == 0 {
 		return core.Never
@@ -151,8 +153,8 @@ func (r *Replica) freezeDue() core.Time {
 	return r.checkpointer.dirtySince.Add(r.cfg.CheckpointPeriod)
 }
 
-// proposeFreeze proposes a freeze point once the oldest unfrozen change is older than
-// CheckpointPeriod.
+// proposeFreeze proposes a log entry that triggers a checkpoint on every node, once changes have
+// waited for a checkpoint for longer than CheckpointPeriod.
 func (r *Replica) proposeFreeze(now core.Time) {
 	c := &r.checkpointer
 	if now < r.freezeDue() {
@@ -161,10 +163,11 @@ func (r *Replica) proposeFreeze(now core.Time) {
 	if !r.applier.busy && r.sm.Immutable() == 0 {
 		r.step(now, core.Freeze{})
 	}
-	c.dirtySince = now // retry after one period if no freeze point is applied
+	c.dirtySince = now // try again after CheckpointPeriod if no checkpoint starts
 }
 
-// sliceDue returns the earliest time at which the next slice may start, or core.Never.
+// sliceDue returns the earliest time at which the next checkpoint or compaction job may start, or
+// core.Never.
 func (r *Replica) sliceDue() core.Time {
 	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() {
 		return core.Never
@@ -172,7 +175,8 @@ func (r *Replica) sliceDue() core.Time {
 	return r.checkpointer.nextSliceAt
 }
 
-// startSlice starts the next slice of a checkpoint or of store file compaction, if one is due.
+// startSlice starts a job that performs the next step of a checkpoint or of store file compaction,
+// if one is due.
 func (r *Replica) startSlice(now core.Time) {
 	c := &r.checkpointer
 	if now < r.sliceDue() {
@@ -182,8 +186,9 @@ func (r *Replica) startSlice(now core.Time) {
 		c.nextSliceAt = c.cooldownUntil
 		return
 	}
-	// Allow a checkpoint only if the log is known to be durable through the frozen state. A running
-	// apply job may just have frozen a state whose log position has not been recorded yet.
+	// A checkpoint must not get ahead of the log, so allow one only if the log is known to be
+	// durable up to the state being written. Use the recorded position, because a running apply job
+	// may just have frozen a state that the checkpointer has not seen yet.
 	s := r.sm.NextSlice(c.immutable != 0 && r.durable >= c.position)
 	if s == nil {
 		c.mayHaveWork = c.immutable != 0
@@ -202,8 +207,8 @@ func (r *Replica) startSlice(now core.Time) {
 	r.startJob(JobCheckpoint, s.Run, func(now core.Time) { r.finishSlice(now, s) })
 }
 
-// finishSlice processes the result of a slice. If the disk was full, it schedules a retry. Any
-// other error stops the node.
+// finishSlice processes the result of a checkpoint or compaction job. If the disk was full, it
+// schedules a retry. Any other error stops the node.
 func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	c := &r.checkpointer
 	c.busy = false
@@ -221,14 +226,16 @@ func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	}
 	if !r.applier.busy {
 		r.renewView()
-		r.noteApplied(now) // even a failed slice may have freed memory
+		r.noteApplied(now) // even a failed job may have freed memory
 	}
 }
 
-// paceSlices schedules the next slice and records whether the last slice completed a checkpoint. To
-// leave disk bandwidth for client requests, it pauses for as long as the last slice took, up to
-// maxPause. It does not pause if a shutdown, a checkpoint request or a full memtable is waiting for
-// the checkpoint.
+// paceSlices schedules the next checkpoint or compaction job, and records whether the last job
+// completed a checkpoint.
+//
+// To leave disk bandwidth for client requests, the next job is delayed by the duration of the last
+// one, up to maxPause. There is no delay during shutdown, while a checkpoint request is pending, or
+// while the state machine's memory is full.
 func (r *Replica) paceSlices(now core.Time) {
 	c := &r.checkpointer
 	c.nextSliceAt = now.Add(min(now.Sub(c.sliceStartedAt), maxPause))

@@ -8,9 +8,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// checkVerdict acts on the result of comparing state digests with peers. Any mismatch that leaves
-// this node's state unconfirmed stops it from serving reads. If its state is known to have
-// diverged, the node also keeps its store file for later analysis and fetches a snapshot.
+// checkVerdict acts on the result of comparing state digests with peers. The node stops serving
+// reads if the digests differ and no majority confirms its own. If a majority agrees on another
+// digest, the node also moves its store file aside for analysis and fetches a snapshot.
 func (r *Replica) checkVerdict() {
 	v := r.node.Verdict()
 	if v == r.verdict {
@@ -59,8 +59,8 @@ func (r *Replica) rebuild(now core.Time) {
 		return
 	}
 	r.rebuilding = true
-	// The snapshot may be older than the current state. Raise the floor so that dirty reads never
-	// go back in time.
+	// The snapshot may be older than the current state. Refuse reads until the current instance has
+	// been applied again, so that they never go back in time.
 	r.readFloor = max(r.readFloor, r.applier.applied)
 	r.applier.applied = r.sm.Applied()
 	r.checkpointer = checkpointer{}

@@ -9,11 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// chunkBytes is the default approximate size of a snapshot chunk. exportIdle is how long an unused
-// snapshot stays open, and maxExports is the maximum number of open snapshots.
 const (
+	// chunkBytes is the default approximate size of a snapshot chunk.
 	chunkBytes = 1 << 20
+	// exportIdle is how long an unused snapshot stays open.
 	exportIdle = 60 * time.Second
+	// maxExports is the maximum number of snapshots that may be open for peers at once.
 	maxExports = 4
 )
 
@@ -61,9 +62,9 @@ func (r *Replica) exportNext(now core.Time) {
 	})
 }
 
-// keySum returns the checksum of the key after which a chunk starts. The receiver uses it to match
-// a chunk to its request. If a stale chunk has the same checksum by chance, the import rejects it
-// because its keys are out of order.
+// keySum returns a checksum of key. Each snapshot chunk contains the checksum of the key that
+// precedes it, so that the receiver can match the chunk to its request. A collision is harmless,
+// because the import rejects a chunk whose keys are out of order.
 func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 
 // exportAt returns an open snapshot of instance i, or of the newest checkpoint if i is 0. It
@@ -90,9 +91,9 @@ func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
 	return e
 }
 
-// closeIdlest closes the least recently used export, so that a peer requesting a newer snapshot
-// does not have to wait for abandoned exports to expire. It closes nothing and returns false if
-// every export has been requested within the last chunkWait.
+// closeIdlest closes the least recently used open snapshot, so that a peer that needs a newer one
+// does not have to wait for abandoned ones to expire. It closes nothing and returns false if all
+// open snapshots were used recently (within chunkWait).
 func (r *Replica) closeIdlest(now core.Time) bool {
 	idlest := slices.MinFunc(r.exports, func(a, b *openExport) int { return cmp.Compare(a.lastUsedAt, b.lastUsedAt) })
 	if now < idlest.lastUsedAt.Add(chunkWait) {
@@ -134,10 +135,10 @@ func (r *Replica) reply(env core.Envelope, msg core.Message) {
 	r.output.Send = append(r.output.Send, answer)
 }
 
-// offerSnapshot offers the newest checkpoint to a peer whose missing entries are unavailable or too
-// slow to replay. It also stops retaining the log for that peer, which needs no entries until it
-// has installed the snapshot. It does nothing if the checkpoint ends before the first requested
-// entry.
+// offerSnapshot offers the newest checkpoint to a lagging peer as a snapshot. It is used when the
+// requested entries are unavailable or would be too slow to replay. The log is then no longer
+// retained for that peer. offerSnapshot does nothing if the checkpoint ends before the first
+// requested entry.
 func (r *Replica) offerSnapshot(feed core.Feed) {
 	newest, _ := r.sm.Checkpoints()
 	if newest < feed.From {

@@ -8,20 +8,21 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// feedBytes limits the size of the log entries sent to a peer in one message. maxFeedReads limits
-// the number of concurrent log reads for peers, so that catch-up cannot starve other work.
-// maxQueuedFeeds limits the number of requests that may wait for such a read.
 const (
-	feedBytes      = 1 << 20
-	maxFeedReads   = 2
+	// feedBytes limits the total size of the log entries sent to a peer in one message.
+	feedBytes = 1 << 20
+	// maxFeedReads limits the number of concurrent log reads for lagging peers, so that catch-up
+	// cannot starve other work.
+	maxFeedReads = 2
+	// maxQueuedFeeds limits the number of catch-up requests that may wait for a log read.
 	maxQueuedFeeds = 64
 )
 
 // feeder sends chosen entries to peers that are catching up.
 type feeder struct {
 	queue        []core.Feed
-	runningReads int     // at most maxFeedReads
-	offers       []offer // indexed by core.Seat
+	runningReads int     // number of log reads in progress, at most maxFeedReads
+	offers       []offer // snapshot offered to each peer, by peer index
 }
 
 // push queues a peer's request for entries. A retransmitted request replaces the queued original,
@@ -70,7 +71,7 @@ func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) 
 	case errors.Is(err, tlog.ErrMoved):
 		r.startFeed(now, feed)
 		return
-	case err != nil: // the checkpoint may cover the removed or corrupt entries
+	case err != nil: // the entries are removed or corrupt, so offer a snapshot instead
 		r.offerSnapshot(feed)
 		return
 	}

@@ -22,8 +22,8 @@ type Freshness struct {
 	// receives a message from a master and applies the entries chosen up to that point. It is 0
 	// while the state is not readable.
 	Until core.Time
-	// Mismatches counts the digest mismatches that have made the state suspect. If it increases,
-	// data read earlier may have been wrong.
+	// Mismatches is the number of times that this node's state digest has failed a comparison with
+	// its peers. If it increases, data read earlier may have been wrong.
 	Mismatches  uint64
 	LeasePeriod time.Duration
 }
@@ -38,14 +38,18 @@ func (r *ReadView) Freshness() *Freshness {
 
 // freshness tracks the time until which the node's state is considered current.
 type freshness struct {
-	until       core.Time
-	target      core.Instance // commit index that must be applied before until advances
-	targetUntil core.Time     // value that until takes once target is applied
+	until core.Time
+	// target is the commit index that the node must apply before the freshness deadline is extended
+	// again.
+	target core.Instance
+	// targetUntil is the next freshness deadline. It takes effect once the target instance has been
+	// applied.
+	targetUntil core.Time
 }
 
-// observe extends the freshness deadline based on a contact with the master, but only once every
-// entry that was chosen at the time of that contact has been applied. As a result, a node that
-// applies too slowly becomes stale in the same way as a partitioned node.
+// observe extends the time until which the node's state counts as current. A message from the
+// master extends it only after the node has applied every entry that was chosen when the message
+// arrived. A node that applies too slowly therefore becomes stale, just like a partitioned node.
 func (f *freshness) observe(n *core.Node, applied core.Instance) {
 	heard := n.HighestKnownCommit()
 	if applied < min(f.target, heard) {
@@ -59,9 +63,9 @@ func (f *freshness) observe(n *core.Node, applied core.Instance) {
 	}
 }
 
-// publishFreshness publishes the current Freshness. It extends the deadline by half a lease period,
-// which is usually enough for an election, so that a master failure does not force the watchers on
-// other nodes to reconnect.
+// publishFreshness publishes the current Freshness. The published deadline includes a grace period
+// of half a lease period, which is usually enough for an election. Watchers on followers therefore
+// do not have to reconnect when the master fails.
 func (r *Replica) publishFreshness() {
 	r.freshness.observe(r.node, r.applier.applied)
 	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Mismatches: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}

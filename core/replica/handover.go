@@ -14,7 +14,7 @@ type handOver struct {
 	to        core.Seat // target node, or core.NoSeat for the most suitable one
 	deadline  core.Time // time at which retries stop, or 0 for a single attempt
 	retryAt   core.Time // time of the next attempt
-	temporary bool      // see core.HandOver
+	temporary bool      // true if a preferred master may reclaim leadership later
 	onDone    func(now core.Time, err error)
 }
 

@@ -10,14 +10,16 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// chunkWait is the initial timeout of a chunk request, unless a fifth of the lease period is
-// shorter. minChunkTries is the number of attempts before another peer is tried.
+// These constants control the retries of snapshot chunk requests.
 //
-// The timeout doubles with each attempt, because the chunk may be a single large value on a slow
-// link, where each unnecessary retry queues another copy. Once all peers have timed out, each peer
-// gets one additional attempt, which doubles its total time.
+// The timeout doubles with each attempt. A chunk may be a single large value on a slow link, where
+// each unnecessary retry would queue another copy. Once all peers have timed out, each peer gets
+// one additional attempt, which doubles the total time allowed for it.
 const (
-	chunkWait     = time.Second
+	// chunkWait is the initial timeout of a chunk request. A fifth of the lease period is used
+	// instead if that is shorter.
+	chunkWait = time.Second
+	// minChunkTries is the number of times that a chunk is requested before another peer is tried.
 	minChunkTries = 4
 )
 
@@ -35,30 +37,32 @@ type installer struct {
 	phase    installPhase
 	source   core.Seat     // peer from which chunks are requested
 	instance core.Instance // snapshot instance to request, or 0 for the newest
-	// askedForNewest is true if the source was asked for its newest snapshot. A Gone response then
-	// means that the source has no usable snapshot.
+	// askedForNewest is true if the peer was asked for its newest snapshot rather than a specific
+	// one. If that request is refused, the peer has no usable snapshot.
 	askedForNewest bool
-	// incoming holds the chunks imported so far. It is never nil in the quiescing and finishing
-	// phases.
+	// incoming holds the snapshot chunks imported so far. It is never nil between the last chunk
+	// and the end of the install.
 	incoming core.Import
 	busy     bool // true while an import job is running
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
 	awaitingChunk  bool
-	retryAt        core.Time     // timeout of the outstanding request, or core.Never
+	retryAt        core.Time     // time at which the chunk request times out, or core.Never
 	tries          int           // number of timed-out requests for the next chunk
-	silentSources  int           // number of sources that timed out since the last install
+	silentSources  int           // number of peers that timed out since the last install
 	sourceSince    core.Time     // time of the first request to the current source
 	wastedWait     time.Duration // time lost to timeouts with the current source
 	firstRequestAt core.Time     // time of the first request for the next chunk
 	lastRequestAt  core.Time     // time of the most recent chunk request
-	expectedWait   time.Duration // twice the latency of the previous chunk, or 0 if none
-	chunks         uint64
-	completed      uint64 // number of snapshots installed
-	// logBase is the instance of an installed snapshot after which the log still has to start a new
-	// segment, or 0 if no such work is pending.
+	// expectedWait is the time to allow for the next chunk. It is twice the latency of the previous
+	// chunk, or 0 if none has arrived.
+	expectedWait time.Duration
+	chunks       uint64
+	completed    uint64 // number of snapshots installed
+	// logBase is the last instance of a snapshot that is installed in the state machine but not yet
+	// recorded in the log, or 0 if there is none.
 	logBase   core.Instance
-	setting   []byte // encoded cluster setting as of logBase
+	setting   []byte // cluster members and settings in the snapshot, encoded
 	lastError string // reason why the last attempt was abandoned
 }
 
@@ -127,11 +131,11 @@ func (r *Replica) chunkTries() int {
 	return minChunkTries + min(r.silentRounds(), 1)
 }
 
-// silentRounds returns how many times all possible sources have timed out since the last snapshot
-// was installed. Timeouts are extended only after a full round, because until then the cause is as
-// likely to be a dead peer as a slow link.
+// silentRounds returns the number of complete rounds in which every peer has failed to send a
+// snapshot chunk in time, counted since the last install. Timeouts are extended only after a full
+// round, because until then a dead peer is as likely a cause as a slow link.
 func (r *Replica) silentRounds() int {
-	peers := 0 // learners are never used as sources
+	peers := 0 // number of other voters, because learners are not used as sources
 	for _, seat := range r.node.Voters() {
 		if seat != r.cfg.Core.Self {
 			peers++
@@ -154,10 +158,9 @@ func (r *Replica) sourceDeadline() core.Time {
 	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
 }
 
-// leaderlessDue returns the time at which an unresponsive source is abandoned because the cluster
-// has no master. A node does not campaign while it is installing a snapshot. Without this deadline,
-// every electable node could be stuck waiting for a source whose small messages arrive but whose
-// chunks are lost.
+// leaderlessDue returns the time at which to abandon a stalled snapshot transfer if the cluster has
+// no master. A node does not campaign while it is installing a snapshot. If the network lost only
+// large messages, every electable node could otherwise be stuck waiting for a chunk.
 func (r *Replica) leaderlessDue() core.Time {
 	in := &r.installer
 	if in.phase != installFetching || !in.awaitingChunk {
@@ -166,10 +169,10 @@ func (r *Replica) leaderlessDue() core.Time {
 	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
 }
 
-// sourceTooLossy reports whether the time lost to timeouts with the current source has reached a
-// tolerated delay and is at least half of the time spent on that source. Such a link eventually
-// delivers every chunk, but another peer may have a better link. The tolerated delay doubles with
-// each round of sources, because all links may be equally bad.
+// sourceTooLossy reports whether the link to the snapshot's sender loses so many chunks that
+// another peer should be tried. This is the case once the time lost to timeouts reaches both a
+// threshold and half of the total time spent on this peer. The threshold doubles each time all
+// peers have been tried, because all links may be equally bad.
 func (r *Replica) sourceTooLossy(now core.Time) bool {
 	in := &r.installer
 	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
@@ -220,8 +223,8 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 		r.abandonInstall(now, "the peer's snapshot is not newer than the local state")
 		return false
 	}
-	// The snapshot may end before the local log begins if the discarded local store had a newer
-	// checkpoint than the peer has. The log could not continue from such a snapshot.
+	// The log cannot continue from a snapshot that ends before the log begins. This can happen if
+	// the discarded local store had a newer checkpoint than the peer has.
 	if m.Instance+1 < r.log.Stats().Base {
 		r.abandonInstall(now, "the peer's snapshot ends before the start of the local log")
 		return false
@@ -356,7 +359,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
 	in.logBase = through
 	in.setting = r.sm.Setting()
-	r.noteApplied(now) // refresh the flags derived from the old state
+	r.noteApplied(now) // reload the state machine's status, which the snapshot changed
 }
 
 // startLogInstall starts the job that creates the first log segment after an installed snapshot. No

@@ -12,24 +12,24 @@ type leaderTasks struct {
 	core.LeaderTasks
 	leading    bool           // true if this node held the read lease at the last check
 	ballot     core.Ballot    // ballot in which the read lease was last acquired
-	proposalID core.RequestID // ID of the most recent leader task proposal
+	proposalID core.RequestID // ID of the last proposal made by the state machine's timers
 	queries    []leaderQuery  // pending queries, oldest first
 	// asked is the number of queries at the front of the queue that have already been evaluated
 	// against the current state.
 	asked int
 }
 
-// leaderQuery is a QueryLeader request that is waiting for the read lease or for an update proposed
-// by the leader tasks.
+// leaderQuery is a pending QueryLeader request. It waits until the node holds the read lease, or
+// until an update that it depends on has been applied.
 type leaderQuery struct {
 	query, tag any
-	since      core.Time // time of the first Flush after arrival, or 0 until then
+	since      core.Time // arrival time, or 0 until the next Flush sets it
 }
 
-// QueryLeader submits a query to the state machine's leader tasks. The master evaluates the query
-// while it holds the read lease and returns the result in Response.Result. After ErrNotMaster,
-// ErrBusy or ErrNoView, the query can safely be retried on any node. A read-only node responds with
-// ErrReadOnly.
+// QueryLeader submits a query that only the master's state machine can answer (see
+// core.LeaderTasks). The master evaluates the query while it holds the read lease and returns the
+// result in Response.Result. After ErrNotMaster, ErrBusy or ErrNoView, the query can safely be
+// retried on any node. A read-only node responds with ErrReadOnly.
 func (r *Replica) QueryLeader(query, tag any) {
 	switch {
 	case r.cfg.ReadOnly:
@@ -48,9 +48,9 @@ func (d *leaderTasks) observeApplied(now core.Time) {
 	d.asked = 0
 }
 
-// checkLeadership notifies the leader tasks when this node acquires the read lease. It also
-// notifies them when an expired lease is regained in the same ballot, because clients could not
-// reach the leader tasks in the meantime.
+// checkLeadership notifies the state machine when this node acquires the read lease as master.
+// Regaining an expired lease in the same ballot also counts, because clients could not be served in
+// the meantime.
 func (r *Replica) checkLeadership(now core.Time) {
 	d := &r.leaderTasks
 	leads := now < r.node.LeaseEnd() && r.readable() && !r.quiescing() && !r.cfg.ReadOnly
@@ -62,8 +62,9 @@ func (r *Replica) checkLeadership(now core.Time) {
 	d.leading = leads
 }
 
-// leaderTasksDue returns the time at which the leader tasks next have updates to propose, or
-// core.Never. At most one batch of these updates is in flight at a time.
+// leaderTasksDue returns the time at which the state machine next has timer-driven updates to
+// propose, such as expiring client leases, or core.Never. At most one batch of these updates is in
+// flight at a time.
 func (r *Replica) leaderTasksDue() core.Time {
 	d := &r.leaderTasks
 	if !d.leading {
@@ -76,8 +77,8 @@ func (r *Replica) leaderTasksDue() core.Time {
 	return due
 }
 
-// proposeLeaderTasks proposes any updates that the leader tasks have due. No client waits for the
-// results of these updates.
+// proposeLeaderTasks proposes the state machine's timer-driven updates that are due. No client
+// waits for their results.
 func (r *Replica) proposeLeaderTasks(now core.Time) {
 	r.checkLeadership(now)
 	if now < r.leaderTasksDue() {
@@ -94,8 +95,8 @@ func (r *Replica) proposeLeaderTasks(now core.Time) {
 	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(updates)})
 }
 
-// proposeAlternately gives leader tasks and client updates alternating priority in the pipeline, so
-// that neither can starve the other.
+// proposeAlternately lets the state machine's timer-driven updates and client updates take turns at
+// being proposed first, so that neither can starve the other.
 func (r *Replica) proposeAlternately(now core.Time) {
 	if r.leaderTasks.proposalID != r.proposals.lastID {
 		r.proposeLeaderTasks(now)
@@ -103,7 +104,8 @@ func (r *Replica) proposeAlternately(now core.Time) {
 	r.propose(now)
 }
 
-// tickLeaderTasks evaluates pending queries and then proposes any leader task updates that are due.
+// tickLeaderTasks evaluates pending QueryLeader requests and then proposes the state machine's
+// timer-driven updates that are due.
 func (r *Replica) tickLeaderTasks(now core.Time) {
 	r.checkLeadership(now)
 	if len(r.leaderTasks.queries) > 0 {

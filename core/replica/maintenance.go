@@ -9,7 +9,7 @@ import (
 
 // These constants limit how much log is kept for lagging peers beyond the configured retention.
 const (
-	feedHold      = 60 * time.Second // default for Config.FeedHold
+	feedHold      = 60 * time.Second // default time for which entries are kept for a lagging peer
 	feedHoldBytes = 2 << 30          // maximum bytes kept beyond the retention limit
 )
 
@@ -20,7 +20,7 @@ const maintenanceInterval = time.Second
 type logMaintenance struct {
 	busy  bool
 	dueAt core.Time
-	// fed records the most recent catch-up request served for each peer, indexed by core.Seat.
+	// fed records, for each peer index, the most recent catch-up request that was served.
 	fed       []feedProgress
 	done      uint64
 	lastError string // error of the last job, or empty if it succeeded
@@ -52,9 +52,9 @@ func (r *Replica) restartNeedsFrom() core.Instance {
 	return min(newest, older) + 1
 }
 
-// logNeededFrom returns the first instance that is needed by a restart, a lagging peer or an open
-// snapshot export. Peers and exports are ignored while disk space is low or the log far exceeds its
-// retention limit, because peers can fetch a newer snapshot instead.
+// logNeededFrom returns the first instance that must stay in the log for a restart, a lagging peer
+// or a snapshot that is being sent. Only restarts are considered while disk space is low or the log
+// far exceeds its retention limit, because peers can fetch a newer snapshot instead.
 func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	keep := r.restartNeedsFrom()
 	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
@@ -62,10 +62,10 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	}
 	hold := r.cfg.FeedHold
 	if r.collapseIsRemoving() {
-		// Shorten the hold so that a peer that has stopped fetching cannot pin the segments that an
-		// operator asked to remove. The shorter hold must apply only while the collapse's own
-		// retention is in effect. Combined with the configured retention, it could remove segments
-		// that the operator wanted to keep and that the peer still needs.
+		// While an operator is truncating the log, keep entries for lagging peers only briefly, so
+		// that a peer that has stopped fetching cannot block the removal. Do not do this at other
+		// times, because it could remove segments that a peer still needs and that no operator
+		// asked to remove.
 		hold = min(hold, r.cfg.Core.LeasePeriod/2)
 	}
 	for _, f := range r.maintenance.fed {

@@ -4,9 +4,9 @@ import "github.com/openvstorage/arakoon-go/core"
 
 // These constants estimate the cost of catching up, measured in bytes of log replay.
 const (
-	// minSkippedBytes is the default for Config.MinSkippedBytes and corresponds to about one second
-	// of replay. A smaller saving does not justify a snapshot, which discards the peer's log and
-	// the change history that its watchers use.
+	// minSkippedBytes is the default amount of log replay that a snapshot must save to be
+	// worthwhile. It corresponds to about one second of replay. Snapshots have a cost, because
+	// installing one discards the peer's log and the change history that its watchers use.
 	minSkippedBytes = 32 << 20
 	// entryCost is the fixed cost of replaying an entry, in addition to the size of its value.
 	entryCost = 256
@@ -25,11 +25,11 @@ const (
 // snapshot after another.
 type offer struct {
 	to      core.Incarnation
-	through core.Instance // last instance of the snapshot or of the entries sent since
+	through core.Instance // last instance in the offered snapshot or in the entries sent after it
 }
 
-// continuedBy reports whether a request for entries belongs to the catch-up in which this offer was
-// made.
+// continuedBy reports whether a peer's request for entries is part of the same catch-up as this
+// snapshot offer.
 func (o *offer) continuedBy(feed core.Feed) bool {
 	return o.through != 0 && o.to == feed.Envelope.ToInc && feed.From <= o.through+1
 }

@@ -12,9 +12,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Config holds the settings of a Replica. Open fills in Core.Incarnation from the log directory,
-// Core.NewCluster and Core.ProcessID from Rand if they are zero, and Core.Functions from the state
-// machine.
+// Config holds the settings of a Replica. Open fills in the following fields:
+//
+//   - Core.Incarnation, from the log directory.
+//   - Core.NewCluster and Core.ProcessID, from Rand, if they are zero.
+//   - Core.Functions, from the state machine.
 type Config struct {
 	Core           core.Config
 	Dir            string // TLog directory, relative to the root of the Disk
@@ -26,14 +28,15 @@ type Config struct {
 	Compress       bool   // whether to compress older segments
 	Reserve        int64  // bytes reserved for the log in case the disk fills up
 	// ReadOnly makes the Replica reject all client updates and QueryLeader requests with
-	// ErrReadOnly. It also disables the state machine's leader tasks.
+	// ErrReadOnly. It also disables the state machine's timer-driven updates, such as expiring
+	// client leases.
 	ReadOnly bool
 	// Retention specifies how much log to keep in addition to the entries needed for a restart, so
 	// that a peer that was offline can catch up without a snapshot.
 	Retention tlog.Retention
-	// FeedHold is how long log entries are retained for a lagging peer after it was last sent
-	// entries. They are not retained while disk space is low or the log exceeds Retention.Bytes by
-	// more than feedHoldBytes. The default is one minute.
+	// FeedHold is how long log entries are kept for a lagging peer after it was last sent any. The
+	// default is one minute. FeedHold is ignored while disk space is low or the log exceeds
+	// Retention.Bytes by more than 2 GiB.
 	FeedHold time.Duration
 	// ChunkBytes is the approximate size of a snapshot chunk. The default is 1 MiB.
 	ChunkBytes int
@@ -58,9 +61,9 @@ const (
 	DefaultRetentionBytes   = 1 << 30
 )
 
-// Limits bounds the queues of a Replica. A request that would exceed Updates, Bytes or Reads fails
-// with ErrBusy. While Log is exceeded, the node proposes no updates and drops entries from its
-// peers.
+// Limits bounds the queues of a Replica. A request that would exceed the Updates, Bytes or Reads
+// limit fails with ErrBusy. While the Log limit is exceeded, the node proposes no updates and drops
+// entries from its peers.
 type Limits struct {
 	Updates int // number of queued updates (default MaxQueuedUpdates)
 	Bytes   int // total size of queued updates (default MaxQueuedBytes)
@@ -73,9 +76,9 @@ const (
 	MaxQueuedUpdates = 64 << 10
 	MaxQueuedBytes   = 256 << 20
 	MaxWaitingReads  = 64 << 10
-	// MaxUnwrittenBytes is much higher than core.Config.FlightBytes, the limit on values that are
-	// not yet chosen. It is the only bound on the memory used by entries that the other nodes
-	// choose while this node's disk is lagging.
+	// MaxUnwrittenBytes is the default limit on the data waiting to be written to the log. It
+	// bounds the memory of a node with a slow disk while the other nodes keep choosing values. It
+	// is much higher than core.Config.FlightBytes, which limits only the values not yet chosen.
 	MaxUnwrittenBytes = 256 << 20
 )
 
@@ -124,14 +127,14 @@ func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, er
 	return r, nil
 }
 
-// keepStore returns an error if a store file that belongs to another log directory cannot be used
-// with a log of the given cluster. The cluster is zero for a new log. A single-node cluster with a
-// new log is rejected immediately, because the node would wait forever for a peer to readmit it.
+// keepStore checks whether a store file that was written with a different log may be used with this
+// log. cluster identifies the log's cluster and is zero for a new log. A single-node cluster with a
+// new log is rejected, because the node would wait forever for a peer to readmit it.
 func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 	if err := sm.Keep(cluster); err != nil {
 		return err
 	}
-	setting, _ := core.DecodeSetting(sm.Setting()) // an undecodable setting has no voters
+	setting, _ := core.DecodeSetting(sm.Setting()) // on error, the zero value lists no voters
 	if !cluster.IsZero() || len(c.Core.Seats) > 1 || len(setting.Members.Voters) > 1 {
 		return nil
 	}

@@ -11,13 +11,13 @@ import (
 // modified afterwards.
 type Request struct {
 	Update []byte
-	Err    error // result of calling Admit on Update
+	Err    error // validation error that Admit returned for Update, or nil
 	Tag    any
 	// NeedsVersion is the minimum cluster protocol version required to execute Update.
 	NeedsVersion byte
 	Functions    []string // names of the user functions that Update calls
 
-	queuedAt core.Time // time of the first Flush after arrival, or 0 until then
+	queuedAt core.Time // arrival time, or 0 until the next Flush sets it
 }
 
 // Admit validates an update. It is safe for concurrent use and should not be called on the
@@ -29,8 +29,8 @@ type queue struct {
 	requests []Request
 	bytes    int // total size of the queued updates
 	// refusing is true if an update has been refused since the last Flush. All later updates are
-	// then refused too, even if they would fit, because hosts guarantee that a request is never
-	// executed after an earlier request on the same connection was refused.
+	// then refused too, even if they would fit. This preserves the order on a connection, where a
+	// request must not be executed after an earlier one was refused.
 	refusing bool
 }
 
@@ -188,9 +188,9 @@ func (r *Replica) queueDue() core.Time {
 }
 
 // failLateProposals fails proposals that are older than one and a half lease periods with
-// ErrOutcomeUnknown. Such proposals have usually been chosen, because a master steps down if a
-// proposal stalls. However, a new master whose memory is full applies its backlog slowly, and
-// without this timeout clients would have to wait for the entire backlog.
+// ErrOutcomeUnknown. Such a proposal is usually chosen but not yet applied, for example because a
+// new master with full memory is slowly applying a backlog. The timeout saves clients from waiting
+// for the entire backlog.
 func (r *Replica) failLateProposals(now core.Time) {
 	for now >= r.proposalsDue() {
 		r.failProposal(r.proposals.remove(r.proposals.oldest().RequestID), ErrOutcomeUnknown)

@@ -17,8 +17,9 @@ func (r *Replica) Read(tag any) {
 	}
 }
 
-// ReadLocal queues a dirty read that ReadView.Local could not serve. The Response contains this
-// node's newest view, whether or not it is the master, or else ErrNoView or ErrBusy.
+// ReadLocal queues a possibly stale read that ReadView.Local could not serve. The node does not
+// have to be the master. The Response contains the node's newest view, or else ErrNoView or
+// ErrBusy.
 func (r *Replica) ReadLocal(tag any) {
 	if !r.readable() {
 		r.respond(Response{Tag: tag, Err: ErrNoView})
@@ -31,8 +32,8 @@ func (r *Replica) ReadLocal(tag any) {
 	r.localReads = append(r.localReads, tag)
 }
 
-// serveReads responds to the waiting reads with the published view. It is safe to check the lease
-// against now, because the clock was read after the reads arrived and no newer view exists.
+// serveReads responds to the waiting reads with the published view. Checking the lease at time now
+// is safe, because the clock was read after the reads arrived and no newer view exists.
 func (r *Replica) serveReads(now core.Time) {
 	if !r.readable() {
 		r.failReads()
@@ -84,8 +85,8 @@ func (r *Replica) publishView(v View, at core.Instance) {
 	}
 }
 
-// viewJobsPerRead is the number of apply jobs that create a view after a read, in anticipation of
-// further reads.
+// viewJobsPerRead is the number of apply jobs that keep creating views after the last read, because
+// more reads are likely to follow.
 const viewJobsPerRead = 256
 
 // ensureView creates a view if readers need one and the last apply job did not create one.

@@ -23,7 +23,7 @@ type ReadView struct {
 // revocation of the lease, publishes a new readState. The view remains valid while it is published
 // or retained by a reader.
 type readState struct {
-	view     View // state as of applied, or nil if no view was created
+	view     View // state after the last applied instance, or nil if not created
 	applied  core.Instance
 	leaseEnd core.Time // reads from view are linearizable until this time
 }
@@ -32,9 +32,9 @@ func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Time)
 	r.state.Store(&readState{view: view, applied: applied, leaseEnd: leaseEnd})
 }
 
-// load returns the current readState with its view retained, or nil if there is no view. It also
-// records that readers need views. Retain fails only if a newer readState has been published, in
-// which case load retries.
+// load returns the current readState after acquiring a reference to its view, or nil if there is no
+// view. It also signals the Replica to keep creating views. If a newer state is published before
+// the reference is acquired, load retries.
 func (r *ReadView) load() *readState {
 	if !r.wanted.Load() {
 		r.wanted.Store(true)

@@ -29,7 +29,7 @@ type Replica struct {
 	queue      queue     // updates waiting for a free slot in the pipeline
 	proposals  proposals // proposed updates awaiting a response
 	leaseReads []any     // tags of linearizable reads waiting for a lease and a view
-	localReads []any     // tags of dirty reads waiting for a view
+	localReads []any     // tags of possibly stale reads waiting for a view
 
 	// leaseReadsSince is the arrival time of the oldest waiting linearizable read, or core.Never if
 	// no such read is waiting.
@@ -50,34 +50,34 @@ type Replica struct {
 	exporting     bool // true while an export job is running
 
 	stopping stopping
-	// verdict is the most recent result of comparing state digests with peers that the Replica has
-	// acted on.
+	// verdict is the last result of the digest comparison with peers. It is kept to detect changes.
 	verdict core.Verdict
-	// resetLabel is non-empty while a diverged store file is waiting to be moved aside. The label
-	// becomes part of the file's new name.
+	// resetLabel is the label to add to the name of a diverged store file when it is moved aside.
+	// It is empty unless such a move is pending.
 	resetLabel string
 	// rebuilding is true if no entries can be applied until a snapshot has been installed.
 	rebuilding bool
-	// readFloor is the highest instance that readers may have seen before a rebuild. Reads are
-	// refused until it has been applied again, so that they never go back in time.
+	// readFloor is the highest instance that readers may have seen before the state machine was
+	// discarded. Reads are refused until that instance has been applied again, so that they never
+	// go back in time.
 	readFloor core.Instance
 	// memoryFull is true if the state machine cannot apply more entries until a checkpoint frees
 	// memory.
 	memoryFull bool
 
-	// afterSync holds the messages that are waiting for an fsync, ordered by log position. All of
-	// their positions are greater than durable.
+	// afterSync holds the messages that must not be sent until the log has been synced further.
+	// They are ordered by the log position that they are waiting for.
 	afterSync []deferredSend
-	durable   core.Position // last synced log position, never greater than appended
+	durable   core.Position // log position up to which all appends are synced
 	appended  core.Position // log position of the most recent append
 	syncing   bool          // true while a JobSync is running
-	// syncMarkerAt is the time at which to write a sync marker to the idle log, or core.Never if
-	// none is scheduled.
+	// syncMarkerAt is the time at which to write an empty batch to the idle log, or core.Never.
+	// That batch proves to recovery that the previous one was synced.
 	syncMarkerAt core.Time
 
-	// congestedSince is the time since which this master's backlog of unwritten log data has
-	// exceeded its limit, or core.Never if this node is not a congested master. It restarts after
-	// each leadership transfer that the congestion triggers.
+	// congestedSince is the time at which the backlog of unwritten log data exceeded its limit. It
+	// is core.Never unless this node is the master and is over the limit. It is reset after each
+	// attempt to transfer leadership because of the backlog.
 	congestedSince core.Time
 
 	// output accumulates the result of the next Flush, and spareOutput is the result of the
@@ -142,7 +142,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.check()
 	r.output.Wake = r.nextWake()
 	r.output.Version, r.output.Since = r.node.Version()
-	r.queue.refusing = false // this Output delivers the refusals to the clients
+	r.queue.refusing = false // accept updates again, because this Output delivers the refusals
 	out := r.output
 	r.output = r.spareOutput
 	r.spareOutput = out
@@ -155,18 +155,19 @@ func (r *Replica) Flush(now core.Time) *Output {
 // scheduled for work that a Flush leaves unfinished.
 func (r *Replica) tick(now core.Time) {
 	r.tickHandOvers(now)
-	r.tickStop(now) // after tickHandOvers: shutdown waits for the leadership transfer
+	r.tickStop(now) // must follow tickHandOvers, because it waits for the leadership transfer
 	r.tickInstall(now)
-	r.tickReset(now) // after tickInstall: a reset waits for a running snapshot install
-	r.tickAdmin(now) // after tickReset: no checkpoint is written during a rebuild
+	r.tickReset(now) // must follow tickInstall, because it waits for a running install
+	r.tickAdmin(now) // must follow tickReset, which may discard the state to checkpoint
 	r.tickSpace(now)
 	r.expireExports(now)
 }
 
-// nextWake returns the time at which Flush must run again if no input arrives. Each timed action
-// has a function whose name ends in Due and which returns core.Never while the action is not
-// possible. The action and nextWake must both use that function, because separate conditions could
-// make the loop spin or miss a deadline.
+// nextWake returns the time at which Flush must run again if no input arrives.
+//
+// Each timed action has a function, such as queueDue, that returns its deadline, or core.Never
+// while the action is not possible. The action must use the same function as nextWake. Otherwise
+// the loop could spin or miss a deadline.
 func (r *Replica) nextWake() core.Time {
 	wake := min(r.nodeWake, r.queueDue(), r.proposalsDue(), r.readsDue(), r.handOversDue(),
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
@@ -232,8 +233,9 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	}
 }
 
-// handleRareEffects handles the effects that may call step recursively. The caller must pass copies
-// of the slices, because the next Step reuses their memory.
+// handleRareEffects handles the Node's snapshot requests, snapshot messages and admin request
+// outcomes. These may call step recursively, which reuses the memory of the slices, so the caller
+// must pass copies.
 func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
 	for _, o := range outcomes {
 		r.onOutcome(now, o)

@@ -10,23 +10,28 @@ import (
 // whenever half a log segment has been written.
 const spaceCheckInterval = time.Second
 
-// Disk space is considered short when the free space exceeds the needs of checkpoints by less than
-// roughly the larger of these two amounts. The margin is required because those needs grow as soon
-// as a checkpoint starts.
+// These constants set the free space margin, in log segments and in bytes. The node starts writing
+// checkpoints early when the free space, minus the space that checkpoints need, falls below roughly
+// the larger of the two. A margin is required because that need grows as soon as a checkpoint
+// starts.
 const (
 	shortSegments = 4
 	shortBytes    = 8 << 20
 )
 
-// spaceMonitor tracks the free space on the log disk and the store disk, which may be the same.
-// When space becomes short on either disk, the node writes checkpoints early. If the log disk is
-// short, it also removes log segments regardless of the retention settings. If space nevertheless
-// becomes low, the node rejects updates that grow the store. It does so early enough that a
-// checkpoint can still complete and allow the log to be truncated.
+// spaceMonitor tracks the free space on the log disk and the store disk, which may be the same. It
+// distinguishes two levels of shortage:
+//
+//   - Short: the node writes checkpoints early. If the log disk is affected, the node also ignores
+//     the log retention settings.
+//   - Low: the node rejects updates that grow the store. This starts early enough that a checkpoint
+//     can still complete and allow the log to be truncated.
 type spaceMonitor struct {
-	checkAt        core.Time
-	busy           bool
-	writtenAtCheck int64  // total log bytes written at the last write-triggered check
+	checkAt core.Time
+	busy    bool
+	// writtenAtCheck is the total number of bytes that had been written to the log when writes last
+	// triggered a free space check.
+	writtenAtCheck int64
 	logFree        uint64 // free bytes on the log's disk at the last check
 	storeFree      uint64 // free bytes on the store's disk at the last check
 	known          bool   // true once a check has succeeded
@@ -34,8 +39,8 @@ type spaceMonitor struct {
 	short          bool   // true if space is short enough to force early checkpoints
 	dropRetention  bool   // true if log retention is ignored to free space
 	low            bool   // true if updates that grow the store are rejected
-	// full is set when a write fails because the disk is full, and cleared when a log write
-	// succeeds or none is pending.
+	// full is true after a write has failed because the disk is full. It is cleared when a log
+	// write succeeds or no log write is pending.
 	full    bool
 	retryAt core.Time // time at which to retry log writes while the disk is full
 }
@@ -133,9 +138,9 @@ func (r *Replica) evaluateSpace(now core.Time) {
 	}
 }
 
-// checkpointForSpace requests early checkpoints while disk space is short, provided that they would
-// free a log segment or that the current and the next checkpoint may already need more than a
-// segment. It must not be called while an apply job is running.
+// checkpointForSpace requests early checkpoints while disk space is short. It does so only if they
+// would allow a log segment to be removed, or if the space needed for checkpoints has grown beyond
+// the size of a segment. It must not be called while an apply job is running.
 func (r *Replica) checkpointForSpace() {
 	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
 		return

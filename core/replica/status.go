@@ -13,8 +13,9 @@ import (
 type Status struct {
 	Name string
 	Role core.Role
-	// Serving is true if this node is the master, has applied its barrier, holds the lease and has
-	// no unresolved digest mismatch.
+	// Serving is true if this node is the master and can serve reads. This requires that it has
+	// applied the first entry of its ballot (the barrier), holds the lease and has no unresolved
+	// digest mismatch.
 	Serving bool
 	// AcceptsRequests is true if updates are queued instead of rejected, because this node is the
 	// master or expects to be re-elected shortly. It is false on a master whose recent elections
@@ -30,8 +31,8 @@ type Status struct {
 	Queued          int
 	LeaseLeft       time.Duration
 	StallTimeout    time.Duration // how long the master waits for an update to be chosen
-	// LagBackoff is the remaining time during which this master will not step down because its
-	// followers are lagging. It is 0 on other nodes.
+	// LagBackoff is the time left until this master may again step down because of lagging
+	// followers. It is 0 if this node is not the master.
 	LagBackoff time.Duration
 	// Waiting explains why this node cannot vote, lead or get updates chosen, and names any missing
 	// nodes. It is empty if there is no such problem.
@@ -54,7 +55,7 @@ type Status struct {
 	ReplayFrom, ReplayThrough   core.Instance
 	Checkpoint, OlderCheckpoint core.Instance // instances of the two checkpoints on disk
 	Immutable                   core.Instance // instance being checkpointed, or 0 if none
-	Slices                      uint64        // checkpoint and compaction slices run since startup
+	Slices                      uint64        // checkpoint and compaction jobs run since startup
 	Full                        bool          // true if applying is blocked until a checkpoint frees memory
 	Log                         tlog.Stats
 	LogNeededFrom               core.Instance // first log instance that is still needed
@@ -228,14 +229,14 @@ type ProtocolStatus struct {
 	// Awaited lists the datacentres whose votes are still required for a value that a majority has
 	// already accepted.
 	Awaited []string
-	// ProgressUntil is the time until which the cluster can be assumed to be able to commit
-	// updates, based on recent heartbeats.
+	// ProgressUntil is the time until which updates can be expected to commit, judging by recent
+	// heartbeats.
 	ProgressUntil core.Time
 	// LastKnown holds the last committed instance that each node is known to hold. The master lists
 	// all members. Any other node lists itself and the nodes that have reported an instance to it.
 	LastKnown []NodeInstance
-	// Differences contains one sentence for each setting in which the configuration file differs
-	// from the cluster.
+	// Differences describes, in one sentence each, the settings for which this node's configuration
+	// file differs from the values that the cluster uses.
 	Differences []string
 	// ChainsCompared and DigestsCompared count how often digests from peers have been compared with
 	// this node's digests. Divergence describes a mismatch, if one was found.

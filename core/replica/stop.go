@@ -13,10 +13,11 @@ type stopping struct {
 	// failure is the error that forced the shutdown, or nil for a graceful shutdown. Once it is
 	// set, no more jobs run on the state machine.
 	failure error
-	// successorDeadline is the time until which a former master waits for its successor's first
-	// heartbeat, or core.Never if it is not waiting. Exiting earlier would close the connections
-	// and could lose the message that releases the lease. A peer that missed the message would keep
-	// honouring the old lease and withhold its vote from the new master for a lease period.
+	// successorDeadline is the time until which a former master delays its shutdown to wait for the
+	// new master's first heartbeat. It is core.Never if the node is not waiting.
+	//
+	// Closing the connections earlier could lose the message that releases the lease. A peer that
+	// missed that message would withhold its vote from the new master for a lease period.
 	successorDeadline core.Time
 }
 
@@ -38,14 +39,17 @@ func (r *Replica) Stop(now core.Time, tag any) {
 	r.finishStop()
 }
 
-// stopWithError shuts the node down because it can no longer apply chosen entries. A master
-// transfers leadership first. Otherwise it would be the only node that does not have to wait for
-// its old lease to expire after a restart, so it would be re-elected and fail again indefinitely.
+// stopWithError shuts the node down because it can no longer apply chosen entries.
+//
+// A master transfers leadership first, to avoid being re-elected after a restart and failing again
+// indefinitely. It would otherwise win each election, because it is the only node that does not
+// have to wait for its old lease to expire.
 func (r *Replica) stopWithError(now core.Time, why error) {
 	switch {
 	case r.stopping.failure != nil: // already stopping because of an earlier error
 	case r.node.Role() != core.RoleMaster:
-		// Setting failure also prevents readers from seeing a partially applied instance.
+		// Report the error to the host. Recording the failure also disables reads, which could
+		// otherwise see a partially applied instance.
 		r.output.Fatal = why
 		r.stopping.failure = why
 	default:

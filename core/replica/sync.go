@@ -27,8 +27,9 @@ func (r *Replica) syncDue() (due core.Time, blocked bool) {
 	}
 }
 
-// startSync starts the next log write. In order of priority, this is the first segment after an
-// installed snapshot, a batch of all pending appends, or a sync marker.
+// startSync starts the next log write. It picks the first of these that is needed: a new segment
+// after an installed snapshot, a batch of pending appends, or an empty batch that marks the
+// previous one as synced.
 func (r *Replica) startSync(now core.Time) {
 	if due, blocked := r.syncDue(); blocked && now < due {
 		return
@@ -124,7 +125,7 @@ func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 			e, ok := o.(*core.Promise)
 			return ok && e.B == m.B && e.From == m.From && e.Commit == m.Commit
 		}
-	default: // not worth checking: Accepted messages are frequent and distinct
+	default: // skip other messages, such as Accepted, which are frequent and rarely repeat
 		return false
 	}
 	return slices.ContainsFunc(r.afterSync, func(h deferredSend) bool {

@@ -62,7 +62,8 @@ const (
 	maxBatchHeader = batchFixed + 2*maxRecords*tableEntryLen
 )
 
-// Record kinds that the log uses in addition to those defined in package core.
+// These record kinds describe data loss: an unreadable entry, a lost batch as recorded by older
+// versions, and a lost batch. The other kinds are defined in package core.
 const (
 	recordUnknown    core.RecordKind = 128
 	recordLegacyLost core.RecordKind = 129
@@ -72,7 +73,8 @@ const (
 // isNotice reports whether records of this kind describe data loss or its repair.
 func isNotice(kind core.RecordKind) bool { return kind >= recordUnknown }
 
-// hasDamageNotice reports whether table contains a notice of an unreadable entry or a lost batch.
+// hasDamageNotice reports whether table contains a record that marks an entry as unreadable or a
+// batch as lost.
 func hasDamageNotice(table []tableEntry) bool {
 	return slices.ContainsFunc(table, func(e tableEntry) bool {
 		return e.kind == recordUnknown || e.kind == recordLegacyLost || e.kind == recordLostBatch

@@ -2,16 +2,17 @@ package tlog
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// cache keeps the most recent entries in memory, storing only the highest ballot for each instance.
-// Instance base+k is stored in slots[head+k].
+// cache keeps the most recent entries in memory, in consecutive slots ordered by instance. For each
+// instance it stores only the entry with the highest ballot. The first slot in use is slots[head],
+// which holds the instance base.
 type cache struct {
 	base  core.Instance
 	slots []slot
 	head  int
 	bytes int64
-	// evictedBallot is the highest ballot ever evicted, and evictedBelow is greater than every
-	// evicted instance. An entry below both bounds is not added to an empty slot, because the disk
-	// may hold a higher ballot for its instance.
+	// evictedBallot is the highest ballot ever evicted, and evictedBelow is an exclusive upper
+	// bound on the evicted instances. A new entry with a lower ballot and a lower instance does not
+	// go into an empty slot, because the disk may hold a higher ballot for that instance.
 	evictedBallot core.Ballot
 	evictedBelow  core.Instance
 }
@@ -19,7 +20,7 @@ type cache struct {
 // slot holds one cached entry. It is empty if Instance is 0.
 type slot struct {
 	core.Entry
-	pos core.Position // the entry is not trimmed until this append is durable
+	pos core.Position // log position that must be durable before the entry is evicted
 }
 
 // slotBytes is the approximate memory cost of a cached entry in bytes, excluding its value.
@@ -34,7 +35,7 @@ func (c *cache) len() int { return len(c.slots) - c.head }
 // is more than maxGap instances below the cached range.
 func (c *cache) add(e core.Entry, pos core.Position) {
 	if c.rejects(e) {
-		return // the entry remains readable through NextRead
+		return // the entry can still be read with NextRead, which bypasses the cache
 	}
 	switch {
 	case c.len() == 0:
@@ -58,8 +59,8 @@ func (c *cache) add(e core.Entry, pos core.Position) {
 	*s = slot{e, pos}
 }
 
-// rejects reports whether e must not be cached, either because it is too far below c.base or
-// because an evicted entry for the same instance may have a higher ballot.
+// rejects reports whether e must not be cached. This is the case if e is too far below the cached
+// range, or if an evicted entry for the same instance may have a higher ballot.
 func (c *cache) rejects(e core.Entry) bool {
 	if _, ok := c.get(e.Instance); ok {
 		return false

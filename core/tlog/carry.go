@@ -6,23 +6,23 @@ import "github.com/openvstorage/arakoon-go/core"
 // new segment.
 const carryBytes = 1 << 20
 
-// carrier is a visitor that copies ("carries") the records of the newest segment into its
-// replacement after recovery has read all segments. It merges small batches, so a restart shrinks
-// the log of an idle node. Damaged entries are replaced by notice records.
+// carrier is a visitor that copies the records of the newest segment into its replacement during
+// Open. It merges small batches, so a restart shrinks the log of an idle node. In place of each
+// damaged entry, it writes a record that marks the entry as lost.
 type carrier struct {
 	w      *writer
 	index  *index
 	damage *damage
-	// state is the hard state recovered from the whole log. Every new batch stores its promise and
-	// lease.
+	// state is the hard state recovered from the whole log. Its promised ballot and longest lease
+	// are written to every new batch.
 	state core.HardState
 
 	recs         []core.Record
 	bytes        int
 	commit       core.Instance // commit index of the last undamaged source batch
-	trustedFrom  address       // position just after the last notice of a lost batch
-	oldDamageSum uint64        // damage hash using the source batch numbers (see addDamage)
-	newDamageSum uint64        // damage hash using the new batch numbers
+	trustedFrom  address       // position just after the last record that marks a batch as lost
+	oldDamageSum uint64        // hash of the damaged batches' numbers in the old segment
+	newDamageSum uint64        // hash of the damaged batches' numbers in the new segment
 }
 
 // onBatch implements visitor.
@@ -44,7 +44,7 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 		if isBad || isNotice(e.kind) {
 			if e.kind == core.RecordHealed {
 				if e.ballot.Round != c.oldDamageSum {
-					continue // drop the record, because more damage occurred after it was written
+					continue // drop the repair record, because more damage occurred after it
 				}
 				c.damage.relocateHoles(s.segment, c.trustedFrom)
 			}
@@ -69,9 +69,10 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 	return nil
 }
 
-// writeNotice copies the notice e or, if e is a damaged entry, writes a notice that the entry is
-// unreadable. It writes nothing for an entry that is obsolete or has since been replaced, or for a
-// damaged record of any other kind.
+// writeNotice preserves a loss or repair in the new segment. If e already records a loss or repair,
+// it is copied. If e is a damaged log entry, a record that marks it as unreadable is written,
+// unless the entry is obsolete or has since been replaced. Damaged records of other kinds are
+// dropped.
 func (c *carrier) writeNotice(e tableEntry) error {
 	r := core.Record{Kind: e.kind, Instance: e.instance}
 	switch e.kind {
@@ -108,7 +109,7 @@ func (c *carrier) writeNotice(e tableEntry) error {
 		c.damage.trustedFrom = addr
 	case core.RecordForgotten:
 		c.damage.forgottenAt = addr
-	default: // the position of other notices is not tracked
+	default: // the position matters only for lost batches and lost promises
 	}
 	return nil
 }

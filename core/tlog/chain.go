@@ -9,22 +9,22 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// segmentChain holds the live segments of a log, oldest first. The ID file refers to the newest
-// segment, and each segment header refers to its predecessor.
+// segmentChain holds the segments that make up a log, oldest first. The ID file refers to the
+// newest segment, and each segment header refers to its predecessor.
 type segmentChain struct {
 	d        disk.Disk
 	dir      string
 	id       *idFile
 	manifest *manifest // nil if the BASE file is missing or has no intact slot
 	segments []*chainSegment
-	// successor is the header of a segment that follows the newest one but is not recorded in the
-	// ID file, because a crash interrupted the roll. Its existence proves that the newest segment
-	// was synced. It is nil if there is no such segment.
+	// successor is the header of a segment that was created just before a crash and never recorded
+	// in the ID file, or nil if there is none. Its existence proves that the preceding segment was
+	// synced.
 	successor *segmentHeader
 	headerBuf []byte // header read buffer shared by all segments
 	window    window
-	// If readOnly is true, the newest segment will not be replaced, so it is indexed like the
-	// others.
+	// readOnly is true if the log is opened only for reading. The newest segment is then indexed
+	// like the others instead of being replaced.
 	readOnly    bool
 	fingerprint uint64 // hash of the damage found in the newest segment
 }
@@ -33,7 +33,7 @@ type segmentChain struct {
 type chainSegment struct {
 	*pager
 	head *parsedHeader
-	src  *segmentFile // the file underlying the pager
+	src  *segmentFile // the file that the buffered reader reads from
 }
 
 func (c *segmentChain) close() {
@@ -140,8 +140,8 @@ func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64
 }
 
 // visit passes each segment to r and adds it to the index x. The newest segment is always read, but
-// it is indexed only if the chain is read-only. The batches of an older segment are skipped if its
-// summary shows no notices and no entries above the checkpoint.
+// it is indexed only if the chain is read-only. An older segment is skipped if it has no entries
+// above the checkpoint and no records of data loss or repair.
 func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) error {
 	r.index = x
 	for i, s := range c.segments {
@@ -169,10 +169,10 @@ func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) er
 	return nil
 }
 
-// removeStrays removes temporary files and segments that are not live, because they were replaced
-// or left behind by an interrupted Open or roll. It must be called only after the ID file durably
-// refers to newest, so that no segment required by an older ID file is removed. A failure to remove
-// a file is only added to the report, because the next Open tries again.
+// removeStrays removes temporary files and segments that are no longer part of the log, such as
+// replaced or partly created ones. It must be called only after the ID file durably refers to the
+// segment newest. Otherwise it could remove a segment that the previous ID file requires. A failure
+// to remove a file is only reported, because the next Open tries again.
 func (c *segmentChain) removeStrays(names []string, newest uint64) (report []string, err error) {
 	for _, name := range names {
 		number, tlx, ok := segmentNumber(name)
@@ -205,8 +205,8 @@ func (c *segmentChain) removeStrays(names []string, newest uint64) (report []str
 }
 
 // removedOnlyByManifest reports whether the removal of the named segment is recorded in the
-// manifest but not in the newest segment header. The manifest may have been read from page cache
-// that will never be synced, so the file must be kept until a header also records the removal.
+// manifest but not in the newest segment header. Such a file must be kept for now, because the
+// manifest may exist only in the page cache and never become durable.
 func (c *segmentChain) removedOnlyByManifest(name string) bool {
 	number, _, ok := segmentNumber(name)
 	newest := c.newest()

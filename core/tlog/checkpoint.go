@@ -7,10 +7,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A state machine contains only chosen values and no promises. Its checkpoint can therefore serve
-// as a snapshot for any log of the same cluster, whether that is a new log that replaces a lost one
-// or the old log after it reappears. Reusing the checkpoint does not modify the store file, so
-// there is no write ordering across two disks that a crash could violate.
+// A state machine's checkpoint can serve as a snapshot for any log of the same cluster, because it
+// contains only chosen values and no promises. For example, it can be used with a new log after the
+// old one is lost, and again with the old log if that reappears.
+//
+// Reusing a checkpoint does not modify the store file, so a crash cannot leave the two disks
+// inconsistent.
 
 // SetStateMachine sets the options that describe the checkpoint of sm. It must be called before sm
 // applies any entries.
@@ -42,12 +44,13 @@ func (l *Log) keepsForeignStore(id *idFile, r *recovery) (bool, error) {
 }
 
 // obsoleteReason returns the reason why this log must be replaced by a new log with a new
-// incarnation, or "" if the log can be used.
+// incarnation, or "" if the log can be used. There are two cases:
 //
-// There are two cases. A log that was rolled back to an older copy contains nothing that the state
-// machine lacks, and it has forgotten promises. The member ID under which those promises were made
-// is unknown, because the lost part of the log may have assigned one. A log that was created on top
-// of an existing store file and never joined a cluster is useless without that store file.
+//   - The log was rolled back to an older copy. It has lost promises and contains nothing that the
+//     state machine lacks. The node cannot tell under which member ID it made those promises,
+//     because the lost part of the log may have assigned a new one.
+//   - The log was created for a different store file and never joined a cluster. It is useless
+//     without that store file.
 func (l *Log) obsoleteReason(r *recovery, ahead bool) string {
 	o := &l.opts
 	unused := len(r.genesis) == 0 && !r.genesisLost && r.damage.none() && r.last == 0 && r.voidThrough > 0
@@ -72,17 +75,19 @@ func (l *Log) resetToNewLog(chain *segmentChain, r *recovery, why string) {
 	r.reportf("%s: created a new log, incarnation %v", why, chain.id.incarnation)
 }
 
-// The setting (members, waivers and version) that Open returns must reflect every entry up to the
-// commit index. Otherwise a node could miss a membership change and count the votes of the old
+// The log stores the cluster setting, which consists of the members, the datacentres exempt from
+// quorums and the protocol version. The setting that Open returns must reflect every entry up to
+// the commit index. Otherwise a node could miss a membership change and count the votes of the old
 // members forever.
 //
-// The setting is therefore written no later than any commit index that covers it. This applies to
-// batches (see queue.peek) and to the header of a segment that continues from a checkpoint or
-// snapshot, because the store file may be lost later. If a setting record is corrupt, the setting
-// is recomputed from the entries.
+// A new setting is therefore written no later than any commit index that covers it. This rule
+// applies to batches (see queue.peek). It also applies to the header of a segment that continues
+// from a checkpoint or snapshot, because the store file may be lost later. If a setting record is
+// corrupt, the setting is recomputed from the entries.
 
-// repairSetting recomputes a lost setting from the chosen entries. It must run before the newest
-// segment is replaced, because the replacement contains no trace of the corrupt record.
+// repairSetting recomputes the cluster setting (see core.Setting) from the chosen entries if its
+// record is corrupt. It must run before the newest segment is replaced, because the replacement
+// contains no trace of the corrupt record.
 func (l *Log) repairSetting(chain *segmentChain, r *recovery, checkpoint core.Instance) error {
 	next := max(r.settingThrough, checkpoint) + 1
 	if !r.settingLost || next > r.state.Commit {
@@ -121,9 +126,9 @@ func (l *Log) readOnlyLog(chain segmentChain) (*Log, error) {
 	return reader, err
 }
 
-// laterSetting returns next, unless next is empty or current belongs to a later instance. The
-// latter happens when a queued setting record is written after a segment header that already
-// contains the setting of a snapshot.
+// laterSetting returns the newer of two encoded cluster settings. This is normally next, unless
+// next is empty. current can be newer if it came from a snapshot that was installed while next was
+// still queued for writing.
 func laterSetting(current, next []byte) []byte {
 	c, errC := core.DecodeSetting(current)
 	n, errN := core.DecodeSetting(next)

@@ -13,9 +13,9 @@ import (
 // compressedTemp is the name of the temporary file that a segment is compressed into.
 const compressedTemp = "compress.tmp"
 
-// These constants limit the approximate amount of data that one maintenance job writes. Each job
-// syncs its output, so a log sync does not have to wait for much more than this amount to be
-// flushed.
+// These constants limit the approximate amount of data that one maintenance job writes, in bytes
+// and in compression blocks. Each job syncs its output, so background writes cannot delay a log
+// sync for long.
 const (
 	sliceBytes  = 2 << 20
 	sliceBlocks = sliceBytes / blockBytes
@@ -99,7 +99,7 @@ func (c *compression) openTarget(d disk.Disk, dir string, src disk.File) (disk.F
 	return d.Create(join(dir, compressedTemp))
 }
 
-// compressSlice compresses up to sliceBlocks further blocks from src and writes them to f.
+// compressSlice compresses the next few blocks of src, at most sliceBlocks, and writes them to f.
 func (c *compression) compressSlice(src, f disk.File) error {
 	// Size the buffers for the next block. No later block is larger, because only the last block
 	// may be short.

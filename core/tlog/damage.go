@@ -21,16 +21,17 @@ type damage struct {
 	batchLost   bool
 	lostAbove   core.Instance
 	trustedFrom address
-	// firstMissing is the lowest instance above lostAbove that has no trusted entry. trusted is the
-	// set of higher instances that do have one.
+	// firstMissing is the lowest instance that a lost batch may have affected and that has not been
+	// written again since. trusted is the set of higher instances that have been written again.
 	firstMissing core.Instance
 	trusted      map[core.Instance]bool
-	// holes lists lost batches that restrict reads but do not prevent the node from voting. Either
-	// a read found them after Open, or the node has since restored the entries above them.
+	// holes lists the lost batches that make reads fail but do not prevent the node from voting. A
+	// batch is listed here if it was found to be lost only after Open, or if the node has restored
+	// the entries that it needs to vote.
 	holes []hole
-	// forgotten records whether promises were lost, and forgottenAt is the position of the newest
-	// notice of that loss. The segment that contains the notice must be kept until a segment header
-	// stores a copy.
+	// forgotten records whether the node has lost promises, and forgottenAt is the position of the
+	// newest record of that loss. The segment that contains this record must be kept until a
+	// segment header stores a copy.
 	forgotten   forgotten
 	forgottenAt address
 }
@@ -96,12 +97,12 @@ func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr addres
 	d.forgottenAt = addr
 }
 
-// addDamage adds the number of a batch that is damaged or contains a damage notice to sum, an
-// order-independent hash of such batches.
+// addDamage adds a batch number to sum, an order-independent hash of the batches that are damaged
+// or that record damage.
 //
-// Each RecordHealed stores the hash as of the time it was written. If recovery computes a different
-// hash on reaching that record, an earlier batch has been damaged since. Recovery then ignores the
-// record, and the node learns all the entries again.
+// The hash detects damage that occurs after a repair. Each repair record (RecordHealed) stores the
+// hash from the time it was written. If recovery computes a different hash on reaching that record,
+// it ignores the record, and the node learns all the entries again.
 func addDamage(sum, batch uint64) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(endian.AppendUint64(nil, batch))
@@ -123,8 +124,8 @@ func (d *damage) heal(above core.Instance) {
 	clear(d.trusted)
 }
 
-// relocateHoles updates the holes in segment from while that segment is being copied. It sets their
-// trustedFrom position to the address to in the new segment.
+// relocateHoles updates the recorded positions of lost batches while the segment from is being
+// copied. Their positions are changed to the given address in the new segment.
 func (d *damage) relocateHoles(from uint64, to address) {
 	for k := range d.holes {
 		if s := d.holes[k].trustedFrom.segment; s == from || s == to.segment {
@@ -133,15 +134,15 @@ func (d *damage) relocateHoles(from uint64, to address) {
 	}
 }
 
-// pins reports whether a segment must be kept because it or a later segment contains a notice of a
-// lost batch or of forgotten promises. If repeated is true, the newest segment header already
-// records the forgotten promises, so that notice is no longer needed.
+// pins reports whether a segment must be kept because it or a later segment records a lost batch or
+// lost promises. repeated indicates that the newest segment header also records the lost promises,
+// in which case they do not pin any segment.
 func (d *damage) pins(segment uint64, repeated bool) bool {
 	return d.batchLost && segment <= d.trustedFrom.segment || d.forgotten.present && !repeated && segment <= d.forgottenAt.segment
 }
 
-// maxTrusted limits the size of the damage.trusted set. Reaching the limit is safe, because it only
-// leaves firstMissing lower than necessary.
+// maxTrusted limits the number of instances that are individually tracked as rewritten after a lost
+// batch. Reaching the limit is safe, because untracked instances are treated as still missing.
 const maxTrusted = 1 << 16
 
 // addIntact records an intact entry, which may supersede an unreadable entry for the same instance.
@@ -161,8 +162,9 @@ func (d *damage) addIntact(i core.Instance, b core.Ballot) {
 	}
 }
 
-// safeCommit returns the commit index to use after a restart. It lowers last to the commit index of
-// the last intact batch before any damage, and to below every unreadable entry.
+// safeCommit returns the commit index to use after a restart, given the last one found in the log.
+// The result is below every unreadable entry, and no higher than the commit index of the last
+// intact batch before any damage.
 func (d *damage) safeCommit(last core.Instance) core.Instance {
 	for i, u := range d.unknown { // map order does not affect the minimum
 		last = min(last, u.commit, i-1)

@@ -51,7 +51,7 @@ func DumpWithUpdates(w io.Writer, d disk.Disk, dir string, describe func(update 
 // error.
 type printer struct {
 	w        io.Writer
-	describe func(update []byte) string // may be nil
+	describe func(update []byte) string // formats an update for printing, and may be nil
 	err      error
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Errors returned by this package, to be tested with errors.Is. When Open rejects a log because it
-// is foreign, too new, incomplete or damaged, the message usually includes an error code, the cause
-// and the next step for the operator. The codes are listed in docs/operations/recovery.md.
+// These are the errors returned by this package, to be tested with errors.Is. When Open rejects a
+// log, the message usually includes an error code, the cause and the next step for the operator.
+// The codes are listed in docs/operations/recovery.md.
 var (
 	// ErrForeign indicates that the directory or one of its files belongs to another log, node or
 	// cluster, or to the OCaml Arakoon.

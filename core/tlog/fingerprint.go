@@ -2,7 +2,7 @@ package tlog
 
 // Open reads the newest segment twice, first to recover its state and then to copy it. Both passes
 // must find the same damage, or Open fails. Otherwise a record that is unreadable only in the
-// second pass could be dropped without a notice, losing a vote that other nodes rely on.
+// second pass could be dropped silently, losing a vote that other nodes rely on.
 
 // fingerprinter wraps a visitor and computes a hash of the damage that is reported to it.
 type fingerprinter struct {

@@ -50,8 +50,8 @@ func (h headerFormat) withSecondCopy(one []byte) []byte {
 	return both
 }
 
-// isSecondCopy reports whether two starts with a valid second copy of the header in one, which must
-// itself be valid.
+// isSecondCopy reports whether the buffer two starts with a valid second copy of a header. The
+// buffer one must hold the valid first copy.
 func (h headerFormat) isSecondCopy(one, two []byte) bool {
 	f, length, version, err := h.open(two)
 	return err == nil && version == endian.Uint32(one[8:]) && f.copyNumber(2) == nil &&
@@ -77,7 +77,8 @@ func (h headerFormat) open(b []byte) (f decoder, length, version uint32, err err
 	return newDecoder(b[preambleLen:length]), length, version, nil
 }
 
-// copyNumber decodes the header's copy number and returns an error unless it equals which.
+// copyNumber decodes the field that identifies the first or second copy of a header. It returns an
+// error if the value is not the expected one.
 func (f *decoder) copyNumber(which byte) error {
 	if got := f.U8(); got != which {
 		return fmt.Errorf("%w: found copy %d, expected copy %d", errSegment, got, which)

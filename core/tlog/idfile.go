@@ -41,7 +41,7 @@ const (
 type idFile struct {
 	incarnation     core.Incarnation
 	newest          uint64
-	minVersion      byte // lowest core.Version that can read the log, or 0 for version 1
+	minVersion      byte // lowest protocol version that can read the log (0 means 1)
 	minVersionSince core.Instance
 	cluster         string
 	node            string

@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// extentBytes is the approximate maximum number of log bytes that one extent covers.
+// extentBytes is the approximate maximum number of log bytes that one index entry covers.
 const extentBytes = 256 << 10
 
 // index maps instances to the byte ranges (extents) of the segments that may contain them. The
@@ -16,7 +16,7 @@ const extentBytes = 256 << 10
 // the slice header.
 type index struct {
 	extents     []extent
-	tail        extent // the extent still being extended, unused if tail.end is 0
+	tail        extent // the newest extent, which is still growing (unused if its end is 0)
 	extentBytes int64  // approximate extent size, or 0 for the default
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// InstallJob restarts the log after a snapshot. The caller must not use the job after
-// FinishInstall.
+// InstallJob makes the log continue from an installed snapshot by starting a new segment that
+// replaces all others. The caller must not use the job after FinishInstall.
 type InstallJob struct {
 	w              *writer
 	snapshot       core.Instance
@@ -29,14 +29,16 @@ type InstallJob struct {
 	ran       bool
 }
 
-// NextInstall returns a job that restarts the log after a snapshot at instance s, which the state
-// machine must already have installed durably. The job writes a segment that replaces all others
-// and contains the promise, the snapshot's setting and this log's entries above s. Entries at or
-// below s become obsolete immediately, even if the job fails.
+// NextInstall returns a job that makes the log continue from a snapshot at instance s. The state
+// machine must already have installed the snapshot durably, and no sync may be in flight.
 //
-// No sync may be in flight. Appends that are not yet durable are written after the job, together
-// with their hard state. That state cannot be written earlier, because its commit index may depend
-// on the queued entries and its promise may be newer than they are.
+// The job writes a segment that replaces all others. The segment contains the promised ballot, the
+// snapshot's cluster setting and this log's entries above s. Entries at or below s become obsolete
+// immediately, even if the job fails.
+//
+// Appends that are not yet durable are written after the job, together with their hard state. That
+// state cannot be written earlier, because its commit index may depend on the queued entries and
+// its promise may be newer than they are.
 func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	if l.writerLent || l.failed {
 		assertf("NextInstall called while a write job is in flight or after one has failed")
@@ -68,8 +70,8 @@ func (j *InstallJob) Run() {
 	}
 }
 
-// writeSegment writes the new segment and makes it live. If the disk is full, the log is left
-// unchanged.
+// writeSegment writes the new segment and makes it part of the log. If the disk is full, the log is
+// left unchanged.
 func (j *InstallJob) writeSegment() error {
 	w := j.w
 	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.state, prevTable: w.table}
@@ -81,14 +83,14 @@ func (j *InstallJob) writeSegment() error {
 	return w.switchSegment(h, func() error {
 		err := j.carry()
 		if err == nil {
-			_, err = w.writeBatch(nil, j.state) // write a sync marker
+			_, err = w.writeBatch(nil, j.state) // write an empty batch to mark the previous one as synced
 		}
 		return err
 	})
 }
 
-// carry copies the highest-ballot entry of each instance above the snapshot into the new segment,
-// and writes notices for any damage in that range.
+// carry copies the highest-ballot entry of each instance above the snapshot into the new segment.
+// It also records any damage in that range.
 func (j *InstallJob) carry() error {
 	d := j.oldLog.damage
 	if err := j.carryDamage(d); err != nil {
@@ -109,7 +111,7 @@ func (j *InstallJob) carry() error {
 			err = j.carryHoles(r.damage.holes)
 		}
 		if err == nil {
-			err = j.carryUnknown(r.damage) // locate may have found new damage in a segment that Open skipped
+			err = j.carryUnknown(r.damage) // the lookup may have found new damage in a segment that Open skipped
 		}
 		if err != nil {
 			return err
@@ -121,8 +123,8 @@ func (j *InstallJob) carry() error {
 	return nil
 }
 
-// carryHoles writes a notice for each lost batch that affects instances above the snapshot,
-// skipping those already written.
+// carryHoles records in the new segment each lost batch that affects instances above the snapshot,
+// unless it is already recorded there.
 func (j *InstallJob) carryHoles(all []hole) error {
 	for _, h := range all {
 		if h.through <= j.snapshot || slices.Contains(j.writtenHoles, h) {
@@ -139,14 +141,14 @@ func (j *InstallJob) carryHoles(all []hole) error {
 // noByteLimit disables the size limit of a ReadJob.
 const noByteLimit = int(^uint(0) >> 1)
 
-// carryEntries copies the entries that r has located into the new segment. It writes a notice in
-// place of each unreadable entry.
+// carryEntries copies the entries that r has located into the new segment. In place of an
+// unreadable entry, it writes a record that marks the entry as lost.
 func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 	var recs []core.Record
 	bytes := 0
 	for k, loc := range r.best {
 		if !loc.unreadable && r.damage.checkServable(r.from+core.Instance(k), loc) != nil {
-			continue // there is no entry, or a notice already records its loss
+			continue // there is no entry, or its loss is already recorded
 		}
 		var b []byte
 		err := ErrDamaged
@@ -190,8 +192,8 @@ func (j *InstallJob) writeBatch(recs []core.Record) error {
 	return nil
 }
 
-// carryDamage writes notices for the damage that was known before the job started, except for
-// damage that the snapshot makes irrelevant.
+// carryDamage records in the new segment the damage that was known before the job started, except
+// for damage that the snapshot makes irrelevant.
 func (j *InstallJob) carryDamage(d *damage) error {
 	if f := d.forgotten; f.present {
 		if err := j.writeNotice(core.Record{Kind: core.RecordForgotten, Instance: f.lostAbove, Ballot: core.Ballot{Member: f.maxVoidID}}); err != nil {
@@ -206,7 +208,7 @@ func (j *InstallJob) carryDamage(d *damage) error {
 	return j.carryUnknown(d)
 }
 
-// carryUnknown writes one notice for each unreadable entry above the snapshot.
+// carryUnknown records in the new segment each unreadable entry above the snapshot.
 func (j *InstallJob) carryUnknown(d *damage) error {
 	for _, u := range d.sortedUnknown() {
 		if u.Instance <= j.snapshot || slices.Contains(j.writtenUnknown, u) {

@@ -54,13 +54,15 @@ type Options struct {
 	// before the log recorded the snapshot (see NextInstall), the log's entries up to Checkpoint
 	// may differ from the chosen values, so Open discards them.
 	Installed bool
-	// Setting is the encoded core.Setting (members, waivers and version) as of the checkpoint.
+	// Setting is the cluster's membership and related settings as of the checkpoint, as an encoded
+	// core.Setting.
 	Setting []byte
-	// Owner is the incarnation of the log that was in use when the checkpoint was written. If that
-	// was a different log, Open calls Keep to check whether the checkpoint may be treated as a
+	// Owner is the incarnation of the log that was in use when the checkpoint was written.
+	//
+	// If that was a different log, Open calls Keep to check whether the checkpoint may be used as a
 	// snapshot, and fails if Keep returns an error. Keep receives the incarnation of this log's
-	// cluster, which is zero if the log has no genesis yet. If Keep is nil, the checkpoint is
-	// assumed to belong to this log. See checkpoint.go.
+	// cluster, or zero if the log has not joined one yet. If Keep is nil, the checkpoint is assumed
+	// to belong to this log. See checkpoint.go.
 	Owner core.Incarnation
 	Keep  func(cluster core.Incarnation) error
 	// Compress enables background compression of older segments.
@@ -131,12 +133,14 @@ type Log struct {
 	queue      queue
 	job        SyncJob
 	installing *InstallJob
-	writerLent bool           // a sync or install job is in flight and owns w
+	writerLent bool           // true while a sync or install job has exclusive use of the writer
 	state      core.HardState // hard state of the latest Append
 	durable    core.Position
-	// endsWithMarker is true if the last batch is a sync marker or the log has no batches.
+	// endsWithMarker is true if the log has no batches or ends with a sync marker, an empty batch
+	// that proves that the previous batch was synced.
 	endsWithMarker bool
-	// headerHasForgotten is true if the newest segment header records that promises were forgotten.
+	// headerHasForgotten is true if the newest segment header records that the node has lost
+	// promises.
 	headerHasForgotten bool
 	// failed is true after a sync or install job has failed permanently. No further writes are
 	// allowed.
@@ -144,9 +148,9 @@ type Log struct {
 
 	cache       cache
 	index       index
-	damage      *damage // copy-on-write, because jobs read it concurrently
+	damage      *damage // known data loss, copied on write because jobs read it concurrently
 	first, last core.Instance
-	base        core.Instance // entries below base are obsolete
+	base        core.Instance // lowest instance that is not obsolete
 
 	batches     uint64    // number of batches synced since Open
 	written     int64     // total size of the batches synced since Open
@@ -200,8 +204,8 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	l.cache.trim(l.opts.CacheBytes, l.durable)
 }
 
-// stampHealed stores the hash of the currently known damage in each RecordHealed, so that the
-// record does not clear damage that occurs later.
+// stampHealed stores a hash of the currently known damage in each repair record (RecordHealed) in
+// recs, so that the record does not also clear damage that occurs later.
 func (l *Log) stampHealed(recs []core.Record) {
 	for i := range recs {
 		if recs[i].Kind == core.RecordHealed {

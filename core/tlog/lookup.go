@@ -6,10 +6,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A read locates its entries in two steps. First, it scans the batch headers of any required
-// segment that Open skipped because it contains nothing above the checkpoint. The Log keeps the
-// resulting extents and damage, so later reads do not repeat the scan. Second, the read searches
-// the extents that may contain the requested instances.
+// A read locates its entries in two steps. First, it indexes any segment that it needs and that
+// Open skipped, by scanning the batch headers. The Log keeps the result, so later reads do not
+// repeat the scan. Second, the read searches the byte ranges (extents) that the index lists for the
+// requested instances.
 
 // segmentScan is a visitor that builds the index of a segment that Open skipped and collects any
 // damage in it.
@@ -33,7 +33,7 @@ func (j *ReadJob) scanSegment(files *openFiles, ext extent) ([]extent, error) {
 	}
 	head, err := readSegmentHeader(pg.f)
 	if err == nil && (head.number != ext.segment || head.salt != ext.salt) {
-		err = fmt.Errorf("%w: the number or salt is unexpected (found segment %d)", errSegment, head.number)
+		err = fmt.Errorf("%w: the segment number (%d) or the salt differs from the one seen at startup", errSegment, head.number)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, segmentName(ext.segment), err)

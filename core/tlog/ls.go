@@ -19,10 +19,10 @@ type SegmentInfo struct {
 	First, Last core.Instance // range of accepted instances, or 0 if there are none
 	Entries     int
 	Batches     int
-	Base        core.Instance // entries below Base are obsolete
+	Base        core.Instance // lowest instance that is not obsolete
 	Follows     uint64        // number of the previous segment, or 0 if none
 	Replaces    uint64        // number of the segment that this one replaced, or 0 if none
-	KnownSynced bool          // later data proves that the last entries were synced
+	KnownSynced bool          // true if later data proves that the last entries were synced
 	// Live is true if the segment is known to be part of the log. It is false for all segments if
 	// the ID file is unreadable. Open removes the segments that are not part of the log.
 	Live bool
@@ -61,7 +61,7 @@ type inspection struct {
 	dir     string
 	id      *idFile // nil if the ID file is missing or unreadable
 	numbers []uint64
-	chain   []uint64 // numbers of the segments known to be live, newest first
+	chain   []uint64 // numbers of the segments known to be in the log, newest first
 }
 
 func newInspection(d disk.Disk, dir string) (*inspection, error) {
@@ -175,7 +175,8 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 }
 
 // successor returns the header of the segment that follows the given one, or nil if no such header
-// is readable. If several segments have followed it, each replacing the last, the live one is used.
+// is readable. If there are several candidates because one replaced another, it picks the one that
+// is part of the log.
 func (in *inspection) successor(number uint64) *segmentHeader {
 	if k := slices.Index(in.chain, number); k > 0 {
 		return headerOf(in.d, in.dir, in.chain[k-1])
@@ -186,7 +187,7 @@ func (in *inspection) successor(number uint64) *segmentHeader {
 // lister is a visitor that accumulates the statistics and damage of a segment in a SegmentInfo.
 type lister struct {
 	info  *SegmentInfo
-	empty bool   // the last batch has no records
+	empty bool   // true if the last batch has no records
 	last  uint64 // number of the last batch
 	table []tableEntry
 }

@@ -64,12 +64,12 @@ type MaintenanceJob struct {
 	dir  string
 	kind MaintenanceKind
 
-	manifest manifest     // set for MaintenanceRemove
+	manifest manifest     // manifest to write, set for MaintenanceRemove
 	number   uint64       // segment number, set for MaintenanceRemove
-	compress *compression // set for MaintenanceCompress
-	zeros    *zeroFile    // set for MaintenanceReserve and MaintenancePreallocate
+	compress *compression // compression in progress, set for MaintenanceCompress
+	zeros    *zeroFile    // file to create, set for MaintenanceReserve and MaintenancePreallocate
 
-	done bool // this job completed the last step of its task
+	done bool // true if this job completed the last step of its task
 	err  error
 	ran  bool
 }
@@ -80,8 +80,8 @@ type maintenance struct {
 	serial      uint64          // serial number of the last manifest written
 	compress    *compression
 	zeros       *zeroFile
-	removeTemps bool // temporary files must be deleted before any other work
-	broken      bool // an unrecoverable error has disabled maintenance
+	removeTemps bool // true if temporary files must be deleted before any other work
+	broken      bool // true if an unrecoverable error has disabled maintenance
 	// needFree is the free space in bytes required before another file is created. It is raised
 	// when a job runs out of space.
 	needFree       uint64
@@ -94,7 +94,7 @@ type maintenance struct {
 // keep is the lowest instance that is still needed, for example by the older of the two checkpoints
 // that a restart may use or by a peer that is catching up. Segments that a snapshot has replaced
 // are always removed. Any other segment is compressed or removed only if it is not the active
-// segment, all of its entries are below keep, and no notice of damage requires it. Segments are
+// segment, all of its entries are below keep, and no record of damage requires it. Segments are
 // removed one at a time, oldest first, as far as retain allows.
 func (l *Log) NextMaintenance(keep core.Instance, retain Retention) *MaintenanceJob {
 	u := &l.maintenance
@@ -148,10 +148,12 @@ func (l *Log) removable(keep core.Instance, retain Retention) bool {
 	return bytes >= retain.Bytes && entries >= retain.Entries
 }
 
-// unneeded reports whether l.segments[i] may be removed or compressed. This requires that it is not
-// the active segment, that all of its entries are below keep, and that no damage notice requires
-// it. Its genesis, promise and setting are preserved in the newest segment header. A lost batch
-// also protects all earlier segments, because they may contain another lost batch.
+// unneeded reports whether l.segments[i] may be removed or compressed. The segment must not be the
+// active one, and all of its entries must be below keep. Its other state is preserved in the newest
+// segment header.
+//
+// A segment that records a lost batch or lost promises may have to be kept (see damage.pins). In
+// that case all earlier segments are kept too, because they may contain another lost batch.
 func (l *Log) unneeded(i int, keep core.Instance) bool {
 	s := &l.segments[i]
 	return s.max < keep && !l.damage.pins(s.number, l.headerHasForgotten) && i+1 < len(l.segments)

@@ -60,7 +60,8 @@ func (m *manifest) encode() []byte {
 	return append(b, b...)
 }
 
-// offset returns the file offset of the slot that m is written to.
+// offset returns the position in the manifest file at which m is written. Successive manifests
+// alternate between two slots.
 func (m *manifest) offset() int64 { return int64(m.serial%2) * baseSlotBytes }
 
 // decodeManifest decodes one page of the BASE file and reports whether it is valid.
@@ -83,8 +84,8 @@ func readManifest(d disk.Disk, dir string, incarnation core.Incarnation) (*manif
 }
 
 // readManifestInto is like readManifest but uses b as its read buffer. It reads the file twice,
-// because a transient bad read could hide the newer slot, and the next slot written would then not
-// have the highest serial number.
+// because a transient bad read could hide the newer of the two slots. The next manifest would then
+// be written with a serial number that is too low.
 func readManifestInto(b []byte, d disk.Disk, dir string, incarnation core.Incarnation) (*manifest, error) {
 	f, err := d.Open(join(dir, baseName))
 	if errors.Is(err, disk.ErrNotExist) {

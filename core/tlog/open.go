@@ -60,8 +60,8 @@ func (l *Log) open() (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	// If recovery replaced the log with a new one, write the new ID file first. The old segments
-	// must no longer be live when the first of them is overwritten.
+	// If recovery replaced the log with a new one, write the new ID file first. The old ID file
+	// must no longer refer to the old segments when they are overwritten.
 	if chain.id != id {
 		if err := writeID(l.d, l.opts.Dir, chain.id); err != nil {
 			return nil, err
@@ -280,7 +280,8 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		h.firstBatch = newest.head.firstBatch
 		h.prevTable = newest.head.prevTable
 		h.prevSummary = newest.head.prevSummary
-		if n := len(l.segments); n > 1 { // use the recovered summary, because version 1 headers have none
+		// take the previous segment's summary from recovery, because version 1 headers have none
+		if n := len(l.segments); n > 1 {
 			h.prevSummary = l.segments[n-2].summary
 		}
 		h.state.Commit = min(state.Commit, newest.head.state.Commit)
@@ -305,8 +306,8 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		l.damageSum = c.newDamageSum
 		carried = l.w.nextNumber - 1
 		if carried >= h.firstBatch || l.w.state != state {
-			// Write a sync marker, which also preserves the hard state from the last batch of the
-			// old segment.
+			// Write an empty batch to mark the copied batches as synced. It also preserves the hard
+			// state from the last batch of the old segment.
 			if _, err := l.w.writeBatch(nil, state); err != nil {
 				return err
 			}
@@ -315,9 +316,9 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 	return l.w.publish(carried)
 }
 
-// maxDamagedEntries is the number of entries above the commit index after which Open stops reading
-// if damage prevents the node from voting. There is no limit for a node that can vote, because it
-// would otherwise deny having accepted the omitted entries.
+// maxDamagedEntries limits how many entries above the commit index Open reads if damage prevents
+// the node from voting. A node that can vote must read all of them, because it would otherwise deny
+// having accepted the rest.
 const maxDamagedEntries = 4096
 
 // entriesAbove reads and caches the entries above the commit index, up to the first gap. It returns

@@ -79,7 +79,7 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 			switch r := &q.recs[n+i]; r.Kind {
 			case core.RecordAccepted:
 				state.Commit = min(state.Commit, r.Instance-1)
-			case core.RecordSetting: // the new commit index covers this setting, so do not advance it yet
+			case core.RecordSetting: // hold back the commit index until the setting record is written
 				state.Commit = 0
 			default: // other kinds do not constrain the commit index
 			}

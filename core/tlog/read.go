@@ -41,7 +41,7 @@ type location struct {
 	salt       uint64
 	off        int64
 	entry      tableEntry // entry.kind is 0 if no entry was found
-	unreadable bool       // the header of the entry's batch is corrupt
+	unreadable bool       // true if the header of the entry's batch is corrupt
 }
 
 // NextRead returns a job that reads consecutive entries in the range [from, through], each with its
@@ -60,9 +60,8 @@ func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
 	return j
 }
 
-// overlayQueued gives j all queued entries in its range, whether or not they are cached. A read
-// that starts on disk may reach instances that have since been replaced in memory, and it must not
-// return their older entries.
+// overlayQueued gives j the entries in its range that are still waiting to be written. These may
+// replace entries on disk, and the read must not return the older versions.
 func (l *Log) overlayQueued(j *ReadJob, recs []core.Record) {
 	for i := range recs {
 		r := &recs[i]
@@ -106,7 +105,7 @@ func (l *Log) explainRemoval(from core.Instance, segment uint64) error {
 	case removing && from < l.maintenance.job.manifest.base:
 		return collapsedError(from, l.maintenance.job.manifest.base)
 	case removing, l.segmentIndex(segment) < 0:
-		return fmt.Errorf("%w: instance %d, from %s", ErrMoved, from, segmentName(segment))
+		return fmt.Errorf("%w: instance %d is no longer in %s", ErrMoved, from, segmentName(segment))
 	default:
 		return missingf("%s was removed while the node was running", segmentName(segment))
 	}

@@ -10,15 +10,15 @@ import (
 type recovery struct {
 	state       core.HardState
 	genesis     []byte
-	genesisLost bool // a genesis record is unreadable
+	genesisLost bool // true if the record that bootstrapped the cluster is unreadable
 	adopted     core.SeatSet
 	damage      *damage
 	setting     []byte
-	settingLost bool // an unreadable record may contain a newer setting
-	// settingThrough is the last instance that setting is known to reflect. It is valid only if
-	// settingLost is true.
+	settingLost bool // true if an unreadable record may contain a newer cluster setting
+	// settingThrough is the last instance for which the recovered cluster setting is known to be up
+	// to date. It is valid only if settingLost is true.
 	settingThrough core.Instance
-	voidThrough    core.Instance // base instance in the newest segment header, minus one
+	voidThrough    core.Instance // highest obsolete instance, according to the newest segment header
 	// index receives the locations of the batches. It is nil while Open visits the newest segment,
 	// because that segment is about to be replaced. A read-only pass indexes every segment.
 	index          *index
@@ -73,10 +73,9 @@ func (r *recovery) skipSegment(successor *segmentHeader) {
 		min: current.min, max: current.max, successor: successor})
 }
 
-// restoreSummary replaces the summary of the segment just read with the one stored in the next
-// segment's header. The computed summary can be incomplete, because damage hides entries. If an
-// incomplete summary were written to a new header, the next Open could skip the segment and miss
-// the damage.
+// restoreSummary replaces the instance range computed for the segment just read with the one stored
+// in the next segment's header. The computed range can be too small, because damage hides entries.
+// If it were written to a new header, the next Open could skip the segment and miss the damage.
 func (r *recovery) restoreSummary(all summary) {
 	r.segments[len(r.segments)-1].summary = all
 	r.reach = max(r.reach, all.max)
@@ -169,8 +168,8 @@ func (r *recovery) applyRecord(s *scanner, f region, i int) error {
 	return nil
 }
 
-// applyDamage updates the recovered state for an unreadable record, or for a notice record that
-// describes earlier data loss or its repair.
+// applyDamage updates the recovered state for a record that is unreadable, or that describes
+// earlier data loss or its repair.
 func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 	switch e.kind {
 	case core.RecordAccepted, recordUnknown:
@@ -191,8 +190,8 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 	case core.RecordGenesis:
 		r.genesisLost = true
 	case core.RecordAdopted:
-		// Losing this record is safe, because the voters announce again that they have adopted the
-		// genesis.
+		// Losing this record is safe. It lists the voters that have adopted the cluster's initial
+		// configuration, and they announce that again.
 	case core.RecordSetting:
 		r.loseSetting(commit)
 	}
@@ -276,8 +275,8 @@ func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
 	return restored, nil
 }
 
-// applySetting applies an intact setting, which supersedes any setting that was lost earlier in the
-// log.
+// applySetting applies an intact cluster setting record, which supersedes any such record that was
+// lost earlier in the log.
 func (r *recovery) applySetting(b []byte) {
 	r.setting = laterSetting(r.setting, b)
 	r.settingLost = false
@@ -292,9 +291,9 @@ func (r *recovery) loseSetting(commit core.Instance) {
 	}
 }
 
-// chosenBySetting returns the instance up to which the recovered setting proves the log's entries
-// to be chosen, or 0 if the setting contains no membership change. Those entries were written
-// before the setting record.
+// chosenBySetting returns a lower bound on the commit index, derived from the recovered cluster
+// setting. The setting is written only after the chosen entries that it reflects. The result is 0
+// if the membership has never changed.
 //
 // The recovered commit index can be lower if an append was split across batches or there is damage
 // below the checkpoint. A node that started with the lower index would ask the new voters about

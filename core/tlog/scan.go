@@ -24,8 +24,8 @@ type pager struct {
 	w    *window
 }
 
-// window is a read buffer that several pagers can share. It holds data from the file of the pager
-// that read most recently.
+// window is a read buffer that several pagers can share. It holds data from the file that was read
+// most recently.
 type window struct {
 	owner *pager
 	start int64
@@ -87,12 +87,12 @@ type scanner struct {
 type region struct {
 	off, end int64
 	head     *batchHeader
-	zero     bool // the region is a gap that contains only zeros
+	zero     bool // true if the region is a gap that contains only zeros
 }
 
-// next returns the next region, or false at the end of the range. A gap between batches is scanned
-// twice, up to the next valid header. Otherwise a transient bad read could hide that header, and a
-// damaged batch would be mistaken for a torn one and silently discarded.
+// next returns the next region, or false at the end of the range. It scans each gap between batches
+// twice, because a transient bad read could hide the next valid header. A damaged batch would then
+// be mistaken for a torn one and silently discarded.
 func (s *scanner) next() (region, bool, error) {
 	from := s.off
 	f, more, err := s.nextOnce()

@@ -60,7 +60,7 @@ const (
 	segmentMagic   = "ARKTLOG\n"
 	segmentVersion = 3
 	forgottenLen   = 12
-	forgottenSince = 3       // first core.Version that can read header version 3
+	forgottenSince = 3       // first protocol version that can read version 3 headers
 	maxNumber      = 1 << 62 // highest segment or batch number, low enough to rule out overflow
 	segmentFixed   = 145
 	maxName        = 1024 // maximum length of a cluster ID or node name, in bytes
@@ -96,15 +96,15 @@ type segmentHeader struct {
 	prevSummary summary // summary of the previous segment
 	setting     []byte
 
-	forgotten forgotten // added in format version 3
+	forgotten forgotten // record of lost promises, added in format version 3
 }
 
-// forgotten combines all core.RecordForgotten records, which mark a disk that was rolled back and
-// has lost promises. Later segment headers store a copy, provided that the log already requires
-// core.Version forgottenSince or later.
+// forgotten records that the node has lost promises because its disk was rolled back. It combines
+// all core.RecordForgotten records in the log. Later segment headers store a copy if the log's
+// minimum protocol version supports that (see forgottenSince).
 type forgotten struct {
 	present   bool
-	maxVoidID core.MemberID // the node may not vote with a member ID up to this value
+	maxVoidID core.MemberID // highest member ID under which the node may no longer vote
 	lostAbove core.Instance
 }
 
@@ -119,7 +119,7 @@ type summary struct {
 	// max is 0 if the segment has no entries.
 	min, max core.Instance
 	entries  uint64
-	// notices is true if the segment contains a notice of data loss or repair. Open never skips
+	// notices is true if the segment contains a record of data loss or repair. Open never skips
 	// such a segment.
 	notices bool
 }
@@ -141,7 +141,7 @@ func (c *summary) addRecord(e *tableEntry) {
 		c.entries++
 	case recordUnknown:
 		c.include(e.instance)
-	default: // other kinds do not affect the instance range
+	default: // other record kinds do not affect the instance range
 	}
 	c.notices = c.notices || isNotice(e.kind)
 }
@@ -205,8 +205,8 @@ var errNewerSegment = errors.New("the header has a newer format")
 
 var segmentFormat = headerFormat{magic: segmentMagic, version: segmentVersion, minLen: segmentFixed, maxLen: maxSegmentHead, errInvalid: errSegment}
 
-// decodeSegmentHeader decodes the header at the start of b, which must be the copy with number
-// which (1 or 2). It also returns the padded size of that copy.
+// decodeSegmentHeader decodes the header at the start of b and returns it with its padded size. The
+// parameter which selects the expected copy of the header, 1 or 2.
 func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, err error) {
 	f, length, version, err := segmentFormat.open(b)
 	if err == nil {
@@ -295,8 +295,8 @@ func readSegmentHeaderInto(front []byte, f segmentReader) (*parsedHeader, error)
 
 // readPrefix reads the start of a file into b and returns the part of b that was filled. If the
 // read fails with disk.ErrIO, it retries page by page and returns the readable pages along with the
-// error. This lets the caller use the surviving copy of a duplicated header, which is equivalent to
-// the lost copy because both were written and synced together.
+// error. The caller can then use whichever copy of the header survived. The copies are equivalent,
+// because they were written and synced together.
 func readPrefix(f segmentReader, b []byte) ([]byte, error) {
 	got, err := f.ReadAt(b, 0)
 	if errors.Is(err, disk.ErrIO) {

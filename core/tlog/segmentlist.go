@@ -14,7 +14,7 @@ type segment struct {
 	end           int64 // end offset of the batches, possibly including trailing zeros
 	bytes         int64 // approximate size of the file on disk
 	summary
-	tlx bool // the file is compressed
+	tlx bool // true if the file is compressed
 	// superseded is true if a snapshot has replaced the segment and it is awaiting removal.
 	superseded bool
 }

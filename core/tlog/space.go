@@ -19,8 +19,8 @@ const (
 
 // space tracks the zero-filled files and whether the disk is full.
 type space struct {
-	hasReserve bool // the reserve file exists
-	hasAhead   bool // the preallocated next segment exists
+	hasReserve bool // true if the reserve file exists
+	hasAhead   bool // true if the preallocated next segment exists
 	full       bool
 }
 
@@ -108,7 +108,7 @@ type zeroFile struct {
 	name, temp    string
 	size, written int64
 	slice         int64
-	created       bool // the temporary file exists
+	created       bool // true if the temporary file exists
 }
 
 // run writes and syncs the next chunk of zeros. After the last chunk, it renames the file to its
@@ -148,13 +148,13 @@ func (z *zeroFile) open(d disk.Disk, dir string) (disk.File, error) {
 	return f, err
 }
 
-// headroomSegments is the free space, in segments, that must remain after a zero-filled file is
-// created, so that creating the file does not push the node into rejecting updates for lack of
-// space.
+// headroomSegments is the free space, in segments, that must remain after the reserve file or a
+// preallocated segment is created. Without it, creating such a file could make the node reject
+// updates for lack of space.
 const headroomSegments = 4
 
-// nextZeros sets up j to write the next chunk of the reserve file or, if that file exists or is
-// disabled, of the preallocated segment. It reports whether there is such work to do.
+// nextZeros sets up j to write the next chunk of a zero-filled file, and reports whether there is
+// such work to do. The reserve file takes priority over the preallocated segment.
 func (l *Log) nextZeros(j *MaintenanceJob) bool {
 	u := &l.maintenance
 	if u.zeros == nil {

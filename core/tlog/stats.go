@@ -17,7 +17,7 @@ type Stats struct {
 	First, Last, Base core.Instance
 	DurableBatches    uint64 // number of batches synced since Open
 	Queued            int    // number of records appended but not yet durable
-	Reserve, Full     bool   // see Log.Space
+	Reserve, Full     bool   // whether the reserve file exists and whether the disk is full
 	// Damage describes the lost entries that the node must learn again before it can vote, and any
 	// damage that reads have found since Open.
 	Damage []string

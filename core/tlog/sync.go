@@ -18,7 +18,7 @@ type SyncJob struct {
 	prefix    queuePrefix
 	isMarker  bool
 
-	hasReserve      bool // the job may delete the reserve file if the disk is full
+	hasReserve      bool // true if the job may delete the reserve file to free space
 	releasedReserve bool
 
 	placement placement
@@ -130,8 +130,8 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	return l.durable, nil
 }
 
-// applyNotices updates the damage state from the RecordForgotten and RecordHealed records in the
-// batch that j has synced.
+// applyNotices updates the known damage from the batch that j has synced, which may record lost
+// promises (RecordForgotten) or a repair (RecordHealed).
 func (l *Log) applyNotices(j *SyncJob) {
 	for i := range l.queue.recs[:j.prefix.records] {
 		switch r := &l.queue.recs[i]; r.Kind {
@@ -142,7 +142,7 @@ func (l *Log) applyNotices(j *SyncJob) {
 			l.damage = l.damage.clone()
 			l.damage.heal(r.Instance)
 			l.startDamage = nil
-		default: // other kinds do not affect the damage state
+		default: // other record kinds do not affect the known damage
 		}
 	}
 }

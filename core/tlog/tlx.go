@@ -47,7 +47,7 @@ const (
 	blockBytes        = 1 << 20
 	minBlockBytes     = 1 << 12
 	maxBlocks         = 1 << 14
-	maxRawHeader      = 2 * (maxSegmentHead + pageBytes) // upper bound for both copies of a segment header
+	maxRawHeader      = 2 * (maxSegmentHead + pageBytes) // maximum combined size of both copies of a segment header
 	// maxCompressedHead is a generous upper bound on the header size of a compressed segment.
 	maxCompressedHead = compressedFixed + 8*maxBlocks + 2*maxRawHeader
 )
@@ -120,8 +120,8 @@ func decodeCompressedHead(b []byte, which byte) (h *compressedHead, size int64, 
 	return h, size, nil
 }
 
-// checkCompressedHead is like decodeCompressedHead but returns the embedded segment header in
-// compressed form. The checksum is enough to verify it.
+// checkCompressedHead is like decodeCompressedHead but does not decompress the embedded segment
+// header, because the checksum is enough to verify it.
 func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte, size int64, err error) {
 	f, length, version, err := compressedFormat.open(b)
 	if err == nil {

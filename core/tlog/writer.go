@@ -33,11 +33,13 @@ type writer struct {
 	setting    []byte
 	forgotten  forgotten
 
-	// The Log sets base, oldest and hasAhead before each job, in case the job starts a new segment.
+	// base is the lowest instance that is not obsolete, and oldest is the number of the oldest
+	// segment in the log. The Log sets both before each job, for use in the header of a new
+	// segment.
 	base      core.Instance
 	oldest    uint64
-	hasAhead  bool // a preallocated file is available for the next segment
-	usedAhead bool // the preallocated file was consumed or is unusable
+	hasAhead  bool // true if a preallocated file is available for the next segment
+	usedAhead bool // true if the preallocated file was consumed or is unusable
 
 	buf []byte
 }
@@ -122,7 +124,7 @@ func (w *writer) rememberForHeader(recs []core.Record) {
 			w.setting = laterSetting(w.setting, recs[i].Bytes)
 		case core.RecordForgotten:
 			w.forgotten.merge(forgotten{true, recs[i].Ballot.Member, recs[i].Instance})
-		default: // other kinds are not copied into segment headers
+		default: // other record kinds are not copied into segment headers
 		}
 	}
 }
@@ -156,8 +158,8 @@ func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placeme
 	return placed, failedSync(err)
 }
 
-// requireVersion raises the minimum version in the ID file if recs need a newer reader. It must be
-// called before the records are written.
+// requireVersion raises the minimum protocol version in the ID file if older binaries cannot read
+// recs. It must be called before the records are written.
 func (w *writer) requireVersion(recs []core.Record) error {
 	id := w.id
 	for i := range recs {
@@ -258,7 +260,8 @@ func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 func (w *writer) undo(old *writer) {
 	if w.file != old.file {
 		closeQuietly(w.file)
-		// Ignore errors, because the segment is not live and the next Open also removes it.
+		// Ignore errors, because the segment is not part of the log and the next Open also removes
+		// it.
 		_ = w.d.Remove(join(w.opts.Dir, segmentName(w.head.number)))
 	}
 	used := w.usedAhead
@@ -329,7 +332,7 @@ func (w *writer) create(name string) (f disk.File, allocated int64, err error) {
 
 // publish writes the segment header, syncs the file and makes it the newest segment of the log.
 // carried is the number of the last batch that was copied into the segment. Once publish returns
-// nil, the new segment is live and any segment that it replaces is not.
+// nil, any segment that the new one replaces is no longer part of the log.
 func (w *writer) publish(carried uint64) error {
 	w.head.lastCarried = carried
 	b := w.head.encode()
@@ -353,8 +356,8 @@ func (w *writer) recordInID() error {
 	}
 	id := w.id
 	id.newest = w.head.number
-	// A setting that came from a checkpoint was never written as a record, so its minimum version
-	// has not been checked yet.
+	// The cluster setting in the header may need a newer binary to read it. If it came from a
+	// checkpoint, it was never written as a record, so this has not been checked yet.
 	id.requireVersion(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting})
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
 		return err

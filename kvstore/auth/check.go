@@ -8,8 +8,9 @@ import (
 )
 
 // CheckUpdate returns nil if user may execute u. Otherwise it returns a *command.Error with
-// CodeDenied that names the first missing role, if any. If u is an UpdateAs, the user name in it is
-// ignored. The keys of an MVCCUpdate are not checked, because the store authorizes them itself.
+// CodeDenied that names the first missing role, if any. A user name embedded in u
+// (command.UpdateAs) is ignored. The keys of an MVCCUpdate are not checked, because the store
+// authorizes them itself.
 func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	if p.Open() {
 		return nil
@@ -197,8 +198,8 @@ func (c caller) readKeys(keys []string) (missing string) {
 	return missing
 }
 
-// between checks the role on a key range. The range is allowed if it cannot contain any key, or if
-// it lies entirely within the granted prefix that covers its lowest key.
+// between checks that the caller has the role on all keys between first and last. The whole range
+// must lie within a single granted prefix. An empty range is always allowed.
 func (c caller) between(role command.Role, first, last command.Bound) (missing string) {
 	lowest := lowestKey(first)
 	if !last.AdmitsAsUpper(lowest) {

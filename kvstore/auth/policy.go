@@ -20,9 +20,9 @@ type user struct {
 	name      string
 	tokenHash string          // empty if the user has no token
 	grants    []command.Grant // sorted by prefix, with at most one grant per prefix
-	// widest lists, for each role, the sorted prefixes on which the user has at least that role,
-	// omitting any prefix that is covered by a shorter one. The prefixes are disjoint, so a single
-	// binary search finds the prefix that covers a key.
+	// widest is an index of the user's grants by role. Each element is a sorted list of the key
+	// prefixes on which the user has at least that role. Prefixes that are covered by a shorter one
+	// are omitted, so one binary search finds the prefix that covers a key.
 	widest [command.RoleAdmin + 1][]string
 }
 
@@ -101,8 +101,7 @@ func (p *Policy) UserOfToken(hash [command.TokenHashBytes]byte) (string, bool) {
 }
 
 // Users returns the users that are visible to caller, sorted by name. An admin on all keys sees
-// everything. Other callers see themselves, and only those grants of other users that they may
-// revoke.
+// everything. Any other caller sees its own entry and the grants that it is allowed to revoke.
 func (p *Policy) Users(caller string) []command.User {
 	viewer := p.find(caller)
 	var seen []command.User

@@ -31,8 +31,8 @@ type View interface {
 // content tracks the progress of sending the current contents of the watched prefix to the client.
 type content struct {
 	phase contentPhase
-	// lastKey is the last key that was sent in phase contentBegun. The client's copy is exact up to
-	// and including this key.
+	// lastKey is the last key sent so far while the contents of the prefix are being transferred.
+	// The client's copy is up to date for all keys up to and including it.
 	lastKey string
 }
 
@@ -44,10 +44,10 @@ const (
 	contentBegun
 )
 
-// nextWithContent implements Next for a client that still needs the contents of the prefix. Each
-// page of the contents is read from the newest view, because holding one view throughout would let
-// a slow client pin the store's pages. The keys that were already sent are therefore first brought
-// up to date with that view.
+// nextWithContent implements Next for a client that still needs the contents of the watched prefix.
+// Each page of the contents is read from the newest view, because holding one view throughout would
+// let a slow client pin disk pages. Before each page, the client receives any new changes to the
+// keys that it already has.
 func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, more bool, err error) {
 	view, err := store.View()
 	if err != nil {

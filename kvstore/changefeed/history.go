@@ -10,8 +10,8 @@ import (
 // concurrent use.
 type History struct {
 	Base, Through core.Instance
-	// runs is sorted by instance. It may include runs of an unfinished instance after Through,
-	// which readers must ignore.
+	// runs holds the encoded changes, sorted by instance. It may end with changes of an instance
+	// that is still being applied. Readers must therefore ignore everything after History.Through.
 	runs []run
 }
 

@@ -16,14 +16,14 @@ import (
 type Index struct {
 	through core.Instance // last instance that has been scanned
 	groups  []*group      // sorted by prefix
-	round   uint64        // incremented each time Advance makes progress
+	round   uint64        // incremented each time Advance scans new instances
 }
 
 // group holds all subscriptions to one prefix.
 type group struct {
 	prefix  string
 	members []*Subscription
-	round   uint64 // value of Index.round when the group was last marked as affected
+	round   uint64 // value of Index.round when a change last matched this prefix
 }
 
 // Subscription is one watcher's entry in an Index.
@@ -31,9 +31,9 @@ type Subscription struct {
 	group  *group
 	member int // index of this subscription in group.members
 	wake   func()
-	polled core.Instance // Progress.Through as of the last Poll
-	// first is the first instance after polled that affects the watched prefix, or 0 if there is
-	// none.
+	polled core.Instance // last published instance at the time of the previous Poll
+	// first is the first instance since the previous Poll that affects the watched prefix, or 0 if
+	// there is none.
 	first core.Instance
 }
 
@@ -42,9 +42,9 @@ type Progress struct {
 	// Through is the last published instance. Changes up to and including it may be sent to the
 	// client.
 	Through core.Instance
-	// No instance in (QuietAfter, QuietThrough] affects the watched prefix. This lets an idle
-	// watcher advance its position, even if changes to other keys have already pushed those
-	// instances out of the history.
+	// QuietAfter and QuietThrough delimit the range of instances (QuietAfter, QuietThrough] that is
+	// known not to affect the watched prefix. An idle watcher can skip this range, even if it is no
+	// longer in the history.
 	QuietAfter, QuietThrough core.Instance
 }
 
@@ -116,10 +116,10 @@ func (x *Index) Advance(h *History, published core.Instance) {
 	}
 }
 
-// markPrefixesOf marks every group whose prefix is a prefix of key as affected by instance i. It
-// repeatedly finds the last group that sorts at or before key, and then shortens key to the part
-// that it shares with that group's prefix. Every remaining match must be a prefix of that shared
-// part.
+// markPrefixesOf marks the groups that watch a prefix of key as affected by instance i.
+//
+// Each iteration finds the last group that sorts at or before key. Any remaining match is a prefix
+// of both key and that group's prefix, so the search continues with their common prefix.
 func (x *Index) markPrefixesOf(key []byte, i core.Instance) {
 	for groups := x.groups; ; {
 		n := sort.Search(len(groups), func(k int) bool { return groups[k].prefix > string(key) })

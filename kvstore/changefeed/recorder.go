@@ -16,8 +16,9 @@ const (
 	maxPackedBytes = maxChunkBytes / 16
 )
 
-// runOverhead is the number of bytes charged against the memory limit for each run, in addition to
-// its changes. It deliberately exceeds the size of the run struct, to keep the list of runs short.
+// runOverhead is the number of bytes charged against the memory limit for each run (a contiguous
+// block of one instance's changes). It deliberately exceeds the size of the run struct, to keep the
+// list of runs short.
 const runOverhead = 128
 
 // Recorder records the changes that instances make as they are applied. The History method is safe
@@ -30,9 +31,9 @@ type Recorder struct {
 	base    core.Instance // changes up to and including this instance have been discarded
 	applied core.Instance // last instance that has been completely recorded
 	runs    []run
-	bytes   int    // total size of runs, including runOverhead
+	bytes   int    // total size of the retained changes, including bookkeeping overhead
 	chunk   []byte // buffer that new changes are appended to
-	inRuns  int    // chunk[:inRuns] is already referenced by runs
+	inRuns  int    // number of leading bytes of chunk that are already part of a run
 }
 
 // NewRecorder returns an empty Recorder that retains approximately maxBytes of changes.
@@ -85,7 +86,7 @@ func (r *Recorder) publish() {
 	r.published.Store(&History{Base: min(r.base, r.applied), Through: r.applied, runs: r.runs})
 }
 
-// endRun turns the changes appended to the current chunk since the last run into a new run.
+// endRun appends a run that covers the changes recorded since the previous run ended.
 func (r *Recorder) endRun() {
 	if changes := r.chunk[r.inRuns:]; len(changes) > 0 {
 		r.inRuns = len(r.chunk)
@@ -104,9 +105,11 @@ func (r *Recorder) addRun(changes []byte) {
 	}
 }
 
-// trim discards the oldest instances, each in its entirety, to get below the memory limit. It
-// discards the current instance only as a last resort. It frees an eighth of the limit at a time to
-// amortize copying the list of runs, which is necessary because readers still use the old list.
+// trim discards the oldest instances until memory use is below the limit. It discards only whole
+// instances, and the current one only as a last resort.
+//
+// The list of runs must be copied, because readers may still use the old list. To amortize the
+// copy, trim frees an eighth of the limit at a time.
 func (r *Recorder) trim() {
 	runs := r.runs
 	for len(runs) > 0 && (r.bytes > r.maxBytes || runs[0].instance == r.base || runs[0].instance <= r.applied && r.bytes > r.maxBytes-r.maxBytes/8) {

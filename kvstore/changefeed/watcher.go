@@ -16,7 +16,7 @@ type Watcher struct {
 	prefix      string
 	cluster     core.Incarnation
 	sentThrough core.Instance // all changes up to and including this instance have been sent
-	next        position      // progress within the instance after sentThrough
+	next        position      // how much of the next instance has already been sent
 	content     content
 }
 
@@ -28,9 +28,9 @@ type position struct {
 	sent   int // bytes of the next change that were already sent
 }
 
-// NewWatcher returns a Watcher that resumes after the token from, on a node of the given cluster.
-// If the token is partial or belongs to another cluster, the watch starts with the full contents of
-// the prefix. If the node is behind the token, the Watcher waits for it to catch up.
+// NewWatcher returns a Watcher that resumes at the given token, on a node of the given cluster. The
+// watch starts with the full contents of the prefix if the token has Partial set or belongs to
+// another cluster. If the node is behind the token, the Watcher waits for the node to catch up.
 func NewWatcher(prefix string, from watch.ResumeToken, cluster core.Incarnation) *Watcher {
 	w := &Watcher{prefix: prefix, cluster: cluster}
 	if from.Cluster == cluster {
@@ -64,8 +64,7 @@ func (w *Watcher) Next(store Store, p Progress, maxBytes int) (message []byte, m
 	return w.nextWithContent(store, maxBytes)
 }
 
-// missesChanges reports whether h has already discarded changes that the watcher needs in order to
-// reach the instance through.
+// missesChanges reports whether h has discarded any unsent changes up to the given instance.
 func (w *Watcher) missesChanges(h *History, through core.Instance) bool {
 	return w.sentThrough < min(h.Base, through)
 }
@@ -84,8 +83,8 @@ func (w *Watcher) tokenAt(i core.Instance) watch.ResumeToken {
 	return watch.ResumeToken{Cluster: w.cluster, Instance: uint64(i), Partial: w.content.phase != contentSent}
 }
 
-// appendChanges appends one part for each instance up to through that affects the watched prefix.
-// It stops once b reaches maxBytes.
+// appendChanges appends the unsent changes to the watched prefix, up to the given instance. It
+// encodes one watch.Part per instance, and stops once b reaches maxBytes.
 func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, maxBytes int) []byte {
 	var changes []byte
 	for runs, scanned := h.between(w.sentThrough, through), 0; len(runs) > 0; {

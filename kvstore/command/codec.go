@@ -54,7 +54,7 @@ const (
 	kindMVCCUpdate    = 40
 )
 
-// loggedSteps is the maximum number of steps in an update that is decoded from the log. It exceeds
+// loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
 // MaxSteps so that logs written by versions with a higher limit can still be replayed.
 const loggedSteps = 1 << 20
 
@@ -172,7 +172,7 @@ func Decode(b []byte) (Update, error) {
 // reads return zero values.
 type decoder struct {
 	b     []byte
-	steps int // remaining number of steps allowed
+	steps int // number of sequence steps that may still be decoded
 	err   error
 }
 
@@ -245,9 +245,9 @@ func (d *decoder) option() Option {
 	}
 }
 
-// count reads the length of a list whose elements take at least size bytes each. It rejects a
-// length that exceeds the remaining number of steps or that the remaining input cannot hold, so
-// that malformed input cannot cause a huge allocation.
+// count reads the length of a list whose elements take at least size bytes each. To prevent a huge
+// allocation on malformed input, it rejects a length that exceeds the step limit or cannot fit in
+// the remaining input.
 func (d *decoder) count(size int) int {
 	n := int(d.u32())
 	if n > d.steps || n > len(d.b)/size {

@@ -41,10 +41,10 @@ type (
 	// FeatureRevisions is enabled.
 	MVCCUpdate struct {
 		Request []byte // encoded by package mvcc
-		// Ballot is empty in updates from clients. In updates that the master generates itself (see
-		// package lessor), it holds the master's ballot, encoded so that byte order matches ballot
-		// order. Such an update requires no role. It fails with CodeNotMaster if a master with a
-		// higher ballot has already committed its barrier (first log entry).
+		// Ballot is set only in updates that the master generates itself, such as lease expirations
+		// (see package lessor). It holds the master's ballot, encoded so that byte order matches
+		// ballot order. Such an update requires no role. It fails with CodeNotMaster if a master
+		// with a higher ballot has already committed its first log entry.
 		Ballot string
 	}
 

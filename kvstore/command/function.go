@@ -55,8 +55,8 @@ func (f Functions) Names() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(name string) bool { return f[name] == nil })
 }
 
-// Check returns an *Error if u calls a function that is not registered, and nil otherwise. A server
-// performs this check before it checks whether it is the master.
+// Check returns an *Error if u calls a function that is not registered, and nil otherwise. Servers
+// perform this check before checking for leadership.
 func (f Functions) Check(u Update) error {
 	for _, name := range Calls(u) {
 		if f[name] == nil {
@@ -107,15 +107,14 @@ func CallRefused(name, why string) string {
 }
 
 // CallTooLarge returns the CodeBadInput message for a call that exceeds MaxCallBytes. The wording
-// must not change, because the message is hashed into the apply chain, which nodes compare to
-// detect divergence.
+// must not change, because nodes compare hashes of their results to detect divergence.
 func CallTooLarge(name string) string {
 	return fmt.Sprintf("%s%s read and wrote more than the %d bytes that one update may: nothing was changed, do the work in parts",
 		callTextStart, Quote(name), MaxCallBytes)
 }
 
-// MayClose reports whether u calls a user function. Such an update can fail during execution with
-// any code, including a code that closes the client's connection (see Code.Closes).
+// MayClose reports whether executing u may fail with a code that closes the client's connection
+// (see Code.Closes). This is the case if u calls a user function, which can return any code.
 func MayClose(u Update) bool {
 	switch u := u.(type) {
 	case UserFunction:

@@ -7,15 +7,15 @@ type Query interface{ isQuery() }
 
 type (
 	// Get returns the value of Key in QueryResult.Value. If the key does not exist, it fails with
-	// CodeNotFound, and the message is NotFoundText rather than the key.
+	// CodeNotFound and the fixed message NotFoundText.
 	Get struct{ Key string }
 
 	// Exists reports in QueryResult.Found whether Key exists.
 	Exists struct{ Key string }
 
-	// MultiGet returns the values of Keys in QueryResult.Values, in the same order. Keys is in the
-	// order in which the keys were received on the wire. If any keys do not exist, the whole query
-	// fails with CodeNotFound and the last such key as the message.
+	// MultiGet returns the values of Keys in QueryResult.Values, in the same order. Keys must be in
+	// wire order. If any key does not exist, the whole query fails with CodeNotFound, and the
+	// message is the last missing key.
 	MultiGet struct{ Keys []string }
 
 	// MultiGetOption returns the values of Keys in QueryResult.Options, in the same order. A key
@@ -53,8 +53,8 @@ type (
 	KeyCount struct{}
 
 	// ListUsers returns the users, sorted by name, in QueryResult.Value. Use DecodeUsers to decode
-	// the value. An admin on all keys sees every user. Other callers see themselves, and only those
-	// grants of other users that they may revoke.
+	// the value. An admin on all keys sees every user. Any other caller sees its own entry and the
+	// grants that it is allowed to revoke.
 	ListUsers struct{}
 )
 

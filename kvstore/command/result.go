@@ -57,8 +57,9 @@ const (
 	CodeInconsistentRead    Code = 0x80
 	CodeUserFunctionFailure Code = 0x81
 	CodeUserHookNotFound    Code = 0x82
-	// CodeDenied is an extension of the OCaml Arakoon's codes. The message names the user and any
-	// missing role. The wire protocol transmits it as CodeBadInput with a tagged message.
+	// CodeDenied means that the user is not authorized. The message names the user and any missing
+	// role. The OCaml Arakoon has no such code, so it is sent on the wire as CodeBadInput with a
+	// marker in the message.
 	CodeDenied         Code = 0x83
 	CodeMaxConnections Code = 0xfe
 	CodeUnknownFailure Code = 0xff

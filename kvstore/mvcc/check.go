@@ -34,8 +34,8 @@ func refuseIf(bad bool, refusal Error) Error {
 	return 0
 }
 
-// checkOperation validates an operation of a Txn. If the operation is a nested Txn, remaining is
-// the maximum length of its lists.
+// checkOperation validates one operation of a Txn. The remaining argument limits the length of the
+// If, Then and Else lists if the operation is itself a Txn.
 func checkOperation(operation Request, remaining int) Error {
 	switch o := operation.(type) {
 	case Put:

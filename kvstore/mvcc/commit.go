@@ -43,9 +43,8 @@ func (s *state) writeCurrent(space Space, c *change) {
 	}
 }
 
-// writeHistory stores the event for a change and the version that the change supersedes. Both go
-// into the same history segment, so that the previous value is available for as long as the event
-// is.
+// writeHistory stores the event for a change, together with the previous version of the key. Both
+// go into the same history segment, so that compaction deletes them together.
 func (s *state) writeHistory(space Space, c *change, index int) {
 	n := &s.counters
 	key := c.new.Key

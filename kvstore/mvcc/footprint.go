@@ -33,8 +33,8 @@ func Grows(request Request) (grows bool) {
 // Footprint lists the permissions that a request requires, across all branches of a transaction.
 type Footprint struct {
 	Reads, Writes []Span
-	Admin         bool // set for Compact, which affects all keys
-	Master        bool // set for Renewed, Expire and Tick, which only the master may send
+	Admin         bool // true if the request requires the admin role on all keys (Compact)
+	Master        bool // true if only the master may send the request (Renewed, Expire and Tick)
 }
 
 // FootprintOf returns the permissions that request requires when it is executed against r. It reads
@@ -75,8 +75,8 @@ func FootprintOf(r Reader, request Request) (f Footprint) {
 	return f
 }
 
-// LeasesUsed returns the sorted IDs of the leases that request may attach keys to, or that it
-// grants with an explicit ID.
+// LeasesUsed returns the sorted IDs of the leases that request uses. A request uses a lease if it
+// may attach a key to the lease, or if it grants the lease with an explicit ID.
 func LeasesUsed(request Request) (ids []int64) {
 	walk(request, func(r Request) {
 		if p, isPut := r.(Put); isPut && p.Lease != 0 {

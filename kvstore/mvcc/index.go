@@ -17,7 +17,7 @@ type Index struct {
 	// ranges holds the groups that watch a key range, sorted by start key. The slice is an implicit
 	// interval tree whose root is the middle element.
 	ranges []*group
-	stale  bool   // whether group.maxEnd must be recomputed
+	stale  bool   // true if the interval tree's maxEnd values must be recomputed
 	round  uint64 // incremented whenever Advance processes new revisions
 }
 
@@ -26,7 +26,7 @@ type group struct {
 	span    Span
 	members []*Subscription
 	round   uint64 // value of Index.round when the group was last woken
-	maxEnd  string // highest span end in this group's subtree of Index.ranges
+	maxEnd  string // highest end key in this group's subtree of the interval tree
 }
 
 // Subscription represents a watcher's registration in an Index.
@@ -34,9 +34,9 @@ type Subscription struct {
 	group  *group
 	index  int // position in group.members
 	wake   func()
-	polled int64 // value of Index.through at the last Poll
-	// first is the first revision after polled that may have a matching event, or 0 if there is
-	// none.
+	polled int64 // last revision that the Index had processed at the previous Poll
+	// first is the first revision since the previous Poll that may have a matching event, or 0 if
+	// there is none.
 	first int64
 }
 
@@ -102,8 +102,8 @@ func (x *Index) search(span Span) int {
 	return k
 }
 
-// Poll returns the range of revisions since the previous Poll that is known to contain no events
-// for s, and re-arms the subscription's wake function.
+// Poll returns the revisions since the previous Poll that are known to have no events for s. It
+// also re-arms the subscription's wake function.
 func (x *Index) Poll(s *Subscription) QuietRange {
 	quiet := QuietRange{After: s.polled, Through: x.through}
 	if s.first != 0 {
@@ -195,7 +195,7 @@ func (x *Index) mark(g *group, revision int64) {
 // watcher.
 func (x *Index) markAll(revision int64) {
 	all := make([]*group, 0, len(x.groups))
-	for _, g := range x.groups { // the result is sorted below
+	for _, g := range x.groups { // map order does not matter, because the groups are sorted below
 		all = append(all, g)
 	}
 	slices.SortFunc(all, func(a, b *group) int { return compareSpans(a.span, b.span) })

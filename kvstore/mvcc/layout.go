@@ -14,14 +14,18 @@ const (
 	currentPrefix  = "\x02" // maps a key to its current version
 	leasePrefix    = "\x03" // maps a lease ID to its Lease
 	attachedPrefix = "\x04" // indexes keys by lease ID, with empty values
-	// closedPrefix maps the last revision of each closed history segment to its first revision and
-	// size.
+	// closedPrefix is the key prefix of the records that describe closed history segments. Each
+	// record maps a segment's last revision to its first revision and size.
 	closedPrefix = "\x05"
-	// runsPrefix is followed by the first revision of a history segment, and then by endedTag or
-	// eventTag.
+	// runsPrefix is the key prefix of all history records. It is followed by the first revision of
+	// the history segment, and then by a tag for the record type (endedTag or eventTag).
 	runsPrefix = "\x06"
-	endedTag   = "\x01" // maps an escaped key and a revision to the version superseded at that revision
-	eventTag   = "\x02" // maps a revision and an index to the type and key of an event
+	// endedTag marks a history record that holds an old version of a key. It is followed by the
+	// escaped key and the revision that superseded the version.
+	endedTag = "\x01"
+	// eventTag marks a history record that holds the type and key of an event. It is followed by
+	// the revision and the event's index within that revision.
+	eventTag   = "\x02"
 	restoreKey = "\x07" // stores the ID of the latest restore and its next part number
 )
 
@@ -39,8 +43,8 @@ func number(n int64) string {
 	return string(b[:])
 }
 
-// numberAt decodes the fromEnd-th eight-byte integer from the end of key, counting from 1. It
-// returns 0 if key is too short.
+// numberAt decodes one of the eight-byte integers at the end of key. A fromEnd of 1 selects the
+// last integer, 2 the one before it, and so on. It returns 0 if key is too short.
 func numberAt(key string, fromEnd int) int64 {
 	start := len(key) - fromEnd*numberBytes
 	if start < 0 {
@@ -77,7 +81,7 @@ func endedKey(run int64, key string, end int64) string {
 // another. This keeps all versions of a key adjacent when a revision is appended.
 func escape(key string) string { return strings.ReplaceAll(key, "\x00", "\x00\xff") + "\x00\x00" }
 
-// keyOfEnded extracts the user key from a map key created by endedKey.
+// keyOfEnded extracts the user key from the storage key of a superseded version (see endedKey).
 func keyOfEnded(stored string) string {
 	const front, back = len(runsPrefix) + numberBytes + len(endedTag), len("\x00\x00") + numberBytes
 	if len(stored) < front+back {

@@ -2,10 +2,10 @@ package mvcc
 
 import "strings"
 
-// LeaseWritten decodes a write to the underlying map, so that a Space implementation can track
-// leases. The value is nil for a Delete. It reports whether the write modifies a lease, and if so
-// returns the new state of the lease. For a deleted lease, only the ID is set. Leases are never
-// modified by DeletePrefix.
+// LeaseWritten lets a Space implementation track leases by inspecting its Set and Delete calls. It
+// reports whether writing value under key modifies a lease, and if so returns the new state of the
+// lease. For a Delete, value must be nil, and only the ID of the returned lease is set.
+// DeletePrefix never modifies leases.
 func LeaseWritten(key string, value []byte) (l Lease, isLease bool) {
 	if !strings.HasPrefix(key, leasePrefix) {
 		return l, false

@@ -1,7 +1,7 @@
 package mvcc
 
-// Limits on the size of a request. All nodes must reject the same updates, so the limits in this
-// file that apply to updates can be changed only together with the cluster version.
+// Limits on the size of a request. All nodes must reject the same updates, so changing a limit on
+// updates anywhere in this file requires a new cluster version.
 const (
 	MaxKeyBytes     = 64 << 10 // maximum length of the key in a Put
 	MaxValueBytes   = 8 << 20
@@ -13,8 +13,10 @@ const (
 	// transactions. It also limits the number of leases in an Expire.
 	MaxSteps = 1024
 
-	MinTTL = 2             // in seconds
-	MaxTTL = 9_000_000_000 // in seconds, chosen so that the TTL in nanoseconds fits in an int64
+	MinTTL = 2 // minimum lease TTL, in seconds
+	// MaxTTL is the maximum lease TTL, in seconds. It is chosen so that the TTL in nanoseconds fits
+	// in an int64.
+	MaxTTL = 9_000_000_000
 )
 
 // Limits on the work done by a single update, which blocks all other updates while it runs.

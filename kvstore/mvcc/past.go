@@ -23,24 +23,25 @@ func (s *state) entryAt(key string, revision int64, runs []run) Entry {
 	return e
 }
 
-// candidate is a version of a key with its value omitted, and the map key under which the version
-// is stored.
+// candidate is a version of a key that may have been current at the requested revision. It holds
+// the storage key from which the value can be read, instead of the value itself.
 type candidate struct {
 	entry  Entry
 	mapKey string
 }
 
-// source is one input to the merge that reads a past revision. For each key in a span, it yields
-// either the current version, or the first version in one history segment that was superseded after
-// the revision.
+// source is one input of the merging scan that reads a past revision. It reads either the current
+// versions or one history segment. For each key in a segment, it yields the first version that was
+// superseded after the requested revision.
 type source struct {
 	run          int64  // first revision of the history segment, or 0 for the current versions
 	lower, upper string // range of map keys that remains to be read
 	ready        []candidate
 }
 
-// sourceBatch is the number of records that a source reads before it seeks. Seeking skips the
-// remaining versions of a key, so the cost does not depend on their number.
+// sourceBatch is the number of records that a scan of a past revision reads from one input before
+// it seeks again. The seek skips the remaining versions of the current key, so keys with many
+// versions do not slow the scan.
 const sourceBatch = 32
 
 // peek returns the next candidate of src without consuming it, or nil if src is exhausted.
@@ -79,9 +80,9 @@ func (s *state) refill(src *source, revision int64) {
 	})
 }
 
-// resume returns the map key at which to continue after reading a version of key. If early is set,
-// that version was superseded at or before revision, so a later version of the same key is still
-// needed.
+// resume returns the storage key at which the scan continues after reading a version of key. The
+// early argument is true if that version was already superseded at the given revision. The scan
+// then continues with a later version of the same key.
 func (src *source) resume(key string, early bool, revision int64) string {
 	switch {
 	case src.run == 0:

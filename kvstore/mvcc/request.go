@@ -43,7 +43,7 @@ type Range struct {
 	Span       Span
 	Revision   int64 // revision to read at, or <= 0 for the latest
 	Limit      int64 // maximum number of entries, or <= 0 for no limit
-	SortBy     Field // must not be FieldLease, and ties are ordered by key
+	SortBy     Field // field to sort by (not FieldLease), with ties ordered by key
 	Descending bool
 	KeysOnly   bool
 	CountOnly  bool
@@ -80,7 +80,7 @@ const (
 // contains no keys, a comparison of values fails, and any other field is treated as 0.
 type Compare struct {
 	Span     Span
-	Field    Field // must not be FieldKey
+	Field    Field // field to compare (not FieldKey)
 	Relation Relation
 	Number   int64  // operand for all fields except FieldValue
 	Value    []byte // operand for FieldValue
@@ -104,9 +104,9 @@ type Compact struct{ Revision int64 }
 
 // Grant creates a lease and returns it in Result.Leases.
 type Grant struct {
-	ID    int64 // if 0, a positive ID is generated
-	TTL   int64 // in seconds, raised to MinTTL if it is lower
-	Clock int64 // advances Counters.Clock in the same way as Tick
+	ID    int64 // lease ID, or 0 to generate a positive ID
+	TTL   int64 // time to live in seconds, raised to MinTTL if it is lower
+	Clock int64 // value to advance the replicated lease clock to, as in Tick
 }
 
 // Revoke removes a lease and deletes all of its keys in one revision. It returns the lease in
@@ -126,8 +126,8 @@ type Renewed struct{ Lease LeaseRef }
 // revoked leases in Result.Leases.
 type Expire struct{ Leases []LeaseRef }
 
-// Tick is proposed by the master to advance Counters.Clock. A value lower than the current clock
-// has no effect.
+// Tick is proposed by the master to advance the replicated lease clock (Counters.Clock). A value
+// lower than the current clock has no effect.
 type Tick struct{ Clock int64 }
 
 // GetLease returns one lease in Result.Leases. If Keys is set, it also returns the attached keys in

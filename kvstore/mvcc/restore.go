@@ -11,12 +11,12 @@ import (
 // restored key space.
 type Part struct {
 	// ID identifies the restore, and Number is the zero-based index of this part. Applying a part
-	// again has no effect. Part 0 must be empty. It discards any data left by an unfinished
+	// again has no effect. Part 0 must be empty, and discards any data left by an unfinished
 	// restore.
 	ID, Number int64
-	// Revision is the minimum revision of the restored key space, which is also compacted at that
-	// revision. It must be greater than any revision that clients of the saved key space have seen.
-	// Otherwise their caches would remain stale and fencing tokens could decrease.
+	// Revision is the minimum revision of the key space after the restore. Earlier revisions are
+	// marked as compacted. Revision must be greater than any revision that clients of the saved key
+	// space have seen. Otherwise their caches would remain stale and fencing tokens could decrease.
 	Revision int64
 	// Leases holds the leases to restore. Only ID and TTL are used. A lease must be in the same
 	// part as its keys or in an earlier part.

@@ -33,7 +33,7 @@ type Entry struct {
 	Value          []byte
 	CreateRevision int64 // revision at which the key was last created
 	ModRevision    int64 // revision at which this version was written
-	Version        int64 // starts at 1 and is incremented by each put
+	Version        int64 // number of puts since the key was created, starting at 1
 	Lease          int64 // ID of the attached lease, or 0 for none
 }
 
@@ -42,8 +42,8 @@ type Entry struct {
 type Lease struct {
 	ID        int64
 	Serial    int64 // sequence number of the grant, starting at 1
-	TTL       int64 // in seconds
-	GrantedAt int64 // value of Counters.Clock when the lease was granted
+	TTL       int64 // time to live, in seconds
+	GrantedAt int64 // replicated lease clock (Counters.Clock) at the time of the grant
 	Renewed   bool
 	Keys      int64 // number of attached keys
 	Bytes     int64 // total size of the attached keys and their values
@@ -56,8 +56,8 @@ func (l Lease) Ref() LeaseRef { return LeaseRef{ID: l.ID, Serial: l.Serial} }
 type Counters struct {
 	Revision  int64 // current revision, which is 1 in a new key space
 	Compacted int64 // oldest readable revision, or 0 before the first compaction
-	// Clock is the replicated lease clock: the highest Clock value of any Grant or Tick. The master
-	// defines its unit.
+	// Clock is the replicated lease clock, which lets a new master estimate the age of leases. It
+	// is the highest value set by any Grant or Tick request. The master defines its unit.
 	Clock        int64
 	Keys         int64
 	Leases       int64
@@ -66,8 +66,8 @@ type Counters struct {
 	Restoring    bool  // true while a restore is in progress
 
 	oldest   int64 // first revision of the oldest history segment
-	runFirst int64 // first revision of the open history segment
-	runBytes int64 // size of the open history segment
+	runFirst int64 // first revision of the history segment that receives new events
+	runBytes int64 // size of the history segment that receives new events
 }
 
 // Error is the reason why a request failed. The numeric values are part of the encoding and must

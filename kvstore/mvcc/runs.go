@@ -43,9 +43,10 @@ func (s *state) compact(revision int64) {
 	}
 }
 
-// writeRuns deletes the history segments that a compaction has dropped. It closes the open segment
-// if the segment is full or contains the newly compacted revision. The latter lets the next
-// compaction delete the segment even if little data is written.
+// writeRuns updates the stored history segments after a request. It deletes the segments that a
+// compaction has dropped, and closes the current segment if it is full. It also closes the current
+// segment if it contains the newly compacted revision, so that the next compaction can delete it
+// even if little data is written.
 func (s *state) writeRuns(space Space, before Counters) {
 	n := &s.counters
 	for _, r := range s.dropped {

@@ -5,8 +5,8 @@ type Event struct {
 	Deleted bool
 	// Entry is the new version of the key. For a deletion, only Key and ModRevision are set.
 	Entry Entry
-	// Previous is the replaced version. Its Version is 0 if the key did not exist or
-	// Watcher.Previous is false.
+	// Previous is the entry that the change replaced. It has Version 0 if the key did not exist, or
+	// if the watcher did not request previous entries.
 	Previous Entry
 }
 
@@ -29,17 +29,17 @@ type Batch struct {
 	Events   []Event // in revision order, never splitting a revision
 	Revision int64   // current revision of the state that was read
 	// Progress is the revision up to which all events have been delivered, including this batch. It
-	// is 0 if the cursor is ahead of the state that was read, because reporting a lower revision
-	// would move the client backwards.
+	// is 0 if this node is behind the watcher's cursor, because reporting the node's revision would
+	// move the client backwards.
 	Progress int64
 	More     bool // if set, call Next again without waiting for a wakeup
-	// Compacted is non-zero if the watch has ended because the events that it needs were compacted.
-	// It is then the oldest available revision.
+	// Compacted is the oldest available revision if the watch has ended because of a compaction,
+	// and 0 otherwise.
 	Compacted int64
 }
 
-// eventsPerBatch is the number of scanned events, matching or not, after which Next stops at the
-// next revision boundary. An event with a long key counts as several.
+// eventsPerBatch limits the number of events that one call to Next scans, whether or not they
+// match. Next always finishes the current revision. An event with a long key counts as several.
 const eventsPerBatch = 1024
 
 // Next returns the events after the cursor and advances the cursor. Once it has collected maxBytes
@@ -102,8 +102,8 @@ func (w *Watcher) read(s *state, maxBytes int64) (events []Event, through int64)
 	return events, through
 }
 
-// loadEvent builds an Event by loading the new and previous versions of the key. The event e must
-// belong to runs[0].
+// loadEvent builds an Event by loading the new and previous versions of the key. The first history
+// segment in runs must contain e.
 func (w *Watcher) loadEvent(s *state, e storedEvent, runs []run) Event {
 	event := Event{Deleted: e.deleted, Entry: Entry{Key: e.key, ModRevision: e.revision}}
 	if !e.deleted {

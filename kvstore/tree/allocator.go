@@ -8,22 +8,22 @@ import (
 // extent is a range of n contiguous pages.
 type extent struct{ page, n uint32 }
 
-// pendingExtent is an extent that was freed by checkpoint freedBy and cannot be reused yet.
+// pendingExtent is a range of pages that a checkpoint has freed, but that cannot be reused yet.
 type pendingExtent struct {
 	extent
 	freedBy uint64
 }
 
-// allocator tracks the free pages of the file. A page freed by checkpoint m becomes available for
-// reuse once both meta slots durably hold checkpoint m or later, and no reader retains a root older
-// than m.
+// allocator tracks the free pages of the file. A freed page becomes reusable once no older
+// checkpoint can be read any more. Both meta slots must durably hold the checkpoint that freed the
+// page, or a later one, and no reader may retain an older root.
 type allocator struct {
 	end           uint32          // total number of pages, including the file header
 	avail         []uint64        // bitmap of reusable pages
 	availPages    uint64          // number of bits set in avail
-	firstWord     int             // all words of avail before this index are zero
-	runSearchWord int             // index in avail at which findRun resumes its search
-	pending       []pendingExtent // freed but not yet reusable, sorted by freedBy
+	firstWord     int             // index of the first word of the avail bitmap that may be non-zero
+	runSearchWord int             // bitmap word at which the search for contiguous pages resumes
+	pending       []pendingExtent // freed pages that are not yet reusable, oldest first
 	pendingPages  uint64          // number of pages in pending
 }
 
@@ -127,8 +127,8 @@ func (s *allocator) allocateRun(n uint32) (e extent, fresh bool) {
 	return e, true
 }
 
-// fitsBelow reports whether a blob of size bytes could be allocated at page numbers less than
-// below. It does not allocate any pages.
+// fitsBelow reports whether a blob of size bytes would fit in the free pages before the given page
+// number. It does not allocate any pages.
 func (s *allocator) fitsBelow(size int, below uint32) bool {
 	var runs []extent
 	for size > 0 {
@@ -149,14 +149,15 @@ func (s *allocator) fitsBelow(size int, below uint32) bool {
 	return size <= 0
 }
 
-// findRun searches for n contiguous available pages before page below. It first searches from the
-// lowest available page, and then from where the previous search stopped. This bounds the cost of
-// each search, while repeated searches still find a large gap that follows many small ones.
+// findRun searches for n contiguous available pages that precede the page number in the below
+// argument. It makes two bounded searches, one from the lowest available page and one from where
+// the previous search stopped. Repeated calls therefore find a large gap even if many small ones
+// precede it.
 func (s *allocator) findRun(n, below uint32) (uint32, bool) {
 	if page, ok := s.runFrom(s.firstWord, n, below); ok {
 		return page, true
 	}
-	const step = maxRunSearch - 1 // searches overlap because a run can span two words
+	const step = maxRunSearch - 1 // consecutive searches overlap because contiguous pages can span two bitmap words
 	if low := s.firstWord + step; s.runSearchWord < low || s.runSearchWord > int(below/64) {
 		s.runSearchWord = low
 	}
@@ -167,8 +168,8 @@ func (s *allocator) findRun(n, below uint32) (uint32, bool) {
 	return page, ok
 }
 
-// runFrom searches up to maxRunSearch bitmap words, starting at index from, for n contiguous
-// available pages before page below.
+// runFrom searches part of the bitmap for n contiguous available pages that precede the page number
+// in the below argument. It examines at most maxRunSearch words, starting at the given index.
 func (s *allocator) runFrom(from int, n, below uint32) (uint32, bool) {
 	run := uint32(0)
 	last := min(len(s.avail), from+maxRunSearch)

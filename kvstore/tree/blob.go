@@ -45,7 +45,8 @@ func getBlobRef(b []byte) blobRef {
 	return blobRef{ref: getRef(b), pages: int(le.Uint16(b[16:])), more: b[18] != 0}
 }
 
-// runCapacity returns the number of data bytes that fit in a run of the given number of pages.
+// runCapacity returns the number of blob data bytes that fit in the given number of contiguous
+// pages.
 func runCapacity(pages int) int { return pages*PageSize - runHead }
 
 // runPages returns the number of pages needed to store n bytes of a blob, capped at maxRun.
@@ -60,15 +61,15 @@ func checkRunLayout(b []byte) string {
 	return ""
 }
 
-// run is the decoded header of a run.
+// run is the decoded header of a range of contiguous blob pages.
 type run struct {
 	next      blobRef
 	dataBytes int
 	restCRC   uint32
 }
 
-// verifyRun verifies and decodes the first page of a run. It returns ErrDamaged if the page is
-// corrupt or inconsistent with r.
+// verifyRun verifies and decodes the first page of a contiguous range of blob pages. It returns
+// ErrDamaged if the page is corrupt or inconsistent with r.
 func verifyRun(b []byte, r blobRef) (run, error) {
 	if err := verifyPage(b, r.ref, kindRun, 0); err != nil {
 		return run{}, err
@@ -138,7 +139,7 @@ func (f *pageReader) readBlobPrefix(r blobRef, size int) ([]byte, error) {
 	return buf[runHead:][:size], err
 }
 
-// readRun reads all pages of a run into buf and verifies their checksums.
+// readRun reads the contiguous blob pages that r points to into buf and verifies their checksums.
 func (f *pageReader) readRun(buf []byte, r blobRef) (got run, err error) {
 	err = f.readVerified(buf, r.page, func() error {
 		if got, err = verifyRun(buf[:PageSize], r); err == nil && checksum(buf[PageSize:]) != got.restCRC {
@@ -172,7 +173,7 @@ func (f *pageReader) runsOf(r blobRef, fn func(page uint32, pages int)) error {
 // blobWriter writes a blob from back to front. Each call to next writes one run of contiguous
 // pages.
 type blobWriter struct {
-	head, body []byte // the blob contains head followed by body
+	head, body []byte // the two parts of the blob's data, in order
 	left       int    // bytes not written yet
 	ref        blobRef
 }
@@ -190,7 +191,7 @@ func newBlob(key string, value []byte) *blobWriter {
 // done reports whether the blob is completely written, in which case b.ref points to its start.
 func (b *blobWriter) done() bool { return b.left == 0 }
 
-// next writes the run that precedes the runs written so far.
+// next writes the last unwritten range of contiguous pages of the blob.
 func (b *blobWriter) next(w *writer) error {
 	n := runPages(b.left)
 	page := w.allocateRun(n)

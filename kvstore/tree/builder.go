@@ -2,9 +2,9 @@ package tree
 
 import "fmt"
 
-// A new page with fewer than minFill bytes is merged with the next page of its level, if there is
-// one. A leaf with fewer than halfFill bytes is merged only if the next leaf is being rewritten
-// anyway.
+// These thresholds, in bytes, determine when a new page is merged with its right neighbour. A page
+// below minFill is always merged if it has such a neighbour. A leaf below halfFill is merged only
+// if the neighbour is being rewritten anyway.
 const (
 	minFill  = pageCapacity / 4
 	halfFill = pageCapacity / 2
@@ -134,7 +134,8 @@ type treeBuilder struct {
 	digest      Digest      // digest of the entry that is being added
 }
 
-// underfull reports whether flush(level) would write a page with fewer than minFill bytes.
+// underfull reports whether flushing the buffered cells up to the given level would write a page
+// with fewer than minFill bytes.
 func (b *treeBuilder) underfull(level int) bool {
 	if n := b.leaf.size(); n > 0 && n < minFill {
 		return true
@@ -200,9 +201,9 @@ func (b *treeBuilder) flushLeaf(last bool) error {
 	return nil
 }
 
-// endLeaf is called when an old leaf has been consumed, with last set for the rightmost leaf. It
-// flushes the buffered cells if they fill at least half a page. Keeping the old page boundaries
-// avoids rehashing unchanged entries.
+// endLeaf is called after the last entry of an old leaf has been processed. It flushes the buffered
+// cells if they fill at least half a page, because keeping the old page boundaries avoids rehashing
+// unchanged entries. The last argument is true for the rightmost leaf.
 func (b *treeBuilder) endLeaf(last bool) error {
 	switch size := b.leaf.size(); {
 	case size == 0 && b.leaf.sum != Digest{}:
@@ -213,7 +214,8 @@ func (b *treeBuilder) endLeaf(last bool) error {
 	return nil
 }
 
-// evenFill returns the bytes per page that spread size evenly over the fewest pages.
+// evenFill returns the number of bytes per page when size bytes are spread evenly over as few pages
+// as possible.
 func evenFill(size int) int {
 	pages := (size + pageCapacity - 1) / pageCapacity
 	return (size + pages - 1) / pages
@@ -382,8 +384,8 @@ func (b *treeBuilder) beginEntry(key string, value []byte) {
 }
 
 // continueEntry continues adding an entry and reports whether the entry is complete. Each call
-// writes at most one run of the entry's blob, so that a checkpoint can pause in the middle of a
-// large value.
+// writes at most one range of contiguous blob pages, so that a checkpoint can pause in the middle
+// of a large value.
 func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
 	l := &b.leaf
 	c := leafCell{hasDigest: true, digest: b.digest}

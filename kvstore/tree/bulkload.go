@@ -22,8 +22,8 @@ type Builder struct {
 	hasLast     bool
 	meta        metaPage // holds the roots of the completed trees
 	inSecond    bool
-	totals      Totals // totals of the tree that is being built
-	firstTotals Totals // totals of the first tree, once it is complete
+	totals      Totals // key count and digest of the tree that is being built
+	firstTotals Totals // key count and digest of the first tree, once it is complete
 	closed      bool
 	scratch     []byte
 }
@@ -100,7 +100,7 @@ func (b *Builder) Finish(m Meta, wantKeys uint64, wantSum Digest) error {
 	return b.FinishBoth(m, Totals{wantKeys, wantSum}, Totals{})
 }
 
-// FinishBoth is like Finish, but verifies the totals of both trees.
+// FinishBoth is like Finish, but verifies the key counts and digests of both trees.
 func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
 	if !m.TwoTrees && second.Keys > 0 {
 		assertf("file without Meta.TwoTrees would drop the second tree")
@@ -132,8 +132,8 @@ func (b *Builder) commit(meta *metaPage) error {
 		return err
 	}
 	meta.pages = b.allocator.end
-	// It is safe to write the sync marker before the fsync, because the file is renamed only after
-	// the fsync.
+	// The sync marker normally confirms a completed fsync. Writing it early is safe here, because
+	// the file gets its final name only after the fsync.
 	buf, err := b.w.buffer(0, firstPage)
 	if err != nil {
 		return err

@@ -12,8 +12,9 @@ import "sync/atomic"
 type Cache struct {
 	arena []byte
 	words []atomic.Uint64
-	// ckpts and crcs identify the version of the page in each slot. They are written only while the
-	// slot is locked, and read only while it is pinned.
+	// ckpts and crcs hold the checkpoint number and checksum of the page in each slot, which
+	// identify its version. They are written only while the slot is locked, and read only while it
+	// is pinned.
 	ckpts  []uint64
 	crcs   []uint32
 	hands  []atomic.Uint32 // CLOCK hand of each set

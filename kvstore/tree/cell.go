@@ -40,12 +40,12 @@ const (
 // entry is a decoded leaf cell. Its slices alias the page buffer.
 type entry struct {
 	form     byte
-	key      []byte // only the first maxInlineKey bytes if form is formLong
-	value    []byte // set only if form is formInline
+	key      []byte // the key, truncated to maxInlineKey bytes
+	value    []byte // the value, if it is stored inline
 	keyLen   int
 	valueLen int
-	digest   Digest  // zero if form is formInline
-	blob     blobRef // zero if form is formInline
+	digest   Digest  // hash of the entry, or zero if the entry is stored inline
+	blob     blobRef // location of the value, or zero if the entry is stored inline
 }
 
 // leafCellLen returns the length of the leaf cell at the start of b, or -1 if the cell is
@@ -124,8 +124,8 @@ func isInline(key string, value []byte) bool {
 // additional pages.
 func NeedsBlob(key string, value []byte) bool { return !isInline(key, value) }
 
-// separator is a key that divides two adjacent children of a branch. A long separator owns its
-// blob, so two separators with equal keys are not interchangeable.
+// separator is a key that divides two adjacent children of a branch. A long separator is stored
+// partly in its own blob, so two separators with equal keys are not interchangeable.
 type separator struct {
 	key  []byte  // the complete key
 	blob blobRef // holds the key bytes after the first maxInlineKey, if any

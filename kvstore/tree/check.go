@@ -8,7 +8,7 @@ import (
 
 // Finding describes a problem found by Check.
 type Finding struct {
-	Page uint64 // 0 if the problem is not specific to one page
+	Page uint64 // affected page, or 0 if the problem is not specific to one page
 	Text string
 }
 
@@ -17,14 +17,14 @@ type Report struct {
 	Meta      Meta
 	Keys      uint64
 	Sum       Digest
-	Second    Totals // totals of the second tree
+	Second    Totals // key count and digest of the second tree
 	Pages     uint64
 	FreePages uint64
-	Findings  []Finding // limited to 100 entries
+	Findings  []Finding // problems found, at most 100
 	More      int       // number of findings omitted from Findings
-	// Notes lists anomalies that can be caused by either corruption or an ordinary power loss: a
-	// meta slot is invalid, or its fsync is not known to have completed. In both cases the other
-	// slot is used.
+	// Notes lists anomalies that may result from an ordinary power loss rather than from
+	// corruption. An example is a meta slot that is invalid or not known to have been synced, in
+	// which case the other slot is used.
 	Notes []string
 }
 
@@ -261,7 +261,8 @@ func (c *checker) free() {
 	}
 }
 
-// unlinked verifies a subtree that is waiting to be freed, and claims its pages.
+// unlinked verifies a subtree that has been removed from the tree but not freed yet, and marks its
+// pages as accounted for.
 func (c *checker) unlinked(t subtree) {
 	c.claim(extent{t.page, 1}, "a page to be freed")
 	buf := make([]byte, PageSize)

@@ -7,14 +7,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// A checkpoint is written in slices. By default, a slice writes about slicePages pages (1 MiB) and
-// then syncs. The other constants limit the other work in a slice, as multiples of the number of
-// pages that it may write.
+// A checkpoint is written in bounded steps, called slices. By default, a slice writes about
+// slicePages pages (1 MiB) and then syncs. The remaining constants limit other work in proportion
+// to the number of pages that a slice may write.
 const (
 	slicePages      = 256
-	pageVisits      = 16  // limits the number of pages read
-	pageSteps       = 256 // limits the number of edits applied and subtrees visited
-	pageTruncations = 64  // limits the number of pages truncated from the file
+	pageVisits      = 16  // pages that may be read per page written
+	pageSteps       = 256 // edits and subtree visits allowed per page written
+	pageTruncations = 64  // pages that may be truncated from the file per page written
 )
 
 // Checkpoint is a checkpoint in progress. It passes through a sequence of phases, and each call to
@@ -32,12 +32,12 @@ type Checkpoint struct {
 	group           freeListWriter
 	phase           phase
 	totalEdits      uint64
-	freedPages      int    // extents freed so far from unlinked subtrees
+	freedPages      int    // number of page ranges freed so far from deleted subtrees
 	reusableThrough uint64 // pages freed by checkpoints up to this number may be reused
 	trimmedPages    uint32
 	size            int64 // file size in bytes, valid once done is set
-	spaceLow        bool  // copied to the Tree by Finish
-	hasChanges      bool  // false for a maintenance checkpoint
+	spaceLow        bool  // true if the disk is nearly full
+	hasChanges      bool  // false for a maintenance checkpoint, which only frees and moves pages
 	done            bool
 	err             error
 }
@@ -48,18 +48,19 @@ type phase uint8
 const (
 	phasePrepare phase = iota // copy the free list
 	phaseMerge                // apply the changes to the tree
-	// phaseRoot writes the remaining pages of the new tree. It then returns to phaseMerge for the
-	// second tree, or writes the state blob.
+	// phaseRoot writes the remaining pages of the new tree, up to its root. If a second tree still
+	// has to be merged, the checkpoint then returns to phaseMerge. Otherwise this phase also writes
+	// the blob that holds the caller's metadata.
 	phaseRoot
-	phaseFree     // free the pages of unlinked subtrees
+	phaseFree     // free the pages of deleted subtrees
 	phaseCompose  // encode the free list
 	phaseFreeList // write the free list
 	phaseMeta     // write and sync the meta page
 )
 
-// Run performs one slice of the checkpoint: it writes up to about Options.SlicePages pages and
-// syncs them. The last slices write the remaining branch pages, the free list and the meta page. If
-// Run returns an error, the caller must call Tree.Finish.
+// Run performs one bounded step of the checkpoint: it writes up to about Options.SlicePages pages
+// and syncs them. The last steps write the remaining branch pages, the free list and the meta page.
+// If Run returns an error, the caller must call Tree.Finish.
 func (c *Checkpoint) Run() error {
 	if c.err == nil && !c.done {
 		c.err = c.run()
@@ -210,9 +211,9 @@ func (c *Checkpoint) writeMeta() error {
 	return nil
 }
 
-// shorten truncates the file, by a bounded amount, towards the larger of the page counts in the two
-// meta pages. The truncation does not need to be synced, because neither checkpoint refers to the
-// removed pages.
+// shorten truncates the pages at the end of the file that neither of the two latest checkpoints
+// uses. It removes a bounded number of pages per call. The truncation does not need to be synced,
+// because nothing refers to those pages.
 func (c *Checkpoint) shorten() (err error) {
 	if c.size, err = c.t.file.Size(); err != nil {
 		return err

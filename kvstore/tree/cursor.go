@@ -8,12 +8,12 @@ package tree
 // to be closed.
 type Cursor struct {
 	r           *Root
-	path        []pathElement // indexed by level, with the leaf at index 0
+	path        []pathElement // pages from the current leaf (index 0) up to the root
 	valid       bool
 	err         error
 	key         []byte
 	value       []byte
-	valueLoaded bool // whether value holds the current entry's value
+	valueLoaded bool // true once the current entry's value has been loaded
 }
 
 // pathElement is a page on the cursor's path and the index of the current cell in that page.

@@ -12,9 +12,11 @@ import (
 // SlotStat describes one of the two meta slots.
 type SlotStat struct {
 	Checkpoint uint64 // checkpoint number
-	Meta       Meta   // State and Extra are omitted if they are stored in a blob
-	Newest     bool
-	Bad        string // reason why the slot is invalid, or empty if it is valid
+	// Meta is the checkpoint's metadata. State and Extra are omitted if they are stored outside the
+	// meta page.
+	Meta   Meta
+	Newest bool
+	Bad    string // reason why the slot is invalid, or empty if it is valid
 }
 
 // FileStat holds the statistics returned by Stat.
@@ -24,15 +26,15 @@ type FileStat struct {
 	Height    int
 	Keys      uint64
 	Sum       Digest
-	// Second describes the second tree. Height, Keys and Sum describe the first tree, and the page
-	// counts cover both.
+	// Second holds the key count and digest of the second tree. The Height, Keys and Sum fields of
+	// FileStat describe only the first tree, whereas the page counts cover both.
 	Second        Totals
 	LeafPages     uint64
 	BranchPages   uint64
 	OverflowPages uint64
 	FreePages     uint64
 	FreeListPages uint64 // pages that store the free list
-	ToFree        uint64 // number of unlinked subtrees waiting to be freed
+	ToFree        uint64 // number of deleted subtrees whose pages have not been freed yet
 	LeafFill      int    // average utilization of leaf pages, in percent
 	Slots         [2]SlotStat
 }
@@ -43,8 +45,8 @@ type inspection struct {
 	file disk.File
 	f    *pageReader
 	m    *metaPage
-	// damaged, if non-nil, is called with the error for each unreadable page, which walk then
-	// skips. If it is nil, walk stops at the first error.
+	// damaged is an optional callback that receives the error for each unreadable page. If it is
+	// set, a traversal skips such pages. Otherwise it stops at the first error.
 	damaged func(error)
 }
 

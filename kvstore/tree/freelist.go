@@ -37,7 +37,7 @@ const (
 	wordReusable  = 6
 )
 
-// subtree is the root of an unlinked subtree whose pages have not been freed yet.
+// subtree is the root of a deleted subtree whose pages have not been freed yet.
 type subtree struct {
 	ref
 	level    int
@@ -70,15 +70,16 @@ func extentWords(words []uint64, tag uint64, all []extent) []uint64 {
 	return words
 }
 
-// changeWords encodes an incremental free list update. The update records that the pages freed up
-// to checkpoint reusable became available, followed by the extents that were allocated and freed.
+// changeWords encodes an incremental update of the free list. The reusable argument is the latest
+// checkpoint whose freed pages have become available. It is encoded first, followed by the
+// allocated and freed extents.
 func (l *freeList) changeWords(reusable uint64, allocated, freed []extent) []uint64 {
 	words := extentWords([]uint64{word(wordReusable, reusable)}, wordAllocated, allocated)
 	return l.toFreeWords(extentWords(words, wordFreed, freed))
 }
 
-// fullWords encodes the complete state of the free list, including the extents in freed, which were
-// freed by checkpoint ckpt.
+// fullWords encodes the complete state of the free list. It adds the given extents as freed by
+// checkpoint ckpt.
 func (l *freeList) fullWords(ckpt uint64, freed []extent) []uint64 {
 	var words []uint64
 	if runs, few := l.allocator.runs(len(l.allocator.avail)); few {
@@ -148,7 +149,8 @@ func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 			g.words = append(g.words, le.Uint64(buf[listHead+8*i:]))
 		}
 		next := getRef(buf[16:])
-		// Stop after the last page of a full group, because it supersedes all older groups.
+		// Stop after the last page of a full copy of the free list, because it supersedes all older
+		// records.
 		if buf[32]&fullFlag != 0 && next.ckpt != r.ckpt {
 			break
 		}
@@ -157,8 +159,9 @@ func (f *pageReader) readGroups(m *metaPage, l *freeList) ([]group, error) {
 	return groups, nil
 }
 
-// replay applies g to the free list. Subtrees to be freed are taken only from the newest group. It
-// returns a description of the problem if g is invalid, and "" otherwise.
+// replay applies the records that one checkpoint wrote to the free list. The list of subtrees to be
+// freed is read only if newest is true, because every checkpoint records it in full. It returns a
+// description of the problem if g is invalid, and "" otherwise.
 func (l *freeList) replay(g group, newest bool) string {
 	freedBy := g.ckpt
 	for k := 0; k < len(g.words); k++ {
@@ -303,11 +306,12 @@ func (c *Checkpoint) mustMoveFreeList() bool {
 	return false
 }
 
-// listPages returns the number of pages needed for the given number of free list words, allowing
-// one extra word per page to record the allocation of that page.
+// listPages returns the number of pages needed to store the given number of 64-bit free list words.
+// It reserves one extra word per page to record the allocation of that page.
 func listPages(words int) int { return 1 + (words+2)/(chainWords-1) }
 
-// writeGroupPage writes the last of the checkpoint's free list pages that is still unwritten.
+// writeGroupPage writes one of the checkpoint's free list pages. Successive calls write the pages
+// from last to first.
 func (c *Checkpoint) writeGroupPage() error {
 	g := &c.group
 	i := len(g.pages) - 1

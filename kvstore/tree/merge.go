@@ -1,9 +1,9 @@
 package tree
 
-// merge traverses the old tree in key order and applies the changes of a checkpoint. It reuses an
-// unchanged subtree by copying its pointer, unless vacuum must move it or it must absorb an
-// underfull neighbour. Between steps it keeps only one root-to-leaf path, so a checkpoint can pause
-// after any step.
+// merge traverses the old tree in key order and applies the changes of a checkpoint. An unchanged
+// subtree is reused by copying its pointer. It is rewritten only if vacuum must move it, or if an
+// underfull neighbour must be merged into it. The only state between steps is one root-to-leaf
+// path, so a checkpoint can pause after any step.
 type merge struct {
 	f        *pageReader
 	w        *writer
@@ -15,7 +15,7 @@ type merge struct {
 	cleared   []Range
 	edits     Edits
 	edit      Edit
-	hasEdit   bool // edit is valid and not yet applied
+	hasEdit   bool // true if the edit field holds an edit that has not been applied yet
 	editsDone uint64
 	started   bool
 	inSecond  bool // set while merging the second tree
@@ -23,7 +23,7 @@ type merge struct {
 
 	page   []byte // buffer for one page
 	leaves readAhead
-	mover  *mover // nil unless the checkpoint performs a vacuum
+	mover  *mover // vacuum state, or nil if the checkpoint does not vacuum
 }
 
 // oldBranch is a branch page whose children are being visited.
@@ -35,14 +35,14 @@ type oldBranch struct {
 	hi    Bound     // exclusive upper bound of the page's keys
 }
 
-// oldLeaf is the leaf that is being merged. It can also represent an empty key range, such as the
-// range of an unlinked subtree.
+// oldLeaf is the existing leaf that edits are being merged into. It can also represent a key range
+// without entries, such as the range of a deleted subtree.
 type oldLeaf struct {
 	merging bool // true while a leaf is being merged
 	ptr     pointer
 	buf     []byte
 	n, i    int       // number of entries, and index of the next entry
-	sep     separator // passed to the builder when rewriting begins
+	sep     separator // separator key that precedes the leaf
 	hi      Bound
 	// rewriting is set once the old page has been freed and its entries are being copied to the
 	// builder.
@@ -125,7 +125,7 @@ func (m *merge) step() (bool, error) {
 	return true, m.visit(c.ptr, s.level-1, sep, hi)
 }
 
-// visit decides whether to unlink, rewrite or reuse the subtree that covers the key range [sep,
+// visit decides whether to delete, rewrite or reuse the subtree that covers the key range [sep,
 // hi).
 func (m *merge) visit(ptr pointer, level int, sep separator, hi Bound) error {
 	for len(m.cleared) > 0 && m.cleared[0].Hi.Some && m.cleared[0].Hi.Key <= string(sep.key) {
@@ -150,14 +150,14 @@ func (m *merge) visit(ptr pointer, level int, sep separator, hi Bound) error {
 // covers reports whether the upper bound end is greater than or equal to hi.
 func covers(end, hi Bound) bool { return !end.Some || hi.Some && hi.Key <= end.Key }
 
-// open descends into a page. A branch is always rewritten. A leaf is rewritten only if must is set
-// or one of its entries changes.
+// open descends into a page of the old tree. A branch is always rewritten. A leaf is rewritten only
+// if one of its entries changes or the must argument is true.
 func (m *merge) open(ptr pointer, level int, sep separator, hi Bound, must bool) error {
 	m.pagesRead++
 	if level == 0 {
 		return m.openLeaf(ptr, sep, hi, must)
 	}
-	buf := make([]byte, PageSize) // not reused, because separators alias this buffer
+	buf := make([]byte, PageSize) // allocate a new buffer, because separator keys point into it
 	if _, err := m.f.copyTo(buf, ptr.ref, kindBranch, level); err != nil {
 		return err
 	}
@@ -261,8 +261,8 @@ func (m *merge) finishEdit() error {
 	return err
 }
 
-// endLeaf finishes the current leaf. The old page is reused unless an entry changed or open forced
-// a rewrite.
+// endLeaf finishes the current leaf. The old page is reused unless it had to be rewritten, for
+// example because an entry changed.
 func (m *merge) endLeaf() error {
 	l := &m.leaf
 	if err := m.clearTo(l.n); err != nil {
@@ -281,8 +281,8 @@ func (m *merge) endLeaf() error {
 	return m.dropSep(l.sep)
 }
 
-// clearTo removes the entries before index to that are in a cleared range. Entries that precede a
-// removed entry are copied to the builder.
+// clearTo applies the range deletions to the current leaf, up to but excluding the given index.
+// Surviving entries that precede a deleted one are copied to the builder.
 func (m *merge) clearTo(to int) error {
 	l := &m.leaf
 	if l.i == to || len(m.cleared) == 0 || !l.hi.contains(m.cleared[0].Lo) {
@@ -307,7 +307,7 @@ func (m *merge) clearTo(to int) error {
 	return nil
 }
 
-// clears reports whether a key is in a cleared range.
+// clears reports whether key is in one of the ranges that the checkpoint deletes.
 func (m *merge) clears(key []byte) bool {
 	for len(m.cleared) > 0 && m.cleared[0].Hi.Some && m.cleared[0].Hi.Key <= string(key) {
 		m.cleared = m.cleared[1:]
@@ -333,7 +333,7 @@ func (m *merge) remove() error {
 	return nil
 }
 
-// copyEntries copies the old leaf's entries before index to into the builder.
+// copyEntries copies the old leaf's entries into the builder, up to but excluding the given index.
 func (m *merge) copyEntries(to int) error {
 	l := &m.leaf
 	if l.i == to {

@@ -180,8 +180,8 @@ type metas struct {
 	readErrs [firstPage]error
 	// highest is the highest checkpoint number in either slot, including a rejected slot.
 	highest uint64
-	// newestUnsynced is set if the newest slot was rejected because the sync marker does not
-	// confirm that it was synced.
+	// newestUnsynced is true if the newest meta slot was rejected because it is not known to have
+	// been synced.
 	newestUnsynced bool
 	// rejected marks the header pages that are unreadable or contain a rejected meta page.
 	rejected [firstPage]bool
@@ -224,9 +224,9 @@ func readMetas(f disk.File) (m metas, err error) {
 // maxMetaRereads is the maximum number of times that readStable rereads a page.
 const maxMetaRereads = 4
 
-// readStable rereads header page k, at most maxMetaRereads times, until two consecutive reads
-// return the same data, so that a single misdirected read cannot determine which checkpoint is
-// used. A page that fails with an I/O error is treated as corrupt.
+// readStable reads header page k until two consecutive reads return the same data, with at most
+// maxMetaRereads retries. This prevents a single misdirected read from determining which checkpoint
+// is used. A page that fails with an I/O error is treated as corrupt.
 func (m *metas) readStable(f disk.File, k int) ([]byte, error) {
 	read := func() ([]byte, error) {
 		page := make([]byte, PageSize)

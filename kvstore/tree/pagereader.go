@@ -12,12 +12,13 @@ import (
 // the pointer to that page. It is safe for concurrent use.
 type pageReader struct {
 	file disk.File
-	// cache is nil if caching is disabled. The load and cached methods require a cache.
+	// cache is the page cache, or nil if caching is disabled. The load and cached methods require a
+	// cache.
 	cache *Cache
 	tree  uint64
 
 	cacheOnly   bool        // if set, reads from disk fail with ErrNotCached
-	withoutDisk *pageReader // copy with cacheOnly set, or nil if there is no cache
+	withoutDisk *pageReader // cache-only variant of this reader, or nil if there is no cache
 }
 
 // ErrNotCached is returned by Root.FindCached if the lookup would have to read from disk.

@@ -55,8 +55,8 @@ func (r *Root) FileBytes() int64 { return int64(r.meta.pages) * PageSize }
 // Sum returns the content digest of all entries.
 func (r *Root) Sum() Digest { return r.meta.root.sum }
 
-// compare compares key with a stored key of length keyLen. The stored key consists of the inline
-// prefix have and, if it is longer than maxInlineKey, a suffix in blob.
+// compare compares key with a stored key of length keyLen. The have argument holds the inline part
+// of the stored key. If the stored key is longer than maxInlineKey, the rest is read from blob.
 func (f *pageReader) compare(key string, have []byte, keyLen int, blob blobRef) (int, error) {
 	if keyLen <= maxInlineKey || len(key) < maxInlineKey {
 		return compareBytes(key, have), nil
@@ -219,8 +219,8 @@ func (r *Root) Has(key string) (bool, error) {
 	return found, err
 }
 
-// fullKey returns a complete key, given its inline prefix have and the blob that holds the
-// remainder. The result may alias have.
+// fullKey returns a complete key by joining its inline part with the remainder that is stored in
+// blob. The result may alias the inline part.
 func (f *pageReader) fullKey(have []byte, keyLen int, blob blobRef) ([]byte, error) {
 	if keyLen <= maxInlineKey {
 		return have, nil

@@ -19,8 +19,8 @@ func (r *Root) Totals() Totals { return r.meta.root.totals() }
 // retaining either one retains both.
 func (r *Root) Second() *Root { return r.second }
 
-// BeginBoth is like Begin, but accepts changes for both trees. It panics if m.TwoTrees is false and
-// either second is non-nil or the file already has a second tree.
+// BeginBoth is like Begin, but accepts changes for both trees. It panics unless m.TwoTrees is set
+// whenever there are changes for the second tree or the file already has one.
 func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 	if !m.TwoTrees && (second != nil || t.Meta().TwoTrees) {
 		assertf("checkpoint without Meta.TwoTrees would drop the second tree")

@@ -15,10 +15,10 @@ import (
 type Options struct {
 	// Cache is the page cache. If it is nil, the tree allocates a private 4 MiB cache.
 	Cache *Cache
-	// VacuumPages is the threshold for shrinking the file. Vacuum starts when more than this many
-	// pages, and more than a quarter of the file, are free. An eighth of the file suffices if the
-	// disk is nearly full, and Tree.Shrink overrides the threshold. If VacuumPages is zero,
-	// DefaultVacuumPages is used.
+	// VacuumPages is the threshold for vacuum, which shrinks the file. Vacuum starts when more than
+	// this many pages, and more than a quarter of the file, are free. If the disk is nearly full,
+	// an eighth of the file is enough. Tree.Shrink overrides the threshold. Zero selects
+	// DefaultVacuumPages.
 	VacuumPages int
 	// SlicePages is the approximate number of pages that Checkpoint.Run writes and syncs per call.
 	// The default is 256.
@@ -39,9 +39,10 @@ type Tree struct {
 	vacuumPages uint64
 	// spaceLow is set if the disk is nearly full, which lowers the vacuum threshold.
 	spaceLow bool
-	// shrinking is set by Shrink and cleared by the next checkpoint that has changes.
+	// shrinking is true while the vacuum threshold is lowered. It is set by Shrink and cleared by
+	// the next checkpoint that modifies entries.
 	shrinking  bool
-	slicePages int // pages written per checkpoint slice
+	slicePages int // pages written per call to Checkpoint.Run
 
 	current  atomic.Pointer[Root]
 	roots    []*Root // roots that readers may still retain
@@ -50,12 +51,13 @@ type Tree struct {
 
 	// vacuumResumeAt is the position at which the next checkpoint resumes the vacuum.
 	vacuumResumeAt vacuumPosition
-	// vacuumPasses counts the complete vacuum passes. It is reset when the file shrinks, when a
-	// checkpoint has changes, and by Shrink.
+	// vacuumPasses is the number of complete traversals that vacuum has made. It is reset when the
+	// file shrinks, a checkpoint modifies entries, or Shrink is called.
 	vacuumPasses int
 	// idleCheckpoints counts consecutive maintenance checkpoints that made no progress.
 	idleCheckpoints int
-	// shortest is the minimum length of the file since the last checkpoint that had changes.
+	// shortest is the smallest length that the file has had since the last checkpoint that modified
+	// entries.
 	shortest fileLength
 }
 
@@ -145,9 +147,9 @@ func (t *Tree) publishRoot() {
 // Meta returns the metadata of the newest checkpoint.
 func (t *Tree) Meta() Meta { return t.newest().Meta }
 
-// OlderApplied returns the applied instance of the checkpoint in the older meta slot, or 0 if that
-// slot is invalid. After a power loss, Open may fall back to the older checkpoint, so the caller
-// must keep the log entries after this instance.
+// OlderApplied returns the last instance included in the older of the two stored checkpoints, or 0
+// if that checkpoint is invalid. After a power loss, Open may fall back to the older checkpoint, so
+// the caller must keep the log entries after this instance.
 func (t *Tree) OlderApplied() core.Instance { return t.slots[1-newestOf(&t.slots)].Applied }
 
 // Sync syncs the file, which guarantees that Open will not fall back to the older checkpoint after
@@ -219,9 +221,9 @@ func (t *Tree) BeginMaintenance() *Checkpoint {
 	return c
 }
 
-// lowSpaceDivisor defines low disk space: the disk has less free space than the file size divided
-// by lowSpaceDivisor. Vacuum then starts when this fraction of the file is free, instead of a
-// quarter.
+// lowSpaceDivisor sets the threshold for low disk space. Space is low if the disk's free space is
+// less than 1/lowSpaceDivisor of the file size. Vacuum then starts as soon as the same fraction of
+// the file is unused, instead of a quarter.
 const lowSpaceDivisor = 8
 
 // After a call to Shrink, vacuum continues while the number of free pages exceeds both shrinkPages
@@ -231,8 +233,9 @@ const (
 	shrinkDivisor = 32
 )
 
-// Shrink lowers the vacuum threshold until the next checkpoint that has changes is finished. It
-// must be called by the goroutine that owns the tree.
+// Shrink lowers the amount of free space at which vacuum shrinks the file. The effect lasts until a
+// checkpoint that modifies entries has finished. Shrink must be called by the goroutine that owns
+// the tree.
 func (t *Tree) Shrink() {
 	t.shrinking = true
 	t.idleCheckpoints = 0
@@ -288,9 +291,9 @@ func (t *Tree) abort(c *Checkpoint) error {
 	return c.err
 }
 
-// truncateUnused truncates the file to the larger of the page counts in the two meta pages. It
-// never extends a file that is too short, because that would use disk space without restoring any
-// data.
+// truncateUnused removes the pages at the end of the file that neither of the two latest
+// checkpoints uses. It never extends a file that is too short, because that would use disk space
+// without restoring any data.
 func (t *Tree) truncateUnused() (err error) {
 	if t.size, err = t.file.Size(); err != nil {
 		return err
@@ -362,8 +365,8 @@ func (t *Tree) Abandon(c *Checkpoint) {
 type Stats struct {
 	FileBytes int64  // current size of the file
 	Pages     uint64 // pages in the newest checkpoint, including free pages
-	FreePages uint64 // includes pages that cannot be reused yet
-	ToFree    uint64 // number of unlinked subtrees waiting to be freed
+	FreePages uint64 // free pages, including those that cannot be reused yet
+	ToFree    uint64 // number of deleted subtrees whose pages have not been freed yet
 	// VacuumPages is the number of pages that vacuum is trying to reclaim, or 0 if no vacuum is
 	// needed.
 	VacuumPages uint64
@@ -376,9 +379,9 @@ type Stats struct {
 }
 
 // maxIdle is the number of consecutive checkpoints without progress after which maintenance stops.
-// It must exceed the delays in a normal vacuum: freed pages become reusable after two checkpoints,
-// the pages at the end of the file are then moved into them, and the file can be truncated after
-// two more checkpoints.
+// It must exceed the delay of a normal vacuum. Freed pages take two checkpoints to become reusable.
+// After the pages at the end of the file have been moved into them, it takes two more checkpoints
+// until the file can be truncated.
 const maxIdle = 5
 
 // Stats returns statistics for the newest checkpoint. It must be called by the goroutine that owns

@@ -3,21 +3,21 @@ package tree
 // DefaultVacuumPages is the default value of Options.VacuumPages.
 const DefaultVacuumPages = 1024
 
-// One checkpoint stops moving pages for vacuum after about moveBudget pages, and stops freeing
-// unlinked subtrees after about freeBudget extents.
+// These constants bound the maintenance work in one checkpoint. Vacuum moves about moveBudget pages
+// at most, and about freeBudget page ranges of deleted subtrees are freed at most.
 const (
 	moveBudget = 2048
 	freeBudget = 16384
 )
 
-// minTrimDivisor determines the minimum number of pages by which the file is truncated:
-// Options.VacuumPages / minTrimDivisor, which is 16 by default.
+// minTrimDivisor sets the smallest worthwhile truncation of the file, which is Options.VacuumPages
+// / minTrimDivisor pages (16 pages by default).
 const minTrimDivisor = 64
 
 // mover holds the vacuum state of one checkpoint. Vacuum moves pages from the tail of the file to
 // free pages with lower numbers, so that the file can be truncated.
 type mover struct {
-	tailStart uint32         // pages at or after this number are moved
+	tailStart uint32         // first page of the region that vacuum is emptying
 	budget    int            // remaining number of pages that may be moved
 	startAt   vacuumPosition // position at which the previous checkpoint stopped
 	resumeAt  vacuumPosition // position for the next checkpoint, or zero after a complete pass
@@ -39,8 +39,8 @@ func (p vacuumPosition) before(q vacuumPosition) bool {
 	return p.key < q.key
 }
 
-// visited reports whether earlier checkpoints of the current vacuum pass have already covered all
-// keys below hi in the given tree.
+// visited reports whether the current vacuum pass has already processed all keys below hi, in an
+// earlier checkpoint. The inSecond argument selects the tree.
 func (v *mover) visited(inSecond bool, hi Bound) bool {
 	if inSecond != v.startAt.inSecond {
 		return v.startAt.inSecond
@@ -48,9 +48,9 @@ func (v *mover) visited(inSecond bool, hi Bound) bool {
 	return hi.Some && hi.Key <= v.startAt.key
 }
 
-// mustMove reports whether vacuum needs the subtree to be rewritten. It stops the vacuum for this
-// checkpoint when the budget is exhausted, or when no page before the tail of the file is
-// available, because moving more pages would grow the file.
+// mustMove reports whether vacuum needs the subtree to be rewritten. As a side effect, it suspends
+// the vacuum until the next checkpoint if the budget is exhausted. It also does so if no free page
+// precedes the tail of the file, because moving more pages would then grow the file.
 func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 	v := m.mover
 	if v == nil || v.ended || v.visited(m.inSecond, hi) {
@@ -100,7 +100,7 @@ func (m *merge) refersToTail(ptr pointer, level int) bool {
 	return false
 }
 
-// lastRun returns the extent of a blob that has the highest page number.
+// lastRun returns the range of contiguous pages of a blob that is closest to the end of the file.
 func (m *merge) lastRun(r blobRef) (last extent, err error) {
 	err = m.f.runsOf(r, func(page uint32, n int) {
 		if page > last.page {
@@ -117,8 +117,8 @@ func (m *merge) inTail(r blobRef) (bool, error) {
 }
 
 // moveBlob relocates an entry's blob if it extends into the tail of the file, and then adds the
-// entry to the builder. The blob is moved only if all of it fits before its current highest extent,
-// which prevents it from being moved repeatedly without progress.
+// entry to the builder. To guarantee progress, it moves the blob only if the whole blob fits in
+// free pages before its current last range of pages.
 func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
 	if m.mover == nil {
 		return false, nil

@@ -3,7 +3,7 @@ package tree
 // Value is a handle to the value of an entry. A large value is not loaded from the file until Read
 // is called, so the Root that it came from must be retained until then.
 type Value struct {
-	bytes  []byte // the complete value, if f is nil
+	bytes  []byte // the complete value, if it is in memory
 	f      *pageReader
 	blob   blobRef
 	skip   int // number of key bytes that precede the value in the blob

@@ -20,10 +20,10 @@ type writer struct {
 	f         *pageReader
 	ckpt      uint64
 	allocator *allocator
-	allocated []extent // reused pages only, not pages that extend the file
+	allocated []extent // free pages that were reused, excluding pages that extend the file
 	freed     []extent
 
-	buf      []byte // buffered pages, starting at page number first
+	buf      []byte // contiguous pages that have not been written to the file yet
 	first    uint32
 	written  int // total number of pages written
 	unsynced int // pages written since the last sync
@@ -99,8 +99,8 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// syncError wraps an error that is fatal for the tree. It never matches disk.ErrFull, because
-// callers retry after that error.
+// syncError wraps a failed fsync or a similar error that is fatal for the tree. It never matches
+// disk.ErrFull, because callers would treat that as retryable.
 type syncError struct{ err error }
 
 func (e syncError) Error() string { return e.err.Error() }

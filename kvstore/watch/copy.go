@@ -9,15 +9,15 @@ import (
 // batches of a watch. The zero Copy is ready to use with a watch that starts from the zero
 // ResumeToken. A Copy is not safe for concurrent use.
 type Copy struct {
-	// Entries holds the exact contents of the prefix as of the resume token Place. It is nil until
-	// the initial contents have been received completely. While the contents are being sent again,
-	// Entries and Place keep their previous values.
+	// Entries holds the keys and values under the prefix, as of the position in the Place field. It
+	// is nil until the initial contents have been received completely. If the server sends the
+	// contents again, Entries and Place keep their old values until that transfer completes.
 	Entries map[string][]byte
 	// Place is the resume token that corresponds to Entries. A watch that starts from it continues
 	// with the next change.
 	Place ResumeToken
 
-	arriving map[string][]byte // contents that have not been received completely yet
+	arriving map[string][]byte // entries received so far in an incomplete transfer of the contents
 }
 
 // Apply applies the next batch of the watch, and reports whether Entries was modified or replaced.

@@ -9,7 +9,8 @@ import "encoding/binary"
 type Part struct {
 	Token          ResumeToken
 	Reset, Content bool // same meaning as in Batch
-	// More indicates that the batch continues in the next part, unless that part has Reset set.
+	// More indicates that the batch continues in the next part. If the next part has Reset set, the
+	// incomplete batch is discarded instead.
 	More bool
 	// Changes holds the encoded changes. If More is set, it may end in the middle of a change.
 	Changes []byte

@@ -19,8 +19,8 @@ type Batch struct {
 	Changes []Change // in the order in which they took effect
 }
 
-// maxBatchBytes limits the memory that a client uses to reassemble one batch. No node retains the
-// changes of an instance that large.
+// maxBatchBytes limits the memory that a client uses to reassemble one batch. A valid batch never
+// reaches it, because nodes do not retain that many changes for one instance.
 const maxBatchBytes = 256 << 20
 
 // Receiver holds the client-side state of one watch, across reconnects to different nodes. It

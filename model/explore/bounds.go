@@ -11,23 +11,31 @@ import (
 // Bounds makes the state space finite. The limits apply to each path from the initial state. The
 // fields Rounds, Slow, CatchUp, Hints and PruneDead are switches with the values 0 and 1.
 type Bounds struct {
-	Nodes          int // number of voters, from 2 to 5
-	Candidates     int // only the first Candidates nodes may campaign, or all if 0
+	Nodes int // number of voters, from 2 to 5
+	// Candidates restricts campaigning to this many nodes, starting with the first. If it is 0, all
+	// nodes may campaign.
+	Candidates     int
 	Ballots        int // maximum number of ballots started in each configuration
 	Values         int // maximum number of client values proposed
 	Crashes        int // maximum total number of power losses
 	CrashesPerNode int // maximum number of power losses per node, or 0 for no separate limit
 	HandOvers      int // maximum number of leadership transfer requests
-	Waivers        int // maximum number of waiver requests, or 0 to disable datacentres
-	Replace        int // voter to replace with an extra node, counting from 1, or 0 for none
-	Delta          int // instances from the replacement entry to its boundary (alpha is then 1)
-	Beats          int // maximum number of heartbeats beyond the first of each new master
-	Rounds         int // whether heartbeats and their responses are delivered
-	Alarms         int // maximum number of timeouts other than election and heartbeat timeouts
-	Slow           int // whether a write and its fsync are separate steps, with crashes in between
-	CatchUp        int // whether Fetch messages are delivered
-	Hints          int // whether Nack, Probe, Identity and ReportReply messages are delivered
-	PruneDead      int // whether messages that can no longer have any effect are removed
+	// Waivers is the maximum number of requests to exempt a datacentre from the quorum or to
+	// require it again. If it is 0, the cluster has no datacentres.
+	Waivers int
+	Replace int // voter to replace with an extra node, counting from 1, or 0 for none
+	// Delta is the number of instances after which the replacement of a voter takes effect.
+	// Searches that replace a voter use a pipeline depth of 1.
+	Delta  int
+	Beats  int // maximum number of heartbeats beyond the first of each new master
+	Rounds int // 1 to deliver heartbeats and their responses, 0 to drop them
+	Alarms int // maximum number of timeouts other than election and heartbeat timeouts
+	// Slow is 1 to make a write and its fsync separate steps, so that a crash can occur between
+	// them, and 0 to combine them.
+	Slow      int
+	CatchUp   int // 1 to deliver Fetch messages, 0 to drop them
+	Hints     int // 1 to deliver Nack, Probe, Identity and ReportReply, 0 to drop them
+	PruneDead int // 1 to remove messages that can no longer have any effect
 	// Spec selects the checks: 0 for the rules of this package, 2 for the specification, and 1 for
 	// both.
 	Spec int
@@ -119,8 +127,9 @@ func (b *Bounds) validate() error {
 // seats returns the total number of nodes, including the learner that replaces a voter.
 func (b *Bounds) seats() int { return b.Nodes + min(b.Replace, 1) }
 
-// window returns the alpha and delta parameters for the genesis. When a voter is replaced, they are
-// small so that the search can reach the boundary.
+// window returns the cluster's pipeline depth (alpha) and the number of instances after which a
+// change of voters takes effect (delta). When a voter is replaced, both are small so that the
+// search can reach the new configuration.
 func (b *Bounds) window() (alpha, delta uint32) {
 	if b.Replace == 0 {
 		return core.DefaultAlpha, 0

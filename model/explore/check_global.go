@@ -50,8 +50,9 @@ func (e *Explorer) majority(b *voteCount) bool {
 	return 2*bits.OnesCount8(b.seats&e.voters(b.instance)) > e.bounds.Nodes
 }
 
-// tally counts the votes on all disks into e.voteCounts and checks the rules boundary, one-value
-// and agreement.
+// tally counts the votes on all disks into e.voteCounts. It checks that each ballot has votes in
+// only one configuration and for only one value per instance, and that at most one value is chosen
+// per instance.
 func (e *Explorer) tally(w *globalState) *violation {
 	e.voteCounts = e.voteCounts[:0]
 	for seat := range e.bounds.seats() {
@@ -108,7 +109,8 @@ func (e *Explorer) describeChosen(v *vote) string {
 	return e.describeValue(v.value)
 }
 
-// proposals checks all Accept messages in the network against the rules one-value and proposal.
+// proposals checks all Accept messages in the network. A ballot must propose at most one value per
+// instance, and must not contradict a value chosen in a lower ballot.
 func (e *Explorer) proposals(w *globalState) *violation {
 	e.proposing = e.proposing[:0]
 	for seat := range e.bounds.seats() {

@@ -8,9 +8,9 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// cover records which states and transitions of a bounded model of the specification the core
-// reaches. In this mode the specification's state is part of the global state, so paths that differ
-// only in the specification's state are explored separately.
+// cover measures how much of a bounded model of the specification the implementation reaches, in
+// states and transitions. While it is in use, the specification's state is part of the global
+// state. Paths that differ only in the specification's state are therefore explored separately.
 type cover struct {
 	tracker refine.Tracker
 	reached map[hash]bool
@@ -24,7 +24,7 @@ type specEdge struct {
 	to   hash
 }
 
-// Coverage reports how many of the states and transitions of a bounded model the core reaches.
+// Coverage reports how many of a bounded model's states and transitions the implementation reaches.
 type Coverage struct {
 	States, Reached    int
 	Transitions, Taken int

@@ -36,7 +36,7 @@ func (p *nodeSummary) left(b core.Ballot) bool {
 // that differ only in such messages. As a safeguard, a message is removed only if delivering it had
 // no effect, and CheckDead tests all dead messages on all node states.
 func (e *Explorer) dead(m *nodeState, env *core.Envelope) bool {
-	if e.bounds.Hints > 0 { // late messages then trigger a Nack, so they have an effect
+	if e.bounds.Hints > 0 { // with Nacks enabled, even a stale message causes a response
 		return false
 	}
 	known := m.disk.hard.Commit
@@ -44,7 +44,7 @@ func (e *Explorer) dead(m *nodeState, env *core.Envelope) bool {
 		known = m.summary.commit
 	}
 	switch {
-	case env.Epoch > known+1: // the message reveals a later epoch
+	case env.Epoch > known+1: // the message reveals a change of voters unknown to the node
 		return false
 	case env.Epoch < m.summary.epoch && m.summary.epoch <= known+1 && !crossesEpochs(env.Msg.Kind()):
 		return true
@@ -53,7 +53,8 @@ func (e *Explorer) dead(m *nodeState, env *core.Envelope) bool {
 	}
 }
 
-// crossesEpochs reports whether a node processes messages of this kind from an earlier epoch.
+// crossesEpochs reports whether a node processes messages of this kind even if the sender has an
+// older set of voters.
 func crossesEpochs(kind core.MessageKind) bool {
 	switch kind {
 	case core.KindFetch, core.KindEntries, core.KindRelease, core.KindReport, core.KindReportReply, core.KindProbe, core.KindIdentity:
@@ -63,8 +64,8 @@ func crossesEpochs(kind core.MessageKind) bool {
 	}
 }
 
-// outdated reports whether a message is dead for reasons other than its epoch. The argument known
-// is the commit index that the node retains even if it crashes.
+// outdated reports whether a message can no longer affect the node, leaving changes of voters
+// aside. The argument known is the commit index that the node retains even if it crashes.
 func (e *Explorer) outdated(m *nodeState, msg core.Message, known core.Instance) bool {
 	disk := &m.disk.hard
 	// passed reports whether b or a higher ballot is durably promised.
@@ -98,7 +99,7 @@ func (e *Explorer) outdated(m *nodeState, msg core.Message, known core.Instance)
 	}
 }
 
-// pruneDead removes the dead messages addressed to the given node from the network.
+// pruneDead removes from the network the messages that can no longer affect the given node.
 func (e *Explorer) pruneDead(w *globalState, seat int) {
 	m := e.nodeStates[w.nodeStates[seat]]
 	for k := range w.inbox[seat] {
@@ -110,9 +111,10 @@ func (e *Explorer) pruneDead(w *globalState, seat int) {
 	}
 }
 
-// CheckDead validates the removal of dead messages. For every node state reached, it verifies that
-// delivering a dead message has no effect, and that the message is also dead in all known successor
-// states. It returns the number of pairs of node state and message that it checked.
+// CheckDead verifies that it was safe to remove the messages that were considered unable to have
+// any effect. For every node state reached, it checks that delivering such a message does nothing,
+// and that the message is classified the same way in all known successor states. It returns the
+// number of pairs of node state and message that it checked.
 func (e *Explorer) CheckDead() (checked uint64, err error) {
 	for number := range e.nodeStates {
 		m := e.nodeStates[number]

@@ -11,12 +11,13 @@ import (
 // the messages waiting for them. Its slices are shared between node states and must not be modified
 // in place.
 type disk struct {
-	hard      core.HardState // as of the most recent durable append
-	entries   []core.Entry   // durable entry with the highest ballot for each instance, starting at 1
-	votes     []vote         // every entry that has ever been durable on this disk, sorted
-	pending   []pending      // in the order in which they will become durable
-	setting   []byte         // most recent durable setting, encoded
-	announced core.Ballot    // highest ballot that the node has promised or voted in, in a sent message
+	hard    core.HardState // hard state of the most recent durable append
+	entries []core.Entry   // durable entry with the highest ballot for each instance, starting at 1
+	votes   []vote         // every entry that has ever been durable on this disk, sorted
+	pending []pending      // appends that are not yet durable, oldest first
+	setting []byte         // most recent durable setting, encoded
+	// announced is the highest ballot in any promise or vote that the node has sent.
+	announced core.Ballot
 }
 
 // pending is an append that is not yet durable.
@@ -83,9 +84,9 @@ func (d *disk) log() []core.Entry {
 	return entries
 }
 
-// hold returns a copy of held with envs added, omitting the kinds of messages that the network
-// drops. The result is a set, because the messages are released together and the network can
-// duplicate them anyway.
+// hold adds envs to the messages in held, which are waiting for an fsync, and returns the result as
+// a new slice. It omits the kinds of messages that the network drops. It also omits duplicates,
+// because the messages are released together and the network can duplicate them anyway.
 func (e *Explorer) hold(held []uint32, envs []core.Envelope) []uint32 {
 	held = slices.Clone(held)
 	for _, env := range envs {

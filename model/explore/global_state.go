@@ -120,9 +120,9 @@ func (e *Explorer) send(w *globalState, outs []uint32) (dirty uint8) {
 	return dirty
 }
 
-// take applies transition t to the given node, followed by all deliveries that only cause replies.
-// The package comment explains why this reduction is sound. take returns false if the resulting
-// state exceeds the bound on ballots.
+// take applies transition t to the given node. It then delivers all messages that cause a reply
+// without changing any state, which shrinks the search (the package comment explains why this is
+// sound). It returns false if the resulting state exceeds the bound on ballots.
 func (e *Explorer) take(w *globalState, seat int, t *transition) bool {
 	e.setNodeState(w, seat, t.to)
 	e.took = append(e.took[:0], t.number)

@@ -10,15 +10,16 @@ import (
 
 func datacentreOf(seat int) string { return []string{"a", "b"}[seat%2] }
 
-// waivers lists the requests that an operator can make: waiving or reinstating either datacentre.
+// waivers lists the requests that an operator can make: exempting either datacentre from the
+// quorum, or requiring it again.
 var waivers = [...]core.Waiver{{Datacentre: "a", Waived: true}, {Datacentre: "b", Waived: true}, {Datacentre: "a"}, {Datacentre: "b"}}
 
 func (r *host) waive(w core.Waiver) {
 	r.step(core.Waive{Datacentre: w.Datacentre, Waived: w.Waived, RequestID: 1})
 }
 
-// checkSetting verifies that the set of datacentres that the node treats as waived matches the
-// waiver entries in its committed log.
+// checkSetting verifies that the datacentres that the node exempts from the quorum are exactly
+// those that its committed log exempts.
 func (r *host) checkSetting(chosen []core.Entry) {
 	for seat := range 2 {
 		dc := datacentreOf(seat)
@@ -35,7 +36,7 @@ func (r *host) checkSetting(chosen []core.Entry) {
 }
 
 // checkLocality verifies that the committed instance i is on a disk in every datacentre that is not
-// waived.
+// exempt from the quorum.
 func (e *Explorer) checkLocality(i core.Instance) *violation {
 	if e.bounds.Waivers == 0 {
 		return nil
@@ -61,9 +62,9 @@ func (e *Explorer) heldIn(seat int, i core.Instance) bool {
 	return false
 }
 
-// isWaived reports whether instance i is exempt from being stored in the datacentre. This is the
-// case if the last waiver entry for the datacentre up to i waives it, or if any later chosen entry
-// does.
+// isWaived reports whether instance i is exempt from being stored in the datacentre. It is exempt
+// if the log up to i leaves the datacentre exempt from the quorum, or if any later chosen entry
+// exempts the datacentre.
 func (e *Explorer) isWaived(datacentre string, i core.Instance) bool {
 	waived := false
 	for at := core.Instance(1); ; at++ {

@@ -13,9 +13,11 @@ import (
 
 // replacement tracks the replacement of a voter during a search.
 type replacement struct {
-	at            core.Instance // instance at which the change is chosen in the state being checked, or 0
-	afterBoundary uint64        // number of global states in which the new voters have chosen an entry
-	later         uint64        // bit set of the ballots started after the boundary
+	// at is the instance at which the membership change is chosen in the state being checked, or 0
+	// if it is not chosen.
+	at            core.Instance
+	afterBoundary uint64 // number of global states in which the new voters have chosen an entry
+	later         uint64 // bit set of the ballots started by the new voters
 }
 
 // replace proposes the membership change, provided that the node is a master with a free pipeline
@@ -39,7 +41,7 @@ func (r *host) replace() {
 }
 
 // findChange sets e.change.at to the first instance at which the initial voters have chosen a
-// membership change according to e.voteCounts, or to 0 if there is none.
+// membership change, or to 0 if there is none. It uses the votes tallied in e.voteCounts.
 func (e *Explorer) findChange() {
 	e.change.at = 0
 	for k := range e.voteCounts {
@@ -73,14 +75,15 @@ func (b *Bounds) newIDs() []core.MemberID {
 	return ids
 }
 
-// withinBallotBound reports whether the number of started ballots is within Bounds.Ballots on each
-// side of the boundary.
+// withinBallotBound reports whether the old and the new voters have each started at most
+// Bounds.Ballots ballots.
 func (e *Explorer) withinBallotBound(tried uint64) bool {
 	return max(bits.OnesCount64(tried&e.change.later), bits.OnesCount64(tried&^e.change.later)) <= e.bounds.Ballots
 }
 
-// countAfterBoundary increments e.change.afterBoundary if any node in w has committed an instance
-// of the new configuration. The commit rule has already verified that the instance is chosen.
+// countAfterBoundary counts the global state w in the statistics if any of its nodes has committed
+// an instance under the new voters. An earlier check has already verified that the instance is
+// chosen.
 func (e *Explorer) countAfterBoundary(w *globalState) {
 	for _, number := range w.nodeStates[:e.bounds.seats()] {
 		if p := &e.nodeStates[number].summary; p.epoch != 0 && p.commit >= p.epoch {

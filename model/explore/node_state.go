@@ -32,20 +32,22 @@ func (h hash) minus(g hash) hash { return hash{h.hi - g.hi, h.lo - g.lo} }
 // refers to them by number, and each node state caches its transitions.
 type nodeState struct {
 	seat    uint8
-	state   []byte // encoded by core.Node.AppendState
-	timers  []byte // encoded by core.Node.AppendTimers, then normalized
+	state   []byte // protocol state, as encoded by core.Node.AppendState
+	timers  []byte // normalized timers, as encoded by core.Node.AppendTimers
 	disk    disk
 	hash    hash
 	summary nodeSummary // fields decoded from state
 
 	// The following fields cache the effect of each message on this state. They are indexed by
 	// message.index.
-	known     bitset   // messages whose effect has been computed
-	live      bitset   // messages that change the node state
-	dead      bitset   // messages that can never have an effect again
-	replyOnly bitset   // messages that only cause a reply, possibly after an fsync
-	delivery  []uint32 // transition number, or 0 if the message has no effect or is untried
-	byInput   [localInputs]uint32
+	known     bitset // messages whose effect has been computed
+	live      bitset // messages that change the node state
+	dead      bitset // messages that can never have an effect again
+	replyOnly bitset // messages that only cause a reply, possibly after an fsync
+	// delivery holds the number of the transition that each message causes. It is 0 if the message
+	// has no effect or has not been tried.
+	delivery []uint32
+	byInput  [localInputs]uint32
 }
 
 // notTried marks a local input whose transition has not been computed yet.
@@ -108,7 +110,9 @@ type message struct {
 	hash  hash
 	to    uint8
 	index uint16 // position in the recipient's list in Explorer.inbox
-	tries int8   // index in Explorer.ballots for a PreVote or Prepare, otherwise -1
+	// tries is the index in Explorer.ballots of the ballot that a PreVote or Prepare starts. It is
+	// -1 for other messages.
+	tries int8
 }
 
 // internMessage returns the number of an envelope, assigning a new number if it has not been seen

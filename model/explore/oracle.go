@@ -11,10 +11,12 @@ import (
 // produced by the first path that reached it. That state is not part of the fingerprint, so the
 // check does not enlarge the state space, and each transition is checked exactly once.
 type oracle struct {
-	now, then []*spec.State // parallel to the queues Explorer.now and Explorer.then
-	from      *spec.State   // belongs to the global state being expanded
-	to        *spec.State   // result of the last step, equal to either from or scratch
-	scratch   *spec.State   // reusable buffer
+	// now and then hold the specification state of each queued global state, at the current and the
+	// next search depth respectively.
+	now, then []*spec.State
+	from      *spec.State // specification state before the step being checked
+	to        *spec.State // specification state after the last step (aliases from or scratch)
+	scratch   *spec.State // reusable buffer
 }
 
 // anyClock is a time at which every grant and lease has expired. The explorer assumes that any wait
@@ -71,7 +73,8 @@ func (o *oracle) follow() {
 	}
 }
 
-// checkSpec checks the last step, including its reply-only deliveries, against the specification.
+// checkSpec checks the last step against the specification, including the message deliveries that
+// the explorer performed automatically as part of it.
 func (e *Explorer) checkSpec() *violation {
 	o := e.oracle
 	if o == nil {

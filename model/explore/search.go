@@ -18,26 +18,28 @@ type Explorer struct {
 	asked   [maxBallots]hash
 
 	nodeStates  []*nodeState
-	nodeStateOf map[hash]uint32 // never iterated over
+	nodeStateOf map[hash]uint32 // index in nodeStates by hash (never iterated over)
 	messages    []message
-	messageOf   map[string]uint32 // never iterated over
+	messageOf   map[string]uint32 // index in messages by encoding (never iterated over)
 	inbox       [maxNodes][]uint32
 	accepts     [maxNodes]bitset // indexes in inbox that refer to Accept messages
 	values      []core.Value
-	valueOf     map[string]int32 // never iterated over
+	valueOf     map[string]int32 // index in values by content (never iterated over)
 	ballots     []attempt
 	transitions []transition
 	bytes       uint64
 
-	oracle    *oracle // nil if steps are not checked against the specification
-	cover     *cover  // nil unless coverage is being measured
+	oracle    *oracle // checks steps against the specification, or nil if disabled
+	cover     *cover  // measures coverage of the specification, or nil if disabled
 	seen      *seen
 	now, then queue // global states at the current and the next depth
 	depth     int
 	made      uint64 // number of transitions executed
 	found     *Counterexample
-	audit     map[hash]string // sampled global states, stored in full (never iterated over)
-	change    replacement
+	// audit stores a sample of the global states in full, to detect fingerprint collisions. It is
+	// never iterated over.
+	audit  map[hash]string
+	change replacement
 
 	buffers
 	next       nodeState   // buffer for the node state that a transition produces
@@ -45,7 +47,7 @@ type Explorer struct {
 	to         globalState // successor produced by the last step
 	number     uint32
 	proposed   bool
-	took       []uint32 // transitions of the last step, including reply-only deliveries
+	took       []uint32 // transitions executed by the last step, including automatic deliveries
 	voteCounts []voteCount
 	proposing  []proposal
 }
@@ -199,7 +201,7 @@ func (e *Explorer) auditWorld(packed []byte, fresh bool) {
 // delivery or a local input.
 type step struct {
 	seat    int
-	in      input // used only if message is false
+	in      input // the local input, unless the step delivers a message
 	index   uint16
 	message bool
 	t       *transition
@@ -249,9 +251,9 @@ func (e *Explorer) allowed(w *globalState, seat int, in input) bool {
 	}
 }
 
-// mayFire reports whether the bounds permit a timer to fire. Election timeouts have no counter,
-// because Bounds.Ballots already limits them. They are disabled on nodes that may not campaign,
-// which would otherwise ask their peers for newly chosen entries.
+// mayFire reports whether the bounds permit a timer to fire. Election timeouts are not counted,
+// because Bounds.Ballots already limits them. They never fire on nodes that may not campaign, where
+// they would only trigger polling for newly chosen entries.
 func (e *Explorer) mayFire(w *globalState, seat, word int) bool {
 	switch word {
 	case wordCampaign:
@@ -263,8 +265,8 @@ func (e *Explorer) mayFire(w *globalState, seat, word int) bool {
 	}
 }
 
-// follow stores the result of applying step s to w in to. It returns false if the result exceeds
-// the bounds.
+// follow applies step s to the global state w, and stores the result in the argument to. It returns
+// false if the result exceeds the bounds.
 func (e *Explorer) follow(w *globalState, s *step, to *globalState) bool {
 	if s.t.beats && int(w.used[countBeats]) == e.bounds.Beats {
 		return false

@@ -14,35 +14,41 @@ type input int
 
 // The local inputs, in the order in which the search tries them.
 const (
-	inSync     input = 0
-	inAlarm    input = 1 // first of one input per element of alarms
+	inSync input = 0
+	// inAlarm+k fires the timer alarms[k].
+	inAlarm    input = 1
 	inCrash          = inAlarm + input(len(alarms))
 	maxKept          = 7 // maximum number of pending appends that survive a power loss
 	inPropose        = inCrash + maxKept + 1
 	maxValues        = 8
 	inHandOver       = inPropose + maxValues
-	inWaive          = inHandOver + 1 // first of one input per element of waivers
-	inReplace        = inWaive + input(len(waivers))
+	// inWaive+k submits the request waivers[k], which changes whether a datacentre is required for
+	// a quorum.
+	inWaive   = inHandOver + 1
+	inReplace = inWaive + input(len(waivers))
 
 	localInputs = inReplace + 1
 )
 
 // transition is the result of applying one input or message to a node state.
 type transition struct {
-	number    uint32
-	seat      uint8
-	events    []core.Event  // trace events, recorded only if the specification is in use
-	shift     core.Position // amount subtracted from log positions by core.Node.Forget
-	to        uint32        // number of the resulting node state
-	outs      []uint32      // numbers of the messages sent
-	commits   []vote        // newly committed entries, with the ballot left unset
-	votes     bool          // whether any append became durable
-	beats     bool          // whether a Report caused the master to send an extra heartbeat
-	violation *violation    // violation of a single-node rule, or nil
-	quiet     bool          // whether the node's state and its writes are unchanged
+	number uint32
+	seat   uint8
+	events []core.Event // trace events, recorded only if the specification is in use
+	// shift is the amount by which the node's log positions were lowered when its state was
+	// normalized.
+	shift     core.Position
+	to        uint32     // number of the resulting node state
+	outs      []uint32   // numbers of the messages sent
+	commits   []vote     // newly committed entries, with the ballot left unset
+	votes     bool       // whether any append became durable
+	beats     bool       // whether a Report caused the master to send an extra heartbeat
+	violation *violation // violation of a single-node rule, or nil
+	quiet     bool       // whether the node's state and its writes are unchanged
 }
 
-// idle reports whether the transition neither changes the node state from nor sends any message.
+// idle reports whether the transition sends no message and leaves the node in its original state,
+// whose number is given by the argument.
 func (t *transition) idle(from uint32) bool {
 	return t.quiet && t.to == from && len(t.outs) == 0
 }
@@ -232,7 +238,7 @@ func (r *host) write(eff *core.Effects) {
 		records: slices.Clone(eff.Append), held: r.e.hold(nil, eff.SendAfterSync)})
 }
 
-// feed reads chosen entries from the log and sends them to a peer.
+// feed reads chosen entries from the log and sends them to a peer that is catching up.
 func (r *host) feed(f core.Feed) {
 	log := r.disk.log()
 	if f.From == 0 || int(f.Through) > len(log) || f.From > f.Through {
@@ -254,8 +260,8 @@ func (r *host) sync() {
 	r.transmit(p.held)
 }
 
-// crash simulates a power loss followed by a restart. The first kept pending appends survive, and
-// the others are lost.
+// crash simulates a power loss followed by a restart. The argument kept is the number of unsynced
+// appends that survive, counting from the oldest.
 func (r *host) crash(kept int) {
 	r.wrote = true
 	for range kept {

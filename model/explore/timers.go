@@ -6,8 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// The clock is fixed at frozenNow, and pending timers are set to later. Any timer may fire at any
-// moment or never. To fire one, the explorer loads the node with only that timer due.
+// The explorer's clock always reads frozenNow, and pending timers are set to the distant time named
+// later. Any timer may fire at any moment or never. To fire one, the explorer loads the node with
+// only that timer due.
 const (
 	frozenNow = core.Time(1) << 42
 	later     = frozenNow + core.Time(1)<<50
@@ -72,15 +73,20 @@ const (
 type timerPolicy uint8
 
 const (
-	policyLater     timerPolicy = iota // always set to later, whether or not it was running
-	policyNever                        // always set to core.Never
-	policyKeep                         // set to later, unless it is core.Never
-	policyExpired                      // set to 0, so that the wait has already ended
-	policyTimestamp                    // a time in the past, capped at frozenNow
+	// policyLater sets the timer to the distant future, whether or not it was running.
+	policyLater timerPolicy = iota
+	// policyNever disables the timer.
+	policyNever
+	// policyKeep sets a running timer to the distant future, and leaves a disabled timer disabled.
+	policyKeep
+	// policyExpired sets the timer to 0, so that the wait has already ended.
+	policyExpired
+	// policyTimestamp is for the time of a past event, which it caps at the current time.
+	policyTimestamp
 )
 
-// timerPolicies gives the policy for each timer word. Grants and leases have always expired, so the
-// explorer does not check them (see the package comment).
+// timerPolicies specifies how each timer is normalized. Lease grants and leases are always treated
+// as expired, so the explorer does not check them (see the package comment).
 var timerPolicies = [wordAdmitSince]timerPolicy{
 	wordProbe: policyNever, wordNotice: policyKeep, wordCarriedUntil: policyLater, wordBump: policyLater, wordFetch: policyKeep,
 	wordCampaign: policyLater, wordAbstain: policyExpired, wordRetry: policyLater, wordElectionDeadline: policyLater, wordReadySince: policyNever,
@@ -109,11 +115,12 @@ func normalizeTimers(timers []byte, nodes int) {
 	for word := wordLists; word < words; word++ {
 		put(word, policyTimestamp.of(get(word)))
 	}
-	// Proposals are timestamped before any heartbeat.
+	// Make every proposal older than any heartbeat.
 	for word := wordLists; word < words-(wordsPerPeer+1)*nodes; word++ {
 		put(word, min(get(word), frozenNow-1))
 	}
-	// No peer has an outstanding response or has been seen recently.
+	// Clear the per-peer timestamps, as if no response were outstanding and no peer had been seen
+	// recently.
 	for word := words - wordsPerPeer*nodes; word < words; word++ {
 		put(word, 0)
 	}

@@ -49,7 +49,7 @@ func (m *Tracker) applyEvent(s *spec.State, n int, e *core.Event, rest []core.Ev
 	case core.ActMaster:
 		return m.take(s, spec.BecomeMaster, a)
 	case core.ActPropose:
-		if a.I > m.Last || a.I <= s.Barrier(n) { // the model re-proposes as part of BecomeMaster
+		if a.I > m.Last || a.I <= s.Barrier(n) { // in the model, re-proposing values is part of BecomeMaster
 			return ""
 		}
 		return m.take(s, spec.Propose, a)

@@ -16,12 +16,13 @@ import (
 var actions = [...]*spec.Action{
 	core.ActStart: spec.StartElection, core.ActPromise: spec.Promise, core.ActMaster: spec.BecomeMaster,
 	core.ActPropose: spec.Propose, core.ActAccept: spec.Accept, core.ActSync: spec.Sync, core.ActCommit: spec.Commit,
-	core.ActLearn: spec.LearnCommit, core.ActCatchUp: nil, // each entry has its own ActTake
+	core.ActLearn: spec.LearnCommit, core.ActCatchUp: nil, // catch-up is checked per entry, through ActTake
 	core.ActLeaseReq: spec.LeaseRequest, core.ActGrant: spec.LeaseGrant, core.ActHold: spec.LeaseHold,
-	core.ActStepDown: spec.StepDown, core.ActGenesis: nil, core.ActAdopt: nil, // voters are derived from the disks
+	// no action, as disks identify the voters
+	core.ActStepDown: spec.StepDown, core.ActGenesis: nil, core.ActAdopt: nil,
 	core.ActRestart: spec.Restart, core.ActInstall: spec.Install, core.ActRelease: spec.Release,
-	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // the log entry contains the setting
-	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // handled as part of Restart
+	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // a setting is covered by its log entry
+	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // ActHeld is part of Restart
 	core.ActDrop: spec.Drop, core.ActSwitch: spec.Switch,
 }
 
@@ -35,7 +36,7 @@ func Step(s *spec.State, seat core.Seat, now core.Time, e *core.Event) string {
 			return fmt.Sprintf("n%d %s. Spec action %s is not enabled: %s", seat, describeEvent(e), act.Name, s.Explain(act, reason, &a))
 		}
 	}
-	if e.Action == core.ActSetting { // emitted while the commit index is still advancing
+	if e.Action == core.ActSetting { // skip the comparison, because the commit index is still advancing
 		return ""
 	}
 	return compareState(s, seat, e)

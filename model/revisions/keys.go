@@ -10,7 +10,7 @@ import (
 
 // where returns the entries that satisfy keep, in ascending key order.
 func (st state) where(keep func(mvcc.Entry) bool) (entries []mvcc.Entry) {
-	for _, key := range slices.Sorted(maps.Keys(st)) { // sorted
+	for _, key := range slices.Sorted(maps.Keys(st)) { // sorted for a deterministic order
 		if keep(st[key]) {
 			entries = append(entries, st[key])
 		}

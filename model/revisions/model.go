@@ -18,8 +18,8 @@ import (
 
 // Model is the MVCC store with its complete history. It is not safe for concurrent use.
 type Model struct {
-	states []state        // indexed by revision
-	events [][]mvcc.Event // indexed by revision
+	states []state        // contents of the store at each revision
+	events [][]mvcc.Event // events generated at each revision
 	unversioned
 }
 
@@ -29,7 +29,9 @@ type state map[string]mvcc.Entry
 // unversioned holds the state that can change without creating a revision.
 type unversioned struct {
 	compacted, clock, grants int64
-	leases                   map[int64]mvcc.Lease // Keys and Bytes are not stored, but computed on demand
+	// leases holds the leases by ID. Their Keys and Bytes fields are not stored, but computed on
+	// demand.
+	leases map[int64]mvcc.Lease
 }
 
 // New returns an empty model at revision 1.
@@ -149,7 +151,7 @@ func (s *step) doLease(request mvcc.Request) (result mvcc.Result) {
 			}
 		}
 	case mvcc.ListLeases:
-		for _, id := range slices.Sorted(maps.Keys(s.leases)) { // sorted
+		for _, id := range slices.Sorted(maps.Keys(s.leases)) { // sorted for a deterministic order
 			addLease(id)
 		}
 	default:

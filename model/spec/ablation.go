@@ -2,15 +2,15 @@ package spec
 
 // AblationResult reports whether disabling one guard was detected.
 type AblationResult struct {
-	Guard string // in the form "Action.guard"
+	Guard string // name of the disabled guard, in the form "Action.guard"
 	// DetectedBy is the name of a model whose state graph changed, or "a step that only this guard
 	// rejects". It is empty if the change went undetected.
 	DetectedBy string
 }
 
-// Ablate disables each guard in turn and reports whether the change is detected, which shows that
-// the guard is tested. A guard is detected by a scripted step that no other guard rejects, or by a
-// bounded model whose state graph no longer has the recorded size.
+// Ablate verifies that every guard is tested, by disabling each in turn and reporting whether the
+// change is detected. A change is detected if a scripted invalid step is no longer rejected, or if
+// the state graph of a bounded model no longer has the recorded size.
 func Ablate() []AblationResult {
 	var all []AblationResult
 	for _, act := range actions {

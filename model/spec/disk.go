@@ -9,7 +9,7 @@ type write struct {
 	pos     Pos
 	pro     Ballot // promised ballot after this write
 	longest int64
-	i       Inst // instance of entry e, or 0 if the write contains no entry
+	i       Inst // instance of the written entry, or 0 if there is no entry
 	e       Entry
 }
 
@@ -99,8 +99,8 @@ func (s *State) send(n int, r *reply) {
 		t.prepares = append(t.prepares, r.i)
 	case replyPromise:
 		t := s.messagesOf(r.b)
-		// A repeated promise replaces only an earlier one with the same commit index. Other earlier
-		// promises may still be in flight and remain usable.
+		// When a node repeats a promise, replace only its earlier promise with the same commit
+		// index. Its other promises may still be in flight and remain usable.
 		if s.cfg.Runs {
 			t.forget(n, r.i)
 		}
@@ -112,7 +112,7 @@ func (s *State) send(n int, r *reply) {
 	}
 }
 
-// forget removes the promises that node n made with commit index com.
+// forget removes the promises that node n made with the given commit index.
 func (t *ballotMessages) forget(n int, com Inst) {
 	kept := t.promises[:0]
 	for _, p := range t.promises {

@@ -15,7 +15,7 @@ func (p Phase) String() string { return phaseNames[p] }
 // explanations contains a message template for each guard that can fail in trace mode. The key is
 // "Action.guard", or the guard name alone if the message applies to several actions. In the
 // messages, "it" refers to the node that performs the action.
-var explanations = map[string]string{ // never iterated over
+var explanations = map[string]string{ // lookup only, so map order is irrelevant
 	"ballot":    "its current ballot is {own}",
 	"candidate": "it is a {phase}, not a candidate",
 	"elected":   "no master has been elected in that ballot",

@@ -12,8 +12,8 @@ type Graph struct {
 	LimitReached bool   // whether the search stopped at the state limit
 }
 
-// Visitor is called for each transition of a state graph. States are numbered from 0 in order of
-// discovery, and after is the state with the number to.
+// Visitor is called for each transition of a state graph. from and to are the numbers of the source
+// and target states, counted from 0 in order of discovery. after is the target state.
 type Visitor func(from int, act *Action, to int, after *State)
 
 // Enumerate visits all reachable states of the model c in breadth-first order, and calls visit for
@@ -77,7 +77,7 @@ func (e *walk) expand(number int, s *State) {
 		act *Action
 		to  int
 	}
-	seen := map[edge]bool{} // never iterated over
+	seen := map[edge]bool{} // edges already counted (never iterated over)
 	for _, act := range actions {
 		if act.all == nil {
 			continue

@@ -77,8 +77,9 @@ type guardCase struct {
 	setup func(x *script) Args
 }
 
-// newCase returns a setup function that runs a valid history, applies modify to the resulting state
-// unless it is nil, and returns a as the parameters of the step to test.
+// newCase returns the setup function of a test case. The function runs a valid history and then
+// calls modify, if it is not nil, to alter the resulting state. It returns the given Args as the
+// parameters of the step to test.
 func newCase(history func(*script) *script, a Args, modify func(x *script)) func(*script) Args {
 	return func(x *script) Args {
 		history(x)
@@ -204,8 +205,8 @@ var guardCases = []guardCase{
 }
 
 // isSoleObstacle reports whether the step of this case is rejected by guard g, and is enabled once
-// g is disabled. For a Restart, Period is the longest lease period recovered from disk. It is set
-// to 0 because the restart cases grant no lease.
+// g is disabled. A Restart step is given a recovered lease period of 0, because the restart cases
+// grant no lease.
 func (r *guardCase) isSoleObstacle(g Guard) bool {
 	x := newScript()
 	a := x.args(r.setup(x))

@@ -22,8 +22,8 @@ var releaseGuards = []guard{
 	}},
 }
 
-// releaseEffect drops the node's grant if it was given in the released ballot a.B. It also ends a
-// restart quarantine for an earlier ballot of the same owner.
+// releaseEffect drops the node's lease grant if it was made in ballot a.B, which its master has
+// given up. A restarted node also stops honouring any lease from an earlier ballot of that master.
 func releaseEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	n.released = max(n.released, a.B)

@@ -137,7 +137,7 @@ func leaseExclusion(s *State) bool {
 	return held <= 1
 }
 
-// ownGrant checks that a master honours its own grant for at least as long as its lease lasts.
+// ownGrant checks that a master's lease grant to itself lasts at least as long as its lease.
 func ownGrant(s *State) bool {
 	for k := range s.nodes {
 		if n := &s.nodes[k]; n.lease > 0 && (n.rem < n.lease || n.grant.Owner() != k) {

@@ -93,7 +93,9 @@ func (s *State) replyAfterWrites(a *Args, r reply, k int) {
 func (s *State) ack(n int, b Ballot, r uint64) {
 	t := s.messagesOf(b)
 	if s.cfg.Runs {
-		void := func(a ack) bool { return a.round+2*heldRounds <= t.lreq.last } // too old for any guard to use
+		// void reports whether an acknowledgement belongs to a lease round that is too old to
+		// matter.
+		void := func(a ack) bool { return a.round+2*heldRounds <= t.lreq.last }
 		if void(ack{round: r}) {
 			return
 		}

@@ -124,8 +124,8 @@ func allPromises(s *State, try func(Args)) {
 }
 
 // promised returns the promises that the nodes in q have sent for the current ballot of node n, and
-// the set of their senders. If a node has sent several promises, those with a commit index above
-// that of n are omitted unless there are no others.
+// the set of their senders. A sender may have promised several times. Its promises with a higher
+// commit index than node n's are then returned only if it has sent no others.
 func (s *State) promised(n int, q Set) (from []promise, who Set) {
 	t := s.find(s.nodes[n].mb)
 	if t == nil {
@@ -200,7 +200,7 @@ func masterEffect(s *State, a *Args) {
 	n.ph = Master
 	t := s.messagesOf(n.mb)
 	t.elected = true
-	if s.cfg.Runs { // each re-proposal and the barrier are separate Propose steps
+	if s.cfg.Runs { // in trace mode, the master proposes these values in separate steps
 		n.reproposals = values
 		n.wasElected = true
 		n.bar++

@@ -92,8 +92,9 @@ func allAccepts(s *State, try func(Args)) {
 	}
 }
 
-// commitGuards determine whether a master may commit the next instance. The TLA+ condition com <
-// MaxInst is omitted because the guard "own" implies it.
+// commitGuards determine whether a master may commit the next instance. The TLA+ specification also
+// bounds the commit index by MaxInst. That condition is omitted here because the guard named "own"
+// implies it.
 var commitGuards = []guard{
 	{name: "master", holds: leads},
 	{name: "ballot", holds: leadsIn, only: inRuns},

@@ -2,8 +2,9 @@ package spec
 
 // This file models the actions CatchUp, Collapse and Crash.
 
-// catchUpGuards determine whether a node may catch up from a peer. The TLA+ condition that the two
-// nodes differ is omitted because the guard "more" implies it.
+// catchUpGuards determine whether a node may catch up from a peer. The TLA+ specification also
+// requires the two nodes to differ. That condition is omitted here because the peer must be further
+// ahead, which implies it.
 var catchUpGuards = []guard{
 	{name: "more", holds: func(s *State, a *Args) bool { return s.nodes[a.S].com > s.nodes[a.N].com }},
 	{name: "idle", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
@@ -79,8 +80,9 @@ var crashGuards = []guard{
 	{name: "budget", holds: func(s *State, a *Args) bool { return s.ncr < s.cfg.MaxCrash }, only: inModels},
 }
 
-// crashEffect discards the node's in-memory state, including its grant. To make up for the lost
-// grant, the restarted node honours the owner of its durable promise for one full period.
+// crashEffect discards the node's in-memory state, including its lease grant. Because the lost
+// grant may still be valid, the restarted node assumes that the owner of its promised ballot holds
+// a lease for one full period.
 func crashEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	s.ncr++

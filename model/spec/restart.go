@@ -29,8 +29,8 @@ func (s *State) survivingWrites(a *Args) int {
 }
 
 // restoredMatches reports whether the entries recovered above the commit index match the given disk
-// contents. Up to the node's highest earlier commit index, a recovered entry may instead be the
-// chosen entry, obtained by catch-up.
+// contents. An entry that the node had committed before the restart may also match the chosen
+// entry, because the node may have fetched it during catch-up.
 func (s *State) restoredMatches(n *node, disk *log, a *Args) bool {
 	for k, e := range a.Restored {
 		i := a.I + 1 + Inst(k)
@@ -153,9 +153,9 @@ func installEffect(s *State, a *Args) {
 	}
 }
 
-// takeGuards determine whether a node may copy the next chosen entry. Take is the trace-mode form
-// of CatchUp. The entry may come from a peer that has since restarted, because chosen entries never
-// change.
+// takeGuards determine whether a node may copy the next chosen entry from a peer. This action
+// replaces CatchUp when a recorded run is checked. The peer may have restarted since it sent the
+// entry, because chosen entries never change.
 var takeGuards = []guard{
 	{name: "idle", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph != Master }},
 	{name: "next", holds: func(s *State, a *Args) bool { return a.I == s.nodes[a.N].com+1 }},

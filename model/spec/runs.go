@@ -21,8 +21,8 @@ func (s *State) Accepted(n int, i Inst) Ballot { return s.nodes[n].log.at(i).B }
 // Phase returns the role of node n.
 func (s *State) Phase(n int) Phase { return s.nodes[n].ph }
 
-// Shift subtracts by from all log positions of node n. The explorer uses it when core.Node.Forget
-// renumbers the positions.
+// Shift lowers all log positions of node n by the given amount. The explorer uses it when
+// core.Node.Forget renumbers the positions.
 func (s *State) Shift(n int, by Pos) {
 	m := &s.nodes[n]
 	m.synced -= by
@@ -37,7 +37,7 @@ func (s *State) Shift(n int, by Pos) {
 // Clone returns a deep copy of s.
 func (s *State) Clone() *State { return s.clone() }
 
-// CopyTo overwrites to with a deep copy of s, reusing its memory.
+// CopyTo overwrites its argument with a deep copy of s, reusing the argument's memory.
 func (s *State) CopyTo(to *State) {
 	to.cfg = s.cfg
 	to.seen = s.seen

@@ -68,7 +68,7 @@ type Config struct {
 	Nodes     int
 	Voters    Set
 	Zones     []Set // datacentres, each of which must store every chosen value
-	Standing  int   // nodes 0 to Standing-1 may campaign
+	Standing  int   // number of nodes that may campaign, starting with node 0
 	MaxBallot int
 	MaxInst   Inst
 	Window    Inst
@@ -91,7 +91,7 @@ type State struct {
 	cfg      *Config
 	nodes    []node
 	slots    []slot           // slots[i-1] holds the messages for instance i
-	ballots  []ballotMessages // in order of first use of each ballot
+	ballots  []ballotMessages // messages of each ballot, in order of first use
 	later    []Configuration  // membership changes, oldest first (trace mode only)
 	seen     Inst
 	ncr      int
@@ -114,15 +114,17 @@ type node struct {
 	ph          Phase
 	mb          Ballot
 	bar         Inst
-	top         Inst    // last instance proposed in ballot mb
-	reproposals []Value // values still to be re-proposed, starting at top+1 (trace mode only)
-	wasElected  bool    // set from the election until the node leaves its ballot (trace mode only)
+	top         Inst    // last instance proposed in the node's current ballot
+	reproposals []Value // recovered values that the master has yet to re-propose (trace mode only)
+	// wasElected is set from the node's election until it leaves its ballot. It is used only in
+	// trace mode.
+	wasElected bool
 
 	lease, lrem int64
 	lrnd        uint64
 	grant       Ballot
 	rem         int64
-	quarantined bool // whether the grant is a restart quarantine
+	quarantined bool // whether the lease grant was assumed after a restart, rather than made
 
 	// The remaining fields are used only in trace mode.
 	epoch     Inst // first instance of the node's configuration, or 0 for the initial one
@@ -145,7 +147,7 @@ type leaseRound struct {
 
 // slot holds the messages that have been sent for one instance.
 type slot struct {
-	p2a    []Entry // proposals
+	p2a    []Entry // values proposed for the instance (Paxos phase 2a)
 	p2b    []votes
 	chosen Value // value that a master has committed, or 0 (trace mode only)
 }
@@ -158,8 +160,10 @@ type votes struct {
 // ballotMessages holds the messages that have been sent in one ballot, except for proposals and
 // votes.
 type ballotMessages struct {
-	b          Ballot
-	epoch      Inst   // the owner's epoch when it started the ballot (trace mode only)
+	b Ballot
+	// epoch identifies the set of voters under which the ballot was started. It is used only in
+	// trace mode.
+	epoch      Inst
 	prepares   []Inst // commit index carried by each Prepare (spec: p1a)
 	promises   []promise
 	cmt        span // commit indexes announced by the master

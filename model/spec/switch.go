@@ -19,7 +19,7 @@ type Configuration struct {
 // same change again has no effect.
 func (s *State) AddConfiguration(c Configuration) {
 	if c.From > s.epochOf(^Inst(0)) {
-		s.later = append(slices.Clip(s.later), c) // clipped because copies of a State share the slice
+		s.later = append(slices.Clip(s.later), c) // Clip forces a copy, because clones share the slice
 	}
 }
 
@@ -81,8 +81,9 @@ func (s *State) joins(n int) bool {
 	})
 }
 
-// fills reports whether the master has committed a membership change and its next instance precedes
-// the boundary. It may then propose the remaining instances regardless of the window.
+// fills reports whether the master has committed a membership change that takes effect after its
+// next instance. The master may then fill the instances up to the change, regardless of the
+// pipeline window.
 func fills(s *State, a *Args) bool {
 	return slices.ContainsFunc(s.later, func(c Configuration) bool {
 		return c.At <= s.nodes[a.N].maxCommit && s.next(a.N) < c.From
@@ -103,8 +104,8 @@ func switched(s *State, a *Args) bool {
 }
 
 // keptEpoch reports whether a restarted node has recovered the configuration that matches its
-// commit index. If disk damage has lowered the commit index, a later configuration is also valid,
-// provided that some node has reached its boundary.
+// commit index. Disk damage may have lowered the commit index. In that case a later configuration
+// is also valid, provided that some node has committed all instances that precede it.
 func keptEpoch(s *State, a *Args) bool {
 	now := s.epochOf(a.I + 1)
 	return a.Epoch == now || a.Epoch > now && a.Epoch == s.epochOf(a.Epoch) && s.chosenThrough(a.Epoch-1)

@@ -19,7 +19,7 @@ type Args struct {
 	// The remaining fields describe the state recovered by a Restart. Pro is the recovered promise.
 	Pro      Ballot
 	Epoch    Inst    // epoch of the recovered membership
-	Restored []Entry // recovered entries above instance I
+	Restored []Entry // entries recovered above the commit index
 	Damaged  bool    // whether the disk lost durable data, which is outside the fault model
 }
 

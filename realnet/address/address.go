@@ -133,8 +133,8 @@ func (a Address) withPort(port int) (all []string) {
 // Wildcard reports whether ip is 0.0.0.0 or ::, which other machines cannot dial.
 func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
 
-// SeenFrom returns a copy of a in which IPs is replaced by the host of remote if IPs contains a
-// wildcard address.
+// SeenFrom returns a copy of a that other machines can dial. If a lists a wildcard IP address, the
+// copy lists only the host of remote instead.
 func (a Address) SeenFrom(remote net.Addr) Address {
 	if host, _, err := net.SplitHostPort(remote.String()); err == nil && slices.ContainsFunc(a.IPs, Wildcard) {
 		a.IPs = []string{host}

@@ -21,8 +21,8 @@ type Backend interface {
 	Vitals() Vitals
 	// Policy returns the users and roles as of the last log entry that the node applied.
 	Policy() *auth.Policy
-	// PolicyPending reports whether the node uses TLS and is still catching up after a start, in
-	// which case Policy may be too stale to authorize requests.
+	// PolicyPending reports whether Policy may be too stale to authorize requests. This is the case
+	// while a node that uses TLS is catching up after startup.
 	PolicyPending() bool
 	// Protection describes the node's TLS and access control settings, including any gaps in them.
 	Protection() client.Protection
@@ -41,7 +41,8 @@ type Backend interface {
 type Controller interface {
 	// HandOver transfers leadership to the named node, or to the most suitable node if to is empty.
 	HandOver(to string, done func(error))
-	// Waive exempts a datacentre from the locality rule, or ends the exemption if waived is false.
+	// Waive exempts a datacentre from the locality rule, so that updates commit without its
+	// acknowledgement. If waived is false, it removes the exemption.
 	Waive(datacentre string, waived bool, done func(error))
 	// ChangeMembers starts or continues a membership change. While the change is in progress, done
 	// receives a *replica.Pending error that describes its state.
@@ -55,7 +56,8 @@ type Controller interface {
 // modify the data that it refers to.
 type Vitals struct {
 	SinceLastIteration time.Duration // time since the last event loop iteration
-	// Behind is true if the node needs seconds to apply the entries that are known to be chosen.
+	// Behind is true if the node lags: it takes several seconds to apply a log entry after learning
+	// that the entry was chosen.
 	Behind   bool
 	Store    *kvstore.Stats
 	Jobs     []JobPage // background work in progress

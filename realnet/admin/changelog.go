@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// LogChanges logs the changes between the previous status (was) and the current status (is) that
-// matter to an operator. The previous status is nil on the first call.
+// LogChanges compares the previous status (was) with the current status (is), and logs the changes
+// that matter to an operator. The previous status is nil on the first call.
 func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}

@@ -12,14 +12,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// maxReadyLag is the number of instances by which a node may lag and still be ready. It allows for
-// the instances in flight, and for the instances that a busy cluster commits in a short time.
+// maxReadyLag is the number of log entries by which a node may lag and still pass the readiness
+// probe. It is large because even a healthy node lags briefly in a busy cluster.
 const maxReadyLag core.Instance = 10_000
 
 // A check is one of the conditions that /readyz evaluates.
 type check struct {
-	name  string
-	local bool // true if the check also applies to ?level=local
+	name string
+	// local is true if the check is needed for local reads, and therefore also runs for
+	// /readyz?level=local.
+	local bool
 	// failing returns the reason why the check fails, or "" if it passes.
 	failing func(s *Server, st *replica.Status) string
 }
@@ -94,9 +96,9 @@ func (s *Server) votes(st *replica.Status) votes {
 	return countVotes(st, s.peers.Connected)
 }
 
-// voteFailing fails if the node is meant to vote but cannot. Such a node does not count towards a
-// majority even if it is fully caught up, so a rolling replacement must wait for this check to pass
-// before moving to the next node.
+// voteFailing is the readiness check that fails if the node should vote but cannot. Such a node
+// does not count towards a majority even if it has caught up. A rolling replacement must therefore
+// wait for this check to pass before it moves to the next node.
 func voteFailing(s *Server, st *replica.Status) string {
 	if why := s.whyExcluded(st); why != "" {
 		return why
@@ -118,9 +120,10 @@ func voteFailing(s *Server, st *replica.Status) string {
 	return why
 }
 
-// whyExcluded explains why peers refuse this node, or why it is not a voter although its
-// configuration file lists it as one. It returns "" if neither applies. A refusal is reported only
-// while no master is known, because the refusing peer may itself be out of date.
+// whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either a
+// peer refuses its connections, or the node is configured as a voter but is not one in the
+// cluster's membership. A refusal is reported only while no master is known, because the refusing
+// peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {
 	for _, p := range s.peers.Peers() {
 		if r := p.LastRefusal(); r != nil && st.Master == "" && !r.Temporary() {
@@ -230,9 +233,10 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 // unreadyAfter is how long a job may hang before the node reports that it is not ready.
 const unreadyAfter = 3 * time.Second
 
-// diskFailing fails if a job hangs, usually because of its disk, or if a data file was removed. In
-// the first case the node may be unable to vote, and in the second it will lose its promises when
-// it stops. Either way, the cluster may tolerate one fewer failure.
+// diskFailing is the readiness check that fails if a background job hangs or a data file was
+// removed. A job usually hangs because of its disk, which may prevent the node from voting. A node
+// with a removed file loses its Paxos promises when it stops. In both cases, the cluster may
+// tolerate one failure fewer than expected.
 func diskFailing(s *Server, _ *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()

@@ -25,9 +25,11 @@ type listener struct {
 // connection is an accepted connection that holds one of the port's slots.
 type connection struct {
 	net.Conn
-	slot     guard.Slot
-	stall    time.Duration
-	warnings *guard.Warnings // set to nil after the first successful read
+	slot  guard.Slot
+	stall time.Duration
+	// warnings logs clients that attempt TLS on this plaintext port. It is set to nil once the
+	// first byte has been checked.
+	warnings *guard.Warnings
 }
 
 // Accept implements net.Listener.
@@ -95,8 +97,9 @@ func connectionOf(r *http.Request) *connection {
 	return r.Context().Value(connectionKey{}).(*connection)
 }
 
-// trackBusy marks a connection as busy once the request headers have arrived. No handler reads the
-// body, so a client that announces one must send it within timeout.
+// trackBusy wraps a handler so that a connection is marked as busy once its request headers have
+// arrived. No handler reads the request body. If a request has a body anyway, the client must send
+// it within timeout.
 func trackBusy(next http.Handler, timeout time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connectionOf(r)

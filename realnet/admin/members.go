@@ -59,9 +59,9 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 	return d
 }
 
-// describeFile summarizes the node's configuration file. The voters listed in the file bootstrap a
-// new cluster if they all start with empty disks. MayFound is set if the existing cluster could
-// keep running without those voters, which would result in two clusters.
+// describeFile summarizes the node's configuration file. It sets MayFound if the file could
+// accidentally create a second cluster. This happens if the voters in the file all start with empty
+// disks and bootstrap, while the remaining voters keep the existing cluster running.
 func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
 	self := cfg.Nodes.Find(cfg.Name)
 	others := len(ms.Voters)

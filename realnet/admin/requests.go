@@ -24,9 +24,9 @@ import (
 // another origin. It also ensures that a request intended for another cluster is rejected.
 const ClusterHeader = "Arakoon-Cluster"
 
-// NodeHeader is an optional HTTP header that names the node for which a request is intended.
-// Without it, if all admin ports are bound to 127.0.0.1, the local node would respond to requests
-// meant for the other nodes.
+// NodeHeader is an optional HTTP header that names the node for which a request is intended. It
+// matters when all admin ports are bound to 127.0.0.1, because the local node would otherwise
+// respond to requests meant for other nodes.
 const NodeHeader = "Arakoon-Node"
 
 // ReasonHeader is the HTTP response header that contains the reason code of a rejected admin
@@ -80,8 +80,8 @@ func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.AuditE
 	s.execute(w, r, o, func(done func(error)) { s.backend.HandOver(to, done) })
 }
 
-// locality handles POST /locality?datacentre=NAME&waived=BOOL, which exempts a datacentre from the
-// locality rule or ends the exemption.
+// locality handles POST /locality?datacentre=NAME&waived=BOOL. With waived=true, updates no longer
+// need an acknowledgement from that datacentre. With waived=false, they need it again.
 func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	q := r.URL.Query()
 	dc := q.Get("datacentre")
@@ -195,9 +195,9 @@ type pendingRequest struct {
 	askedAt      time.Time
 }
 
-// notePending remembers o as the latest pending request, and reports whether it is new rather than
-// a repetition. The client's own "repeated" flag is ignored, because a client could use it to
-// bypass the audit log.
+// notePending records o as the latest admin request that is still in progress. It returns true if
+// the request is new, and false if the client is repeating it to poll for completion. The client's
+// own "repeated" flag is ignored, because a client could use it to bypass the audit log.
 func (s *Server) notePending(o guard.AuditEntry) bool {
 	last := s.lastPending.Swap(&pendingRequest{o.User, o.Object, time.Now()})
 	return last == nil || last.user != o.User || last.object != o.Object || time.Since(last.askedAt) > repeatWithin

@@ -26,8 +26,10 @@ import (
 
 // Config holds the settings of a Server.
 type Config struct {
-	ClusterID          string
-	ClusterIncarnation string // from the configuration file, may be empty
+	ClusterID string
+	// ClusterIncarnation is the random ID, generated at bootstrap, of the cluster that this node
+	// must belong to. It is empty if the configuration file does not specify one.
+	ClusterIncarnation string
 	Name               string // name of this node, which must be in Nodes
 	Release            string // version number of the binary
 	Nodes              peer.Nodes
@@ -35,7 +37,7 @@ type Config struct {
 	LiveWithin         time.Duration // /livez fails if the event loop stalls for longer than this
 	LeasePeriod        time.Duration
 	Dialer             certs.Dialer // used to connect to the client ports of other nodes
-	Limits             guard.Limits // must have its defaults applied
+	Limits             guard.Limits // resource limits, with defaults already filled in
 	Rules              Rules
 	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
 	EtcdStats          func() backend.Stats         // nil if the node has no etcd port

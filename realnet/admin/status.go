@@ -15,9 +15,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// Limits on the number of keys and bytes that are scanned to compute the content digest when a
-// status request does not explicitly ask for it. The digest of the last checkpoint needs no scan
-// and is available in StorePage.
+// Computing the content digest requires a scan of the store. A status request includes the digest
+// by default only if the store is within these limits on keys and bytes. The digest of the last
+// checkpoint needs no scan and is available in StorePage.
 const (
 	maxScan      = 100_000
 	maxScanBytes = 64 << 20
@@ -28,9 +28,9 @@ func cheapToScan(keys uint64, s *kvstore.Stats) bool {
 	return keys <= maxScan && s.Bytes() <= maxScanBytes
 }
 
-// StatusPage returns the result of BriefPage, extended with the state machine's applied instance,
-// key count and apply chain digest. It also scans the store to compute the content digest if the
-// store is small or content is true.
+// StatusPage returns the node's full status. In addition to the fields of BriefPage, it contains
+// the last applied instance, the key count and the digest of the applied log entries. If the store
+// is small or content is true, it also scans the store to compute a digest of the contents.
 func (s *Server) StatusPage(content bool) StatusPage {
 	p := s.BriefPage()
 	// Status requests are not rate-limited, so concurrent requests share a single scan.
@@ -69,8 +69,8 @@ func (s *Server) readState(p *StatusPage, content bool) {
 }
 
 // BriefPage returns the node's status without the fields that describe the state machine. It is
-// cheaper than StatusPage, which takes a view of the state machine and thereby forces later updates
-// to copy the data that they modify.
+// cheaper than StatusPage because it takes no snapshot of the state machine. A snapshot forces
+// later updates to copy the data that they modify.
 func (s *Server) BriefPage() StatusPage {
 	st := s.backend.Status()
 	vitals := s.backend.Vitals()

@@ -20,8 +20,9 @@ type StatusPage struct {
 	Name       string `json:"name"`
 	ClusterID  string `json:"cluster_id"`
 	Role       string `json:"role"`
-	// Serving is true if this node is master, has applied its first log entry as master, holds a
-	// lease, and has no unresolved digest mismatch with other replicas.
+	// Serving is true if this node is the master and is serving requests. This requires that it
+	// holds a lease, has applied its first log entry as master, and has no unresolved digest
+	// mismatch with other replicas.
 	Serving     bool   `json:"serving"`
 	Master      string `json:"master,omitempty"` // empty if no master is known
 	Ballot      string `json:"ballot"`
@@ -34,7 +35,8 @@ type StatusPage struct {
 	LeaseLeftMS int64  `json:"lease_left_ms"`
 	Waiting     string `json:"waiting,omitempty"` // why the node cannot participate fully, if applicable
 	Voter       bool   `json:"voter"`
-	Vote        string `json:"vote"`         // "votes", or the reason why this node cannot vote
+	// Vote is the string "votes" if this node can vote, and otherwise the reason why it cannot.
+	Vote        string `json:"vote"`
 	VotesLeft   int    `json:"votes_left"`   // number of voters that are reachable and able to vote
 	VotesNeeded int    `json:"votes_needed"` // size of a majority
 	// Votes describes how many more failures the cluster tolerates. It is empty while all voters
@@ -56,9 +58,10 @@ type StatusPage struct {
 	MaxVersion  byte     `json:"speaks"`
 	QuorumRule  string   `json:"quorum_rule"` // "majority" or "locality", fixed at bootstrap
 	Datacentres []string `json:"datacentres"` // datacentres that have voters
-	Waived      []string `json:"waived"`      // datacentres that an operator has exempted from the locality rule
-	Witness     bool     `json:"witness"`
-	UpSeconds   int64    `json:"up_seconds"`
+	// Waived lists the datacentres that an operator has exempted from acknowledging updates.
+	Waived    []string `json:"waived"`
+	Witness   bool     `json:"witness"`
+	UpSeconds int64    `json:"up_seconds"`
 	// LongestSync is the duration in seconds of the slowest log fsync in the last one to two
 	// minutes.
 	LongestSync float64   `json:"log_fsync_max_seconds"`
@@ -70,13 +73,14 @@ type StatusPage struct {
 	Store     StorePage    `json:"store"`
 	Disk      DiskPage     `json:"disk"`
 	Snapshots SnapshotPage `json:"snapshots"`
-	// ReplayedFrom and ReplayedThrough give the range of instances after the checkpoint that were
-	// replayed at startup.
+	// ReplayedFrom and ReplayedThrough are the first and last log entries that were replayed at
+	// startup, on top of the checkpoint.
 	ReplayedFrom    uint64 `json:"replayed_from"`
 	ReplayedThrough uint64 `json:"replayed_through"`
-	// ChainsCompared and DigestsCompared count the apply chain digests and content digests from
-	// other nodes that were compared with this node's. Divergence describes a mismatch, or is empty
-	// if there has never been one. Diverged counts how often this node was found to have diverged.
+	// These fields describe the consistency checks between replicas. ChainsCompared counts
+	// comparisons of the digest of the applied log entries, and DigestsCompared counts comparisons
+	// of the digest of the store's contents. Divergence describes a mismatch, or is empty if there
+	// has never been one. Diverged counts how often this node was found to have diverged.
 	ChainsCompared  uint64 `json:"chains_compared"`
 	DigestsCompared uint64 `json:"digests_compared"`
 	Divergence      string `json:"divergence,omitempty"`
@@ -125,7 +129,8 @@ type StorePage struct {
 	Checkpoint      uint64 `json:"checkpoint"`       // instance of the latest checkpoint on disk
 	OlderCheckpoint uint64 `json:"older_checkpoint"` // instance of the previous checkpoint
 	Writing         uint64 `json:"writing"`          // instance of the checkpoint being written, or 0
-	// Keys and ContentDigest describe the latest checkpoint.
+	// Keys and ContentDigest are the key count and the digest of the contents of the latest
+	// checkpoint.
 	Keys          uint64 `json:"keys"`
 	ContentDigest string `json:"content_digest"`
 

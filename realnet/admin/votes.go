@@ -15,7 +15,7 @@ type votes struct {
 	Needed int // size of a majority, the minimum for elections and updates
 	// Without lists the voters that cannot vote, each with the reason.
 	Without []string
-	// recoverable is the number of voters in Without that still have their disks, and can therefore
+	// recoverable is the number of voters that cannot vote now but still have their disks. They can
 	// vote again without help from a majority.
 	recoverable int
 }

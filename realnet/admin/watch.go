@@ -67,8 +67,8 @@ func watchArguments(r *http.Request) (prefix string, from watch.ResumeToken, err
 type watchResponse struct {
 	w    http.ResponseWriter
 	conn *connection
-	// body is nil until the first batch is written. Write errors are sticky and are returned by
-	// Flush.
+	// body buffers the response body. It is nil until the first batch is written. Write errors are
+	// sticky and are returned by Flush.
 	body  *bufio.Writer
 	token watch.ResumeToken // resume token of the last batch written
 }

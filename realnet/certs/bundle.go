@@ -14,7 +14,7 @@ import (
 // A Bundle holds the certificates loaded from the files at one point in time. It is immutable.
 type Bundle struct {
 	Authorities []*x509.Certificate // trusted CAs, including both old and new during a CA rotation
-	Pool        *x509.CertPool      // Authorities as a pool, for crypto/tls
+	Pool        *x509.CertPool      // the trusted CAs in the form that crypto/tls needs
 	Certificate *tls.Certificate    // local certificate, or nil for a client that has none
 }
 
@@ -133,9 +133,9 @@ func (b *Bundle) ownChain() []*x509.Certificate {
 	return chain
 }
 
-// Check returns the error with which a peer that trusts the same CAs would reject the local
-// certificate. The certificate must belong to the named node, or may be any client certificate if
-// node is empty. Check returns nil if the certificate is acceptable or the bundle has none.
+// Check verifies the local certificate in the same way as a peer that trusts the same CAs. The
+// certificate must belong to the named node, or may be any client certificate if node is empty.
+// Check returns nil if the certificate is acceptable or the bundle has none.
 func (b *Bundle) Check(node string) error {
 	if b.Certificate == nil {
 		return nil

@@ -71,8 +71,8 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 }
 
 // configFor returns a copy of shared for connecting to the named node. It passes the expected name
-// to VerifyConnection explicitly. Otherwise a name that looks like an IP address, which crypto/tls
-// omits from the connection state, would appear empty and any node would be accepted.
+// to VerifyConnection explicitly, because crypto/tls omits a server name that looks like an IP
+// address from the connection state. With an empty name, any node would be accepted.
 func configFor(shared *tls.Config, node string) *tls.Config {
 	c := shared.Clone()
 	c.ServerName = cmp.Or(c.ServerName, node)

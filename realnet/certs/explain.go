@@ -116,8 +116,8 @@ var alerts = []struct {
 }{{40, NothingInCommon}, {42, OwnRefused}, {45, OwnExpired}, {46, OwnRefused}, {48, OwnUnknownCA}, {70, NothingInCommon}, {116, OwnMissing}}
 
 // explainAlert converts a TLS alert from the remote side to an *Error, or returns nil. It compares
-// error strings, because crypto/tls does not export the type of a received alert but formats it
-// like the AlertError with the same number.
+// error strings because crypto/tls does not export the type of a received alert. A received alert
+// has the same text as the tls.AlertError with the same number.
 func explainAlert(err error) *Error {
 	e, ok := errors.AsType[*net.OpError](err)
 	if !ok || e.Op != "remote error" {
@@ -135,7 +135,7 @@ func explainAlert(err error) *Error {
 // them have no type in crypto/tls and are matched by their text. If that text changes, users see
 // the original error instead.
 func explainHandshake(err error) *Error {
-	// Conn is set only for the first record
+	// e.Conn is non-nil only if the first record was invalid
 	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil {
 		return &Error{Reason: PeerUsesPlaintext}
 	}

@@ -53,8 +53,8 @@ type call struct {
 
 	reply wire.Reply
 	err   error // non-nil if no response was received
-	// sent reports whether the request may have reached the node. If so, an update may have been
-	// executed even though no response arrived.
+	// sent is true if the request may have reached the node. An update may then have been executed
+	// even though no response arrived.
 	sent bool
 	// abandoned is set when the caller stops waiting for the response. It is guarded by conn.mu.
 	abandoned bool
@@ -292,7 +292,8 @@ func (c *conn) readLoop() {
 }
 
 // closeError returns the error to report when the node closes the connection. A close before the
-// first response can indicate a wrong cluster ID, because nodes reject a wrong ID without replying.
+// first response can indicate a wrong cluster ID, because a node rejects such a client without
+// replying.
 func (c *conn) closeError(err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -319,9 +320,9 @@ func (c *conn) retire() bool {
 	return !c.drained()
 }
 
-// drain makes the connection reject new requests and close after its last response. A connection
-// with pending reads is skipped until a later call, because retiring it would disable its stall
-// timeout.
+// drain makes the connection reject new requests and close after its last response. It does nothing
+// on a read connection with pending requests, because those reads would lose their stall timeout.
+// The caller must try again later in that case.
 func (c *conn) drain() {
 	c.mu.Lock()
 	if c.err == nil && (c.stall == stallRetires || c.pending.Load() == 0) {
@@ -402,9 +403,9 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	return false
 }
 
-// refusesPipeline reports whether an error response with the given code guarantees that neither the
-// request nor any later request on the same connection was executed. first is true for the first
-// response on a connection.
+// refusesPipeline reports whether an error code guarantees that the node executed neither the
+// failed request nor any later request on the same connection. first is true for the first response
+// on a connection.
 //
 // An OCaml Arakoon node processes the requests of a connection one at a time and stops at such an
 // error. The Go server queues requests in batches but gives the same guarantee.

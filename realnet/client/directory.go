@@ -53,9 +53,9 @@ func (d *directory) candidates() (all []*node, nonMembers map[*node]bool) {
 	return slices.Clone(d.nodes), nonMembers
 }
 
-// readers returns the nodes to try for local reads and watches, in order of preference: the
-// configured nodes (including any witnesses), then discovered voters other than witnesses, and
-// finally removed members, whose state may no longer be updated.
+// readers returns the nodes to try for local reads and watches, in order of preference. The
+// configured nodes come first, including any witnesses. Next come the discovered voters other than
+// witnesses. Removed members come last, because their state may no longer be updated.
 func (d *directory) readers() []*node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,9 +77,9 @@ func (d *directory) shuffled(nodes []*node) []*node {
 	return nodes
 }
 
-// accepts reports whether m may replace the current membership. An older membership, reported by a
-// lagging node, is rejected because it would restore removed nodes. A membership of a different
-// cluster incarnation is accepted only from a serving master. d.mu must be held.
+// accepts reports whether m may replace the current membership. An older membership from a lagging
+// node is rejected, because it would restore removed nodes. If m belongs to a cluster that was
+// bootstrapped separately, it is accepted only from a serving master. d.mu must be held.
 func (d *directory) accepts(m *Membership) bool {
 	switch {
 	case len(m.Members) == 0:

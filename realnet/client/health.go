@@ -3,8 +3,9 @@ package client
 // Health describes the state of a node, as included in its [Membership] report. It contains no file
 // paths, keys or user names, because any client may request it.
 type Health struct {
-	Role      string `json:"role"`
-	Vote      string `json:"vote"`      // "votes", or the reason why the node does not vote
+	Role string `json:"role"`
+	// Vote is the string "votes" if the node can vote, and otherwise the reason why it cannot.
+	Vote      string `json:"vote"`
 	VoteLost  bool   `json:"vote_lost"` // the node is expected to vote but does not
 	Applied   uint64 `json:"applied"`   // last applied instance (log index)
 	Lag       uint64 `json:"lag"`       // number of instances known to be chosen but not yet applied
@@ -18,14 +19,15 @@ type Health struct {
 	DiskFree uint64 `json:"disk_free_bytes"`
 	DiskSize uint64 `json:"disk_size_bytes"`
 
-	DiskLow  bool     `json:"disk_low,omitempty"`  // updates that need disk space are rejected
-	LostFile bool     `json:"lost_file,omitempty"` // one of the node's files was deleted or moved
-	Damaged  bool     `json:"damaged,omitempty"`   // corruption was detected in the store or the log
-	Diverged bool     `json:"diverged,omitempty"`  // a digest mismatch with other replicas is unresolved
-	Behind   bool     `json:"behind,omitempty"`    // the node lags or is rebuilding its state
-	Hanging  string   `json:"hanging,omitempty"`   // description of an operation that is stuck
-	Waiting  string   `json:"waiting,omitempty"`   // reason why the node cannot participate fully
-	Awaited  []string `json:"awaited,omitempty"`   // datacentres for which updates are waiting
+	DiskLow  bool   `json:"disk_low,omitempty"`  // updates that need disk space are rejected
+	LostFile bool   `json:"lost_file,omitempty"` // one of the node's files was deleted or moved
+	Damaged  bool   `json:"damaged,omitempty"`   // corruption was detected in the store or the log
+	Diverged bool   `json:"diverged,omitempty"`  // a digest mismatch with other replicas is unresolved
+	Behind   bool   `json:"behind,omitempty"`    // the node lags or is rebuilding its state
+	Hanging  string `json:"hanging,omitempty"`   // description of an operation that is stuck
+	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
+	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that
 	// updates are committed without their acknowledgement.
 	Waived []string `json:"waived,omitempty"`

@@ -31,8 +31,10 @@ type round struct {
 	// refreshes the membership.
 	afterFailure bool
 	replies      chan masterReply
-	asked        map[*node]bool // true while the request to a node is pending, false afterwards
-	responded    []*node
+	// asked has an entry for each node that this round has contacted. The value is true until the
+	// node's request completes.
+	asked     map[*node]bool
+	responded []*node
 }
 
 // known returns the cached master, or nil if there is none.

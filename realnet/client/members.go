@@ -14,12 +14,12 @@ import (
 // Membership describes the members of a cluster, as reported by one node.
 type Membership struct {
 	Source string `json:"source"` // name of the reporting node
-	Master string `json:"master"` // name of the master, according to Source
-	// Serving is true if Source is the master and is serving requests, which implies that the
-	// listed voters have committed at least one log entry.
+	Master string `json:"master"` // name of the master, according to the reporting node
+	// Serving is true if the reporting node is the master and is serving requests. This implies
+	// that the listed voters have committed at least one log entry.
 	Serving bool `json:"serving"`
 	// Cluster is the cluster incarnation, a random ID that is generated when the cluster is
-	// bootstrapped. It is empty if Source has not joined a cluster yet.
+	// bootstrapped. It is empty if the reporting node has not joined a cluster yet.
 	Cluster string `json:"cluster_incarnation"`
 	Rule    string `json:"quorum_rule"`
 
@@ -35,8 +35,9 @@ type Membership struct {
 	Members  []Member `json:"members"`  // the voters, followed by the learners
 
 	File       NodeFile   `json:"file"`
-	Protection Protection `json:"protection"` // security settings of Source
-	Health     *Health    `json:"health"`     // health of Source, or nil if its version is too old
+	Protection Protection `json:"protection"` // security settings of the reporting node
+	// Health is the health of the reporting node, or nil if its version is too old to report it.
+	Health *Health `json:"health"`
 }
 
 // Member describes a member of a cluster, which is either a voter or a learner.
@@ -62,7 +63,9 @@ type Member struct {
 
 // NodeFile holds selected settings from the configuration file with which a node was started.
 type NodeFile struct {
-	Cluster       string `json:"cluster_incarnation"` // empty if the file does not specify an incarnation
+	// Cluster is the cluster incarnation (the random ID generated at bootstrap) that the file
+	// specifies, or empty if it specifies none.
+	Cluster       string `json:"cluster_incarnation"`
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`

@@ -35,8 +35,8 @@ type node struct {
 	updates    pool
 
 	removed atomic.Bool // the node has been removed from the cluster
-	// skipMembersUntil is set when the node rejects a membership request, typically because it runs
-	// an old version. No further membership requests are sent to the node before this time.
+	// skipMembersUntil is the time before which no membership requests are sent to the node. It is
+	// set when the node rejects such a request, typically because it runs an old version.
 	skipMembersUntil atomic.Pointer[time.Time]
 
 	mu sync.Mutex

@@ -140,7 +140,7 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	why := ErrNoMaster // the error to report if ctx expires
 	for n := 0; ; n++ {
-		if err := c.backOff(ctx, n/2); err != nil { // n/2 lets the first retry follow a redirect without delay
+		if err := c.backOff(ctx, n/2); err != nil { // halve the count so that the first retry is not delayed
 			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		m, err := c.master(ctx, &s)
@@ -231,9 +231,9 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	return round.master, nil
 }
 
-// onAny sends a read to each node in turn until one serves it, starting with the node that served
-// the previous local read. If no node serves the read and at least one is too stale, onAny returns
-// ErrStale instead of starting another pass.
+// onAny sends a read to each node in turn until one serves it. It starts with the node that served
+// the previous local read. If all nodes fail and at least one is too stale, onAny returns ErrStale
+// instead of trying them again.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	for n := 0; ; n++ {

@@ -101,9 +101,10 @@ var (
 	errNoWatches        = errors.New("the servers run a version that does not support watches: upgrade them")
 )
 
-// maxWatchTimeoutDoublings is the maximum number of times that the timeout for the first response
-// of a watch is doubled after failed rounds. Without the doubling, a node that receives thousands
-// of watches at once would spend its time on requests that have already timed out.
+// maxWatchTimeoutDoublings limits how often the timeout for starting a watch is doubled. The
+// timeout doubles each time all nodes have been tried without success. Otherwise a node that
+// receives thousands of watches at once would spend its time on requests that have already timed
+// out.
 const maxWatchTimeoutDoublings = 2
 
 // watchState holds the state of one running watch.
@@ -116,7 +117,7 @@ type watchState struct {
 
 	last     *node      // the node that most recently served the watch, or nil
 	attempts attemptLog // attempts since the watch was last served
-	rounds   int        // failed rounds since the watch was last served
+	rounds   int        // unsuccessful passes over all nodes since the watch was last served
 }
 
 // run serves the watch, reconnecting with backoff whenever a node fails. It returns the error that
@@ -175,9 +176,9 @@ func (w *watchState) nodes() []*node {
 	return nodes
 }
 
-// fatalError inspects the failures of a round in which no node served the watch. It returns the
-// error that ends the watch, or nil if a retry may succeed. A denial is only treated as fatal after
-// a full round, because a single node may not have applied a recent grant yet.
+// fatalError decides whether to give up after all nodes have been tried and none served the watch.
+// It returns the error that ends the watch, or nil if a retry may succeed. A permission error is
+// fatal only at this point, because a single node may not have applied a recent grant yet.
 func (w *watchState) fatalError() error {
 	s := &w.attempts
 	var unsupported, responded int

@@ -13,8 +13,9 @@ import (
 type Config struct {
 	File      string
 	ClusterID string
-	// ClusterIncarnation identifies the only cluster that the nodes may belong to. If it is empty,
-	// they may join any cluster with the same ID or bootstrap a new one.
+	// ClusterIncarnation restricts the nodes to one cluster. It is the random ID that was generated
+	// when that cluster was bootstrapped. If it is empty, the nodes may join any cluster with the
+	// same cluster_id or bootstrap a new one.
 	ClusterIncarnation string
 	LeasePeriod        time.Duration
 	TLogMaxEntries     int    // maximum entries per log segment, or 0 for no limit

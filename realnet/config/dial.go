@@ -12,14 +12,15 @@ import (
 // ClientDialer returns a dialer for the nodes' client ports that uses the configured TLS settings.
 func (c *Config) ClientDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Service) }
 
-// AdminDialer returns a dialer for the nodes' admin ports. If the client port uses TLS, the dialer
-// does too even if the admin port allows plain HTTP, so that it can present its certificate.
+// AdminDialer returns a dialer for the nodes' admin ports. It uses TLS if either the admin port or
+// the client port requires TLS. In the second case, TLS is needed to present the client
+// certificate.
 func (c *Config) AdminDialer() (certs.Dialer, error) { return c.dialer(c.TLS.Service || c.TLS.Admin) }
 
-// dialer returns a plaintext dialer or, if encrypted is true, loads the client's certificate files
-// and returns a TLS dialer. Node names are not verified if TLS.AnyNode is set. Nor are they
-// verified if TLS versions below 1.2 are enabled, because clusters that serve legacy Arakoon
-// clients have certificates without node names.
+// dialer returns a TLS dialer that uses the client's certificate files, or a plaintext dialer if
+// encrypted is false. Node names are not verified if TLS.AnyNode is set or if TLS versions below
+// 1.2 are enabled. The second exception exists because clusters that serve legacy Arakoon clients
+// have certificates without node names.
 func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	if !encrypted {
 		return certs.Dialer{}, nil

@@ -64,10 +64,11 @@ type Option struct {
 	// Description documents the option in Markdown. For an Inert option, it describes the server's
 	// actual behaviour and is also included in the warning.
 	Description string
-	// NoOpValue is the value of an Inert option that matches the server's fixed behaviour, and
-	// therefore produces no warning. It is empty if there is no such value.
+	// NoOpValue is the one value of an ignored option that produces no warning, because it matches
+	// the server's fixed behaviour. It is empty if there is no such value.
 	NoOpValue string
-	// Extension is true for options that the OCaml Arakoon does not have and ignores.
+	// Extension is true for options that exist only in this implementation. The OCaml Arakoon
+	// ignores them.
 	Extension bool
 }
 

@@ -50,10 +50,11 @@ home = /var/lib/arakoon
 log_level = info
 ~~~
 
-The nodes in the file bootstrap the cluster. After that, the members and their addresses are stored
-in the replicated log. If a node's file disagrees with the log, the node reports the difference and
-starts anyway. The exception is the node's own address, which it always takes from the file and
-announces to the other nodes. See [Membership changes](../operations/membership.md).
+The nodes listed in the configuration file bootstrap the cluster. After that, the members and their
+addresses are stored in the replicated log, which takes precedence. If a node's file disagrees with
+the log, the node reports the difference and starts anyway. Only the node's own address always comes
+from the file, and the node announces that address to its peers.
+See [Membership changes](../operations/membership.md).
 
 ## Syntax
 
@@ -88,9 +89,9 @@ settings.
 The Effect column has one of these values:
 
 * **honoured**: the server implements the option.
-* **ignored**: the server accepts the option for compatibility and logs a warning, unless the value
-  matches its fixed behaviour. The description explains that behaviour.
-* **tools only**: the option is meant for clients or management scripts.
+* **ignored**: the server accepts the option for compatibility, but always behaves as stated in the
+  Description column. It logs a warning if the configured value asks for a different behaviour.
+* **tools only**: the server does not use the option, which is meant for clients or management scripts.
 
 Options in *italics* are new in this implementation, and the OCaml Arakoon ignores them.
 

@@ -124,8 +124,9 @@ func (n *Node) kind() string {
 	return "a full voter"
 }
 
-// quorumRule reads the quorum_rule option. It rejects the locality rule unless every voter has a
-// datacentre, and each of those datacentres has a voter that is not a witness.
+// quorumRule reads the quorum_rule option. The value "locality" makes every datacentre acknowledge
+// each update. It therefore requires a datacentre for every voter, and a voter other than a witness
+// in every datacentre.
 func (l *loader) quorumRule(cfg *Config, global *Section) {
 	switch rule := l.string(global, "quorum_rule"); rule {
 	case "", core.RuleMajority.String():

@@ -149,7 +149,8 @@ func (l *loader) address(n *Node, s *Section) {
 	n.EtcdPort = int(l.int(s, "etcd_port", 1, 65535))
 }
 
-// incarnation matches the format of core.Incarnation.String.
+// incarnation matches a cluster incarnation, the random ID generated at bootstrap, as formatted by
+// core.Incarnation.String.
 var incarnation = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
 // hostName matches a host name. The last label must contain a letter, so that a malformed IPv4
@@ -278,9 +279,10 @@ func (l *loader) checkAddresses(cfg *Config) {
 	}
 }
 
-// machines returns the scopes in which a port on ip must be unique. If ip is a loopback or wildcard
-// address and none of the node's own addresses is, each of the node's addresses is a scope.
-// Otherwise there is a single scope for the whole cluster.
+// machines returns the key prefixes under which a listener on ip is checked for port conflicts. A
+// loopback or wildcard address conflicts only within one machine, so the node's own addresses serve
+// as prefixes to identify that machine. If ip is an ordinary address or the machine cannot be
+// identified, the only prefix is "", which covers the whole cluster.
 func (n *Node) machines(ip string) []string {
 	if !onEveryMachine(ip) || slices.ContainsFunc(n.IPs, onEveryMachine) {
 		return []string{""}

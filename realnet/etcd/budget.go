@@ -29,15 +29,18 @@ const (
 // most is closed once its grace period has passed.
 type budget struct {
 	capacity int64
-	// used counts only the bytes by which connections exceed allowanceBytes. An exhausted budget
-	// therefore always has a connection that can be closed.
+	// used is the total number of bytes by which connections exceed their individual allowance.
+	// Memory within the allowance is not counted, so an exhausted budget always has a connection
+	// that can be closed.
 	used    atomic.Int64
 	evicted atomic.Uint64
 
-	mu    sync.Mutex
-	large map[*share]time.Time // time at which each share exceeded allowanceBytes
-	// waiter is held by the one goroutine that is polling for memory. Other goroutines queue for it
-	// in FIFO order.
+	mu sync.Mutex
+	// large maps each connection that exceeds its memory allowance to the time at which it began to
+	// do so.
+	large map[*share]time.Time
+	// waiter is a lock that allows only one goroutine at a time to poll for free memory. Other
+	// goroutines queue for it in FIFO order.
 	waiter chan struct{}
 }
 
@@ -128,8 +131,8 @@ func (b *budget) await(ctx context.Context) error {
 	return nil
 }
 
-// largestStalled returns the largest share that has exceeded its allowance for at least
-// gracePeriod, or nil if there is none.
+// largestStalled returns the connection that uses the most memory among those that have exceeded
+// their allowance for at least gracePeriod. It returns nil if there is none.
 func (b *budget) largestStalled() (largest *share) {
 	var stalled []*share
 	b.mu.Lock()

@@ -15,7 +15,7 @@ import (
 
 const (
 	// maxRequestBytes is etcd's default request size limit. The gRPC message limit is slightly
-	// higher, so that a request just over the limit gets etcd's error, and so that there is space
+	// higher, so that a request just over the limit gets etcd's error. The margin also leaves space
 	// for the header of a forwarded request.
 	maxRequestBytes = 3 << 19
 	maxMessageBytes = 2 << 20
@@ -45,8 +45,8 @@ func requiresMaster(ctx context.Context) bool {
 }
 
 // register registers a gRPC service, converting its unary methods to streaming methods. For a unary
-// method, gRPC reads the whole request before it calls the interceptor, so calls whose request
-// never completes would not count towards the limits.
+// method, gRPC reads the whole request before it calls the interceptor. A client could then bypass
+// the limit on concurrent calls by never finishing its requests.
 func (s *Server) register(service grpc.ServiceDesc) {
 	streams := append([]grpc.StreamDesc{}, service.Streams...)
 	for _, m := range service.Methods {

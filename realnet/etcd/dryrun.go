@@ -12,8 +12,8 @@ import (
 
 var errMustWait = errors.New("the watch stream must wait for response memory")
 
-// isSmall reports whether all pending events of the given watchers fit within allowanceBytes. It
-// performs a dry run on copies of the watchers, so their cursors do not move.
+// isSmall reports whether the pending events of the given watchers fit within one connection's
+// memory allowance. It performs a dry run on copies of the watchers, so their cursors do not move.
 func isSmall(marked []*watcher, space mvcc.Reader) bool {
 	left := allowanceBytes
 	for _, w := range marked {

@@ -30,7 +30,8 @@ type forwarder struct {
 	node   string
 	ctx    context.Context // cancelled when the stream fails
 	end    func()
-	// outbox is unbuffered, so that a caller can determine whether its request may have been sent.
+	// outbox passes requests to the goroutine that sends them. It is unbuffered, so that a caller
+	// can determine whether its request may have been sent.
 	outbox chan *wrapperspb.BytesValue
 
 	mu      sync.Mutex
@@ -157,8 +158,9 @@ func (f *forwarder) runStream(client *grpc.ClientConn) error {
 	}
 }
 
-// greeting returns the first message that the server sends on a forwarding stream: a hash of the
-// cluster ID and the cluster incarnation.
+// greeting returns the first message that the server sends on a forwarding stream. It is a hash
+// that identifies the cluster, computed from the configured cluster ID and the random ID generated
+// at bootstrap.
 func (s *Server) greeting() []byte {
 	sum := sha256.Sum256([]byte(s.cfg.ClusterID + " " + s.node.Status().Cluster.String()))
 	return sum[:]
@@ -166,9 +168,10 @@ func (s *Server) greeting() []byte {
 
 var errOtherCluster = errors.New("the etcd_port configured for the remote node belongs to another cluster. Next: correct that option in this node's configuration file")
 
-// checkGreeting receives and verifies the first message of a forwarding stream. This prevents
-// requests from being sent to a node that rejects the stream, or to a node of another cluster,
-// which would execute them. An empty greeting is accepted, because older versions send one.
+// checkGreeting receives and verifies the first message of a forwarding stream, before any request
+// is sent. This confirms that the remote node accepts the stream and belongs to the same cluster. A
+// node of another cluster would otherwise execute the requests. An empty greeting is accepted,
+// because older versions send one.
 func (s *Server) checkGreeting(stream grpc.ClientStream) error {
 	var greeting wrapperspb.BytesValue
 	err := stream.RecvMsg(&greeting)

@@ -16,9 +16,10 @@ const (
 )
 
 const (
-	// Watchers are limited by weight. A watcher has weight 1, plus 1 for every weightBytes in its
-	// start and end keys. The total weight may not exceed weightPerCall times the limit on
-	// concurrent calls, but each stream may always use allowanceWeight.
+	// These constants limit the memory used by watchers. Each watcher has a weight of 1, plus 1 for
+	// every weightBytes bytes in its start and end keys. The total weight of all watchers may not
+	// exceed weightPerCall times the limit on concurrent calls. Regardless of that total, each
+	// stream may use a weight of allowanceWeight.
 	weightBytes     = 256
 	weightPerCall   = 8
 	allowanceWeight = 4

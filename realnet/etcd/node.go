@@ -10,7 +10,8 @@ import (
 )
 
 // callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
-// done first, it returns ctx.Err(), and any view in the late response is released.
+// done first, it returns ctx.Err(). If the response then arrives late and holds a view of the state
+// machine, that view is released.
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
 	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool

@@ -13,9 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// Every node serves reads from its local state. For a linearizable read, the node first obtains the
-// master's read index (see replica.ReadView.ReadIndex) at some time after the read arrived, and
-// then waits until it has applied that instance.
+// Every node serves reads from its local state. For a linearizable read, the node first requests a
+// read index from the master (see replica.ReadView.ReadIndex). The request must be sent after the
+// read arrived. The node then waits until it has applied the log up to that index.
 
 // view returns a view of the state machine for a serializable or linearizable read. The caller must
 // release it.
@@ -72,8 +72,8 @@ type readIndexRequest struct {
 	err   error
 }
 
-// readIndex returns an instance such that any view that includes it is linearizable for a read that
-// arrived before the call.
+// readIndex returns the log index that this node must apply before it serves a linearizable read.
+// The result is valid for every read that arrived before the call.
 func (s *Server) readIndex(ctx context.Context) (core.Instance, error) {
 	if index, leased := s.node.Reads().ReadIndex(s.node.Clock); leased {
 		return index, nil

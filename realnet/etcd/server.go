@@ -39,8 +39,9 @@ type Server struct {
 	requests, responses    *budget
 	calls                  atomic.Int64 // number of calls in flight
 	largeReads, watchReads semaphore
-	// dryRunReads limits concurrent reads by watch streams that timed out waiting for watchReads or
-	// for memory.
+	// dryRunReads limits how many watch streams may concurrently bypass the queue for response
+	// memory. A stream that has waited too long in that queue may read its events anyway if a dry
+	// run shows that they are small.
 	dryRunReads semaphore
 
 	meters      methodMeters

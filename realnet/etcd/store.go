@@ -40,9 +40,9 @@ func (s *Server) query(ctx context.Context, q mvcc.Request, serializable bool) (
 }
 
 // queryUpTo executes a read-only request whose result may be up to maxBytes long. It first tries
-// with a small limit. If the result is larger, it waits for the largeReads semaphore and for
-// response memory without holding a view, and then runs the query again. The second attempt needs
-// no new read index, because its view is at least as recent as the first.
+// with a small size limit. If the result is larger, it releases its view of the store, waits for a
+// large-read slot and for response memory, and runs the query again. The second attempt needs no
+// new read index, because its view is at least as recent as the first.
 func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
 	if err := mvcc.Check(q); err != nil {
 		return mvcc.Result{}, err

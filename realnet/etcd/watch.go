@@ -121,8 +121,8 @@ func (ws *watchStream) cancel(w *watcher, revision int64) *pb.WatchResponse {
 }
 
 // next reads a watcher's next batch of events and returns the response to send, or nil if there is
-// nothing to send. Permissions are checked on the same view as the events, so no event is delivered
-// from after the user's access was revoked.
+// nothing to send. Permissions and events are read from the same view, so the user never receives
+// an event that occurred after access was revoked.
 func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, maxBytes int) (*pb.WatchResponse, mvcc.Batch, error) {
 	batch, err := w.Next(space, w.quiet, maxBytes)
 	var response *pb.WatchResponse

@@ -19,8 +19,8 @@ import (
 
 const (
 	defaultProgressPeriod = 5 * time.Second
-	// roundBytes is the amount of event data after which a watch stream stops reading, at the next
-	// revision boundary, and sends its responses.
+	// roundBytes is the number of bytes of events that a watch stream reads before it sends its
+	// responses. The stream may exceed it to reach the end of a revision.
 	roundBytes = 512 << 10
 	// briefWait is how long a watch stream waits for response memory before it checks whether its
 	// pending events are small enough to skip the queue.
@@ -35,9 +35,9 @@ type watchStream struct {
 	stream pb.Watch_WatchServer
 	ctx    context.Context
 	caller *caller
-	// doubts is the node's count of digest mismatches (Freshness.Mismatches) at the time the stream
-	// was opened. The stream ends if the count changes, because the node's state may have diverged
-	// from that of the other replicas.
+	// doubts is the number of digest mismatches with other replicas that the node had detected when
+	// the stream was opened. The stream ends if that number changes, because the node's state may
+	// have diverged.
 	doubts uint64
 
 	watchers       map[int64]*watcher
@@ -48,7 +48,7 @@ type watchStream struct {
 	marked []*watcher // watchers that may have a response to send
 	weight int
 
-	wake chan struct{} // has capacity 1, and is signalled when a watcher is scheduled
+	wake chan struct{} // signalled when a watcher is scheduled (capacity 1)
 }
 
 // Watch serves a watch stream from this node's applied state.
@@ -179,10 +179,10 @@ func (ws *watchStream) round() error {
 	return ws.send(responses)
 }
 
-// acquireAndRead acquires the watchReads semaphore, waits for response memory, and reads the
-// pending events. If the wait exceeds briefWait, it checks whether the responses fit within the
-// connection's allowance, and if so reads them without waiting for memory. This prevents slow
-// consumers from delaying watchers that keep up.
+// acquireAndRead waits for a read slot and for response memory, and then reads the pending events.
+// If the wait exceeds briefWait, small responses that fit within the connection's memory allowance
+// are read without waiting further. This prevents slow consumers from delaying watchers that keep
+// up.
 func (ws *watchStream) acquireAndRead() ([]*pb.WatchResponse, error) {
 	s := ws.server
 	marked := sync.OnceValue(func() []*watcher { return s.hub.poll(ws) })
@@ -209,9 +209,9 @@ func (ws *watchStream) acquireAndRead() ([]*pb.WatchResponse, error) {
 }
 
 // read reads events for the given watchers from one view, up to about roundBytes, and returns the
-// responses. It reschedules the watchers that it did not reach, followed by those that have more
-// events. If onlySmall is set, it returns errMustWait unless the responses fit within
-// allowanceBytes.
+// responses. Watchers that were not reached are scheduled again, ahead of those that were read but
+// have more events. If onlySmall is set, read returns errMustWait unless the responses fit within
+// the connection's memory allowance.
 func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.WatchResponse, err error) {
 	if len(marked) == 0 {
 		return nil, nil

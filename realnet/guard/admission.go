@@ -44,8 +44,8 @@ type Slot struct {
 	admission *Admission
 	origin    *origin
 	evict     func() // closes the connection, must not block
-	// idleSince is the time at which the connection became idle, in nanoseconds since processStart,
-	// or the constant busy.
+	// idleSince is the time at which the connection became idle, in nanoseconds since processStart.
+	// While a request is in flight, it holds the sentinel value busy.
 	idleSince atomic.Int64
 }
 
@@ -56,13 +56,15 @@ var processStart = time.Now()
 // timestamp, so an origin's busy connections are evicted after its idle ones.
 const busy = math.MaxInt64
 
-// fewSlotsDivisor determines which origins rank equally for eviction: all origins with at most
-// capacity/fewSlotsDivisor slots. Without this threshold, a client with four connections would be
-// evicted before a thousand attackers with one connection each.
+// fewSlotsDivisor sets the threshold below which a host's connection count does not affect
+// eviction. All hosts that hold at most 1/fewSlotsDivisor of the slots rank equally. Without this
+// threshold, a client with four connections would be evicted before a thousand attackers with one
+// connection each.
 const fewSlotsDivisor = 64
 
-// Limits for trusted origins. A trusted origin is protected from eviction only while it holds at
-// most capacity/trustedSlotsDivisor slots. At most maxTrusted origins are remembered.
+// Limits for trusted hosts, which are hosts from which a connection has authenticated. A trusted
+// host is protected from eviction only while it holds at most 1/trustedSlotsDivisor of the slots.
+// At most maxTrusted hosts are remembered.
 const (
 	trustedSlotsDivisor = 4
 	maxTrusted          = 4096
@@ -123,8 +125,8 @@ func (a *Admission) LogValue() slog.Value {
 	return slog.GroupValue(slog.Int("open", p.Open), slog.String("most_from", p.TopOrigin), slog.Int("these", p.TopOriginOpen))
 }
 
-// add inserts p. If the capacity is then exceeded, add removes and returns the slot to evict, which
-// may be p itself. Otherwise it returns nil.
+// add inserts the slot p. If this exceeds the capacity, add removes and returns the slot to evict,
+// which may be p itself. Otherwise it returns nil.
 func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -166,14 +168,14 @@ func (a *Admission) evictsBefore(p, q *Slot) bool {
 	return p.idleSince.Load() < q.idleSince.Load()
 }
 
-// protects reports whether an origin's connections are evicted only after those of unprotected
-// origins. The caller must hold a.mu.
+// protects reports whether the connections of a remote host are evicted last because the host is
+// trusted. The caller must hold a.mu.
 func (a *Admission) protects(o *origin) bool {
 	return o.trusted && o.slots <= a.capacity/trustedSlotsDivisor
 }
 
-// Trust marks the connection's origin as trusted, which gives its current and future connections
-// priority. It should be called once the connection has authenticated.
+// Trust marks the connection's remote host as trusted, so that the host's current and future
+// connections are evicted last. It should be called once the connection has authenticated.
 func (p *Slot) Trust() {
 	a := p.admission
 	a.mu.Lock()
@@ -188,8 +190,8 @@ func (p *Slot) Trust() {
 	p.origin.trusted = true
 }
 
-// Protected reports whether the connection's origin is trusted and holds at most a quarter of the
-// slots.
+// Protected reports whether the connection is among the last to be evicted. This is the case if its
+// remote host is trusted and holds at most a quarter of the slots.
 func (p *Slot) Protected() bool {
 	p.admission.mu.Lock()
 	defer p.admission.mu.Unlock()
@@ -233,7 +235,7 @@ type PortStats struct {
 	Open          int    `json:"open"`
 	Slots         int    `json:"places"`    // maximum number of concurrent connections
 	TopOrigin     string `json:"most"`      // source address with the most connections
-	TopOriginOpen int    `json:"most_open"` // number of connections from TopOrigin
+	TopOriginOpen int    `json:"most_open"` // number of connections from the address that has the most
 	Displaced     uint64 `json:"displaced"` // total number of evicted connections
 	Refused       uint64 `json:"refused"`   // total number of refused connections
 }

@@ -40,7 +40,7 @@ type Audit struct {
 	now func() time.Time
 
 	mu          sync.Mutex
-	windowStart time.Time // start of the minute that counts covers
+	windowStart time.Time // start of the current one-minute rate limit window
 	counts      map[auditKey]int
 	suppressed  map[auditKey]int // number of entries dropped since the last logged line
 }

@@ -10,10 +10,14 @@ import (
 // Limits bounds the connections, memory and time that a node spends on clients and peers.
 // SetDefaults replaces zero fields with their defaults.
 type Limits struct {
-	Connections   int // concurrent client connections
-	Watchers      int // concurrent watchers (in addition to Connections), and concurrent etcd calls
-	MailboxCalls  int // client calls queued for the event loop
-	MailboxBytes  int // bytes of client calls, and of peer messages, queued for the event loop
+	Connections int // concurrent client connections
+	// Watchers is the maximum number of concurrent watchers, which do not count towards
+	// Connections. The same limit applies separately to concurrent etcd calls.
+	Watchers     int
+	MailboxCalls int // client calls queued for the event loop
+	// MailboxBytes is the maximum number of bytes queued for the event loop. It applies separately
+	// to client calls and to peer messages.
+	MailboxBytes  int
 	PeerQueue     int // bytes queued for sending to one peer
 	PeerConnects  int // concurrent incoming peer connections, including those still in their handshake
 	Handshakes    int // concurrent TLS handshakes per port

@@ -14,9 +14,9 @@ import (
 // keeps denied updates out of the log, and authorizes admin commands for the local node.
 
 // signUpdate wraps u with the name of the session's user. The name is omitted while the cluster
-// runs a protocol version that predates users, because no users can exist yet. An update that
-// requires the newer version always carries the name, and is rejected until the cluster supports
-// it.
+// runs a protocol version without access control, because no users can exist yet. An update that
+// itself requires the newer version always includes the name, and is rejected until the cluster has
+// upgraded.
 func (s *session) signUpdate(u command.Update) command.Update {
 	if s.user == command.Anonymous || max(s.server.backend.Version(), command.NeedsVersion(u)) < command.UsersVersion {
 		return u
@@ -99,8 +99,8 @@ func (s *session) authorizeAdmin(op wire.Op) error {
 	return s.server.backend.Policy().Require(s.user, command.Grant{Role: adminRoles[op]})
 }
 
-// MsgReplaying is the error message for admin commands, local reads and watches that are rejected
-// because Backend.PolicyPending is true.
+// MsgReplaying is the error message sent while a restarted node is still catching up and its users
+// and roles may be stale. It applies to admin commands, local reads and watches.
 const MsgReplaying = "this node has just started, and doesn't know the users yet: nothing was done, try again later"
 
 var errConnectionClosed = errors.New("the connection was closed before the operation completed")
@@ -155,10 +155,9 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	return alive
 }
 
-// checkFirstUser rejects an attempt to create the first user while authenticated with a node's
-// certificate, because that node would become the only admin. Operators can do this by accident,
-// since the command-line tool falls back to the node's certificate when it runs on a node's
-// machine.
+// checkFirstUser prevents a client that uses a node's certificate from creating the first user,
+// because that node would become the only admin. Operators can do this by accident, since the
+// command-line tool falls back to the node's certificate when it runs on a node's machine.
 func (s *session) checkFirstUser(u command.Update) error {
 	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.server.backend.Policy().Open() {
 		return nil
@@ -169,8 +168,8 @@ func (s *session) checkFirstUser(u command.Update) error {
 	return command.Errorf(command.CodeBadInput, "cannot add the first user with the certificate of node %s, because the caller becomes the admin: use a user certificate, such as admin.crt", s.user)
 }
 
-// outcome returns nil if the submitted update c succeeded, its error if it failed, or
-// errConnectionClosed if no result is available.
+// outcome returns the result of the submitted update c. The result is nil on success, the update's
+// error on failure, and errConnectionClosed if no response is available.
 func (s *session) outcome(c *Call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -56,8 +56,8 @@ type Maintainer interface {
 	WriteHead(cancel <-chan struct{}, progress func(part float64)) error
 	// Shrink returns the unused space in the store file to the file system.
 	Shrink(done func(error))
-	// BeginMaintenance prevents the node from reclaiming leadership as a preferred master until end
-	// is called.
+	// BeginMaintenance prevents the node from automatically taking over leadership, even if it is
+	// configured as a preferred master. The restriction lasts until end is called.
 	BeginMaintenance() (end func())
 	// Backup returns the size of a copy of the store and a reader for its contents, which the
 	// caller must close. It aborts if cancel is closed.

@@ -21,9 +21,10 @@ const (
 	// responseBudgetBytes limits the total size of the responses that are being built or written,
 	// across all connections.
 	responseBudgetBytes = 128 << 20
-	// backlogBudgetBytes limits the total size of the update responses that are queued after
-	// earlier responses on their connections. These cannot be replaced by an error, because the
-	// updates have been executed, so the limit is enforced by closing stalled connections.
+	// backlogBudgetBytes limits the total size of the update responses that are waiting for earlier
+	// responses on their connections to be written. The limit is enforced by closing stalled
+	// connections. A waiting response cannot be replaced by an error, because its update has
+	// already been executed.
 	backlogBudgetBytes = 64 << 20
 	// smallResponse is the number of bytes that each connection may use outside the budgets, so
 	// that small reads never wait for memory.
@@ -37,8 +38,8 @@ const (
 	maxResponseWait = time.Minute
 )
 
-// MaxMemory is the total number of bytes that the memory budgets and the fair queue allow all
-// clients to use.
+// MaxMemory is the maximum number of bytes that all clients together may use for requests,
+// responses, watch messages and updates in flight.
 const MaxMemory = requestBudgetBytes + responseBudgetBytes + backlogBudgetBytes + watchBudgetBytes + maxCostInFlight
 
 var errRequestMemory = errors.New("too many concurrent large requests")
@@ -57,7 +58,7 @@ type budget struct {
 	available    int
 	reservations map[*session]reservation
 	released     chan struct{} // closed and replaced whenever bytes are released
-	// waitLock is held by the one connection that is waiting for memory to be released. Other
+	// waitLock allows only one connection at a time to wait for memory to be released. Other
 	// waiters queue for the lock in FIFO order. If every release woke all waiters, a hundred
 	// clients with large requests could starve all other clients of CPU.
 	waitLock chan struct{}
@@ -122,8 +123,9 @@ func (b *budget) acquire(s *session, n int) error {
 	return nil
 }
 
-// force charges n bytes that have already been allocated to s, even if this exceeds the capacity.
-// In that case it closes the stalled connection with the largest reservation, if there is one.
+// force charges s for n bytes that are already allocated, even if this exceeds the capacity. If the
+// capacity is exceeded, force closes the stalled connection with the largest reservation, if there
+// is one.
 func (b *budget) force(s *session, n int) {
 	now := time.Now()
 	b.mu.Lock()

@@ -11,14 +11,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Call is a request from a session to the node loop. It either carries an update or asks for a view
-// of the state machine on which to serve reads.
+// Call is a request from a client session to the node loop, the goroutine that drives the Replica.
+// It either contains an update or asks for a view of the state machine on which to serve reads.
 type Call struct {
 	// Update is the encoded update, or nil if the call requests a view. It is cleared when the
 	// response arrives.
-	Update       []byte
-	size         int      // length of the encoded update in bytes
-	cost         int      // cost charged to the fair queue until the response arrives
+	Update []byte
+	size   int // length of the encoded update in bytes
+	// cost is the scheduling weight of the update. It is charged to the fair queue until the
+	// response arrives.
+	cost         int
 	needsVersion byte     // minimum cluster protocol version, or 0 for any
 	functions    []string // names of the user functions that the update calls
 	admitErr     error    // result of Backend.Admit, non-nil if the update must be rejected
@@ -32,8 +34,10 @@ type Call struct {
 
 	// The fields below are guarded by session.mu. They are set by the node loop, or by the
 	// submitter if the call could not be queued.
-	response      replica.Response
-	responseBytes int // charged to Server.backlogBudget until the response is written
+	response replica.Response
+	// responseBytes is the memory charged to Server.backlogBudget for the response until it is
+	// written.
+	responseBytes int
 	done          bool
 	abandoned     bool // the session has stopped waiting for the view
 }
@@ -69,8 +73,8 @@ func (c *Call) cancelled() bool {
 	return void
 }
 
-// pending returns the call's result if it contains a value that has not been loaded from the store
-// yet, and nil otherwise.
+// pending returns the call's result if that result contains a value that has not been loaded from
+// the store yet. Otherwise it returns nil.
 func (c *Call) pending() *kvstore.Pending {
 	p, _ := c.response.Result.(*kvstore.Pending)
 	return p
@@ -136,10 +140,10 @@ func (c *Call) failure(err error) command.Result {
 // heartbeats.
 const maxDirectWrites = 512
 
-// DeliverResponses passes each response whose tag is a *Call to the session that submitted the
-// call. It writes responses directly to up to maxDirectWrites sessions that are on the fast path,
-// and wakes the writer goroutine of all other sessions. It must be called from the node loop, and
-// does not block.
+// DeliverResponses passes the Replica's responses to the client sessions that are waiting for them.
+// Responses whose tag is not a *Call are ignored. For up to maxDirectWrites sessions on the epoll
+// fast path, it writes to the socket directly. For all other sessions it wakes the writer
+// goroutine. It must be called from the goroutine that drives the Replica, and does not block.
 func DeliverResponses(responses []replica.Response) {
 	var touched *session
 	for i := range responses {

@@ -12,15 +12,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// eventLoop implements the fast path for parked sessions. It serves small updates and single-key
-// reads, provided that they do not block, are not rejected and need no disk access. For any other
-// request it unparks the session, leaving the request in the buffer for the session's reader.
+// eventLoop is an epoll loop that serves simple requests for many sessions, whose reader goroutines
+// are parked in the meantime. It handles small updates and single-key reads that do not block, are
+// not rejected and need no disk access. For any other request it wakes the session's reader and
+// leaves the request in the buffer.
 type eventLoop struct {
 	server *Server
 	poller *epoll.Poller
 
-	// mu is held while a batch of events is processed, and must be acquired before any session.mu.
-	// It guards the fields below and the readerState of every session in the map.
+	// mu guards the fields below and the readerState of every session in this event loop. It is
+	// held while a batch of events is processed, and must be acquired before any session.mu.
 	mu       sync.Mutex
 	sessions map[uint32]*session // keyed by epoll token
 	calls    []*Call             // updates collected from the current batch of events
@@ -73,9 +74,9 @@ func (l *eventLoop) round(events []epoll.Event) {
 	l.submit()
 }
 
-// serve handles the requests in the receive buffer of s. It returns false if the session must be
-// unparked, either because a request needs the slow path or because the session should move to
-// another event loop.
+// serve handles the requests in the receive buffer of s. It returns false if the session's reader
+// goroutine must take over, either because a request needs the slow path or because the session
+// should move to another event loop.
 func (l *eventLoop) serve(s *session) bool {
 	for served := 0; s.consumed < len(s.buf); served++ {
 		var scanner wire.Scanner

@@ -24,9 +24,11 @@ const (
 // queueing with virtual finish times, as network routers do. Every connection gets an equal share
 // of the throughput, so clients with large updates cause little delay for clients with small ones.
 type fairQueue struct {
-	mu          sync.Mutex
-	inFlight    int       // total cost of admitted updates that have not completed
-	virtualTime int       // total cost served to a hypothetical connection that is always waiting
+	mu       sync.Mutex
+	inFlight int // total cost of admitted updates that have not completed
+	// virtualTime is the virtual clock of fair queueing. It is the total cost that a connection
+	// would have been served if it always had updates waiting.
+	virtualTime int
 	waiting     []*waiter // sorted by virtualFinish
 }
 
@@ -98,8 +100,8 @@ func (q *fairQueue) admitLocked(t *waiter) {
 	q.virtualTime += t.cost / (1 + len(q.waiting))
 }
 
-// correctCost charges the actual cost of a large update that was admitted with an estimated cost.
-// The caller must then release the estimate by calling leaveLarge.
+// correctCost charges the actual cost of a large update, which was admitted with an estimate before
+// it was decoded. The caller must then release the estimate by calling leaveLarge.
 func (q *fairQueue) correctCost(s *session, cost int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -159,8 +161,9 @@ func (s *session) enterLarge(request []byte) bool {
 // a few of those in flight would delay all other clients.
 func maxCost(request []byte) int { return len(request) + stepCost*wire.MaxSteps(request) }
 
-// leaveLarge releases the estimated cost that enterLarge charged, if any. It is called when the
-// update has been submitted or rejected, and before the session blocks on its client.
+// leaveLarge releases the estimated cost of a large update from the fair queue, if the session
+// holds one. It is called when the update has been submitted or rejected, and before the session
+// blocks on its client.
 func (s *session) leaveLarge() {
 	if s.largeCost > 0 {
 		s.server.fairQueue.leave(s.largeCost)

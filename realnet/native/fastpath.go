@@ -15,17 +15,18 @@ import (
 // stall an event loop or the node.
 
 const (
-	// fastRequestBytes and fastResponseBytes limit how much data a parked session receives and
-	// sends at a time.
+	// fastRequestBytes and fastResponseBytes limit how much data a session on the epoll fast path
+	// receives and sends at a time.
 	fastRequestBytes  = minBuffer
 	fastResponseBytes = 16 << 10
 	// maxFastRequests is the maximum number of requests that an event loop serves from one read.
 	// Any further requests are left to the session's reader, which yields the processor
 	// periodically.
 	maxFastRequests = 16
-	// A session that is unparked before its event loop has served it minFastRounds times stays on
-	// the slow path for the next slowPathReads socket reads. This keeps the cost of parking low for
-	// clients that cannot use the fast path, for example because they send range queries.
+	// Switching between the fast and the slow path has a cost, which is wasted on clients that
+	// cannot use the fast path, for example because they send range queries. A session that leaves
+	// the fast path after fewer than minFastRounds event loop iterations therefore stays on the
+	// slow path for the next slowPathReads socket reads.
 	minFastRounds = 4
 	slowPathReads = 32
 )
@@ -36,14 +37,15 @@ type fastPathState struct {
 	loop   *eventLoop
 	socket *epoll.Socket
 	token  uint32 // identifies the session in epoll events
-	unsent bool   // the socket had buffered output when the session was last unparked
-	// updateBias is the number of recent fast-path updates minus the number of recent fast-path
-	// reads, clamped to ±maxBias.
+	unsent bool   // output was still buffered when the session last left the fast path
+	// updateBias measures whether the session mostly sends updates (positive) or reads (negative).
+	// It is the difference between the recent counts of both on the fast path, clamped to ±maxBias.
 	updateBias int
 }
 
-// maxBias is the value of updateBias, positive or negative, at which a session moves to another
-// event loop. The hysteresis keeps a session with a mixed workload from moving back and forth.
+// maxBias is the surplus of updates over reads, or of reads over updates, at which a session moves
+// to another event loop. The hysteresis keeps a session with a mixed workload from moving back and
+// forth.
 const maxBias = 8
 
 // bestLoop returns the event loop that should serve the session. Read-heavy sessions are spread
@@ -60,9 +62,9 @@ func (s *session) bestLoop() *eventLoop {
 	}
 }
 
-// park hands the session to its event loop and blocks until the session is unparked, at which point
-// the receive buffer may contain unprocessed requests. It returns false immediately if the session
-// cannot be parked now.
+// park hands the session to its epoll event loop and blocks until the event loop hands it back. The
+// receive buffer may then contain unprocessed requests. park returns false immediately if the
+// session cannot use the event loop now.
 func (s *session) park() bool {
 	if s.slowReadsLeft > 0 {
 		s.slowReadsLeft--
@@ -89,9 +91,9 @@ func (s *session) park() bool {
 	return wasParked
 }
 
-// waitWhileParked registers the socket with the event loop and blocks the reader until the session
-// is unparked. It returns false without parking if the writer is using the socket, the connection
-// is closing, or registration fails.
+// waitWhileParked registers the socket with the epoll event loop, and blocks the reader goroutine
+// until it must take over again. It returns false immediately if the writer is using the socket,
+// the connection is closing, or registration fails.
 func (s *session) waitWhileParked() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,7 +133,7 @@ func (s *session) unparkLocked() {
 }
 
 // flushUnsent writes the output that did not fit in the socket's send buffer while the session was
-// parked.
+// on the non-blocking fast path.
 func (s *session) flushUnsent() {
 	if !s.unsent {
 		return
@@ -142,8 +144,8 @@ func (s *session) flushUnsent() {
 	}
 }
 
-// receiveParked reads the available input of a parked session into its buffer. It returns false if
-// the session's reader must take over.
+// receiveParked reads the available input of a session on the fast path into its buffer. It returns
+// false if the session's reader goroutine must take over.
 func (s *session) receiveParked() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,8 +178,8 @@ func (s *session) nothingQueued() bool {
 	return s.queued == 0 && !s.ending
 }
 
-// beginParked adds an update to the pipeline of a parked session, and returns false if that would
-// require waiting. If it returns true, the caller must submit the call.
+// beginParked adds an update to the pipeline of a session on the fast path. It returns false if
+// that would require waiting. If it returns true, the caller must submit the call.
 func (s *session) beginParked(c *Call) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,8 +191,9 @@ func (s *session) beginParked(c *Call) bool {
 	return true
 }
 
-// flushRepliesParked writes the buffered read responses of a parked session. It returns false if
-// the session has been unparked, in which case the reader writes any that remain.
+// flushRepliesParked writes the buffered read responses of a session on the fast path. It returns
+// false if the session has returned to the slow path, in which case the reader goroutine writes the
+// remaining responses.
 func (s *session) flushRepliesParked() bool {
 	if len(s.replies) == 0 {
 		return true
@@ -204,9 +207,9 @@ func (s *session) flushRepliesParked() bool {
 	return s.parked
 }
 
-// respondParked writes the completed update responses of a parked session directly to its socket.
-// It returns false if the session is on the slow path, in which case the writer goroutine must
-// write any that remain.
+// respondParked writes the completed update responses of a session on the fast path directly to its
+// socket. It returns false if the session is on the slow path, in which case the writer goroutine
+// must write the remaining responses.
 func (s *session) respondParked() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -238,8 +241,8 @@ func (s *session) respondParkedLocked() bool {
 	return s.parked
 }
 
-// writeLocked writes b to the socket of a parked session without blocking, and unparks the session
-// if the send buffer is full. s.mu must be held.
+// writeLocked writes b to the socket without blocking. The session must be on the fast path, and
+// returns to the slow path if the send buffer is full. s.mu must be held.
 func (s *session) writeLocked(b []byte) {
 	if _, err := s.nc.Write(b); err != nil {
 		s.killLocked()

@@ -20,22 +20,24 @@ const (
 	maxHubPause     = 100 * time.Millisecond
 )
 
-// hub notifies watchers of newly applied changes. It runs in its own goroutine, which the node loop
-// only has to signal, so the node loop never blocks on a watcher or does work on its behalf.
+// hub notifies watchers of newly applied changes. It runs in its own goroutine, so that the
+// goroutine that drives the Replica never blocks on a watcher or does work for one.
 type hub struct {
 	backend   Backend
 	published chan struct{} // signalled by Server.Published
 	closed    chan struct{}
-	count     atomic.Int64      // watchers.Len(), readable without holding mu
-	signalled replica.Freshness // freshness at the last signal, accessed only by the node loop
+	count     atomic.Int64 // number of watchers, readable without holding mu
+	// signalled is the replica's progress at the time the hub was last signalled. It is accessed
+	// only by the goroutine that drives the Replica.
+	signalled replica.Freshness
 
 	mu       sync.Mutex
 	index    changefeed.Index
 	watchers list.List // elements are of type *watcher
 	woken    int       // number of watchers woken by the current call to advance
-	// policy and doubts are the access policy and the count of digest mismatches that the last call
-	// to advance observed. When either changes, all watchers are woken to check whether they may
-	// continue.
+	// policy is the most recently observed access policy, and doubts is the most recently observed
+	// count of digest mismatches with other replicas. When either changes, all watchers are woken
+	// to check whether they may continue.
 	policy *auth.Policy
 	doubts uint64
 }
@@ -134,9 +136,9 @@ func (h *hub) poll(w *watcher) changefeed.Progress {
 type WatchStats struct {
 	Watchers int `json:"watchers"`
 	Limit    int `json:"limit"`
-	// BehindInstances and BehindSeconds measure the lag of the slowest watcher: the number of
-	// applied instances that have not been written to it yet, and how long it has had changes
-	// pending.
+	// BehindInstances and BehindSeconds measure the lag of the slowest watcher. BehindInstances is
+	// the number of applied log entries that have not been sent to it yet. BehindSeconds is how
+	// long it has had changes pending.
 	BehindInstances uint64  `json:"behind_instances"`
 	BehindSeconds   float64 `json:"behind_seconds"`
 	// KeptInstances is the number of recent instances from which a watch can resume.

@@ -167,9 +167,9 @@ func (s *session) collapse(keep int) bool {
 // frames are needed because clients time out after a minute without one.
 const headSteps = 16
 
-// collapseIntoHead completes a collapse by writing head.db. It runs after the old log files have
-// been removed, so that their disk space is available. The last progress frame is sent only when
-// head.db is complete.
+// collapseIntoHead completes a log collapse by writing head.db, a copy of the store. It runs after
+// the old log files have been removed, so that their disk space is available. The last progress
+// frame is sent only when head.db is complete.
 func (s *session) collapseIntoHead(began time.Time) bool {
 	reported := 0
 	report := func(steps int) {

@@ -25,9 +25,9 @@ type quota struct {
 	err            error     // non-nil if the read must be aborted
 }
 
-// charge accounts for one entry of n bytes, or for a run of skipped entries if n is
-// kvstore.ReserveLongScan. It may block to wait for memory or a concurrency slot, and returns false
-// if the read must be aborted.
+// charge records that the read has visited one entry of n bytes. The special value
+// kvstore.ReserveLongScan instead records a long run of skipped entries. charge may block to wait
+// for memory or a concurrency slot, and returns false if the read must be aborted.
 func (r *quota) charge(n int) bool {
 	r.session.yield(1)
 	r.visited++
@@ -184,7 +184,9 @@ func (s *session) leaveLargeRead() {
 const (
 	yieldSteps   = 64
 	bytesPerStep = 128 // request bytes that count as one unit of work
-	fewSteps     = 8   // smaller counts are reset at the next socket read, which yields anyway
+	// A count of work below fewSteps is reset at the next socket read, because that read yields the
+	// processor anyway.
+	fewSteps = 8
 )
 
 // yield records units of work done by the reader, and yields the processor when they reach

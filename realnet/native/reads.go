@@ -206,7 +206,8 @@ func (s *session) abandon(c *Call) {
 }
 
 // appendResponse appends a read response to s.replies and flushes the buffer whenever it grows
-// large. It calls writing before each flush, so that the caller can release its views.
+// large. The callback writing runs before each flush, so that the caller can release its views of
+// the store.
 func (s *session) appendResponse(op wire.Op, a command.QueryResult, writing func()) bool {
 	s.replies = wire.StreamQueryResult(s.replies, op, a, func(b []byte) []byte {
 		writing()

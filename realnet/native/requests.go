@@ -63,8 +63,9 @@ func (s *session) buildCall(r *wire.Request) *Call {
 }
 
 // checkUpdate returns an error if this node must reject u. The checks run in the same order as in
-// the OCaml Arakoon: user function names and value size, then whether this node is read-only or is
-// not the master, then the number of steps and the total size of the update.
+// the OCaml Arakoon. User function names and the value size are checked first. Next, the node must
+// be the master and must not be read-only. The number of steps and the total size of the update are
+// checked last.
 func (v *Server) checkUpdate(u command.Update) error {
 	if err := v.cfg.Functions.Check(u); err != nil {
 		return err

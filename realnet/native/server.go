@@ -25,7 +25,7 @@ type Config struct {
 	ReadOnly  bool   // reject updates, and serve all reads from local state
 	Witness   bool   // the node is a witness and cannot serve reads
 	Functions command.Functions
-	Limits    guard.Limits // defaults must already be applied
+	Limits    guard.Limits // resource limits, with defaults already filled in
 	Log       *slog.Logger
 	Audit     *guard.Audit
 
@@ -36,9 +36,9 @@ type Config struct {
 	// never logged or reset.
 	Reporting time.Duration
 
-	// Singleton and Members are functions because the membership can change at run time.
+	// The following fields are functions because the cluster membership can change at run time.
 	Singleton func() bool              // reports whether this node is the only voter
-	Members   func() client.Membership // returns the response to wire.HookMembers
+	Members   func() client.Membership // returns the cluster membership that is reported to clients
 }
 
 // Server serves the Arakoon client protocol on a set of listeners. Each connection has a session
@@ -62,8 +62,10 @@ type Server struct {
 	period         atomic.Pointer[period] // the current reporting period of the statistics
 	stopReports    context.CancelFunc
 
-	slots         *guard.Admission // connection slots for regular clients
-	operatorSlots *guard.Admission // overflow slots, in which reads and updates are rejected
+	slots *guard.Admission // connection slots for regular clients
+	// operatorSlots holds extra connection slots for admin commands, which are used once the
+	// regular slots are full.
+	operatorSlots *guard.Admission
 	watcherSlots  *guard.Admission
 
 	loops     []*eventLoop // started by the first connection that supports the fast path
@@ -79,7 +81,7 @@ type Server struct {
 	endedCounters counters // accumulated counters of closed sessions
 	sums          singleflight.Group
 
-	drainMu sync.Mutex // held while discarding a large amount of input in linger
+	drainMu sync.Mutex // allows one closing connection at a time to discard a lot of input
 
 	listeners []net.Listener
 	wg        sync.WaitGroup
@@ -92,8 +94,8 @@ const acceptPause = 10 * time.Millisecond
 // Limits on the graceful shutdown of a connection.
 const (
 	lingerTime     = time.Second // time allowed for the client to read the last response
-	lingerBytes    = 64 << 10    // input that any closing connection may discard
-	maxLingerBytes = 64 << 20    // further input that one connection at a time may discard
+	lingerBytes    = 64 << 10    // bytes of unread input that any closing connection may discard
+	maxLingerBytes = 64 << 20    // additional bytes that one connection at a time may discard
 )
 
 // operatorSlots is the number of extra connections that are accepted when the connection limit has

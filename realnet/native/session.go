@@ -52,31 +52,35 @@ type session struct {
 	pipeline    connorder.Pipeline[*Call] // submitted updates whose responses have not been taken for writing
 	queued      int                       // number of updates in the pipeline or being written
 	queuedBytes int
-	writing     bool   // the writer is writing a batch of responses
-	ending      bool   // the final response has been written
-	dead        bool   // the socket is closed
-	parked      bool   // on the fast path (never set together with writing, ending or dead)
+	writing     bool // the writer is writing a batch of responses
+	ending      bool // the final response has been written
+	dead        bool // the socket is closed
+	// parked is true while an epoll event loop serves the session instead of its reader goroutine.
+	// It is never set together with writing, ending or dead.
+	parked      bool
 	hasWriter   bool   // the writer goroutine has been started
-	responseBuf []byte // reusable buffer for respondParked
+	responseBuf []byte // reusable buffer for update responses on the fast path
 }
 
 // readerState holds the fields of a session that are owned by its reader goroutine. While the
-// session is parked, the event loop owns them instead.
+// session is on the fast path, the epoll event loop owns them instead.
 type readerState struct {
-	buf           []byte // receive buffer
-	consumed      int    // buf[:consumed] has been processed
-	reserved      int    // bytes reserved in Server.requestBudget
-	scanner       wire.Scanner
-	batch         []*Call // updates that will be submitted together
-	batchBytes    int
-	largeCost     int            // estimated cost of a large update admitted by the fair queue, or 0
-	largeRead     bool           // the session holds a slot for decoding a large read
-	steps         int            // units of work done since the reader last yielded the processor
-	reads         []wire.Request // reads that will be served together
-	replies       []byte         // encoded responses for the reader to write (excludes submitted updates)
-	failure       error          // most recent error sent to the client, for the audit log
-	slowReadsLeft int            // socket reads remaining before the session may be parked again
-	fastRounds    int            // event loop iterations that served the session since it was parked
+	buf        []byte // receive buffer
+	consumed   int    // buf[:consumed] has been processed
+	reserved   int    // bytes reserved in Server.requestBudget
+	scanner    wire.Scanner
+	batch      []*Call // updates that will be submitted together
+	batchBytes int
+	largeCost  int            // estimated cost of a large update admitted by the fair queue, or 0
+	largeRead  bool           // the session holds a slot for decoding a large read
+	steps      int            // units of work done since the reader last yielded the processor
+	reads      []wire.Request // reads that will be served together
+	// replies buffers the encoded responses that the reader goroutine writes itself. These are all
+	// responses except those to submitted updates.
+	replies       []byte
+	failure       error // most recent error sent to the client, for the audit log
+	slowReadsLeft int   // socket reads remaining before the fast path is tried again
+	fastRounds    int   // event loop iterations that served the session since it entered the fast path
 }
 
 func newSession(v *Server, nc net.Conn) *session {
@@ -169,8 +173,9 @@ func (s *session) fail(code command.Code, message string) bool {
 	return false
 }
 
-// flushReplies writes the buffered responses in s.replies. It cannot interleave with the writer
-// goroutine, because responses are added to the buffer only after waitIdle has returned.
+// flushReplies writes the responses buffered in s.replies. This cannot interleave with the writer
+// goroutine, because responses are added to the buffer only after all earlier update responses have
+// been written.
 func (s *session) flushReplies() bool {
 	if len(s.replies) == 0 {
 		return true

@@ -64,7 +64,8 @@ func (s *session) admitWatcher(r *wire.Request) (*watcher, error) {
 	if !s.server.watcherSlots.Acquire(s.slot, s.nc.RemoteAddr(), s.kill) {
 		return nil, command.Errorf(command.CodeMaxConnections, "this node has reached its limit of %d watchers: try another node", s.server.cfg.Limits.Watchers)
 	}
-	// Stay busy permanently, so that a new connection from the same host cannot evict this watcher.
+	// Mark the connection as permanently busy, so that a new connection from the same host cannot
+	// evict this watcher.
 	s.slot.SetBusy()
 	return w, nil
 }
@@ -145,6 +146,6 @@ func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, fr
 	})
 }
 
-// decodedSize is the approximate ratio of the memory needed to buffer and decode a watch message to
-// its encoded size.
+// decodedSize estimates the memory needed to buffer and decode a watch message, as a multiple of
+// the message's encoded size.
 const decodedSize = 3

@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Sizes of watch messages, in bytes. Each watcher buffers one message at a time, and can always
-// send a small message without using the shared budget. Slow consumers that exhaust the budget
-// therefore reduce the message size for other watchers, but do not block their changes.
+// Sizes of watch messages, in bytes. Each watcher buffers one message at a time. A small message
+// does not use the shared memory budget. If slow consumers exhaust that budget, other watchers
+// therefore still receive their changes, only in smaller messages.
 const (
 	smallMessage     = 2 << 10
 	largeMessage     = 32 << 10
@@ -39,7 +39,7 @@ type watcher struct {
 	cursor       *changefeed.Watcher
 	subscription *changefeed.Subscription
 	entry        *list.Element // position in hub.watchers
-	doubts       uint64        // count of digest mismatches when the watch started
+	doubts       uint64        // digest mismatches with other replicas when the watch started
 	wake         chan struct{} // signalled when the watcher may have work to do
 	quota        quota         // resources held for the current message
 
@@ -55,8 +55,8 @@ func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, e
 	if len(prefix) > wire.MaxWatchPrefix {
 		return nil, command.Errorf(command.CodeBadInput, "a watch prefix must not exceed %d bytes", wire.MaxWatchPrefix)
 	}
-	// Check the lease before reading the freshness. If this node is the master, f.Last then covers
-	// every instance that was chosen before the request.
+	// Check the lease before reading the node's progress into f. If this node is the master, f.Last
+	// then covers every instance that was chosen before the request.
 	master := v.serving()
 	f := v.backend.Reads().Freshness()
 	w := &watcher{session: s, prefix: prefix, cursor: changefeed.NewWatcher(prefix, from, f.Cluster), doubts: f.Mismatches, wake: make(chan struct{}, 1)}
@@ -77,8 +77,9 @@ func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, e
 // revoked.
 func (w *watcher) check() error {
 	v := w.session.server
-	// Read the policy before the freshness. A store that has just been reset has no users and would
-	// permit everything, but the later freshness check detects the reset.
+	// Read the access policy before checking whether the state is still valid. A store that has
+	// just been reset has no users and would permit everything, but the later check detects the
+	// reset.
 	policy := v.backend.Policy()
 	switch f := v.backend.Reads().Freshness(); {
 	case v.cfg.Witness:

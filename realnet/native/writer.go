@@ -57,8 +57,8 @@ func (s *session) writeLoop() {
 func (s *session) popCompleted(batch []*Call) (_ []*Call, closes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// A parked session writes its responses directly, and those of a closed session are released by
-	// dropResponses.
+	// There is nothing to write for a session on the fast path, which writes its responses
+	// directly. The responses of a closed session are released by dropResponses.
 	if s.respondParkedLocked() || s.dead {
 		return batch, false
 	}
@@ -131,8 +131,9 @@ func (s *session) loadResult(c *Call) (r command.Result, taken int) {
 
 // finishWrite removes a batch from the session's queue after its responses have been written.
 //
-// The ending flag must be set in the same critical section. Otherwise the reader could observe an
-// empty queue and execute a request after a response that closes the connection.
+// If the batch closes the connection, finishWrite marks the session as ending in the same critical
+// section. Otherwise the reader could observe an empty queue and execute a request after the final
+// response.
 func (s *session) finishWrite(batch []*Call, closes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,8 +146,8 @@ func (s *session) finishWrite(batch []*Call, closes bool) {
 	if s.queued > 0 {
 		s.slot.SetBusy()
 	} else if s.receiving {
-		// The reader leaves the slot marked as busy if it starts waiting for input while updates
-		// are still queued.
+		// Mark the connection as idle here, because the reader does not do so if it starts waiting
+		// for input while updates are still queued.
 		s.slot.KeepIdle()
 	}
 	if s.readerWaits {

@@ -22,8 +22,8 @@ func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	return refusal
 }
 
-// setProven records that a connection has delivered a message addressed to this node's current
-// incarnation.
+// setProven marks an incoming connection as coming from a real cluster node. The evidence is a
+// message addressed to this node's incarnation, a random ID that outsiders do not know.
 func (p *Peer) setProven(in *incoming) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -21,7 +21,7 @@ type Config struct {
 	Nodes       Nodes  // ordered by peer index
 	LeasePeriod time.Duration
 	Dialer      certs.Dialer // used for outgoing connections only
-	Limits      guard.Limits // defaults must already be filled in
+	Limits      guard.Limits // resource limits, with defaults already filled in
 	Log         *slog.Logger
 }
 
@@ -78,7 +78,7 @@ func (n *Node) LogAddress() string {
 }
 
 // announcement returns the address that the node sends to its peers in the handshake. If no
-// messaging port is configured, it uses the port of listens.
+// messaging port is configured, it uses the port on which the node actually listens.
 func (n *Node) announcement(listens net.Addr) string {
 	a := address.Address{IPs: n.IPs, MessagingPort: n.MessagingPort}
 	if tcp, ok := listens.(*net.TCPAddr); ok && n.MessagingPort == 0 {

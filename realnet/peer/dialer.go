@@ -49,9 +49,9 @@ func (p *Peer) dialLoop(source route.Origin) {
 	}
 }
 
-// candidates returns the addresses from source that should be dialled now. A peer that is not
-// expected to be running, such as a removed node, is dialled only while it has an incoming
-// connection or there are messages to send to it.
+// candidates returns the addresses from source that should be dialled now. Some peers, such as
+// removed nodes, are not expected to be running. They are dialled only while they have an incoming
+// connection or there are messages to send to them.
 func (p *Peer) candidates(source route.Origin) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,8 +100,8 @@ func (p *Peer) dialFailed(addr string, err error) (linked bool) {
 		p.tlsError = e
 		p.tlsErrorAt = time.Now()
 	}
-	// Record that the voter was not found at this address, unless the refusal came from the voter's
-	// own disk, which shows that the address is correct.
+	// Record that the voter was not found at this address. The exception is a refusal from the
+	// voter itself, identified by its disk fingerprint, which shows that the address is correct.
 	if r == nil || !p.voter.IsZero() && r.disk != handshake.FingerprintOf(p.voter) {
 		p.routes.Miss(addr)
 	}
@@ -184,9 +184,9 @@ func (p *Peer) backOff(source route.Origin, d time.Duration) {
 	}
 }
 
-// dialNow interrupts the dial backoff because new information about the peer is available. It does
-// not affect unverified (route.Claimed) addresses. Otherwise an unauthenticated client could make
-// this node dial an arbitrary machine a hundred times per second.
+// dialNow interrupts the dial backoff because new information about the peer is available.
+// Addresses that were announced without proof keep their backoff. Otherwise an unauthenticated
+// client could make this node dial an arbitrary machine a hundred times per second.
 func (p *Peer) dialNow() {
 	for _, kick := range p.kicks[:route.Claimed] {
 		select {
@@ -274,8 +274,8 @@ func (p *Peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, 
 	return answer.Identity, err
 }
 
-// incarnation returns the peer's incarnation from the membership if the peer is a voter, and
-// otherwise the incarnation to which the last message was addressed.
+// incarnation returns the random ID of the peer's disk. For a voter, the ID comes from the
+// membership. For any other peer, it is the ID to which the last message was addressed.
 func (p *Peer) incarnation() core.Incarnation {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // passed to SetDirectory.
 type Directory struct {
 	Seats   []core.Peer
-	Cluster core.Incarnation // zero until this node has joined a cluster
+	Cluster core.Incarnation // random ID of the cluster, zero until this node has joined one
 	Retired []core.Incarnation
 }
 

@@ -10,19 +10,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
-// These limits apply to unproven connections. A connection is unproven until it delivers a message
-// addressed to this node's current incarnation, which outsiders do not know. Only nodes that have
-// not joined a cluster and the peers of a node with a replaced disk legitimately send other
-// messages first, and those messages are few and small.
+// These limits apply to unproven connections, which may come from outside the cluster. A connection
+// is proven once it delivers a message addressed to this node's incarnation, a random ID that
+// outsiders do not know. A legitimate peer sends other messages first only if it has not joined a
+// cluster or if this node's disk was replaced. Those messages are few and small.
 const (
 	unprovenFrame    = 64 << 10              // size in bytes of the largest frame that is decoded
 	unprovenMessages = 16                    // maximum number of messages delivered per frame
-	unprovenBurst    = 16                    // number of frames read before unprovenPause applies
+	unprovenBurst    = 16                    // number of frames that are read without a pause
 	unprovenPause    = 50 * time.Millisecond // pause after each frame beyond the initial burst
-	// unprovenDelay is the delay before each frame. The delays of all unproven connections are
-	// serialized, which limits their combined rate.
+	// unprovenDelay is the delay before each frame from a connection that has not been shown to
+	// come from a cluster node. The delays of all such connections are serialized, which limits
+	// their combined rate.
 	unprovenDelay = 2 * time.Millisecond
-	unprovenPiece = 1 << 20 // bytes of an oversized frame discarded per unprovenDelay
+	unprovenPiece = 1 << 20 // bytes of an oversized frame that are discarded after each delay
 )
 
 // duplicateAfter is how long two connections with the same node name must coexist before they are
@@ -56,17 +57,18 @@ func (in *incoming) recordMessage() {
 	}
 }
 
-// overlaps reports whether younger delivered its first message after this connection did, and more
-// than duplicateAfter ago.
+// overlaps reports whether this connection and younger have been in use at the same time for longer
+// than duplicateAfter. A connection is in use from its first message. The result is false unless
+// younger started after this connection.
 func (in *incoming) overlaps(younger *incoming) bool {
 	first := in.firstMessageAt.Load()
 	second := younger.firstMessageAt.Load()
 	return first != 0 && first < second && int64(time.Since(processStart))-second > int64(duplicateAfter)
 }
 
-// readUnproven reads from a connection until the next frame starts with a message addressed to this
-// node's current incarnation. Earlier frames are delivered subject to the limits for unproven
-// connections.
+// readUnproven reads from a connection that has not yet been shown to come from a cluster node,
+// subject to strict rate and size limits. It returns when the next frame starts with a message
+// addressed to this node's incarnation, a random ID that outsiders do not know.
 func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 	for n := 0; ; n++ {
 		size, to, err := fr.Addressee()

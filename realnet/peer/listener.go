@@ -53,8 +53,8 @@ func (t *Transport) accept(l net.Listener) {
 }
 
 // admit registers a new connection. It returns nil if no connection slot is available or the
-// transport is closed. A legitimate peer can get a slot even under load, because there are few
-// proven connections and all others can be evicted.
+// transport is closed. A legitimate peer can get a slot even under load, because few connections
+// have proved that they come from cluster nodes, and all others can be evicted.
 func (t *Transport) admit(conn net.Conn) *incoming {
 	in := &incoming{conn: conn, evicted: make(chan struct{}), slot: &guard.Slot{}}
 	admitted := t.slots.Acquire(in.slot, conn.RemoteAddr(), func() {
@@ -172,8 +172,8 @@ func (t *Transport) handleHello(in *incoming, h handshake.Hello) *rejection {
 	return t.writeHandshake(in, handshake.AppendWelcome(nil, version, reason), why)
 }
 
-// writeHandshake sends the handshake message b. It returns why if that is not nil, a new rejection
-// if the write failed, and nil otherwise.
+// writeHandshake sends the handshake message b and returns the reason for rejecting the connection,
+// if any. A non-nil argument why takes precedence over a failure of the write.
 func (t *Transport) writeHandshake(in *incoming, b []byte, why *rejection) *rejection {
 	if why != nil {
 		t.stats.refused.Add(1)
@@ -210,9 +210,9 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	return t.writeHandshake(in, handshake.AppendIntroduction(nil, own), why)
 }
 
-// requestSeat asks the Replica to add an unknown node of this cluster to the peer table, and
-// returns its Peer, or nil on failure. The node may have joined while this node was down, and may
-// be the only remaining node from which to catch up.
+// requestSeat asks the Replica to add an unknown node of this cluster to the peer table. It returns
+// the new Peer, or nil on failure. The unknown node may have joined while this node was down, and
+// may be the only one left from which to catch up.
 func (t *Transport) requestSeat(in *incoming, name string) *Peer {
 	if !t.waitTurn(in) {
 		return nil

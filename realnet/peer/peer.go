@@ -36,7 +36,7 @@ type Peer struct {
 	// and is nil otherwise.
 	outdated      atomic.Pointer[string]
 	expected      atomic.Bool // true if the peer should be running
-	failureLogged atomic.Bool // true if a failure was logged and the reconnect should be too
+	failureLogged atomic.Bool // a failure was logged, so the next reconnect must be logged too
 
 	writerMu     sync.Mutex   // held by the writer goroutine
 	loggedSource route.Origin // address source of the last link, guarded by writerMu
@@ -44,7 +44,7 @@ type Peer struct {
 	mu         sync.Mutex
 	routes     *route.Table
 	link       *link                  // current outgoing link, or nil
-	voter      core.Incarnation       // the peer's incarnation, or zero if it is not a voter
+	voter      core.Incarnation       // random ID of the peer's disk, or zero if it is not a voter
 	callers    map[*incoming]struct{} // incoming connections that use the peer's name
 	duplicate  duplicate
 	refusal    *Refusal
@@ -61,8 +61,8 @@ type Peer struct {
 // sendQueue holds the outgoing connection and the frames waiting to be written to it. It is guarded
 // by Peer.mu.
 type sendQueue struct {
-	// header is the most recent envelope that specified the peer's incarnation, with Msg set to
-	// nil. It is used to address probes.
+	// header is the address template for probe messages. It is a copy of the most recent envelope
+	// that specified the peer's incarnation (disk ID), with Msg set to nil.
 	header        core.Envelope
 	version       byte            // protocol version negotiated for conn
 	conn          net.Conn        // nil while disconnected, in which case messages are dropped
@@ -72,7 +72,7 @@ type sendQueue struct {
 	frameMessages int             // number of messages in the unfinished frame
 	spare         []byte          // previously written buffer, kept for reuse
 	writing       bool            // true while the writer is writing dequeued frames
-	signalled     bool            // true from signalling wake until the writer dequeues
+	signalled     bool            // the writer has been woken but has not dequeued yet
 }
 
 const keepPeerBuffer = 1 << 20 // capacity in bytes of the largest buffer kept for reuse
@@ -136,9 +136,10 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	}
 }
 
-// sendProbe sends a message addressed to the peer's incarnation, if that is known, as the first
-// message on a new connection. This makes the peer treat the connection as proven. The peer would
-// otherwise throttle the connection and might evict it.
+// sendProbe sends the first message on a new connection, to prove that this node belongs to the
+// cluster. The proof is that the message is addressed to the peer's incarnation, a random ID that
+// outsiders do not know. Without it, the peer would throttle the connection and might evict it.
+// Nothing is sent if the incarnation is unknown.
 func (p *Peer) sendProbe() {
 	p.mu.Lock()
 	e := p.header
@@ -262,7 +263,7 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 	p.conn = conn
 	p.version = version
 	p.writing = false
-	if tc, ok := conn.(*net.TCPConn); ok { // guard.Socket would unwrap TLS and bypass encryption
+	if tc, ok := conn.(*net.TCPConn); ok { // avoid guard.Socket, which would bypass TLS encryption
 		p.raw, _ = tc.SyscallConn() // on error, all writes go through the writer goroutine
 	}
 }

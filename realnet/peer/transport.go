@@ -32,17 +32,19 @@ const (
 type Transport struct {
 	cfg         *Config
 	self        core.Seat
-	incarnation core.Incarnation // incarnation of this node's log directory
+	incarnation core.Incarnation // random ID of this node's log directory
 	identity    handshake.Identity
-	deliver     func(from string, envs []core.Envelope, size int) bool // see NewTransport
-	meet        func(name string) (done <-chan struct{})               // see NewTransport
-	log         *slog.Logger
-	warnings    *guard.Warnings
-	resolver    *address.Resolver
+	// deliver passes received messages to the node. It returns false once the node has stopped.
+	deliver func(from string, envs []core.Envelope, size int) bool
+	// meet requests a peer table entry for an unknown node name.
+	meet     func(name string) (done <-chan struct{})
+	log      *slog.Logger
+	warnings *guard.Warnings
+	resolver *address.Resolver
 
 	version   clusterVersion
 	table     atomic.Pointer[peerTable]
-	newcomers Nodes // see SetNewcomers
+	newcomers Nodes // nodes added to the configuration file after startup
 	ctx       context.Context
 	cancel    context.CancelFunc
 	listeners []net.Listener
@@ -50,7 +52,7 @@ type Transport struct {
 	stats     transportStats
 
 	slots       *guard.Admission // limits the number of incoming connections
-	unprovenSem chan struct{}    // serializes the delays of unproven connections
+	unprovenSem chan struct{}    // rate-limits connections not yet proven to be from cluster nodes
 
 	mu       sync.Mutex
 	incoming map[*incoming]struct{} // all open incoming connections

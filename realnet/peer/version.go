@@ -12,7 +12,9 @@ import (
 // clusterVersion tracks the cluster's protocol version as known to this node. Peers that support
 // only older versions are refused, because they could not decode the log.
 type clusterVersion struct {
-	current atomic.Pointer[core.NewerError] // nil while the cluster is at version 1
+	// current holds the cluster's protocol version and the instance at which it took effect. It is
+	// nil while the cluster is at version 1.
+	current atomic.Pointer[core.NewerError]
 }
 
 // advance records the cluster's protocol version. The recorded version never decreases.

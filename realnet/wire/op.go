@@ -2,9 +2,9 @@ package wire
 
 import "fmt"
 
-// Magic is the magic number in the prologue and in every command word. The prologue must contain
-// exactly this value. A command word only needs to have all of its bits set, as in the OCaml
-// Arakoon.
+// Magic is the magic number in the connection prologue and in the first word of every command. The
+// prologue must contain exactly this value. As in the OCaml Arakoon, a command word is valid as
+// long as every bit of Magic is set in it.
 const Magic uint32 = 0xb1ff0000
 
 // Version is the version number sent in the prologue. No other version of the client protocol
@@ -67,11 +67,11 @@ const (
 	OpLastEntries3           Op = 0x46
 
 	OpBackup        Op = 0x5f // like GET_DB, but also allowed on the master
-	OpChangeUser    Op = 0x60 // see users.go
+	OpChangeUser    Op = 0x60 // changes a user or its roles
 	OpListUsers     Op = 0x61
-	OpEnableFeature Op = 0x62 // see features.go
+	OpEnableFeature Op = 0x62 // enables an optional cluster feature
 	OpListFeatures  Op = 0x63
-	OpWatch         Op = 0x68 // see watch.go
+	OpWatch         Op = 0x68 // streams the changes under a prefix
 
 	// OpEnd is one more than the highest opcode.
 	OpEnd = OpWatch + 1
@@ -102,11 +102,11 @@ type field uint8
 
 const (
 	fieldString      field = iota
-	fieldOption            // option<string>
-	fieldBool              // 00 or 01
-	fieldInt32             // i32
-	fieldConsistency       // 00, 01, or 02 followed by a stamp
-	fieldStrings           // list<string>
+	fieldOption            // an optional string
+	fieldBool              // one byte, 0 or 1
+	fieldInt32             // a 32-bit integer
+	fieldConsistency       // one byte (0, 1 or 2), where 2 is followed by a log index
+	fieldStrings           // a list of strings
 )
 
 // layout describes the wire format of a command and how malformed input is handled.

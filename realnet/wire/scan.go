@@ -67,7 +67,8 @@ func (s *Scanner) Scan(buf []byte) (int, error) {
 // Need returns a lower bound on the size of the incomplete command, in bytes.
 func (s *Scanner) Need() int { return s.need }
 
-// EOF returns the error for a stream that ended after pending bytes of an incomplete command.
+// EOF returns the error for a stream that ended in the middle of a command. pending is the number
+// of bytes of that command that were received.
 func (s *Scanner) EOF(pending int) *ProtocolError {
 	e := &ProtocolError{Reason: "the client disconnected"}
 	if pending >= 4 && s.layout != nil && s.layout.reportsMalformed {

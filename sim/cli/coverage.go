@@ -52,8 +52,8 @@ func (h *fuzzer) runCoverage(cmd *cobra.Command) error {
 	return signalled(ctx)
 }
 
-// printCoverage prints how often each fault class was injected and how many seeds reached each
-// coverage mark, both as totals and per 1,000 seeds.
+// printCoverage prints how often each class of fault was injected, and how many seeds reached each
+// situation that is tracked for coverage. It prints totals and rates per 1,000 seeds.
 func (h *fuzzer) printCoverage(out io.Writer) {
 	per := func(n uint64) float64 { return float64(n) * 1000 / float64(max(h.seeds, 1)) }
 	fmt.Fprintf(out, "%-20s %-9s %10s %12s  %s\n", "fault class", "family", "injected", "per 1,000", "description and purpose")

@@ -24,7 +24,7 @@ const maxDetailed = 3
 // artifacts describes the files that were written to explain a failure.
 type artifacts struct {
 	page, schedule string // file paths, empty if not written
-	whole          bool   // shrinking failed to make the run much smaller
+	whole          bool   // true if shrinking did not make the run much smaller
 	missing        error  // error that prevented writing the files
 	faults, events uint64 // size of the run in the files
 }
@@ -57,9 +57,10 @@ func (h *fuzzer) explain(ctx context.Context, logLine func(string)) {
 	}
 }
 
-// writeArtifacts runs the shrink and show commands to write the schedule and the page for f into
-// dir. They run as subprocesses because a shrunk candidate may hang or exhaust memory even if the
-// original run did not. If they do not reproduce the failure, the result names no files.
+// writeArtifacts writes a shrunk schedule and an HTML page for the failure into dir. It runs the
+// shrink and show commands as subprocesses, because a shrunk run may hang or exhaust memory even if
+// the original did not. If the commands do not reproduce the failure, the paths in the result are
+// empty.
 func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int) (k artifacts) {
 	k.missing = os.MkdirAll(dir, 0o755)
 	if k.missing != nil {

@@ -72,9 +72,9 @@ Bounds, as name=number pairs separated by commas:
 	return cmd
 }
 
-// run explores the state space and prints the result. It exits with status 10 if a check fails. It
-// exits with status 13 if a limit ended the search early, or if the bounds replace a voter but the
-// new voters never chose an entry.
+// run explores the state space and prints the result. It exits with status 10 if a check fails, and
+// with status 13 if the search is inconclusive. That is the case if a limit ended the search early,
+// or if a voter replacement was to be explored but the new voters never chose an entry.
 func (x *exploration) run(cmd *cobra.Command) error {
 	b, err := explore.ParseBounds(explore.DefaultBounds(), x.bounds)
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 // coverBounds are the default bounds for --cover. They correspond to a spec model with two ballots.
 const coverBounds = "ballots=2,standers=2,crashes=0,slow=0"
 
-// neverTaken explains, for each spec action, why the implementation omits some of the model's
-// transitions. Every model state that the implementation does not reach is only reachable through
-// such a transition.
-var neverTaken = map[string]string{ // never iterated
+// neverTaken maps an action of the spec to the reason why the implementation omits some of that
+// action's transitions. These omissions account for all model states that the implementation does
+// not reach.
+var neverTaken = map[string]string{ // only used for lookups
 	"StartElection": "the implementation runs a pre-vote first, which a majority would reject",
 	"Promise":       "a voter with a higher commit index than the candidate reports that instead of promising",
 	"BecomeMaster":  "the implementation uses the first majority of promises, while the model allows any majority",
@@ -27,9 +27,9 @@ var neverTaken = map[string]string{ // never iterated
 }
 
 // runCover prints the share of a spec model's states and transitions that the implementation
-// reaches, and classifies the missing transitions by action. It exits with status 10 if a check
-// fails or the implementation does something that the model does not allow, and with status 13 if a
-// limit ended the search early.
+// reaches, and groups the missing transitions by action. It exits with status 10 if a check fails
+// or the implementation takes a step that the model forbids. It exits with status 13 if a limit
+// ended the search early.
 func (x *exploration) runCover() error {
 	m := spec.Find(x.cover)
 	if m == nil || m.Config.MaxCrash > 0 || m.Config.MaxRound > 0 {

@@ -24,8 +24,9 @@ const flippedBits = 16
 
 const flippedStore = "flipped.db"
 
-// firstPage is the first page of the tree. It is preceded by two meta pages and by a page that
-// records the last completed sync. Only the first syncRecordBytes bytes of that page are used.
+// firstPage is the number of the first tree page in a store file. The pages before it are two meta
+// pages and a page that records the last completed sync. syncRecordBytes is the size of that
+// record.
 const (
 	firstPage       = 3
 	syncRecordBytes = 20

@@ -30,14 +30,16 @@ type fuzzer struct {
 	files      reportFiles
 	out        string // directory for failure artifacts, or "" to write none
 
-	mu      sync.Mutex
-	queue   *seedQueue
-	start   time.Time
-	taken   uint64
-	pending []uint64 // the current seed and its focused runs, if not yet handed out
-	rerun   bool     // whether the runs in pending are executed twice
-	closed  bool     // true once no more seeds may be handed out
-	err     error    // first error in the fuzzer itself, as opposed to a failed seed
+	mu    sync.Mutex
+	queue *seedQueue
+	start time.Time
+	taken uint64
+	// pending holds the seeds to hand to workers next: a seed from the queue, and the seeds derived
+	// from it for short runs with a single kind of fault.
+	pending []uint64
+	rerun   bool  // whether the runs in pending are executed twice
+	closed  bool  // true once no more seeds may be handed out
+	err     error // first error in the fuzzer itself, as opposed to a failed seed
 	tally
 	onFailure func(*failedSeed) // if not nil, called as soon as a seed fails
 }

@@ -20,8 +20,10 @@ import (
 // bug describes a bug that can be injected. It has the same fields as core.BugInfo, which exists
 // only in binaries built with the mutants tag.
 type bug struct {
-	Name   string // name for the --inject flag
-	Run    string // run that detects the bug, in the format that command parses
+	Name string // name for the --inject flag
+	// Run specifies the simulation or test that detects the bug. The command method converts it to
+	// command-line arguments.
+	Run    string
 	Checks string // comma-separated checks that must fail, or "" for any check
 	Leaves string // description of the behaviour that the bug removes
 }
@@ -47,7 +49,7 @@ func (b *bug) command() []string {
 // listed in the bug table detects it.
 type mutants struct {
 	jobs     int
-	seek     int    // number of seeds to try for an undetected bug
+	seek     int    // number of seeds to search if a bug is not detected
 	table    string // path of the bug table, which --seek updates
 	out      io.Writer
 	mu       sync.Mutex // guards out, detected and the table file
@@ -115,8 +117,9 @@ func choose(all []bug, names []string) ([]bug, error) {
 	return slices.DeleteFunc(all, func(b bug) bool { return len(names) > 0 && !slices.Contains(names, b.Name) }), nil
 }
 
-// verify executes the run listed for b and prints whether it detects the bug. If it does not,
-// verify searches up to m.seek seeds for a replacement and writes it to the bug table.
+// verify executes the run that the bug table lists for b, and prints whether the bug is detected.
+// If it is not, verify searches up to m.seek seeds for a run that detects the bug, and writes that
+// run to the table.
 func (m *mutants) verify(ctx context.Context, b bug) error {
 	start := time.Now()
 	fired, err := b.run(ctx, b.Name)
@@ -144,8 +147,8 @@ func (m *mutants) verify(ctx context.Context, b bug) error {
 	return err
 }
 
-// detectedBy reports whether fired is not empty and contains every check that the bug is expected
-// to fail.
+// detectedBy reports whether the failed checks in fired count as detecting the bug. At least one
+// check must have failed, and all checks in b.Checks must be among them.
 func (b *bug) detectedBy(fired []string) bool {
 	for _, check := range strings.FieldsFunc(b.Checks, func(r rune) bool { return r == ',' }) {
 		if !slices.Contains(fired, check) {
@@ -160,8 +163,8 @@ const mutantTimeout = 3 * time.Minute
 
 var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
 
-// run executes the run listed for b in a subprocess, with the bugs named by inject enabled. It
-// returns the names of the checks that failed.
+// run executes the simulation or test that should detect b in a subprocess, with the bugs named by
+// inject enabled. It returns the names of the checks that failed.
 func (b *bug) run(ctx context.Context, inject string) (fired []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, mutantTimeout)
 	defer cancel()
@@ -201,8 +204,9 @@ func failedTests(ctx context.Context, name, pkg, inject string) []string {
 	return nil
 }
 
-// passedControl runs a negative control of an end-to-end suite, and returns "e2e" if it passes.
-// A control injects its bug itself, and passes only if that bug is detected.
+// passedControl runs the named negative control of an end-to-end suite, and returns ["e2e"] if it
+// passes. A negative control is a test that injects a bug itself and passes only if the bug is
+// detected.
 func passedControl(ctx context.Context, name, suite string) []string {
 	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "e2e", "-short", "-v", "-run", "^"+name+"$", "./cmd/arakoon/e2e/"+suite)
 	out, err := cmd.Output()

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// seekSeed searches seeds 1 to m.seek for a run that detects b. It returns the run in the format of
-// the bug table along with all checks that failed, or "" if there is no such run. Seeds that also
-// fail without the bug are skipped.
+// seekSeed searches seeds 1 to m.seek for a run that detects the bug b, skipping seeds that also
+// fail without the bug. It returns the run, in the format of the bug table, and the checks that
+// failed. The run is "" if no seed detects the bug.
 func (m *mutants) seekSeed(ctx context.Context, b bug) (run string, fired []string) {
 	for seed := 1; seed <= m.seek && ctx.Err() == nil; seed++ {
 		b.Run = fmt.Sprintf("seed %d", seed)

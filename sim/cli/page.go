@@ -28,8 +28,8 @@ func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, e
 	for i, words := range rec.Words() {
 		data.Decisions = append(data.Decisions, page.Decision{At: rec.Decisions[i].Time, Text: words})
 	}
-	// history stays empty if Porcupine finds a valid order, in which case the history was rejected
-	// for another reason.
+	// Visualize the client history. The output stays empty if the Porcupine checker finds the
+	// history linearizable, which means that the check failed for another reason.
 	var history strings.Builder
 	if r.Failure != nil && r.Failure.Check == "linearizable" {
 		var err error

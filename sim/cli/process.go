@@ -69,8 +69,8 @@ func startWorker(args ...string) (*worker, error) {
 }
 
 // run sends a seed to the worker and waits for the result. If the worker dies or hangs, the result
-// is a failure of checkDied or checkHung. usable is false in that case and after any error,
-// including cancellation of ctx, and the worker must then be discarded.
+// is a failure named checkDied or checkHung. If usable is false, the caller must discard the
+// worker. This happens after such a failure and after any error, including cancellation of ctx.
 func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *seedResult, usable bool, err error) {
 	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() }) // the process may have exited already
 	defer stop()

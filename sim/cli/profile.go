@@ -13,19 +13,22 @@ type profile struct {
 	name        string
 	description string
 	duration    time.Duration
-	// Seeds 1 to fixed run first. They are the same for every commit, so a new failure among them
-	// was caused by the commit. Seeds from a random starting point follow.
+	// fixed is the number of seeds, starting at 1, that run before the randomly chosen seeds. They
+	// are the same for every commit, so a new failure among them was caused by the commit.
 	fixed      uint64
 	rerunEvery uint64 // one in this many seeds is run twice (at most 100)
 	// stretch multiplies the length of each run. Short runs mostly exercise first boot, while long
 	// runs find bugs that need several events to coincide.
 	stretch int
 	limit   time.Duration // CPU time per seed after which a worker counts as hung
-	// targetsFrom is the number of seeds from which coverage targets are enforced. With fewer
-	// seeds, a target could be missed by chance.
+	// targetsFrom is the minimum number of seeds that must have run before coverage targets are
+	// enforced. With fewer seeds, a target could be missed by chance.
 	targetsFrom uint64
-	classes     uint64 // number of seeds from which every fault class must have occurred
-	// marks enables the targets for coverage marks, whose expected rates assume long runs.
+	// classes is the number of seeds after which every class of fault must have been injected at
+	// least once.
+	classes uint64
+	// marks is true if each situation that is tracked for coverage must occur at its expected rate.
+	// These rates assume long runs.
 	marks  bool
 	events uint64 // minimum median number of events per seed
 }
@@ -57,7 +60,8 @@ func profileNames() string {
 }
 
 // optionsOf returns the options for a seed under this profile, with the user's overrides in changes
-// applied. Runs are lengthened by the profile's stretch factor, except for focused runs.
+// applied. It multiplies the length of the run by p.stretch, unless the seed selects a short run
+// with a single kind of fault.
 func (p *profile) optionsOf(seed uint64, changes string) (config.Options, error) {
 	o := config.Swarm(seed)
 	if !config.IsFocused(seed) {

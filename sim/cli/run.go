@@ -119,7 +119,9 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 		for i := range r.Also {
 			printFailure(out, run, &r.Also[i])
 		}
-		whole := name // arguments that also reproduce the failures after the first
+		// Add --go-on to the arguments if it was set, so that the suggested commands reproduce all
+		// failures and not only the first.
+		whole := name
 		if on, _ := cmd.Flags().GetBool("go-on"); on {
 			whole += " --go-on"
 		}

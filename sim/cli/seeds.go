@@ -7,13 +7,13 @@ import (
 	"math"
 )
 
-// A seedQueue generates the seeds for the fuzz command: first the fixed seeds, then consecutive
-// seeds from a starting point. It yields only the seeds of shard i of n, which are those equal to i
-// modulo n. Shards are therefore disjoint regardless of their starting points, and together they
-// run each fixed seed once.
+// A seedQueue generates the seeds for the fuzz command: first a fixed range starting at 1, then
+// consecutive seeds from a starting point. The work can be split into n shards, where shard i
+// yields only the seeds that equal i modulo n. Shards are therefore disjoint regardless of their
+// starting points, and together they run each fixed seed once.
 type seedQueue struct {
-	fixed     uint64 // seeds 1 to fixed are generated first
-	from      uint64 // starting point after the fixed seeds
+	fixed     uint64 // length of the initial range of seeds, which starts at 1
+	from      uint64 // first seed to generate after the initial range
 	i, n      uint64
 	left      uint64
 	next      uint64 // next seed, or 0 before the first call to take

@@ -93,8 +93,8 @@ func (s *source) injectRecorded(cmd *cobra.Command) error {
 		if err := injectBugs(s.rec.Inject); err != nil {
 			return err
 		}
-		// Set the flag's value so that reports and recordings name the bugs. The flag is not marked
-		// as changed, because the user did not pass it.
+		// Set the flag's value so that reports and recordings list the injected bugs. The flag is
+		// not marked as changed, because the user did not pass it.
 		return cmd.Flag("inject").Value.Set(s.rec.Inject)
 	}
 }

@@ -54,7 +54,8 @@ type summary struct {
 	Failures    []outcome         `json:"failures"`
 }
 
-// medians holds per-seed medians. Focused runs are excluded.
+// medians holds the medians of per-run statistics. Short runs with a single kind of fault are
+// excluded.
 type medians struct {
 	Events    uint64 `json:"events"`
 	Elections uint64 `json:"elections"`
@@ -142,9 +143,9 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	h.printFailures(out)
 }
 
-// printMembers prints how often disk losses and membership changes occurred, including in focused
-// runs. They are reported separately because the fault budget allows them only occasionally, and a
-// passing result is no evidence about faults that never occurred.
+// printMembers prints how often disk losses and membership changes occurred across all runs. These
+// faults are rare, because they are only injected when the cluster can tolerate them. The counts
+// show whether a passing result has tested them at all.
 func (h *fuzzer) printMembers(out io.Writer) {
 	fmt.Fprint(out, "disks and members:")
 	for _, f := range config.MemberFaults {

@@ -9,8 +9,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// sweep starts jobs goroutines that each call one until it returns false, and waits for them.
-// Meanwhile it periodically prints the result of progress to standard error.
+// sweep starts the given number of goroutines and waits for them to finish. Each goroutine calls
+// the function one repeatedly until it returns false. Meanwhile, sweep periodically prints the
+// result of progress to standard error.
 func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string) {
 	defer debug.SetGCPercent(debug.SetGCPercent(workerGC))
 	start := time.Now()
@@ -25,8 +26,8 @@ func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string
 // progressEvery is the interval between progress lines of long-running commands.
 const progressEvery = 10 * time.Second
 
-// runParallel runs work in jobs goroutines and calls report periodically until all of them have
-// returned.
+// runParallel calls work in the given number of goroutines, and calls report periodically until all
+// of them have returned.
 func runParallel(jobs int, work, report func()) {
 	var workers sync.WaitGroup
 	for range jobs {

@@ -12,16 +12,19 @@ import (
 
 // tally accumulates the results of all seeds that the fuzzer has run.
 type tally struct {
-	seeds         uint64
-	focused       uint64 // focused runs, which do not count toward coverage targets
+	seeds uint64
+	// focused is the number of short runs with a single kind of fault. They do not count toward
+	// coverage targets.
+	focused       uint64
 	twice         uint64
 	stats         cluster.Stats
 	faults        config.FaultCounts
 	focusedFaults config.FaultCounts
-	marks         cluster.MarkCounts // number of seeds that reached each mark
-	virtual       int64              // total simulated time in nanoseconds
-	busy          time.Duration      // total CPU time that the workers spent on seeds
-	failed        []failedSeed
+	// marks counts, for each situation that is tracked for coverage, the seeds that reached it.
+	marks   cluster.MarkCounts
+	virtual int64         // total simulated time in nanoseconds
+	busy    time.Duration // total CPU time that the workers spent on seeds
+	failed  []failedSeed
 
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
@@ -93,7 +96,8 @@ func (t *tally) misses(p *profile) []string {
 	return all
 }
 
-// rareMarks describes the coverage marks that fewer seeds reached than required.
+// rareMarks returns a description of each situation that too few seeds reached to meet its coverage
+// target.
 func (t *tally) rareMarks() []string {
 	var all []string
 	for _, m := range cluster.Marks() {

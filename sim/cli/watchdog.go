@@ -16,8 +16,9 @@ type watchdog struct {
 	done chan struct{}
 }
 
-// The watchdog polls pollsPerLimit times per time limit. A process that is blocked and uses no CPU
-// time is killed after wallClockFactor times the limit.
+// pollsPerLimit is the number of times that the watchdog polls a process during one time limit. A
+// blocked process uses no CPU time, so it is killed once the elapsed time exceeds the limit by a
+// factor of wallClockFactor.
 const (
 	pollsPerLimit   = 4
 	wallClockFactor = 10

@@ -41,8 +41,8 @@ type Cluster struct {
 	progress    atomic.Int64 // virtual time of the latest loop iteration
 	bubble      atomic.Int64
 	ended       atomic.Bool   // set when the seed has finished
-	abortReason chan string   // carries the reason for abandoning the seed
-	never       chan struct{} // blocks its receivers forever
+	abortReason chan string   // tells the supervisor why the seed must be aborted
+	never       chan struct{} // never sent on, so a receive blocks forever
 
 	// mu guards the fields below and all connections. It is never held while blocking.
 	mu sync.Mutex

@@ -15,7 +15,9 @@ type conn struct {
 	*link
 	peer *conn
 
-	written  []byte    // written at the current instant, to be sent as one segment
+	// written holds the bytes written at the current virtual time. They will be sent as one
+	// segment.
+	written  []byte
 	flushing bool      // whether a flush has been scheduled
 	inFlight []segment // segments in flight to the peer, oldest first
 	unread   int       // number of bytes written but not yet read by the peer

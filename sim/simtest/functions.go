@@ -7,9 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// recording wraps user functions so that their writes and results are also written to the hash
-// effects. Comparing this hash between nodes detects a nondeterministic function immediately,
-// whereas the stores could diverge for a long time before anything else noticed.
+// recording wraps user functions so that their writes and results are also added to the given hash.
+// Comparing this hash between nodes detects a nondeterministic function immediately. Without it,
+// diverged stores could go unnoticed for a long time.
 func recording(functions command.Functions, effects hash.Hash) command.Functions {
 	all := command.Functions{}
 	for name, function := range functions { // iteration order does not matter

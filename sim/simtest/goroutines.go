@@ -50,7 +50,8 @@ func parseGoroutines(dump []byte) (all goroutines) {
 	return all
 }
 
-// self returns the ID and bubble of the calling goroutine. The frames of the result are not usable.
+// self returns the goroutine ID and the synctest bubble of the caller. The stack frames in the
+// result are incomplete and must not be used.
 func self() goroutine {
 	header := make([]byte, 100)
 	return parseGoroutines(header[:runtime.Stack(header, false)])[0]
@@ -134,8 +135,9 @@ func (gs goroutines) String() string {
 	return strings.Join(places[:min(len(places), most)], "")
 }
 
-// explainBlocked returns the failure message for a bubble in which the goroutines in holding are
-// blocked on a socket, a mutex or an external channel, and so prevent virtual time from advancing.
+// explainBlocked returns the failure message for a test in which virtual time cannot advance.
+// holding lists the goroutines that cause this by blocking on a socket, a mutex or a channel from
+// outside the synctest bubble.
 func explainBlocked(holding, all goroutines) string {
 	waitsFor := func(what string) bool {
 		return slices.ContainsFunc(holding, func(g goroutine) bool { return strings.Contains(g.state, what) })

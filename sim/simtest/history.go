@@ -20,8 +20,8 @@ import (
 type history struct {
 	requests []*request
 	chosen   []core.Value // chosen[i-1] is the value chosen for instance i
-	// lastResponded is the log instance of the update whose response was most recently passed to a
-	// protocol server.
+	// lastResponded is the log instance of the most recent update for which a replica passed a
+	// response to its protocol server.
 	lastResponded core.Instance
 	verdict       model.Report // result of the linearizability check, or zero before it has run
 }
@@ -34,7 +34,7 @@ type request struct {
 	op       model.Op
 	command  wire.Op
 	node     *node
-	position int    // index among the requests sent in the same segment
+	position int    // index among the requests that the client sent together
 	digest   uint64 // hash of the encoded request
 }
 
@@ -69,13 +69,14 @@ type tap struct {
 // only the speed of the check, not its result.
 type write struct {
 	unread int
-	// update is the instance of the update that the node responded to most recently, and applied is
-	// the last instance that is visible to its reads.
+	// update is the log instance of the last update that the node responded to. applied is the last
+	// instance that is visible to reads on the node.
 	update, applied core.Instance
 }
 
-// sent decodes and records the bytes b written by the client. Of the requests that b completes, it
-// returns the first update, or the first read if there is no update, or nil if there is neither.
+// sent decodes and records the bytes b that the client has written. It returns the first update
+// among the newly decoded requests. If there is no update, it returns the first read, or nil if
+// there is no read either.
 func (t *tap) sent(now int64, b []byte) (first *request) {
 	t.requests = append(t.requests, b...)
 	if n, err := wire.ReadPrologue(t.requests, oracle.ClusterID); !t.sawPrologue && err == nil {
@@ -139,8 +140,9 @@ func (t *tap) received(now int64, b []byte) {
 	}
 }
 
-// noteInstance consumes the write records for a response of size bytes. It assigns the log position
-// from the first of those records to the oldest pending request.
+// noteInstance sets the log position of the oldest pending request, whose response of size bytes
+// has arrived. The position is taken from the entry in t.writes for the start of the response. The
+// entries that the response covers are then removed.
 func (t *tap) noteInstance(size int) {
 	if len(t.writes) == 0 {
 		return // the node sent this response before it received the request
@@ -212,7 +214,7 @@ func (h *history) unacknowledgedExecutions() map[string]int {
 }
 
 // checkLinearizable returns the empty string if the history is linearizable. Otherwise it returns a
-// message that describes the violation, or that reports that the check exceeded its search limit.
+// description of the violation, or a message that the check exceeded its search limit.
 func (h *history) checkLinearizable(functions command.Functions) string {
 	var ops []model.Op
 	for _, r := range h.requests {

@@ -28,9 +28,9 @@ const (
 	AllFaults = Connections<<1 - 1
 )
 
-// injector holds the state for injecting random faults. Some faults are triggered by a timer.
-// Others are triggered by a request in flight, because faults matter most at that point, and
-// because a program that runs for only a millisecond would never encounter a timed fault.
+// injector holds the state for injecting random faults. Some faults are triggered by a timer, and
+// others by a request in flight. Faults matter most during a request, and a program that runs for
+// only a millisecond would never encounter a timed fault.
 type injector struct {
 	random       *choice.Stream
 	kinds        Faults

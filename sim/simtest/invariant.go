@@ -77,8 +77,9 @@ func (c *Cluster) chosen(v core.Value) {
 	c.wake(func() { c.checkAlways(checks, s) })
 }
 
-// checkAlways runs the Always checks and waits for the result. It is called on the event loop's
-// goroutine, which must not let virtual time advance, so it abandons the seed if a check blocks.
+// checkAlways runs the checks registered with [Cluster.Always] and waits for the result. It runs on
+// the event loop and must not let virtual time advance. If a check blocks, the seed is therefore
+// aborted.
 func (c *Cluster) checkAlways(checks []func(State) error, s State) {
 	late := time.NewTimer(1)
 	defer late.Stop()

@@ -16,7 +16,7 @@ import (
 // it wakes them one at a time. As a result, the simulation does not depend on the Go scheduler.
 type loop struct {
 	began   time.Time     // virtual time at which the simulation started
-	poke    chan struct{} // signals that posts or actions is not empty
+	poke    chan struct{} // signals that work has been queued for the simulator
 	stopped chan struct{} // closed when the loop has exited
 	// posts holds work that clients and servers have queued for the simulator. The order of the
 	// entries depends on the Go scheduler, so it must not affect the result.
@@ -118,7 +118,8 @@ func (c *Cluster) step() (wake func(), idle time.Duration) {
 		c.advance()
 	}
 	if len(c.wakes) == 0 {
-		next, _ := c.world.Next() // never empty, because the Config.Timeout event is pending
+		// There is always a next event, because the event for Config.Timeout is pending.
+		next, _ := c.world.Next()
 		return nil, time.Duration(next - c.world.Now)
 	}
 	wake = c.wakes[0]
@@ -126,7 +127,8 @@ func (c *Cluster) step() (wake func(), idle time.Duration) {
 	return wake, 0
 }
 
-// takeRequests runs the posts and actions that goroutines have queued for the current instant.
+// takeRequests runs the functions that other goroutines have queued for the event loop at the
+// current virtual time.
 func (c *Cluster) takeRequests() {
 	c.world.Now = c.now()
 	posts := c.posts
@@ -155,8 +157,8 @@ func (c *Cluster) advance() {
 	c.syncProcesses()
 }
 
-// abandonFromWorld schedules a call of abandon. It is for simulator callbacks, which hold the mutex
-// and must not block.
+// abandonFromWorld aborts the seed asynchronously with the given reason. Simulator callbacks use it
+// instead of abandon, because they hold the mutex and must not block.
 func (c *Cluster) abandonFromWorld(reason string) { c.wake(func() { c.abandon(reason) }) }
 
 // stop shuts down the protocol servers of all nodes and makes the event loop exit.

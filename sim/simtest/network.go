@@ -30,8 +30,8 @@ type link struct {
 	process          *process
 	atClient, atNode *conn
 	tap              tap
-	// name identifies the link by the time and hash of its first segment. Unlike the order in which
-	// connections are dialed, these are the same in every run of a seed.
+	// name identifies the link by the time and hash of the first bytes sent on it. Unlike the order
+	// in which connections are dialed, these are the same in every run of a seed.
 	name   string
 	broken bool
 
@@ -45,9 +45,9 @@ type segment struct {
 	at    int64 // earliest delivery time
 	bytes []byte
 	last  bool // whether the sender closed the connection after this segment
-	// request is the request in this segment that may trigger a fault: the first update, or
-	// otherwise the first read. It is nil if there is no such request or the decision has already
-	// been made.
+	// request is the client request in this segment that may trigger a random fault. It is the
+	// first update, or the first read if there is no update. It is nil if there is neither, or if
+	// the injector has already considered the request.
 	request *request
 }
 
@@ -87,8 +87,9 @@ func (c *Cluster) dial(ctx context.Context, k *clientHost, address string) (net.
 	}
 }
 
-// connect completes a dial by sending the client's end of a new connection on dialed, or nil if the
-// node's process is down. While the node is unreachable, connect retries until ctx is done.
+// connect completes a dial. It sends the client's end of a new connection on the channel dialed, or
+// sends nil if the node's process is down. While the node is unreachable, connect retries until ctx
+// is done.
 func (c *Cluster) connect(ctx context.Context, k *clientHost, n *node, dialed chan<- *conn) {
 	switch p := n.process; {
 	case ctx.Err() != nil:

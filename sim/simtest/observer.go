@@ -15,8 +15,12 @@ import (
 type observer struct {
 	c         *Cluster
 	elections int
-	effects   hash.Hash64 // hash of the user function effects in the instance being applied
-	outcomes  []uint64    // outcomes[i-1] is the hash of instance i on the first node to apply it
+	// effects is a hash of the writes and results of the user functions in the log entry being
+	// applied.
+	effects hash.Hash64
+	// outcomes[i-1] is a hash of the effects that log instance i had on the first node that applied
+	// it.
+	outcomes []uint64
 }
 
 // Applied records each newly chosen value, and fails the seed if applying a value has different

@@ -36,15 +36,18 @@ func (n *node) address() string { return net.JoinHostPort(n.name, strconv.Itoa(c
 
 func (n *node) running() bool { return n.Up && n.Replica != nil }
 
-// process represents one run of a node, from start to crash, and connects it to the production
-// native protocol server. It implements both native.Backend and the server's net.Listener.
+// process represents one run of a node, from start to crash. It connects the simulated replica to
+// the real server for the native protocol, for which it implements both native.Backend and
+// net.Listener.
 type process struct {
-	c         *Cluster
-	node      *node
-	replica   *replica.Replica
-	store     *kvstore.Store
-	service   *native.Server
-	published replica.Freshness // the freshness that the server was last notified of
+	c       *Cluster
+	node    *node
+	replica *replica.Replica
+	store   *kvstore.Store
+	service *native.Server
+	// published describes how up to date the replica was when the server was last notified of new
+	// state.
+	published replica.Freshness
 
 	accepted chan net.Conn
 	closed   chan struct{}

@@ -68,7 +68,9 @@ func (c *Cluster) failedAt() int64 {
 func stamp(ns int64) string { return fmt.Sprintf("%.4f s", float64(ns)/1e9) }
 
 const (
-	maxReportEvents = 12 // does not apply to a replay with -simtest.seed
+	// maxReportEvents is the maximum number of events in a failure report. It does not apply to a
+	// replay with -simtest.seed.
+	maxReportEvents = 12
 	replayHeading   = "To replay this seed (append -simtest.page for an HTML timeline):"
 )
 

@@ -23,8 +23,8 @@ func (s *suite) runOnce(t *testing.T, seed uint64) *Cluster {
 	}()
 	c.fail(t, c.supervise(ended))
 	c.ended.Store(true)
-	// The mutex is never released, so that goroutines of an abandoned bubble cannot modify the
-	// cluster while the report is written.
+	// Take the mutex and never release it. If the run was aborted, its remaining goroutines then
+	// cannot modify the cluster while the report is written.
 	c.mu.TryLock()
 	s.addToTotals(c)
 	return c
@@ -48,8 +48,8 @@ func (c *Cluster) recoverPanic() {
 	}
 }
 
-// gracePeriods are the successive intervals of virtual time for which finish waits for the
-// program's goroutines to exit before it reports a leak.
+// gracePeriods lists how long to wait, in virtual time, for the program's goroutines to exit at the
+// end of a seed. A leak is reported if goroutines remain after all of these waits.
 var gracePeriods = []time.Duration{0, time.Second, 10 * time.Second, time.Minute}
 
 // finish waits for the program's goroutines to exit, checks the invariants, and shuts down the
@@ -58,16 +58,16 @@ func (c *Cluster) finish() {
 	var left goroutines
 	for _, pause := range gracePeriods {
 		time.Sleep(pause)
-		// act waits until all goroutines are blocked, so any goroutine that exits at this instant
-		// is gone before the check below.
+		// Stop injecting faults. The call also waits until all goroutines are blocked, so
+		// goroutines that are about to exit are gone before the leak check below.
 		c.act(func() { c.injector.stopped = true })
 		left = c.goroutines().ofProgram()
 		if len(left) == 0 {
 			break
 		}
 	}
-	// Abandon the bubble instead of shutting down, because a leaked goroutine might spin once its
-	// client is closed.
+	// If goroutines have leaked, abort the seed instead of shutting down. A leaked goroutine might
+	// spin once its client is closed.
 	if len(left) > 0 {
 		c.abandon(explainLeak(left))
 	}
@@ -103,9 +103,9 @@ func (c *Cluster) recoverDeadlock() {
 }
 
 // The supervisor checks every pollInterval of real time whether virtual time has advanced. It
-// abandons a bubble that has been blocked on something external for maxBlockedPolls consecutive
-// checks, or that has used busyLimit of CPU time without advancing. The second limit uses CPU time
-// rather than elapsed time so that an overloaded machine does not cause failures.
+// aborts a seed that is blocked on something outside the simulation for maxBlockedPolls consecutive
+// checks. It also aborts a seed that uses busyLimit of CPU time without advancing. That limit
+// measures CPU time so that an overloaded machine does not cause failures.
 const (
 	pollInterval    = 250 * time.Millisecond
 	maxBlockedPolls = 8

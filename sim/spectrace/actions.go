@@ -14,11 +14,11 @@ var timedActions = map[core.Action]bool{core.ActStart: true, core.ActPromise: tr
 // specNames contains the actions whose name in the trace differs from their name in package core.
 var specNames = map[core.Action]string{core.ActRestart: "Crash", core.ActStepDown: "GiveUp"}
 
-// ignoredActions is the set of actions that produce no line of their own. Identity and settings are
-// covered by other specifications. Sync lines are generated from the specPlan, Held is part of
-// Crash, and CatchUp is represented by its Take lines.
+// ignoredActions is the set of actions that are not converted to a trace line of their own.
+// Genesis, Adopt and Setting are covered by other specifications. Sync lines are inserted
+// separately, from a specPlan. Held is represented by the Crash line, and CatchUp by Take lines.
 var ignoredActions = map[core.Action]bool{core.ActSync: true, core.ActHeld: true, core.ActGenesis: true, core.ActAdopt: true,
-	core.ActSetting: true, core.ActCatchUp: true, core.ActDrop: true} // Drop is part of GiveUp
+	core.ActSetting: true, core.ActCatchUp: true, core.ActDrop: true} // the specification's GiveUp action includes Drop
 
 // event appends the lines for the event at index i.
 func (w *specWriter) event(i int, ev *Event) error {
@@ -44,7 +44,9 @@ func (w *specWriter) action(i int, ev *Event) error {
 		w.installed(ev.Seat, e.Commit)
 	}
 	w.updateState(ev.Seat, e)
-	if ignoredActions[e.Action] || e.Action == core.ActRestart && ev.Life == 1 { // the first start is the initial state
+	// Skip ignored actions. Also skip a node's first start, which is the initial state of the
+	// specification.
+	if ignoredActions[e.Action] || e.Action == core.ActRestart && ev.Life == 1 {
 		return nil
 	}
 	if e.Action == core.ActPropose && w.skip > 0 {
@@ -120,7 +122,8 @@ func (w *specWriter) choices(e *core.Event) func(*Line) {
 	}
 }
 
-// round returns the lease round of e, renumbered so that the rounds of each ballot start at 1.
+// round returns the number of the lease renewal round that e belongs to. Rounds are renumbered so
+// that they start at 1 in each ballot.
 func (w *specWriter) round(e *core.Event) int {
 	if _, ok := w.baseRound[e.Ballot]; !ok {
 		w.baseRound[e.Ballot] = e.Round - 1

@@ -18,8 +18,10 @@ import (
 type specImage struct {
 	promised core.Ballot
 	granted  bool
-	base     core.Instance // last instance covered by a snapshot or committed at an earlier restart
-	log      map[core.Instance]specVote
+	// base is the last instance that is covered by a snapshot or was already committed at the
+	// previous restart.
+	base core.Instance
+	log  map[core.Instance]specVote
 }
 
 type specVote struct {
@@ -43,10 +45,10 @@ func (m *specImage) apply(e *core.Event) {
 	}
 }
 
-// matches reports whether m is consistent with found, the state recovered at a restart. Above the
-// recovered commit index, the entries must be identical. Up to that index, m must contain the
-// chosen values, which are taken from the image memory. The promise is compared only if the node is
-// a voter.
+// matches reports whether the disk image m is consistent with the state found at a restart. Above
+// the recovered commit index, both must have the same entries. Up to that index, m must have the
+// same values as the node's in-memory log before the crash. The promises are compared only if the
+// node is a voter.
 func (m *specImage) matches(found, memory *specImage, commit core.Instance, votes bool) bool {
 	if votes && m.promised != found.promised || m.granted != found.granted {
 		return false
@@ -79,14 +81,15 @@ func (t *Trace) after(m specImage, events []int) specImage {
 
 // specDisk tracks the write batches of one node.
 type specDisk struct {
-	events  []int     // indexes of this process's events that are not yet durable
+	events  []int     // trace indexes of the events whose writes are not yet durable
 	synced  int       // index of the most recent Sync event
-	image   specImage // disk contents as of that Sync
+	image   specImage // disk contents after the most recent sync
 	reached core.Position
 	commit  core.Instance // commit index after the most recent event
 }
 
-// specPlan lists the Hand and Sync lines to insert before and after each event, by event index.
+// specPlan lists the trace lines for disk writes that must be inserted before and after each event,
+// by event index. A Hand line submits a batch to the disk, and a Sync line makes it durable.
 type specPlan struct {
 	before, after map[int][]string
 }
@@ -117,7 +120,8 @@ func (t *Trace) plan() (specPlan, error) {
 			t.planSync(&p, d, i)
 		case core.ActInstall: // a snapshot is durable before it is reported
 			d.image.base = max(d.image.base, ev.Event.Instance)
-		case core.ActHeld, core.ActGenesis, core.ActAdopt, core.ActSetting: // handled elsewhere or not part of TLogCore
+		case core.ActHeld, core.ActGenesis, core.ActAdopt, core.ActSetting:
+			// handled elsewhere or not modelled by the specification
 		default:
 			d.events = append(d.events, i)
 		}
@@ -126,8 +130,9 @@ func (t *Trace) plan() (specPlan, error) {
 	return p, nil
 }
 
-// planSync adds the lines for the batch that the Sync event at index at made durable. The batch is
-// submitted after the last event that it covers, but not before the previous batch became durable.
+// planSync adds the trace lines that submit and sync one batch of writes. at is the index of the
+// Sync event that made the batch durable. The submission is placed after the batch's last event,
+// but not before the previous batch became durable.
 func (t *Trace) planSync(p *specPlan, d *specDisk, at int) {
 	durable := t.Events[at].Event.Durable
 	k := 0
@@ -151,8 +156,9 @@ func (d *specDisk) close(p *specPlan, behind, at int) {
 	d.synced = at
 }
 
-// planRestart determines which writes survived the crash before the Restart event at index at. The
-// recovered state must match either the last batch known to be durable or the batch in flight.
+// planRestart determines which writes survived a crash. at is the index of the Restart event that
+// followed the crash. The recovered state must match either the last batch known to be durable or
+// the batch in flight.
 func (t *Trace) planRestart(p *specPlan, d *specDisk, at int) error {
 	ev := &t.Events[at]
 	found := specImage{promised: ev.Event.Promised, granted: ev.Event.Round != 0, log: map[core.Instance]specVote{}}

@@ -26,15 +26,20 @@ type Run struct {
 // specWriter converts events to lines. It maps nodes, ballots and values to small integers, and
 // elapsed simulated time to Tick lines.
 type specWriter struct {
-	t         *Trace
-	run       Run
-	node      []int // maps a seat to its node number in the specification, with voters first
-	ballots   map[core.Ballot]int
-	values    map[uint64]int
-	baseRound map[core.Ballot]uint64 // offset subtracted from the lease rounds of each ballot
-	states    []nodeState            // indexed by seat
+	t   *Trace
+	run Run
+	// node maps a simulator node index to the node's number in the specification, where voters come
+	// first.
+	node    []int
+	ballots map[core.Ballot]int
+	values  map[uint64]int
+	// baseRound holds, for each ballot, the offset that makes its lease renewal rounds start at 1.
+	baseRound map[core.Ballot]uint64
+	states    []nodeState // indexed by node
 	units     int64
-	skip      int // number of upcoming Propose events already included in a Master line
+	// skip is the number of upcoming Propose events to omit, because the line for the master's
+	// election already includes them.
+	skip int
 }
 
 // nodeState is the state of a node after its most recent line, in terms of the specification's
@@ -46,7 +51,7 @@ type nodeState struct {
 }
 
 // Lines converts the recorded events to trace lines. It returns an error if the run contains
-// behaviour that TLogCore cannot represent, such as a membership change.
+// behaviour that the TLA+ specification cannot represent, such as a membership change.
 func (t *Trace) Lines() (Run, error) {
 	plan, err := t.plan()
 	if err != nil {

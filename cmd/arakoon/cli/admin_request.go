@@ -12,13 +12,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// sendAdminRequest posts a request to the admin port of each node that could be master until one
-// accepts it, and returns the name of that node. It tries all candidates because only the master
-// accepts most admin requests, and leadership may be changing.
+// sendAdminRequest sends an admin request to the master and returns the name of the node that
+// accepted it. Because leadership may be changing, it tries every node that could be master.
 func sendAdminRequest(ctx context.Context, cfg *config.Config, path string) (node string, err error) {
 	var errs, elsewhere []error
-	// masterIsRemote is set if a node's admin port accepts connections only from its own machine.
-	// That node may be the master.
+	// masterIsRemote is set if a node that may be the master could not be reached because its admin
+	// port only accepts local connections.
 	masterIsRemote := false
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
@@ -44,10 +43,10 @@ func sendAdminRequest(ctx context.Context, cfg *config.Config, path string) (nod
 		errs = append(errs, err)
 	}
 	switch {
-	case len(errs) > 0: // more informative than "not master" responses
+	case len(errs) > 0: // Connection errors are more informative than "not master" responses.
 		return "", errors.Join(errs...)
 	case masterIsRemote:
-		return "", fmt.Errorf("the request must go to the master, which is on another machine (arakoon master show): %w", adminclient.ErrLoopbackOnly)
+		return "", fmt.Errorf("cannot send the request to the master on another machine (see arakoon master show): %w", adminclient.ErrLoopbackOnly)
 	case len(elsewhere) > 0:
 		return "", fmt.Errorf("%w: %w", client.ErrNoMaster, errors.Join(elsewhere...))
 	}

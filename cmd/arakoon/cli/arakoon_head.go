@@ -34,10 +34,9 @@ func (a *app) injectExitCode(err error) int {
 	return a.clientExitCode(err)
 }
 
-// injectAsHead implements --inject-as-head, which installs a store file as a node's head.db.
-//
-// The node collapses its log based on its own checkpoint, not on the injected file. The file
-// therefore cannot affect the data that the node serves or its votes.
+// injectAsHead implements --inject-as-head, which installs a store file as a node's head.db (the
+// snapshot that a log collapse writes). The injected file cannot affect the node's data or votes,
+// because the node collapses its log based on its own checkpoint.
 func (a *app) injectAsHead(call *arakoonInvocation) error {
 	_, n, err := loadNode(call.config, call.args[1])
 	if err != nil {
@@ -66,8 +65,9 @@ func (a *app) injectAsHead(call *arakoonInvocation) error {
 	return a.installHead(file, head, call.inPlace)
 }
 
-// checkNewerHead returns an error unless next is newer than the existing file at head. A missing
-// file is accepted, and so is an unreadable file if force is set.
+// checkNewerHead returns an error unless the store next is at a later instance than the existing
+// store file at the path head. The check passes if that file is missing, or if it is unreadable and
+// force is set.
 func checkNewerHead(head string, next offline.Store, force bool) error {
 	switch old, err := offline.CheckStore(head); {
 	case errors.Is(err, disk.ErrNotExist), errors.Is(err, os.ErrNotExist), err != nil && force:

@@ -75,7 +75,7 @@ func (a *app) dialNode(call *arakoonInvocation, name string) (*remote, error) {
 	}
 	n := cfg.Node(name)
 	if n == nil {
-		return nil, fmt.Errorf("no node %s in %s", name, cfg.File)
+		return nil, fmt.Errorf("no node %s in configuration file %s", name, cfg.File)
 	}
 	return dialRemote(a.ctx, cfg, n, whoMasterTimeout)
 }
@@ -102,7 +102,7 @@ func (a *app) catchUpOnly(call *arakoonInvocation, o *nodeOptions) error {
 	o.onlyPeer = call.sourceNode
 	o.task = func(ctx context.Context, s *realnet.Server) error {
 		if err := awaitApplied(ctx, s, target, 3*cfg.LeasePeriod+10*time.Second); err != nil {
-			return catchUpError(fmt.Errorf("%w. A node sends data only to members and to nodes listed in its own configuration file", err))
+			return catchUpError(fmt.Errorf("%w. Next: check that this node is a cluster member or is listed in the source node's configuration file", err))
 		}
 		return nil
 	}
@@ -145,7 +145,7 @@ func awaitApplied(ctx context.Context, s *realnet.Server, target core.Instance, 
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-s.Done():
-			return errors.New("the node has stopped")
+			return errors.New("the node stopped before it had caught up")
 		case <-ctx.Done():
 			return ctx.Err()
 		}

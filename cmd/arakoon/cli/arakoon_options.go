@@ -25,8 +25,10 @@ type arakoonOption struct {
 var (
 	oneString  = []argKind{argString}
 	twoStrings = []argKind{argString, argString}
-	nodeArgs   = []argKind{argString, argString, argInt}         // cluster_id ip port
-	keepArgs   = []argKind{argString, argString, argInt, argInt} // cluster_id ip port files_to_keep
+	nodeArgs   = []argKind{argString, argString, argInt} // argument types for: cluster ID, IP address, port
+	// keepArgs holds the argument types of actions that take a cluster ID, an IP address, a port
+	// and the number of log files to keep.
+	keepArgs = []argKind{argString, argString, argInt, argInt}
 )
 
 // arakoonOptions lists all options of the legacy command line.

@@ -70,8 +70,8 @@ func (a *app) interruptibly(f func() error) error {
 	return f()
 }
 
-// toolExitCode prints the error of a legacy action on files, if any, and returns the exit code: 0
-// on success and 1 on failure.
+// toolExitCode returns the exit code of a legacy action that operates on local files: 0 if err is
+// nil, and 1 otherwise. It also prints the error.
 func (a *app) toolExitCode(err error) int {
 	if err != nil {
 		fmt.Fprintf(a.stderr, "problem:%s\n", errorText(err))
@@ -129,9 +129,9 @@ func (a *app) arakoonAction(ctx context.Context, call *arakoonInvocation, out io
 	return run.do(ctx)
 }
 
-// cluster returns the configuration of the nodes to connect to. For --ping it contains only the
-// node whose address was given, and node is its name. Otherwise it is loaded from the configuration
-// file, and node is empty.
+// cluster returns the configuration of the nodes to connect to, which is normally loaded from the
+// configuration file. For --ping, the configuration contains only the node at the given address,
+// and node is set to its name.
 func (c *arakoonInvocation) cluster() (cfg *config.Config, node string, err error) {
 	if c.action == "--ping" {
 		// The arguments of --ping are cluster_id, ip and port.

@@ -69,7 +69,7 @@ func inspectStore(w io.Writer, f storeFile, from string, limit int) error {
 func setInStore(path, record, value string) error {
 	key, found := strings.CutPrefix(record, userKeyPrefix)
 	if !found {
-		return fmt.Errorf("this store contains only client keys: use %s%s", userKeyPrefix, record)
+		return fmt.Errorf("cannot set key %q: only client keys are supported, which must start with %q", record, userKeyPrefix)
 	}
 	if _, err := os.Stat(path); err != nil {
 		return err
@@ -80,7 +80,7 @@ func setInStore(path, record, value string) error {
 	}
 	lock, err := d.Lock(".")
 	if err != nil {
-		return fmt.Errorf("%w: stop the node that uses this directory", err)
+		return fmt.Errorf("cannot lock the store directory: %w. Next: stop the node that is using it", err)
 	}
 	return errors.Join(kvstore.SetInFile(d, filepath.Base(path), key, []byte(value)), lock.Unlock())
 }
@@ -246,7 +246,7 @@ func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 		err = d.end(missing)
 	}
 	if err == nil && lost > 0 {
-		err = fmt.Errorf("%w: entries in corrupt pages are missing, all others were printed", errIntegrity)
+		err = fmt.Errorf("%w: the dump is incomplete because entries in corrupt pages could not be read", errIntegrity)
 	}
 	return err
 }

@@ -84,7 +84,7 @@ func (a *app) bench(ctx context.Context, p *load.Plan) error {
 		a.printWarnings([]string{"benchmark keys may remain; remove them with: arakoon delete-prefix " + a.show([]byte(leftover))})
 	}
 	if errors.Is(err, load.ErrWrong) {
-		err = fmt.Errorf("%w: %w; unless another client has changed that key, compare the nodes with arakoon status", errIntegrity, err)
+		err = fmt.Errorf("%w: %w. Next: if no other client wrote to the benchmark keys, run arakoon status to compare the nodes' digests", errIntegrity, err)
 	}
 	if len(results) == 0 {
 		return err

@@ -148,14 +148,15 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of every node",
 		Long: `Show the role, master, log progress and content digest of every cluster member. The
-status comes from the node's admin port if that is reachable. Otherwise a subset
-comes from the client port. A warning is printed if the configuration file differs
-from the actual membership.
+command queries each node's admin port. If that port is not reachable, it uses the
+client port, which provides less detail. A warning is printed if the configuration
+file differs from the actual membership.
 
-Nodes with the same AT (the instance at which the digest was taken) must have the
-same DIGEST. The digest is omitted where computing it would be slow: above 100,000
-keys or 64 MiB. The lines after the table show when the certificates expire and who
-can access the cluster. Exit with status 5 if no master is serving.`,
+The DIGEST column is a checksum of a node's data, and AT is the instance (log index)
+at which it was computed. Nodes with the same AT must have the same DIGEST. The
+digest is omitted above 100,000 keys or 64 MiB, because computing it would be slow.
+The lines after the table show when the certificates expire and who can access the
+cluster. Exit with status 5 if no master is serving.`,
 		Example: `  arakoon status
   arakoon status --output json`,
 		Args: cobra.NoArgs,
@@ -174,8 +175,9 @@ can access the cluster. Exit with status 5 if no master is serving.`,
 // nodeStatus is the status reported by one node, or the error from querying it.
 type nodeStatus struct {
 	page admin.StatusPage
-	// fromAdminPort is set if page came from the admin port. Otherwise page came from the client
-	// port, and only Name, Role, Master, Serving and Applied are set.
+	// fromAdminPort is true if the status page was fetched from the admin port. Otherwise the
+	// status came from the client port, which provides only the fields Name, Role, Master, Serving
+	// and Applied.
 	fromAdminPort bool
 	err           error
 }
@@ -241,9 +243,11 @@ func clientPortStatus(ctx context.Context, c *client.Client, name string) nodeSt
 }
 
 func (a *app) printStatus(all []nodeStatus, protections []members.Protection) error {
-	err := error(&silentError{fmt.Errorf("no node serves as master: %w", client.ErrNoMaster)})
+	err := error(&silentError{fmt.Errorf("no node is serving as master: %w", client.ErrNoMaster)})
 	if !slices.ContainsFunc(all, func(s nodeStatus) bool { return exitCode(s.err) != exitDenied }) {
-		err = &silentError{all[0].err} // all nodes denied access, so a master may exist
+		// Every node denied access, so report that error instead of claiming that there is no
+		// master.
+		err = &silentError{all[0].err}
 	}
 	var list []object
 	t := a.table("NODE", "ROLE", "MASTER", "COMMIT", "APPLIED", "AT", "KEYS", "DIGEST", "VERSION", "NOTE")

@@ -98,8 +98,8 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 				"the disk"},
 		{"GET_DB OPT_DB DEFRAG_DB COPY_DB_TO_HEAD", same, "TestManaged_Maintenance. A master accepts the request if it is the only node with data"},
 		{"DROP_MASTER", same,
-			"TestReplica_DropMasterCompletesWhenTheNextMasterServes, TestWantsToLead_AsSoonAsMaintenanceHasEnded. A preferred node also " +
-				"regains leadership if no maintenance follows"},
+			"TestReplica_DropMasterCompletesWhenTheNextMasterServes, TestWantsToLead_AsSoonAsMaintenanceHasEnded. A preferred master " +
+				"regains leadership even if no maintenance command follows"},
 		{"GET_NURSERY_CFG GET_ROUTING GET_INTERVAL", same, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery. Responds like a server that is not part of a nursery"},
 		{"USER_HOOK", refused, "Plugin hooks return \"not found\". Write a [user function](../guides/user-functions.md) instead"},
 	},
@@ -175,7 +175,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 			"Config.testGetNodeConfigUnknownNode Config.testCreateDirs Config.testRemoveDirs Config.testAddLocalNode " +
 			"Config.testAddLocalNodeUnknownNode Config.testAddLocalNodeDuplicateNode Config.testRemoveLocalNode Config.testListLocalNodes " +
 			"Config.testNameDiffersFromId", noServer,
-			"These test the management library or OpenSSL"},
+			"These tests cover only the management library or OpenSSL"},
 		{"test_remote_collapse test_remote_collapse_witness_node test_local_collapse test_local_collapse_witness_node " +
 			"test_copy_db_to_head2 test_catchup_while_collapsing test_is_progress_possible test_is_progress_possible_witness_node " +
 			"test_catchup_exercises", notWanted,
@@ -183,7 +183,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 				"from a disk that is temporarily unmounted, so it does not continue alone. With a third voter, which may be a witness, the cluster " +
 				"recovers automatically (TestManaged_Maintenance)"},
 		{"ssl.test_inter_node_communication ssl.test_reconnection", notWanted,
-			"These bootstrap a cluster while one voter has never started. That requires `--bootstrap-without` " +
+			"These tests bootstrap a cluster while one voter has never started. That requires `--bootstrap-without` " +
 				"(TestManaged_AFirstStartWithoutAVoter), because empty disks could otherwise form a second cluster"},
 		{"test_expand_shrink_cluster", notWanted, "The last step removes a voter by editing the configuration files, which requires `arakoon member remove` here"},
 		{"test_marker_presence_required", notWanted, "A node needs no close marker and restarts after a crash without intervention"},

@@ -100,8 +100,8 @@ statistic of Arakoon 1.9.25, the OCaml implementation, and describes how this im
 Each has one of three statuses:
 
 * **same**: Existing scripts work unchanged. The table names the test that verifies this.
-* **safer**: The feature is accepted but behaves differently, for the reason given.
-* **refused**: The feature is not supported, and a message reports this. An unsupported configuration option
+* **safer**: The feature is accepted, but behaves differently than in the OCaml Arakoon. The table gives the reason.
+* **refused**: The feature is not supported, and using it produces a message that explains why. An unsupported configuration option
   causes only a warning, and the node still starts.
 
 Data files have the same names and locations as in the OCaml Arakoon but use different formats, so existing

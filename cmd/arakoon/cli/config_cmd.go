@@ -58,7 +58,7 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 		return err
 	}
 	if err := configfile.Write(path, c); errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w: a CA already exists. Next: move it away, or choose another file with --config", err)
+		return fmt.Errorf("a CA already exists (%w). Next: move the existing CA elsewhere, or choose another configuration file with --config", err)
 	} else if err != nil {
 		return err
 	}
@@ -72,8 +72,8 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 	return a.printWritten(path, fmt.Sprintf("copy to each node %s; then create each node's home directory and run arakoon server", files))
 }
 
-// promptForCluster prompts for the node addresses, which it returns, and for the fields of c that
-// no flag has set.
+// promptForCluster asks the user for the node addresses and returns them. It also asks for any
+// settings in c that were not given as flags.
 func (a *app) promptForCluster(c *configfile.Cluster) (nodes []string, err error) {
 	in := bufio.NewReader(io.LimitReader(a.input(), config.MaxFileBytes))
 	ask := func(question string, answer *string) {
@@ -236,7 +236,7 @@ func (a *app) configCheck(path, node string) error {
 		verdict = "a node would start with " + path + ", despite these warnings"
 	}
 	if a.isJSON() {
-		// the exit code also carries the result
+		// A write error is ignored, because the exit code also reports the result.
 		_ = a.json(object{"file": path, "ok": err == nil, "findings": findings})
 	} else {
 		fmt.Fprintln(a.stdout, strings.Join(append(findings, verdict), "\n"))
@@ -274,7 +274,7 @@ func checkNodes(cfg *config.Config, name string) (findings []string, err error) 
 func checkCertificate(findings []string, cfg *config.Config, n *config.Node) ([]string, error) {
 	files, err := certs.Open(certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}, n.Name)
 	if err != nil {
-		return findings, &exitError{exitConfig, withFileAdvice(fmt.Errorf("certificate of node %s: %w", n.Name, err))}
+		return findings, &exitError{exitConfig, withFileAdvice(fmt.Errorf("cannot load the certificate of node %s: %w", n.Name, err))}
 	}
 	if err := files.Current().Check(n.Name); err != nil {
 		findings = append(findings, fmt.Sprintf("%s: %v", n.TLSCert, err))

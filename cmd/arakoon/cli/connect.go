@@ -174,7 +174,7 @@ func (a *app) withMembers(ctx context.Context, named []string, f func(ctx contex
 	})
 }
 
-// withSurvey is like withMembers, but also passes the nodes' survey responses to f.
+// withSurvey is like withMembers, but also passes to f the membership that each node reported.
 func (a *app) withSurvey(ctx context.Context, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error) error {
 	_, s, err := a.survey(ctx)
 	if err != nil {

@@ -187,9 +187,10 @@ func (a *app) testAndSetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test-and-set KEY [EXPECTED] [WANTED]",
 		Short: "Set a key if it has the expected value (compare-and-swap)",
-		Long: `Set KEY to WANTED if its current value is EXPECTED, and print the previous value.
-With --absent, omit EXPECTED: the key must not exist. With --delete, omit WANTED:
-the key is deleted. Exit with status 4 if the value was not as expected.`,
+		Long: `Set KEY to WANTED if its current value is EXPECTED, and print the previous value. To
+require that the key does not exist, pass --absent instead of EXPECTED. To delete
+the key, pass --delete instead of WANTED. Exit with status 4 if the value was not as
+expected.`,
 		Example: `  arakoon test-and-set colour green blue
   arakoon test-and-set colour --absent green
   arakoon test-and-set colour green --delete`,

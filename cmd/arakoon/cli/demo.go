@@ -49,7 +49,7 @@ func (a *app) runDemo(ctx context.Context, o devOptions) (err error) {
 		return err
 	}
 	if n := len(c.Names()); n != demoNodes {
-		return errors.Join(fmt.Errorf("the demo needs %d nodes, but %s has %d", demoNodes, c.ConfigPath(), n), c.Close())
+		return errors.Join(fmt.Errorf("the demo requires %d nodes, but configuration file %s lists %d", demoNodes, c.ConfigPath(), n), c.Close())
 	}
 	t := &demo{a: a, c: c, start: time.Now(), written: map[string][]byte{}}
 	if t.client, err = a.newClient(c.Config()); err != nil {
@@ -114,7 +114,7 @@ func (t *demo) run(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if int(page.KeyCount) < len(t.written) {
-		return "", fmt.Errorf("the nodes hold %d keys, but %d were acknowledged", page.KeyCount, len(t.written))
+		return "", fmt.Errorf("the cluster contains only %d keys, but %d keys were written successfully", page.KeyCount, len(t.written))
 	}
 	t.logf("all three nodes hold the same %d keys at instance %d, content digest %s", page.KeyCount, page.Instance, page.ContentDigest)
 	return fmt.Sprintf("digest=%s new_master=%s", shortDigest(page.ContentDigest), next), nil
@@ -133,7 +133,7 @@ func (t *demo) afterKill(ctx context.Context, dead string, killed time.Time) (st
 		return "", err
 	}
 	if next == dead {
-		return "", fmt.Errorf("%s was killed but is still reported as master", dead)
+		return "", fmt.Errorf("node %s was killed but is still reported as master", dead)
 	}
 	t.logf("%s is master now; the first update succeeded %.2f s after the kill", next, took.Seconds())
 	return next, t.writeAndRead(ctx, "after")
@@ -153,10 +153,10 @@ func (t *demo) writeAndRead(ctx context.Context, phase string) error {
 	for key, want := range t.written {
 		got, err := t.client.Get(ctx, key)
 		if err != nil {
-			return fmt.Errorf("reading back %s: %w", key, err)
+			return fmt.Errorf("cannot read back key %s: %w", key, err)
 		}
 		if !bytes.Equal(got, want) {
-			return fmt.Errorf("reading back %s: %q, but %q was acknowledged", key, got, want)
+			return fmt.Errorf("read of key %s returned %q, expected the acknowledged value %q", key, got, want)
 		}
 	}
 	t.logf("wrote %d keys sequentially in %.2f s and read back all %d acknowledged keys", demoKeys, took.Seconds(), len(t.written))
@@ -164,8 +164,8 @@ func (t *demo) writeAndRead(ctx context.Context, phase string) error {
 }
 
 // set writes a key. It retries if the outcome is unknown, which is safe because the write is
-// idempotent. It fails immediately if a node has crashed, because the crash would otherwise surface
-// only later, as a missing master after the kill.
+// idempotent. If a node has crashed, set fails immediately. Otherwise the crash would go unnoticed
+// until the demo kills the master and the cluster loses its quorum.
 func (t *demo) set(ctx context.Context, key string, value []byte) error {
 	for {
 		if err := t.c.Failed(); err != nil {

@@ -79,7 +79,7 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 			return nil, fmt.Errorf("the cluster in %s was created without --etcd: remove that directory, or choose another --dir", c.Dir())
 		}
 		if running, err := offline.Running(n.TLogDir); running || err != nil {
-			return nil, errors.Join(err, fmt.Errorf("%s is already running in %s: stop it first, or choose another --dir", n.Name, c.Dir()))
+			return nil, errors.Join(err, fmt.Errorf("node %s is already running in %s: stop it first, or choose another --dir", n.Name, c.Dir()))
 		}
 	}
 	return c, renewIfDue(c)

@@ -13,12 +13,13 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// dumpBegin starts the header line of a dump, the text format that the load command reads.
+// dumpBegin is the prefix of the header line of a dump. A dump is the text format that the load
+// command reads.
 //
 // The header also names the encoding of keys and values if it is hex or base64. Each following line
-// holds one entry: key, tab, value. A trailer line gives the number of entries, which makes
-// truncation detectable. The lines written by package mvccdump follow the native entries and are
-// included in that number.
+// holds one entry: key, tab, value. The contents of the MVCC store, if any, come after the ordinary
+// keys (see package mvccdump). A trailer line gives the total number of entries, which makes
+// truncation detectable.
 const dumpBegin = "# arakoon dump"
 
 var dumpEnd = regexp.MustCompile(`^# end of dump, (\d+) entries(; [^\t]*)?$`)
@@ -75,7 +76,7 @@ func (d *dumpWriter) end(missing string) error {
 }
 
 // errTruncatedDump is returned for a dump that has a header but no trailer.
-var errTruncatedDump = errors.New("the dump is truncated: its last line is missing; create it again, or load the partial data by removing the line that begins with " + dumpBegin)
+var errTruncatedDump = errors.New("the dump is truncated: its last line is missing. Next: create the dump again, or load the partial data by removing the line that begins with " + dumpBegin)
 
 // dumpReader tracks the header, trailer and entry count while a dump is read line by line.
 type dumpReader struct {
@@ -96,8 +97,8 @@ func (d *dumpReader) finalWarning() string {
 }
 
 // trackLine processes one line of input and reports whether it is a dump header or trailer. Any
-// other line is counted as an entry. A header also sets a's hex and base64 flags to the dump's
-// encoding.
+// other line is counted as an entry. When it reads a header, trackLine sets the --hex and --base64
+// flags to match the encoding of the dump.
 func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 	d.sawLine = true
 	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {
@@ -119,7 +120,7 @@ func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
 		return false, nil
 	}
 	if n, err := strconv.Atoi(end[1]); err != nil || !d.inside || n != d.entries {
-		return true, fmt.Errorf("the dump should have %s entries but has %d; create it again, or load the partial data by removing its first and last lines", end[1], d.entries)
+		return true, fmt.Errorf("the dump should have %s entries but has %d. Next: create the dump again, or load the partial data by removing its first and last lines", end[1], d.entries)
 	}
 	d.inside = false
 	if missing := strings.TrimPrefix(end[2], "; "); missing != "" {

@@ -22,7 +22,7 @@ const (
 	exitAssertion   = 4
 	exitUnavailable = 5
 	exitUnknown     = 6 // timed out, or the outcome is unknown
-	exitDenied      = 7 // missing role, or TLS failure
+	exitDenied      = 7 // permission denied, or TLS failure
 	exitLimit       = 8
 	exitIntegrity   = 9 // corruption was found
 	exitInterrupted = 130

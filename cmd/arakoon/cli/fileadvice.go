@@ -73,7 +73,9 @@ func permissionAdvice(path string) string {
 		}
 		next := filepath.Join(at, part)
 		if _, err := os.Stat(next); err != nil {
-			break // the error was probably in creating next
+			// This path component could not be examined. Most likely, the failed operation tried to
+			// create it.
+			break
 		}
 		at = next
 	}

@@ -26,16 +26,17 @@ func (a *app) importCommand() *cobra.Command {
 		Short: "Import data from the files of an OCaml Arakoon node",
 		Long: `Reconstruct the data of a stopped OCaml Arakoon node and store it in a new cluster.
 The DIRs contain the node's log files (.tlog, .tlx, .tlf, .tlc). They are replayed
-with the semantics of the OCaml Arakoon, and every checksum is verified. A collapsed
-log also requires --store, which can be head.db, NODE.db, a backup, or the output of
-the old binary's --dump-store FILE -dump-values. Without --into, the command only
-checks the files and prints the digests.
+with the semantics of the OCaml Arakoon, and every checksum is verified. If the log
+has been collapsed (compacted), also pass the earlier state with --store. This can
+be head.db, NODE.db, a backup, or the output of the old binary's --dump-store FILE
+-dump-values. Without --into, the command only checks the files and prints the
+digests.
 
 The cluster given by --into must be empty. Nothing is written unless all input is
 valid. If the cluster is running, the keys are sent over the network, and no other
-client may use the cluster until the import finishes. If all of its nodes are
-stopped and belong on this machine, the data is written to their directories, and
-you start them afterwards.
+client may use the cluster until the import finishes. If all new nodes are stopped
+and configured to run on this machine, the data is written directly to their
+directories. Start the nodes after the import.
 
 If the input is corrupt, the command exits with status 9 and prints the file, the
 offset, and the --until value that imports everything before the corruption. The
@@ -129,7 +130,7 @@ func (a *app) addVoters(nodes *ocamlimport.Nodes, file string) error {
 		return err
 	}
 	if cfg.ClusterIncarnation != "" {
-		return fmt.Errorf("%s sets cluster_incarnation, so its nodes cannot bootstrap a new cluster: remove that line, or start the existing cluster", file)
+		return fmt.Errorf("cannot bootstrap a new cluster because %s sets cluster_incarnation. Next: remove that option, or start the existing cluster", file)
 	}
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]

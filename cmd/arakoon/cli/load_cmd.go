@@ -34,20 +34,20 @@ number. The input is either a backup from "arakoon node backup", which must be a
 uncompressed regular file, or a dump.
 
 A dump is a text file with one entry per line: key, tab, value. Keys and values in
-double quotes may contain escape sequences. Dumps are written by range and prefix
-with --limit 0 --output plain, by cluster prove with --dump, and by --dump-store
-with -dump-values (including that of the OCaml Arakoon). The last line gives the
-number of entries, so a truncated dump is rejected.
+double quotes may contain escape sequences. The commands "range" and "prefix" write
+a dump when given --limit 0 --output plain. So do "cluster prove --dump" and
+"--dump-store FILE -dump-values", which the OCaml Arakoon also supports. The last
+line of a dump gives the number of entries, so a truncated dump is rejected.
 
 Entries are sent in batches of about one megabyte, and --timeout applies to each
 batch. Other keys in the cluster are not affected. If a load is interrupted, it is
 safe to load the same file again.
 
-The etcd key space and its leases are loaded after the native entries, and only into
-a cluster that has no etcd keys or leases. This requires the admin role and enables
-the revisions feature. Keys keep their revisions, but their history is not restored,
-and new revisions are higher than all revisions of the old cluster. The cluster
-rejects etcd clients until the last key is loaded.`,
+If the input contains etcd keys and leases, they are loaded after all other keys.
+The cluster must not have any etcd keys or leases yet. Loading them requires the
+admin role and enables the revisions feature. Keys keep their revisions, but their
+history is not restored, and new revisions are higher than all revisions of the old
+cluster. The cluster rejects etcd clients until the last key is loaded.`,
 		Example: `  arakoon load /backup/ricky-1.db
   arakoon range --config old.ini --limit 0 --output plain > all.tsv
   arakoon load --config new.ini all.tsv`,
@@ -62,7 +62,7 @@ rejects etcd clients until the last key is loaded.`,
 			}
 			defer func() { _ = f.Close() }() // opened read-only
 			var begin [8]byte
-			// ReadAt fails on a pipe, which is read as a dump
+			// ReadAt fails on a pipe, so piped input is always treated as a text dump.
 			if n, _ := f.ReadAt(begin[:], 0); tree.HasMagic(begin[:n]) {
 				return a.load(cmd.Context(), args[0], a.dumpOfStore(args[0]), func(int) {})
 			}
@@ -106,10 +106,11 @@ func (a *app) readProgress(f *os.File) func(done int) {
 // rejectBinaryInput returns an error with advice if the input is compressed data or a backup
 // instead of a text dump.
 func rejectBinaryInput(in *bufio.Reader) error {
-	begin, _ := in.Peek(8) // a read error recurs on the next read
+	// The error can be ignored here, because the next read reports it again.
+	begin, _ := in.Peek(8)
 	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {
 		if bytes.HasPrefix(begin, []byte(magic)) {
-			return fmt.Errorf("the input is compressed: decompress it first (%s)", unpack)
+			return fmt.Errorf("the input is compressed: decompress it with %s first", unpack)
 		}
 	}
 	if tree.HasMagic(begin) {
@@ -195,8 +196,9 @@ type loader struct {
 	etcd mvccdump.Loader
 }
 
-// sendPart sends one part of the MVCC store to the cluster. It flushes the pending native entries
-// first, so that they are stored even if the cluster rejects the MVCC data.
+// sendPart sends one chunk of the dumped MVCC store (the etcd key space) to the cluster. It first
+// flushes the buffered ordinary keys, so that they are stored even if the cluster rejects the
+// chunk.
 func (l *loader) sendPart(ctx context.Context, part []byte) error {
 	if err := l.Flush(ctx); err != nil {
 		return err

@@ -44,7 +44,8 @@ func (a *app) localityShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
 		Short: "Show the quorum rule, the datacentres and their waivers",
-		Long:  "Show the quorum rule, the datacentres, and which of them are waived.",
+		Long: `Show the quorum rule and the datacentres, including any datacentre that has been
+exempted from the quorum with "arakoon cluster locality waive".`,
 		Example: `  arakoon cluster locality show
   arakoon cluster locality show -o json`,
 		Args: cobra.NoArgs,
@@ -60,8 +61,8 @@ func (a *app) localityShowCommand() *cobra.Command {
 	}
 }
 
-// printLocality prints the quorum rule and datacentres as reported by the master, or, if no master
-// responded, by the node with the highest commit index.
+// printLocality prints the cluster's quorum rule and datacentres. It uses the master's status if
+// available, and otherwise the status of the node with the highest commit index.
 func (a *app) printLocality(answers []nodeStatus) error {
 	var best *admin.StatusPage
 	var errs []error
@@ -99,12 +100,14 @@ func (a *app) printLocality(answers []nodeStatus) error {
 }
 
 // localityCommand returns the "waive" command if waive is set, and the "restore" command otherwise.
+// The first lets updates commit without a given datacentre, and the second requires that datacentre
+// again.
 func (a *app) localityCommand(waive bool) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "restore DATACENTRE",
 		Short: "Require a waived datacentre in quorums again",
-		Long: `Cancel the waiver of a datacentre. From then on, an update is committed only when a
+		Long: `Require a datacentre in the quorum again after "arakoon cluster locality waive" has exempted it. From then on, an update is committed only when a
 voter in that datacentre has stored it and all earlier updates. The change is
 recorded in the replicated log.`,
 		Example: "  arakoon cluster locality restore west --yes",
@@ -113,11 +116,11 @@ recorded in the replicated log.`,
 	if waive {
 		c.Use = "waive DATACENTRE"
 		c.Short = "Continue without a failed datacentre"
-		c.Long = `Commit updates without a failed datacentre until it is restored. A majority of the
-voters must be reachable. Updates acknowledged from then on may be missing in the
-waived datacentre, so it can no longer be used on its own to recover all data. The
-waiver is recorded in the replicated log, in the nodes' log output and in their
-status.`
+		c.Long = `Exempt a failed datacentre from the quorum, so that updates are committed without it
+until you run "arakoon cluster locality restore". A majority of the voters must be
+reachable. The exempted datacentre may miss acknowledged updates, so its disks alone
+are no longer enough to recover all data. The exemption, called a waiver, is stored
+in the replicated log, and the nodes report it in their log output and status.`
 		c.Example = "  arakoon cluster locality waive west"
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")

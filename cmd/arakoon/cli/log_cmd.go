@@ -45,8 +45,9 @@ func (a *app) logTool(name, short, long string, do func(d *offline.Disk) error) 
 		Short: short,
 		Long: long + `
 
-The log is not modified. If the node is running, the command sees the data written
-so far. If the node uses tlx_dir, pass --config and --node instead of DIR.`,
+The command does not modify the log. If the node is running, the command sees the
+data written so far. If the node keeps compressed log files in a separate tlx_dir,
+pass --config and --node instead of DIR.`,
 		Example: fmt.Sprintf("  arakoon log %s /var/lib/arakoon/arakoon_0\n  arakoon log %[1]s --config cluster.ini --node arakoon_0", name),
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

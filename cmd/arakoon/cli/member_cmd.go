@@ -41,8 +41,9 @@ func (a *app) memberLsCommand() *cobra.Command {
 is no master. One running node from the configuration is sufficient.
 
 With --output ini, print a configuration file for nodes and clients. The members,
-their addresses and cluster_incarnation come from the cluster. Everything else
-except comments is copied from --config, including learners that are not members.`,
+their addresses and cluster_incarnation come from the running cluster. All other
+settings are copied from --config, including the sections of learners that are not
+members. Comments are not copied.`,
 		Example: `  arakoon member ls
   arakoon member ls -o json
   arakoon member ls -o ini > new.ini`,
@@ -113,8 +114,9 @@ func (a *app) memberAddCommand() *cobra.Command {
 		Short: "Add nodes to the cluster",
 		Long: `Add nodes one at a time. Each node must have a section in --config, and must already
 be running with a configuration file that sets cluster_incarnation. A node joins as
-a learner, and becomes a voter once it has caught up and its digest matches. Clients
-other than the Go client need the new configuration file first.` + membershipChangeHelp,
+a learner, and becomes a voter once it has caught up and its digest matches. The Go
+client discovers new nodes automatically. Give all other clients the new
+configuration file before you add a node.` + membershipChangeHelp,
 		Example: `  arakoon member add arakoon_3 arakoon_4
   arakoon member add --learner arakoon_5`,
 		Args: cobra.MinimumNArgs(1),
@@ -148,9 +150,9 @@ func (a *app) memberReplaceCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "replace OLD NEW",
 		Short: "Replace a voter with a new node",
-		Long: `Add NEW like "arakoon member add", and remove OLD at the same instance at which NEW
-starts to vote, so that the number of voters does not change. After the command
-succeeds, the machine of OLD can be shut down.` + membershipChangeHelp,
+		Long: `Replace the voter OLD with the node NEW, which joins as with "arakoon member add".
+OLD stops voting at the same log index at which NEW starts, so the number of voters
+does not change. After the command succeeds, the machine of OLD can be shut down.` + membershipChangeHelp,
 		Example: "  arakoon member replace arakoon_2 arakoon_5",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -166,9 +168,9 @@ func (a *app) memberPromoteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "promote NODE",
 		Short: "Promote a learner to a voter",
-		Long: `Promote a learner to a voter as soon as it has caught up. This command also restores
-the vote of a voter that is running on a previously replaced disk, which does not
-regain its vote automatically.` + membershipChangeHelp,
+		Long: `Promote a learner to a voter as soon as it has caught up. Also use this command if a
+voter's disk was replaced and the node has since been started on its old disk again.
+Such a node does not regain its vote automatically.` + membershipChangeHelp,
 		Example: "  arakoon member promote arakoon_5",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -222,14 +224,14 @@ func (a *app) changeMember(ctx context.Context, c *members.Changer, o core.Membe
 	return err
 }
 
-// withBatchProgress extends the error of one membership change in a batch with the nodes whose
-// changes are complete and the nodes whose changes have not started.
+// withBatchProgress annotates the error of a command that changes several members. It lists the
+// nodes that were already changed and the nodes that were not yet attempted.
 func withBatchProgress(err error, done, untouched []string) error {
 	if len(done) > 0 {
-		err = fmt.Errorf("%w\n  completed (omit when retrying): %s", err, strings.Join(done, " "))
+		err = fmt.Errorf("%w\n  nodes already changed (omit them when retrying): %s", err, strings.Join(done, " "))
 	}
 	if len(untouched) > 0 {
-		err = fmt.Errorf("%w\n  not started: %s", err, strings.Join(untouched, " "))
+		err = fmt.Errorf("%w\n  nodes not yet changed: %s", err, strings.Join(untouched, " "))
 	}
 	return err
 }

@@ -71,7 +71,7 @@ func TestMember_Refusals(t *testing.T) {
 	}
 	expect(exitFailure, "member add arakoon_2", "arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
 	m.powerOff("m12")
-	expect(exitFailure, "member add arakoon_3", "its configuration allows it to bootstrap a second one. Next: set "+strings.TrimSpace(incarnation))
+	expect(exitFailure, "member add arakoon_3", "could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
 	expect(exitFailure, "member add arakoon_1 arakoon_4 --timeout 2s", "arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
 	expect(exitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
 	expect(exitUsage, "member add arakoon_1 arakoon_1", "listed twice")
@@ -82,7 +82,7 @@ func TestMember_Refusals(t *testing.T) {
 	expect(exitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")
 	expect(exitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
 	expect(exitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
-	expect(exitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit when retrying.: arakoon_1")
+	expect(exitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
 
 	m.powerOff("m11")
 	expect(exitUnknown, "member promote arakoon_1 --timeout 1500ms", "the change is not complete .*do not shut down any machine")
@@ -92,7 +92,7 @@ func TestMember_Refusals(t *testing.T) {
 
 	m.powerOff("m11")
 	m.ok("m10", "while arakoon who-master --timeout 200ms; do sleep 1; done")
-	expect(exitUnavailable, "member remove arakoon_1 --timeout 1s", `1 of 2 vote \(arakoon_1: unreachable\), but a membership change requires 2`)
+	expect(exitUnavailable, "member remove arakoon_1 --timeout 1s", `1 of 2 voters are available \(arakoon_1: unreachable\), but a membership change requires 2`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
 	expect(exitOK, "member remove arakoon_0 -o json", `"changing":false.*"members":\[\{"name":"arakoon_1".*"voters":1`)
 	m.powerOff("m10")

@@ -118,12 +118,13 @@ func (a *app) nodeSpareCommand() *cobra.Command {
 		Use:   "spare [NODE]",
 		Short: "Check whether a node can be stopped safely",
 		Long: `Check whether NODE can be stopped now without making the cluster unavailable. The
-default is the node on this machine. A node can be stopped if all other voters are
-voting and have caught up, and if a quorum and a node that is eligible to be master
-remain.
+default is the node on this machine. The check passes if all other voters are voting
+and have caught up. They must also form a quorum without NODE, and one of them must
+be eligible to be master.
 
-The command waits up to --timeout for these conditions, and otherwise exits with
-status 1. It takes no lock, so check and stop only one node at a time.`,
+If the node cannot be stopped safely, the command keeps checking until --timeout
+expires, and then exits with status 1. It takes no lock, so check and stop only one
+node at a time.`,
 		Example: `  arakoon node spare && systemctl restart arakoon
   arakoon node spare arakoon_1 --timeout 5m`,
 		Args: cobra.MaximumNArgs(1),
@@ -178,13 +179,14 @@ func (a *app) nodeCollapseCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "collapse NODE",
 		Short: "Remove log files that a node no longer needs",
-		Long: `Write a checkpoint, and then remove all but --leave log files, regardless of the
-node's retention settings. Files that the node still needs are kept.
+		Long: `Compact a node's log. The node writes a checkpoint and then removes its old log
+files, regardless of its retention settings. --leave sets the number of files to
+keep. Files that the node still needs are never removed.
 
 Nodes remove old log files automatically, so use this command only to free disk
 space immediately. A peer that needs the removed entries catches up from a snapshot
-instead. If there is enough free space, a copy of the store is written to head.db.
-Only witnesses need that file.`,
+instead. If there is enough free space, the node also writes a copy of its store to
+head.db. Only a witness (a voter that serves no data) depends on that file.`,
 		Example: "  arakoon node collapse arakoon_0 --leave 1",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -21,7 +21,9 @@ const (
 	outputPlain = "plain"
 	outputJSON  = "json"
 	outputJSONL = "jsonl" // like json, but lists have one object per line
-	outputINI   = "ini"   // only for commands whose "output" annotation is "ini"
+	// outputINI selects the configuration file format. A command supports it only if its "output"
+	// annotation is "ini".
+	outputINI = "ini"
 )
 
 // apiVersion is the value of the api_version field in all JSON output. It must be incremented when
@@ -184,8 +186,8 @@ func (r *rows) end() error {
 	return r.tabs.Flush()
 }
 
-// endList finishes printing a list. For JSON output it prints list under the given name. Otherwise
-// it flushes t, which must contain the same items as rows.
+// endList finishes printing a list. For JSON output it prints list under the given name. For other
+// formats it flushes the table t, to which the caller must have added the same items.
 func (a *app) endList(t *rows, name string, list []object) error {
 	if a.isJSON() {
 		return a.jsonList(name, list)

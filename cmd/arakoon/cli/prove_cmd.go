@@ -21,17 +21,17 @@ func (a *app) proveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "prove DATACENTRE",
 		Short: "Recover the state of a lost cluster from one datacentre's files",
-		Long: `Read the directories of all nodes in one datacentre and report how much of the
-cluster's state they provably contain. The directories must be on this machine and
-the nodes must be stopped. No files are modified.
+		Long: `Read the data directories of all nodes in one datacentre, and report whether they
+are certain to contain every acknowledged update. The directories must be on this
+machine and the nodes must be stopped. No files are modified.
 
-The report gives the instance up to which every update is known to be chosen
-(committed), with the key count and content digest of that state. It then lists the
-later updates that were accepted but may or may not have been acknowledged. With
-quorum_rule = locality, the state after the last of these contains every
-acknowledged update. If that cannot be guaranteed, for example because of a missing
-or corrupt log, a waiver or another quorum rule, the command prints the reason and
-exits with status 9.
+The report gives the instance (log index) up to which every update is known to be
+committed, and the key count and digest of the data at that point. It then lists the
+later updates that the nodes have stored, which may or may not have been
+acknowledged. With quorum_rule = locality, these two groups together include every
+acknowledged update. If the command cannot guarantee this, it prints the reason and
+exits with status 9. Typical reasons are a missing or corrupt log, another quorum
+rule, or a datacentre that was exempted from the quorum.
 
 For a cluster without datacentres, pass "" as DATACENTRE. The command then uses the
 nodes whose directories are on this machine.
@@ -78,8 +78,8 @@ standard output). Use "arakoon load" to store the dump in another cluster.`,
 	return c
 }
 
-// proveOptions returns the options for examining the directories of the nodes that cfg places in
-// datacentre dc.
+// proveOptions returns the options for prove.Examine. They list the data directories of all
+// configured nodes in datacentre dc.
 func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 	o := prove.Options{ClusterID: cfg.ClusterID, Datacentre: dc}
 	known := map[string]bool{}

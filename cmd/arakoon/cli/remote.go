@@ -63,8 +63,8 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 }
 
 // handshake sends the protocol prologue and a WHO_MASTER request, to which every node responds
-// immediately. This detects a node that hangs or belongs to another cluster before the actual
-// request, which has no timeout, is sent.
+// immediately. It detects a node that hangs or belongs to another cluster. The check is needed
+// because the maintenance request that follows has no timeout.
 func (r *remote) handshake(cluster string, timeout time.Duration) error {
 	if err := r.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (r *remote) handshake(cluster string, timeout time.Duration) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return context.DeadlineExceeded
 	case err != nil:
-		return errors.New("the node closed the connection without responding: it has just stopped, it belongs to another cluster, or this is not its client_port")
+		return errors.New("the node closed the connection without responding: check that the node is running and that cluster_id and client_port are correct")
 	}
 	return r.nc.SetDeadline(time.Time{})
 }
@@ -111,7 +111,7 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
-		err = errors.New("the node closed the connection: it has stopped, or is stopping")
+		err = errors.New("the node closed the connection, probably because it is shutting down")
 	}
 	return fmt.Errorf("%s: %w", r.label, err)
 }
@@ -164,7 +164,7 @@ func (r *remote) backup(ctx context.Context, w io.Writer, anyMaster bool, progre
 		reply, err = r.call(ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
 	}
 	if reply.Err != nil && reply.Err.Message == wire.MsgOnWitness {
-		return fmt.Errorf("%w; back up a node that has data: arakoon node status lists them", err)
+		return fmt.Errorf("%w. Next: back up a node that is not a witness (see arakoon node status)", err)
 	}
 	if err != nil {
 		return err

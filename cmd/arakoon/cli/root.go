@@ -120,10 +120,10 @@ func (a *app) checkFlags(c *cobra.Command) error {
 	switch a.flags.output {
 	case outputTable, outputPlain, outputJSON, outputJSONL, cmp.Or(c.Annotations["output"], outputTable):
 	default:
-		return fmt.Errorf("--output %s: choose table, plain, json or jsonl; to write to a file, use > FILE", a.flags.output)
+		return fmt.Errorf("invalid --output format %q: choose table, plain, json or jsonl (to write to a file, use > FILE)", a.flags.output)
 	}
 	if a.flags.hex && a.flags.base64 {
-		return fmt.Errorf("choose one of --hex and --base64")
+		return fmt.Errorf("--hex and --base64 cannot be used together")
 	}
 	if a.flags.timeout <= 0 {
 		return fmt.Errorf("--timeout %v: must be positive", a.flags.timeout)

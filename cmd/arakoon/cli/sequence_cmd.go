@@ -30,7 +30,7 @@ func (a *app) sequenceCommand() *cobra.Command {
 		Use:   "sequence [FILE]",
 		Short: "Execute several updates atomically",
 		Long: `Execute the steps in FILE, or on standard input, as one atomic transaction. Write
-one step per line. Put words that contain spaces in double quotes, where the escapes
+one step per line. Put arguments that contain spaces in double quotes. Inside quotes, the escapes
 \" \\ \n \t and \xNN are available.
 
   set KEY VALUE               replace KEY VALUE         assert KEY VALUE
@@ -117,7 +117,7 @@ func (a *app) step(s *client.Sequence, words []string) error {
 	case !known:
 		return fmt.Errorf("unknown step %q", name)
 	case len(args) < arity.minArgs || len(args) > arity.maxArgs:
-		return fmt.Errorf("%s: wrong number of arguments (%d)", name, len(args))
+		return fmt.Errorf("wrong number of arguments for step %s: got %d", name, len(args))
 	}
 	b := make([][]byte, len(args))
 	for i, w := range args {

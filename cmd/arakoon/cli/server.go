@@ -70,19 +70,20 @@ in --dir, $STATE_DIRECTORY or ~/.local/state/arakoon.`,
 
 // nodeOptions specifies which node to run and how to run it.
 type nodeOptions struct {
-	config   string
-	name     string // empty to select this machine's node
-	single   bool   // set if config belongs to a single node's state directory
+	config string
+	name   string // empty to select this machine's node
+	// single is true for a standalone node whose configuration file is kept in its state directory.
+	single   bool
 	without  []string
 	terminal bool // also log to standard error
 	// arakoon is set if the node was started with the legacy command line. Such a node logs in the
 	// OCaml Arakoon's format and admits nodes that are added to its configuration file.
 	arakoon bool
 	autofix bool
-	// task, if not nil, is run instead of serving clients, after which the node stops. If onlyPeer
-	// is not empty, the node communicates only with the peer of that name.
+	// task is an optional function to run instead of serving clients. The node stops when it
+	// returns.
 	task     func(ctx context.Context, s *realnet.Server) error
-	onlyPeer string
+	onlyPeer string // if not empty, the only peer that the node communicates with
 }
 
 // isTerminal reports whether w is a file that refers to a terminal.
@@ -168,9 +169,9 @@ func (a *app) runTask(server *realnet.Server, task func(context.Context, *realne
 	return errors.Join(err, stop(server, nil))
 }
 
-// replayEarlySignal queues a SIGTERM if a termination signal arrived before the node subscribed to
-// signals, for example while it loaded the configuration. That signal only cancelled a.ctx, which a
-// running node does not monitor, so the node would otherwise keep running.
+// replayEarlySignal queues a SIGTERM if a termination signal arrived before the node installed its
+// signal handler. Such an early signal only cancels a.ctx. A running node does not monitor that
+// context, so the signal would otherwise be lost.
 func (a *app) replayEarlySignal(signals chan<- os.Signal) {
 	if a.ctx != nil && a.ctx.Err() != nil && len(signals) == 0 {
 		signals <- syscall.SIGTERM
@@ -184,7 +185,7 @@ func (a *app) openNodeLog(n *config.Node, o *nodeOptions) (*nodelog.Log, error) 
 	}
 	log, err := nodelog.Open(n, nodelog.Options{Stdout: a.stdout, Terminal: terminal, Arakoon: o.arakoon})
 	if err != nil {
-		return nil, &exitError{exitConfig, withFileAdvice(fmt.Errorf("problem: log of node %s: %w", n.Name, err))}
+		return nil, &exitError{exitConfig, withFileAdvice(fmt.Errorf("problem: cannot open the log file of node %s: %w", n.Name, err))}
 	}
 	return log, nil
 }

@@ -85,7 +85,7 @@ func checkDirs(n *config.Node) error {
 		{"head_dir", n.HeadDir, exitHeadDir},
 	} {
 		if err := probeDir(d.path); err != nil {
-			return &exitError{d.code, withFileAdvice(fmt.Errorf("%s of node %s: %w", d.key, n.Name, err))}
+			return &exitError{d.code, withFileAdvice(fmt.Errorf("cannot write to the %s of node %s: %w", d.key, n.Name, err))}
 		}
 	}
 	return nil
@@ -117,8 +117,9 @@ func probeDir(dir string) error {
 	return errors.Join(werr, f.Sync(), f.Close(), os.Remove(name))
 }
 
-// witnessLink returns the path at which scripts expect a node's store (NODE.db in home), and the
-// absolute path of head.db, which is the store of a witness.
+// witnessLink returns the two paths of the symbolic link to a witness's store. link is NODE.db in
+// the home directory, where scripts expect a store. head is the absolute path of head.db, which a
+// witness uses as its store.
 func witnessLink(n *config.Node) (link, head string) {
 	head, _ = filepath.Abs(filepath.Join(n.HeadDir, realnet.HeadFile)) // serverConfig has already resolved this path
 	return filepath.Join(n.Home, n.Name+".db"), head
@@ -237,9 +238,9 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 	return err
 }
 
-// fatalNodeError wraps the error that stopped a running node. A node that lacks a user function
-// would fail again after every restart, so that error gets an exit code for which systemd does not
-// restart the node.
+// fatalNodeError wraps the error that stopped a running node. If the cause is a missing user
+// function, it selects an exit code that prevents systemd from restarting the node, because every
+// restart would fail in the same way.
 func fatalNodeError(node string, err error) error {
 	err = fmt.Errorf("node %s going down: %w", node, err)
 	if errors.As(err, new(*core.MissingFunctionError)) {

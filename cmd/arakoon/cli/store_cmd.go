@@ -21,9 +21,9 @@ func (a *app) storeCommand() *cobra.Command {
 		Example: `  arakoon store check /var/lib/arakoon/arakoon_0.db
   arakoon store stat --config cluster.ini --node arakoon_0`,
 	}
-	c.AddCommand(a.storeTool("check", "Check the integrity of a store", `Read every page of a store and verify the checksums, key order, counts and content
-digest, and that each page is either in use or free exactly once. Print all problems
-found and exit with status 9 if there are any.`, a.checkStore),
+	c.AddCommand(a.storeTool("check", "Check the integrity of a store", `Read every page of a store file and verify the checksums, key order, counts and
+content digest. Also verify that each page is accounted for exactly once, as either
+in use or free. Print all problems found and exit with status 9 if there are any.`, a.checkStore),
 		a.dumpStoreCommand(),
 		a.storeTool("stat", "Show statistics of a store file", `Show statistics of a store file: the number of keys, the pages by type, the tree
 height, the fill factor and both checkpoints.`, a.statStore))
@@ -44,8 +44,8 @@ func (a *app) storeTool(name, short, long string, do func(f storeFile) error) *c
 		Short: short,
 		Long: long + `
 
-The file is not modified. The node must be stopped, because it would otherwise
-change the file while it is being read.`,
+The command does not modify the store file. Stop the node first, because a running
+node would change the file while the command reads it.`,
 		Example: fmt.Sprintf("  arakoon store %s /var/lib/arakoon/arakoon_0.db\n  arakoon store %[1]s --config cluster.ini --node arakoon_0", name),
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -93,9 +93,9 @@ func (a *app) openStore(args []string, node string) (storeFile, error) {
 	return storeFile{d, name}, nil
 }
 
-// isHeadCopy reports whether the file is a head.db that was written as a copy of a store. Such a
-// file is only ever replaced atomically, so it is safe to read while the node runs. A witness's
-// head.db, in contrast, is modified in place.
+// isHeadCopy reports whether the named file is a head.db snapshot that is safe to read while its
+// node runs. A snapshot is only ever replaced atomically. The head.db of a witness does not
+// qualify, because it is modified in place.
 func isHeadCopy(dir, name string) bool {
 	if name != realnet.HeadFile {
 		return false

@@ -101,7 +101,7 @@ func (a *app) tlsInit(ctx context.Context, o tlssetup.Options) error {
 	o.Running = o.Running || len(members.RunSurvey(ctx, cfg).Protections()) > 0
 	ca, err := tlssetup.Init(cfg, o)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w: a CA already exists. Next: choose another --dir, or move the existing CA away", err)
+		return fmt.Errorf("a CA already exists (%w). Next: choose another --dir, or move the existing CA elsewhere", err)
 	}
 	if err != nil {
 		return err
@@ -121,14 +121,15 @@ func (a *app) authorityDir() (cfg *config.Config, dir string, err error) {
 		return nil, "", err
 	}
 	if cfg.TLS.CA == "" {
-		return nil, "", errors.New("the configuration has no tls_ca_cert. Next: arakoon tls init")
+		return nil, "", errors.New("the configuration has no tls_ca_cert. Next: run arakoon tls init to enable TLS")
 	}
 	dir, err = filepath.Abs(filepath.Dir(cfg.TLS.CA))
 	return cfg, dir, err
 }
 
-// openAuthority opens the cluster's CA. If a CA rotation is in progress and force is not set, it
-// also checks that all running nodes satisfy ready, so that the next step cannot lock a node out.
+// openAuthority opens the cluster's CA. During a CA rotation, it also checks every running node
+// with the function ready, so that the next rotation step cannot lock a node out. Setting force
+// skips this check.
 func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*config.Config, *authority.Authority, error) {
 	cfg, dir, err := a.authorityDir()
 	if err != nil {
@@ -137,9 +138,9 @@ func (a *app) openAuthority(ctx context.Context, ready readiness, force bool) (*
 	ca, err := authority.Open(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = fmt.Errorf("%v. Next: run this command on the machine where arakoon tls init created ca.crt and ca.key; if the key is lost, run arakoon tls ca add", err)
+		err = fmt.Errorf("cannot open the CA: %v. Next: run this command on the machine where arakoon tls init created ca.crt and ca.key. If the CA key is lost, run arakoon tls ca add", err)
 	case errors.Is(err, fs.ErrPermission):
-		err = fmt.Errorf("%v. Next: run this as the owner of that file", err)
+		err = fmt.Errorf("cannot open the CA: %v. Next: run this command as the user who owns the CA files", err)
 	case err == nil && ca.Replacing() && !force:
 		err = a.awaitNodes(ctx, cfg, ca.Signer(), ready)
 	}
@@ -181,7 +182,7 @@ certificate, which cannot authenticate as a node.`,
 
 func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string, force bool) (err error) {
 	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
-		return fmt.Errorf("%s already exists. Next: arakoon tls renew to extend its validity, or --force to create a new key", ca.KeyPath(name))
+		return fmt.Errorf("key file %s already exists. Next: run arakoon tls renew to renew the certificate, or pass --force to create a new key", ca.KeyPath(name))
 	}
 	if time.Now().After(ca.End()) {
 		return errors.New("the CA has expired. Next: arakoon tls renew")
@@ -203,12 +204,12 @@ func (a *app) tlsRenewCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "renew",
 		Short: "Extend the validity of the CA and all its certificates",
-		Long: `Re-sign the CA and every certificate in its directory that it has issued, even if
-they have expired. The keys do not change, so only the .crt files need to be copied,
-in any order, and no restart is required.
+		Long: `Renew the CA certificate and all certificates in the same directory that the CA has
+issued. Expired certificates can also be renewed. The keys do not change, so only
+the .crt files need to be copied, in any order, and no restart is required.
 
-After "arakoon tls ca add", the new CA signs the certificates and all keys are
-regenerated.`,
+If you have created a new CA with "arakoon tls ca add", this command instead
+generates new keys and signs their certificates with the new CA.`,
 		Example: `  arakoon tls renew
   arakoon tls renew --days 90`,
 		Args: cobra.NoArgs,
@@ -296,9 +297,9 @@ until the node is restarted.`,
 	return c
 }
 
-// readiness checks whether a running node with certificate status c is ready for the next step of a
-// rotation to the CA signer. It returns "" if so, and otherwise a description of the problem and
-// its fix.
+// readiness is a function that checks whether a running node is ready for the next step of a CA
+// rotation. c is the node's certificate status, and signer identifies the new CA. It returns "" if
+// the node is ready, and otherwise describes the problem and its fix.
 type readiness func(c *client.Certificate, signer string) string
 
 func trustsSigner(c *client.Certificate, signer string) string {
@@ -319,8 +320,8 @@ func usesSigner(c *client.Certificate, signer string) string {
 // copied to it.
 const reloadGracePeriod = 2 * time.Second
 
-// awaitNodes waits up to reloadGracePeriod until all running nodes satisfy ready. On success, it
-// prints a warning for each node that did not respond.
+// awaitNodes waits up to reloadGracePeriod until all running nodes pass the given readiness check.
+// On success, it prints a warning for each node that did not respond.
 func (a *app) awaitNodes(ctx context.Context, cfg *config.Config, signer string, ready readiness) error {
 	for end := time.Now().Add(reloadGracePeriod); ctx.Err() == nil; time.Sleep(reloadGracePeriod / 10) {
 		warnings, err := checkReady(members.RunSurvey(ctx, cfg), signer, ready)
@@ -334,8 +335,8 @@ func (a *app) awaitNodes(ctx context.Context, cfg *config.Config, signer string,
 	return ctx.Err()
 }
 
-// checkReady returns an error if any node does not satisfy ready, and a warning for each node that
-// is unreachable. A TLS failure counts as an error, because the node is running but its
+// checkReady returns an error if any node fails the given readiness check, and a warning for each
+// node that is unreachable. A TLS failure counts as an error, because the node is running but its
 // certificates cannot be checked.
 func checkReady(s *members.Survey, signer string, ready readiness) (warnings []string, err error) {
 	for _, p := range s.Protections() {
@@ -345,7 +346,7 @@ func checkReady(s *members.Survey, signer string, ready readiness) (warnings []s
 	}
 	for node, why := range s.Failures {
 		if e, ok := errors.AsType[*certs.Error](why); ok {
-			err = errors.Join(err, fmt.Errorf("cannot check %s: %v. Next: copy the files from the previous step to it, or pass --unchecked", node, e.Reason))
+			err = errors.Join(err, fmt.Errorf("cannot check the certificates of node %s: %v. Next: copy the files from the previous CA rotation step to the node, or pass --unchecked", node, e.Reason))
 		} else {
 			warnings = append(warnings, node+" does not respond: copy all its new files to it before it starts")
 		}

@@ -58,10 +58,10 @@ func (a *app) userAddCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "add NAME",
 		Short: "Add a user; adding the first user enables access control",
-		Long: `Add a user without any roles. The first user must have the name in your own
-certificate, and becomes admin on all keys. From then on, the cluster denies every
-request that no role allows. Access control cannot be disabled again, so collect the
-names of all clients first.`,
+		Long: `Add a user without any roles. The name of the first user must match your own client
+certificate, and that user gets the admin role on all keys. From then on, the
+cluster denies every request that no role allows. Access control cannot be disabled
+again, so collect the names of all clients first.`,
 		Example: "  arakoon user add admin\n  arakoon user add alice",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

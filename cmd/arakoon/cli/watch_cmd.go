@@ -33,15 +33,16 @@ Ctrl-C. If a node fails, the watch continues on another node. --timeout applies 
 until the first response. A "reset" row means that all earlier state must be
 discarded, because the full contents follow.
 
-With --output json, each line contains either all changes of one instance or a part
-of the initial contents. Its "place" field is a resume token to pass to --from.
+With --output json, each line contains either all changes that one log entry made,
+or a part of the initial contents. The "place" field of a line is a resume token to
+pass to --from.
 
-With --exec, COMMAND is run by sh for each row, one at a time, instead of printing
-the row. The environment variables ARAKOON_CHANGE (set, delete, delete-prefix or
-reset), ARAKOON_KEY and ARAKOON_INSTANCE are set as in the table, and the value is
-passed on standard input. If COMMAND fails, the watch stops and prints a resume
-token from before the current instance, so COMMAND may run twice for the same
-change.`,
+With --exec, each change runs the shell command COMMAND instead of being printed.
+The commands run one at a time. COMMAND receives the value on standard input, and
+the environment variables ARAKOON_CHANGE (set, delete, delete-prefix or reset),
+ARAKOON_KEY and ARAKOON_INSTANCE (the log index). If COMMAND fails, the watch stops
+and prints a resume token that points to the start of the current log entry. After
+you resume, COMMAND may therefore run twice for the same change.`,
 		Example: `  arakoon watch config/
   arakoon watch config/ --output json --from "$token"
   arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'`,
@@ -74,7 +75,7 @@ type prefixWatch struct {
 	prefix, command string
 	resumeToken     atomic.Pointer[client.ResumeToken] // position after the last batch that was fully processed
 	started         bool                               // set once the first batch has arrived
-	outage          bool                               // set while an outage has been reported and not yet ended
+	outage          bool                               // true from the report of an outage until the watch recovers
 }
 
 // execGracePeriod is the time that an --exec command has to exit after SIGTERM before it is killed.
@@ -124,8 +125,8 @@ func (w *prefixWatch) follow(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// watchTimeoutError converts the cancellation error of a watch that received no first response
-// within --timeout into a timeout error.
+// watchTimeoutError converts a cancellation error into a timeout error. It is used when a watch is
+// cancelled because its first response did not arrive within --timeout.
 func watchTimeoutError(err error) error {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		e.Cause = context.DeadlineExceeded
@@ -172,7 +173,8 @@ func isClosedPipe(out io.Writer) bool {
 	return n > 0 && fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
 }
 
-// watchRow is one row in the output of watch: a change or a reset.
+// watchRow is one row in the output of the watch command. It describes either a changed key or a
+// reset, which means that the client must discard its earlier view of the keys.
 type watchRow struct {
 	instance, change, key string
 	value                 []byte // nil if the change has no value
@@ -262,6 +264,6 @@ func (w *prefixWatch) execute(ctx context.Context, r watchRow) error {
 	case errors.Is(err, syscall.E2BIG):
 		return fmt.Errorf("the key %.100s... is too long for an environment variable: delete the key, or use --output json", r.key)
 	default:
-		return fmt.Errorf("the --exec command failed for %s %.100s: %w", r.change, r.key, err)
+		return fmt.Errorf("the --exec command failed for the %s event on key %.100s: %w", r.change, r.key, err)
 	}
 }

@@ -53,8 +53,9 @@ var bannedFuncs = []struct {
 		"use named streams derived from the seed"},
 }
 
-// pure reports whether the file must be deterministic. This applies to all files in pureTrees
-// except for simtest, the simulator's command line and the mutation switches.
+// pure reports whether the file must be deterministic. This applies to all files in pureTrees,
+// except for package simtest, the simulator's command line and the run-time support for mutation
+// testing.
 func (s *source) pure() bool {
 	if below(s.Dir(), simtest) || below(s.Dir(), simCLI) || below(s.Dir(), mutantSwitches) {
 		return false
@@ -67,7 +68,9 @@ func checkBans(s *source) []finding {
 		return checkTestFile(s)
 	}
 	names := map[string]string{} // maps the local name of each import to its path
-	explained := token.NoPos     // end of the last map range loop, whose check covers nested loops
+	// explained is the end position of the last checked range loop over a map. Loops nested inside
+	// that loop need no comment of their own.
+	explained := token.NoPos
 	var all []finding
 	for _, spec := range s.AST.Imports {
 		used, _ := strconv.Unquote(spec.Path.Value)
@@ -225,8 +228,8 @@ func checkTestFile(s *source) []finding {
 }
 
 // checkConcurrentTestName reports a test file in a deterministic package that starts goroutines but
-// has no test with "Beside" in its name. In these packages, "make test" enables the race detector
-// only for such tests, because it makes them ten times slower.
+// has no test with "Beside" in its name. The race detector slows these packages down tenfold, so
+// "make test" enables it only for tests with that name.
 func (s *source) checkConcurrentTestName() []finding {
 	started := token.NoPos
 	named := false

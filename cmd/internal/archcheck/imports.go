@@ -95,8 +95,8 @@ var importRules = []importRule{
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands may import only the main package trees of this repository"},
 }
 
-// wholeTree reports whether the rule for ruleDir allows the subpackages of used as well as used
-// itself. Normally it does not: for example, "core" allows package core but not core/tlog.
+// wholeTree reports whether the import rule for ruleDir, which allows the package used, also allows
+// its subpackages. Most rules do not. For example, allowing "core" does not allow core/tlog.
 func wholeTree(ruleDir, used string) bool {
 	return ruleDir == "cmd" || ruleDir == simCLI || used == "model"
 }

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Every table row in limitsPage documents one limit. The test that exceeds the limit has a comment
-// line that consists of limitMark followed by the first column of the row.
+// These constants link documented limits to their tests. Each table row in the document limitsPage
+// describes one limit. The test for that limit has a comment with the prefix limitMark, followed by
+// the first column of the row.
 const (
 	limitsPage = "docs/reference/limits.md"
 	limitMark  = "// Limit: "

@@ -76,10 +76,11 @@ var skippedDirs = map[string]bool{".git": true, "bin": true, "testdata": true, "
 const (
 	// e2eTests contains the end-to-end suites.
 	e2eTests = "cmd/arakoon/e2e"
-	// etcdTests is a separate module. It imports other projects and cites their tests, so only
-	// the rules of words.go apply to it.
+	// etcdTests is the directory of the etcd compatibility tests. It is a separate module that
+	// imports and cites other projects, so only the check for forbidden words applies to it.
 	etcdTests = e2eTests + "/etcd"
-	// releaseTools is a separate module that pins the tools of a release.
+	// releaseTools is the directory of a separate module that pins the versions of the release
+	// tools.
 	releaseTools = "docs/deploy/tools"
 )
 

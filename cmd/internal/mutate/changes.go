@@ -62,7 +62,9 @@ func goFiles() ([]string, error) {
 		args = append(args, "./"+p)
 	}
 	list := exec.Command("go", args...)
-	var stderr bytes.Buffer // kept separate because go also prints download progress there
+	// Standard error is captured separately, because the go command also prints download progress
+	// there.
+	var stderr bytes.Buffer
 	list.Stderr = &stderr
 	out, err := list.Output()
 	if err != nil {

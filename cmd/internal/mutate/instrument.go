@@ -24,9 +24,9 @@ func (s *change) String() string {
 	return fmt.Sprintf("%s:%d: %s: %s", s.File, s.Line, s.What, s.Source)
 }
 
-// insertion is text to insert at byte offset at of a file. Insertions at the same offset are sorted
-// by order, so that the wrappers around syntax nodes nest correctly: closing text comes first,
-// innermost first, followed by opening text, outermost first.
+// insertion is a piece of text to insert into a file at a byte offset. Insertions at the same
+// offset are sorted by their order field, so that wrappers around syntax nodes nest correctly.
+// Closing text comes first, from the inside out, and then opening text, from the outside in.
 type insertion struct {
 	at, order int
 	text      string

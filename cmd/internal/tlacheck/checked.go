@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// checkedSum is the name of the file, next to the specifications, that stores the fingerprint of
-// the last successful run of the short tier. While the fingerprint matches, another run would give
-// the same result.
+// checkedSum is the name of the file that stores a hash of the specifications as of the last
+// successful check of the quick ("short" tier) models. As long as the hash matches, another check
+// would give the same result.
 const checkedSum = "checked.sum"
 
 // fingerprintInputs returns a hash of everything that determines the results of the models: the
@@ -43,8 +43,8 @@ func fingerprintInputs(dir string) (string, error) {
 	return fmt.Sprintf("%x", h.Sum(nil)), nil
 }
 
-// isChecked reports whether the inputs are unchanged since the last successful run of the short
-// tier.
+// isChecked reports whether the specifications and models are unchanged since the quick ("short"
+// tier) models last passed.
 func isChecked(dir string) (bool, error) {
 	now, err := fingerprintInputs(dir)
 	if err != nil {

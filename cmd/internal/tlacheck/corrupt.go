@@ -35,13 +35,13 @@ var corruptions = []corruption{
 
 func always(*spectrace.Line) bool { return true }
 
-// hasMultiNodeQuorum reports whether a Master line has more than one node in its quorum. It
-// excludes single-voter clusters, in which a node legitimately elects itself.
+// hasMultiNodeQuorum reports whether the election in trace line l had a quorum of more than one
+// node. It is used to exclude single-voter clusters, in which a node legitimately elects itself.
 func hasMultiNodeQuorum(l *spectrace.Line) bool { return len(l.List("q")) > 1 }
 
-// change returns a corruption that modifies a field in the last line that has the given action and
-// satisfies fits. A quorum is replaced by the acting node alone. Any other field is set to a value
-// that was never proposed.
+// change returns a function that corrupts one field of a trace. It modifies the last line that has
+// the given action and for which fits returns true. A quorum field is reduced to the acting node
+// alone. Any other field is set to a value that was never proposed.
 func change(action, field string, fits func(*spectrace.Line) bool) func([]spectrace.Line) ([]spectrace.Line, int, bool) {
 	return func(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 		for i := len(lines) - 1; i >= 0; i-- {
@@ -71,8 +71,8 @@ func replaced(lines []spectrace.Line, i int, l spectrace.Line) []spectrace.Line 
 	return c
 }
 
-// dropLine removes a Learn line, so that the node's next line reports a commit index that the node
-// cannot have reached.
+// dropLine corrupts a trace by removing a Learn step. The node's next step then reports a commit
+// index that the node cannot have reached.
 func dropLine(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Learn" {
@@ -97,8 +97,8 @@ func move(lines []spectrace.Line, i, k int) []spectrace.Line {
 	return slices.Insert(slices.Delete(slices.Clone(lines), i, i+1), k, l)
 }
 
-// earlyCommit moves a Commit line to directly after the Propose line of its instance, before any
-// votes.
+// earlyCommit corrupts a trace so that an instance is committed directly after it is proposed,
+// before any votes.
 func earlyCommit(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		l := &lines[i]
@@ -114,9 +114,9 @@ func earlyCommit(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// voteBeforeSync moves the Sync of a master's own vote to after the Commit. It picks a commit that
-// at most one other node had accepted, so that with three voters the master's own vote was
-// required.
+// voteBeforeSync corrupts a trace so that a master commits an instance before its own vote is
+// synced to disk. It picks a commit that at most one other node had accepted, so that with three
+// voters the master's vote was required.
 func voteBeforeSync(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := 1; i < len(lines); i++ {
 		l := &lines[i]
@@ -136,7 +136,7 @@ func voteBeforeSync(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// startsAgain duplicates a Start line, so that a candidate campaigns twice in the same ballot.
+// startsAgain corrupts a trace so that a candidate campaigns twice in the same ballot.
 func startsAgain(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action == "Start" {
@@ -146,7 +146,8 @@ func startsAgain(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// earlyHold moves a Hold line to directly after the lease request of its round, before any grants.
+// earlyHold corrupts a trace so that a master holds its lease directly after requesting it, before
+// any node has granted it.
 func earlyHold(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		for k := i + 1; k < len(lines) && lines[i].Action == "LeaseReq"; k++ {
@@ -158,7 +159,8 @@ func earlyHold(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// readElsewhere attributes a read to a node other than the master that served it.
+// readElsewhere corrupts a trace by attributing a read to a node other than the master that served
+// it.
 func readElsewhere(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Read" {
@@ -176,7 +178,7 @@ func readElsewhere(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// restartAhead makes a node restart with a commit index that it never reached.
+// restartAhead corrupts a trace so that a node restarts with a commit index that it never reached.
 func restartAhead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if l := &lines[i]; l.Action == "Crash" {
@@ -186,8 +188,8 @@ func restartAhead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// dropUnreleased removes a HandOver line, so that the following Release drops a grant that the
-// master never released.
+// dropUnreleased corrupts a trace by removing a leadership transfer. A node then drops its lease
+// grant even though the master never released the lease.
 func dropUnreleased(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "HandOver" {
@@ -202,8 +204,8 @@ func dropUnreleased(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// earlyStart removes the time between a node's last grant and its own candidacy, so that the node
-// campaigns before the grant has expired.
+// earlyStart corrupts a trace so that a node campaigns before the lease that it last granted has
+// expired.
 func earlyStart(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	for i := range lines {
 		if lines[i].Action != "Start" {
@@ -224,9 +226,9 @@ func earlyStart(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	return nil, 0, false
 }
 
-// lastGrant returns the index of the most recent Grant line of the node that acts in line i. It
-// returns -1 if there is none, if a line in between could have ended that grant, or if any node
-// campaigned or promised in between.
+// lastGrant returns the index of the most recent lease grant by the node that acts in trace line i.
+// It returns -1 if there is none or if the grant may have ended since. It also returns -1 if any
+// node campaigned or promised in between.
 func lastGrant(lines []spectrace.Line, i int) int {
 	for k := i - 1; k >= 0; k-- {
 		mine := lines[k].Node == lines[i].Node
@@ -246,7 +248,7 @@ func lastGrant(lines []spectrace.Line, i int) int {
 	return -1
 }
 
-// staleRead makes a read observe an older instance than the preceding read.
+// staleRead corrupts a trace so that a read observes an older instance than the preceding read.
 func staleRead(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 	shown := 0
 	for i := range lines {

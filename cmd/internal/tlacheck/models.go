@@ -44,9 +44,11 @@ type model struct {
 	Expect   expectation
 	Property string // property expected to fail, or "-" for none
 	States   int64  // number of distinct states, or of random walks for a sampled model
-	Depth    int    // depth of the graph or counterexample in states, or 0 to skip the comparison
-	Seconds  int    // measured CPU time, used to start the slowest models first
-	Fault    string // name of the injected bug, or "-" for none
+	// Depth is the expected depth of the state graph or length of the counterexample, in states. It
+	// is not checked if it is 0.
+	Depth   int
+	Seconds int    // measured CPU time, used to start the slowest models first
+	Fault   string // name of the bug injected into the model, or "-" for none
 }
 
 // columns is the number of columns in models.txt.

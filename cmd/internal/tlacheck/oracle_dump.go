@@ -116,8 +116,9 @@ func walk(m *spec.Model) (graph, spec.Graph, error) {
 	return g, found, failed
 }
 
-// labels contains the edge labels that TLC uses where they differ from the action's name. TLC uses
-// the label "Next" for actions that Next quantifies over a set of messages.
+// labels maps an action to the edge label that TLC uses for it, if that differs from the action's
+// name. TLC labels an action "Next" if the next-state relation quantifies it over a set of
+// messages.
 var labels = map[*spec.Action]string{spec.BecomeMaster: "BecomeMasterBy", spec.Promise: "Next", spec.Accept: "Next",
 	spec.LearnCommit: "Next", spec.LeaseGrant: "Next"}
 

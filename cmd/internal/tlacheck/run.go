@@ -27,7 +27,7 @@ type result struct {
 	model
 	Outcome outcome
 	Took    time.Duration
-	CPU     time.Duration // CPU time, which unlike Took does not depend on machine load
+	CPU     time.Duration // CPU time used, which is independent of machine load
 	Failure string        // why the check failed, or "" if the model behaved as expected
 }
 
@@ -129,8 +129,8 @@ const quickSeconds = 10
 
 // arguments returns the java command line for checking m. It fixes TLC's random seed and
 // fingerprint function, so that a failing model always gives the same counterexample. It uses a
-// single worker, because that keeps the search strictly breadth-first and because two parallel
-// models use two cores better than one model with two workers.
+// single worker to keep the search strictly breadth-first. Checking two models in parallel also
+// uses two cores better than one model with two workers.
 func (c *checker) arguments(m model, folder string) []string {
 	compiler := "-XX:TieredStopAtLevel=4"
 	if m.Seconds <= quickSeconds {

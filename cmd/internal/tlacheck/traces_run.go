@@ -72,8 +72,9 @@ func (t *tally) add(times int) {
 
 func (t tally) String() string { return fmt.Sprintf("%d in %d runs", t.times, t.runs) }
 
-// requireRejected verifies that TLC rejects each corruption at the corrupted line, and returns the
-// number of corruptions for which it did. Each corruption is applied to the shortest suitable run.
+// requireRejected applies each corruption to the shortest suitable run, and verifies that TLC
+// rejects the trace at the corrupted line. It returns the number of corruptions that TLC rejected
+// correctly.
 func (t *tracer) requireRejected(ctx context.Context, runs []*sampled) (refused int, err error) {
 	short := slices.Clone(runs)
 	slices.SortStableFunc(short, func(a, b *sampled) int { return len(a.Lines) - len(b.Lines) })
@@ -87,7 +88,7 @@ func (t *tracer) requireRejected(ctx context.Context, runs []*sampled) (refused 
 		if err != nil {
 			return refused, fmt.Errorf("%s: %w", c.name, err)
 		}
-		wanted := at + 2 // lines are numbered from 1, and line 1 is the Reset
+		wanted := at + 2 // add 1 for the initial Reset line, and 1 because lines are numbered from 1
 		verdict := "as expected"
 		if got == wanted {
 			refused++

@@ -24,7 +24,7 @@ func (m *Mem) Damage(p string, off int64, n int, change func(b []byte)) error {
 		return err
 	}
 	if off < 0 || n <= 0 || off+int64(n) > min(node.durableSize, node.durable.size) {
-		return fmt.Errorf("%w: bytes %d to %d of %s", disk.ErrNotExist, off, off+int64(n), p)
+		return fmt.Errorf("%w: bytes %d to %d are outside the durable contents of %s", disk.ErrNotExist, off, off+int64(n), p)
 	}
 	changed := false // stays false if change has no effect, such as zeroing zeros
 	node.durable.edit(off, n, func(b []byte) {
@@ -66,7 +66,7 @@ func (m *Mem) Unreadable(p string, off int64) error {
 		return err
 	}
 	if off < 0 || off >= node.durableSize {
-		return fmt.Errorf("%w: byte %d of %s", disk.ErrNotExist, off, p)
+		return fmt.Errorf("%w: offset %d is outside the durable contents of %s", disk.ErrNotExist, off, p)
 	}
 	if node.unreadable == nil {
 		node.unreadable = map[int64]bool{}
@@ -86,7 +86,7 @@ func (m *Mem) CutShort(p string, size int64) error {
 	case m.busy(node, p):
 		return fmt.Errorf("%w: %s", ErrBusy, p)
 	case size < 0 || size >= node.durableSize:
-		return fmt.Errorf("%w: byte %d of %s", disk.ErrNotExist, size, p)
+		return fmt.Errorf("%w: offset %d is outside the durable contents of %s", disk.ErrNotExist, size, p)
 	}
 	node.markCorrupt(size, node.durableSize-size)
 	node.durable.resize(size)

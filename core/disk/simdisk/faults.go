@@ -17,17 +17,18 @@ type faults struct {
 	failIn       int // countdown of mutating operations until the crash, or 0 if disabled
 	partialBytes int // number of bytes written by a write that the crash interrupts
 	crashed      bool
-	readIn       int              // countdown of reads until the bad read, or 0 if disabled
-	rereadsOnly  bool             // count only reads that start within the previous read's range
+	readIn       int              // reads left until one returns wrong data, or 0 if disabled
+	rereadsOnly  bool             // if true, only rereads of the previous read's range can fail
 	last         readRange        // range of the previous read
-	shift        int64            // offset error of the bad read, in bytes
-	old          map[*inode]image // stale file contents that the bad read returns if shift is 0
-	misreadDone  bool             // the bad read has occurred
+	shift        int64            // number of bytes by which the faulty read misses its offset
+	old          map[*inode]image // stale file contents that the faulty read returns if shift is 0
+	misreadDone  bool             // true once the faulty read has happened
 	syncIn       int              // countdown of syncs until the faulty one, or 0 if disabled
 	syncAs       SyncFault
-	// syncLost selects the writes that the faulty sync fails to persist.
+	// syncLost selects the writes that an injected sync failure leaves unpersisted.
 	syncLost func(Op) bool
-	// lands returns the actual destination of each write if the fault is SyncLies.
+	// lands returns where each write really ends up during a sync that falsely reports success
+	// (SyncLies).
 	lands func(Op) Landing
 }
 
@@ -80,8 +81,9 @@ func (f *memFile) writePartial(p []byte, off int64) {
 	}
 }
 
-// Misread makes the n-th next file read return wrong data, once. The read returns the data at its
-// offset plus shift or, if shift is 0, the data that was at its offset when Misread was called.
+// Misread makes one future file read return wrong data. n selects the read, where 1 is the next
+// one. If shift is not 0, the read returns data from shift bytes past the requested offset.
+// Otherwise it returns stale data, as the file was when Misread was called.
 func (m *Mem) Misread(n int, shift int64) {
 	m.faults.readIn = n
 	m.faults.rereadsOnly = false
@@ -100,7 +102,7 @@ func (m *Mem) Misread(n int, shift int64) {
 }
 
 // MisreadAgain is like Misread but affects the next read that starts within the range of the
-// preceding read. It simulates a fault in the retry of a caller that rereads suspicious data.
+// preceding read. It is used to test callers that reread data after a checksum mismatch.
 func (m *Mem) MisreadAgain(shift int64) {
 	m.Misread(1, shift)
 	m.faults.rereadsOnly = true
@@ -166,7 +168,7 @@ func (m *Mem) Flip(p string, off int64, mask byte) error {
 	}
 	n, ok := d.visible[name]
 	if !ok || off < 0 || off >= n.visible.size {
-		return fmt.Errorf("%w: byte %d of %s", disk.ErrNotExist, off, p)
+		return fmt.Errorf("%w: offset %d is outside the contents of %s", disk.ErrNotExist, off, p)
 	}
 	flip := func(b []byte) { b[0] ^= mask }
 	n.visible.edit(off, 1, flip)

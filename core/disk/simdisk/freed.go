@@ -5,7 +5,8 @@ import "github.com/openvstorage/arakoon-go/core/disk"
 // A file system may reuse the blocks of a deleted file. If power fails after a file's new size is
 // durable but before its data is, the file may expose the old contents of those blocks.
 
-// keptFreed is the number of deleted files whose contents are retained.
+// keptFreed is the number of deleted files whose contents are retained, so that they can show up in
+// reused blocks after a power loss.
 const keptFreed = 4
 
 // ShowFreed controls the contents of file ranges that are allocated but unwritten after a power

@@ -18,13 +18,13 @@ type Mem struct {
 	pending    []*pendingOp // unsynced operations, in the order issued
 	stale      []*pendingOp // writes that are visible but will never be synced (see Stale)
 	nodes      uint64       // number of inodes created
-	walks      uint64       // number of marking passes run by dropUnreachable
+	walks      uint64       // number of garbage collection passes over the inodes
 	generation uint64       // incremented on each crash to invalidate handles and locks
 
 	freed     []image // contents of recently deleted files, oldest first
 	showFreed bool
 
-	capacity int64 // in bytes, or 0 for no limit
+	capacity int64 // total space in bytes, or 0 for no limit
 	faults   faults
 	counters Counters
 }
@@ -54,10 +54,10 @@ type inode struct {
 	durable     image
 	durableSize int64
 
-	reached uint64 // last pass of dropUnreachable that found this inode reachable
+	reached uint64 // last garbage collection pass that found this inode reachable
 
 	errors        int  // number of failed writebacks
-	deferredError bool // the next sync must report the failure of an earlier one
+	deferredError bool // true if the next sync must report the failure of an earlier one
 
 	unreadable map[int64]bool // set of sectors that fail to read
 	corrupt    map[int64]bool // set of sectors whose durable data differs from the data written

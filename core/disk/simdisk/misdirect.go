@@ -17,13 +17,13 @@ type Landing struct {
 	Off  int64
 }
 
-// LieOnSync makes the n-th next file sync report success while dropping or misdirecting writes,
-// where 1 is the next sync and 0 cancels the fault. lands is called for each write, in the order
-// issued, and returns its actual destination. A write that is misdirected outside the durable
-// contents of the target file is dropped.
+// LieOnSync makes one future file sync report success while dropping or misdirecting writes. n
+// selects the sync, where 1 is the next one and 0 cancels the fault.
 //
-// Reads keep returning the intended data until it is evicted (see Evict) or power is lost. No later
-// sync reports an error.
+// lands is called for each write, in the order issued, and returns its actual destination. A write
+// that is misdirected outside the durable contents of the target file is dropped. Reads keep
+// returning the intended data until it is evicted (see Evict) or power is lost. No later sync
+// reports an error.
 func (m *Mem) LieOnSync(n int, lands func(Op) Landing) {
 	m.faults.syncIn = n
 	m.faults.syncAs = SyncLies

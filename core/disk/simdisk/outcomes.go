@@ -141,7 +141,7 @@ func (m *Mem) effective() []int {
 
 // redundant reports whether op is a write that cannot affect the state after a power loss. This is
 // the case if its data equals the durable data, no other write to its sector is pending, and no
-// truncation of the file is pending. Bytes past the durable end count as zeros.
+// truncation of the file is pending. Bytes past the end of the durable data count as zeros.
 func (m *Mem) redundant(i int, op *pendingOp) bool {
 	if op.Kind != OpWrite {
 		return false
@@ -219,8 +219,9 @@ func (m *Mem) sample(free []int) iter.Seq[[]bool] {
 	}
 }
 
-// labels yields the label of each choice and of its variants in which one of the tearable writes is
-// torn. It skips labels that become duplicates once the ordering constraints are applied.
+// labels yields a label for each combination of kept and lost operations in choices. It also yields
+// the variants in which one of the writes listed in tearable is torn. It skips duplicates, which
+// arise when losing one operation forces the loss of others.
 func (m *Mem) labels(choices iter.Seq[[]bool], tearable []int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		seen := map[string]bool{}
@@ -246,8 +247,8 @@ func (m *Mem) labels(choices iter.Seq[[]bool], tearable []int) iter.Seq[string] 
 	}
 }
 
-// tear calls yield once for each tearable write that fates keeps, with that write marked as torn.
-// It returns false if yield does.
+// tear yields the variants of fates in which exactly one kept write is torn. Only the writes listed
+// in tearable are considered. It returns false if yield does.
 func (m *Mem) tear(fates []FateKind, tearable []int, yield func([]FateKind) bool) bool {
 	for _, i := range tearable {
 		if fates[i] != Kept || m.pending[i].Kind != OpWrite || m.pending[i].Len < 2 {
@@ -262,8 +263,8 @@ func (m *Mem) tear(fates []FateKind, tearable []int, yield func([]FateKind) bool
 	return true
 }
 
-// labelOf applies the ordering constraints of the fault model to fates and returns the label of the
-// result.
+// labelOf returns the label for fates, with one letter per pending operation. Operations that
+// depend on one that did not fully persist are labelled as lost.
 func (m *Mem) labelOf(fates []FateKind) string {
 	o := newOrderTracker()
 	label := make([]byte, len(fates))

@@ -12,8 +12,9 @@ import (
 // SyncFails.
 type SyncFault uint8
 
-// The sync failure modes. FS1 to FS5 label the modes observed in real file systems. FS5 does not
-// involve a specific sync and is injected with FailWriteback.
+// These are the ways in which a sync can fail. The labels FS1 to FS5 number the failures observed
+// in real file systems. FS5, a background writeback failure, is not tied to a sync and is injected
+// with FailWriteback.
 const (
 	// SyncFails returns an error and leaves all operations pending, so a later sync can persist
 	// them.
@@ -39,9 +40,9 @@ var syncFaultNames = [...]string{"fails", "keeps", "reverts", "late", "false-ala
 // String returns the name of the fault as used in traces.
 func (f SyncFault) String() string { return syncFaultNames[f] }
 
-// FailSyncAs injects the fault f into the n-th next file or directory sync, where 1 is the next
-// sync and 0 cancels the fault. For SyncKeeps and SyncLate, lost is called for each of the file's
-// pending writes, in the order issued, and reports whether the write is lost.
+// FailSyncAs injects the fault f into one future file or directory sync. n selects the sync, where
+// 1 is the next one and 0 cancels the fault. For SyncKeeps and SyncLate, lost is called for each of
+// the file's pending writes, in the order issued, and reports whether the write is lost.
 func (m *Mem) FailSyncAs(n int, f SyncFault, lost func(Op) bool) {
 	if f >= syncFaultEnd {
 		panic(fmt.Sprintf("disk: unknown sync fault %d", f))
@@ -51,13 +52,13 @@ func (m *Mem) FailSyncAs(n int, f SyncFault, lost func(Op) bool) {
 	m.faults.syncLost = lost
 }
 
-// FailSync makes the n-th next file or directory sync fail with ErrSync, where 1 is the next sync
-// and 0 cancels the fault. The unsynced operations remain visible and pending.
+// FailSync makes one future file or directory sync fail with ErrSync. n selects the sync, where 1
+// is the next one and 0 cancels the fault. The unsynced operations remain visible and pending.
 func (m *Mem) FailSync(n int) { m.FailSyncAs(n, SyncFails, nil) }
 
-// FailWriteback simulates a background writeback failure (FS5) for the pending writes selected by
-// lost. Reads still return their data, but no later sync persists it. Handles that are currently
-// open report the error on their next Sync. Handles opened later never report it.
+// FailWriteback simulates a background writeback failure for the pending writes selected by lost.
+// Reads still return their data, but no later sync persists it. Handles that are currently open
+// report the error on their next Sync. Handles opened later never report it.
 func (m *Mem) FailWriteback(lost func(Op) bool) {
 	hit := map[*inode]bool{}
 	m.markStale(func(op *pendingOp) bool {

@@ -22,16 +22,16 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// replays is the number of times that each call is repeated without advancing the clock. Iterating
-// over a map with two keys yields the rarer order one time in eight, so the probability of missing
-// it is below 1 in 10^11.
+// replays is the number of times that each call is repeated to detect a dependence on map iteration
+// order. Go iterates over a two-key map in the less common order one time in eight, so the
+// probability of never seeing that order is below 1 in 10^11.
 const replays = 200
 
 const year = 365 * 24 * time.Hour
 
-// pauses are the amounts by which the virtual clock, which starts in the year 2000, is advanced
-// between further replays. They change every unit of the time, from nanoseconds to years, and end
-// later than any date that a test is likely to store.
+// pauses lists the amounts by which the virtual clock advances between replays, to detect functions
+// that read the clock. Together they change every unit of time, from nanoseconds to years. They
+// move the clock from the year 2000 to beyond any date that a test is likely to store.
 var pauses = []time.Duration{1, time.Microsecond, time.Millisecond, time.Second, time.Minute, time.Hour, 24 * time.Hour, year / 11, 30 * year, 200 * year}
 
 // Check executes the calls in order against a real store that initially holds content. It then
@@ -87,12 +87,11 @@ func (h *history) record(content map[string]string, calls []command.UserFunction
 	return maps.Clone(content), nil
 }
 
-// replayAll replays all calls, first with a frozen clock and then with an advancing clock, so that
-// a difference in the second phase can be attributed to the clock.
+// replayAll replays all calls in two phases, first with a frozen clock and then with an advancing
+// clock. A difference in the second phase can therefore be attributed to the clock.
 //
-// Each round of the first phase reverses the order of the calls. This detects state that one call
-// passes to the next in a variable, which would be lost on a node that restarts between the two
-// calls.
+// Each round of the first phase reverses the order of the calls, to detect state that is passed
+// between calls in a variable. A node that restarts would lose such state.
 func (h *history) replayAll() error {
 	for range replays {
 		slices.Reverse(h.steps)

@@ -16,16 +16,18 @@ const maxKeys = 30
 type keys struct {
 	owner  *owner
 	count  int
-	prefix string          // prefix shared by all keys
-	heads  [maxKeys]uint64 // headOf each key after removing the prefix
-	whole  [maxKeys]string
+	prefix string // prefix shared by all keys
+	// heads holds, for each key, the first bytes after the common prefix, packed into an integer
+	// for fast comparison (see headOf).
+	heads [maxKeys]uint64
+	whole [maxKeys]string
 }
 
 // headBytes is the number of key bytes that headOf packs into an integer.
 const headBytes = 7
 
-// headOf packs the start of s into an integer for fast comparison. The result holds the first
-// headBytes bytes of s, padded with zeros, followed by one byte with the length of s, capped at
+// headOf packs the start of s into an integer, called its head, for fast comparison. The head holds
+// the first headBytes bytes of s, padded with zeros. Its last byte is the length of s, capped at
 // headBytes+1. If two strings have different heads, the heads compare in the same order as the
 // strings.
 func headOf(s string) uint64 {
@@ -53,15 +55,14 @@ func (k *keys) search(key string) (i int, found bool) {
 	if i == k.count || k.heads[i] != head {
 		return i, false
 	}
-	if head&0xff <= headBytes { // the head covers the entire rest of the key
+	if head&0xff <= headBytes { // the rest of the key fits in its packed prefix, so the match is exact
 		return i, true
 	}
 	return k.searchWhole(key, i, k.headsBelow(head+1))
 }
 
-// headsBelow returns the number of heads that are less than head. It uses a linear scan because,
-// unlike a binary search, a scan has no unpredictable branches and its loads are independent of
-// each other.
+// headsBelow returns the number of packed key prefixes in k.heads that are less than head. It uses
+// a linear scan, which avoids the unpredictable branches and dependent loads of a binary search.
 func (k *keys) headsBelow(head uint64) int {
 	var n uint64
 	for _, h := range k.heads[:k.count] {
@@ -71,8 +72,8 @@ func (k *keys) headsBelow(head uint64) int {
 	return int(n)
 }
 
-// searchWhole performs a binary search on the full keys with indexes in [from, to), all of which
-// have the same head as key.
+// searchWhole performs a binary search on the full keys with indexes in [from, to). It is used when
+// their packed prefixes (heads) are all equal to that of key.
 func (k *keys) searchWhole(key string, from, to int) (i int, found bool) {
 	same := len(k.prefix) + headBytes
 	for from < to {

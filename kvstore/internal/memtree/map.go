@@ -5,7 +5,7 @@ package memtree
 // shares its nodes with the original, so use Clone to obtain an independent copy.
 type Map[V any] struct {
 	root  *node[V] // nil if the map is empty
-	owner *owner   // nil if there has been no write since the last Clone
+	owner *owner   // copy-on-write token, or nil if there has been no write since the last Clone
 }
 
 // Clone returns an independent copy of m in constant time.
@@ -61,8 +61,8 @@ func (m *Map[V]) Set(key string, value V) {
 }
 
 // Slot returns a pointer to the value for key. The pointer is valid until the next method call on
-// m. If the key does not exist, it is added with the zero value. The Map then stores keep(key),
-// which must equal key, so that the caller controls how the key is allocated.
+// m. If the key does not exist, it is added with the zero value. In that case the Map calls keep to
+// obtain the copy of key that it stores, which lets the caller control the allocation.
 func (m *Map[V]) Slot(key string, keep func(string) string) *V {
 	m.ownRoot()
 	if m.root.full() {

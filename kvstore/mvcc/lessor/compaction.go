@@ -26,17 +26,17 @@ func (r Retention) withDefaults() Retention {
 	return Retention{Age: cmp.Or(r.Age, DefaultAge), Bytes: cmp.Or(r.Bytes, DefaultBytes)}
 }
 
-// stepsPerAge is the approximate maximum number of age-based compactions per Retention.Age. It is
-// small because a compaction can close a history segment, and a historical read seeks once per
-// segment.
+// stepsPerAge limits age-based compaction to about this many runs per retention period
+// (Retention.Age). It is small because each compaction can start a new history segment, and every
+// segment adds a seek to reads of old revisions.
 const stepsPerAge = 8
 
-// compaction tracks a lower bound on the age of revisions to schedule automatic compactions. Every
-// node measures ages from the time at which it applied the revisions, so a change of master does
-// not delay compaction, but a process restart does.
+// compaction schedules automatic compactions by tracking the age of revisions. Every node measures
+// a revision's age from the time at which it applied the revision, which gives a lower bound. A
+// change of master therefore does not delay compaction, but a process restart does.
 type compaction struct {
 	Retention
-	ages       []revisionAge // revisions after the compacted revision, oldest first
+	ages       []revisionAge // creation times of the uncompacted revisions, oldest first
 	sizeTarget int64         // revision at which to compact to meet Retention.Bytes, or 0
 }
 

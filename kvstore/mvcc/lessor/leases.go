@@ -34,8 +34,10 @@ const leasesPerSweep = 2048
 // lease is a replicated lease together with its deadline on the local clock.
 type lease struct {
 	mvcc.Lease
-	deadline      core.Time
-	restartNumber uint64 // value of restartState.number when the deadline was last recomputed
+	deadline core.Time
+	// restartNumber identifies the most recent reset of all deadlines (restartState.number) that
+	// this deadline reflects.
+	restartNumber uint64
 }
 
 // restartState describes the most recent reset of all lease deadlines, which happens when this node
@@ -44,7 +46,7 @@ type restartState struct {
 	number   uint64
 	began    core.Time
 	clock    int64 // replicated lease clock at the time of the reset
-	sweeping bool  // if set, leases with IDs >= next may still have stale deadlines
+	sweeping bool  // true while the deadlines of some leases have not been recomputed yet
 	next     int64
 }
 
@@ -65,16 +67,23 @@ func (l *lease) remaining(now core.Time) time.Duration {
 	return max(0, max(l.deadline, now).Sub(now)-l.margin())
 }
 
-// leases tracks all leases in the MVCC store. The deadlines are meaningful only after restart has
-// been called.
+// leases tracks all leases in the MVCC store and their deadlines. The deadlines are meaningful only
+// after the restart method has initialized them.
 type leases struct {
-	byID        btree.Map[int64, *lease]
-	byDeadline  *btree.BTreeG[*lease] // leases whose deadlines have been set since the last restart
+	byID btree.Map[int64, *lease]
+	// byDeadline orders the leases by deadline. After the deadlines are reset, a lease is missing
+	// until its deadline has been recomputed.
+	byDeadline  *btree.BTreeG[*lease]
 	lastRestart restartState
-	toRenew     btree.Set[int64]       // leases that received a keep-alive but are not yet marked as renewed
-	expiring    map[mvcc.LeaseRef]bool // leases that the master has proposed to expire in the current ballot
-	unrenewed   int
-	tickAt      core.Time // time of the next Tick, valid while unrenewed > 0
+	// toRenew holds the IDs of the leases whose first keep-alive has not been recorded in the log
+	// yet.
+	toRenew btree.Set[int64]
+	// expiring holds the leases that the master has proposed to expire in the current ballot.
+	expiring  map[mvcc.LeaseRef]bool
+	unrenewed int
+	// tickAt is the time at which to advance the replicated lease clock next. It is valid only
+	// while some lease has never been renewed.
+	tickAt core.Time
 }
 
 func newLeases() leases {
@@ -138,10 +147,10 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Set(l)
 }
 
-// restart resets all lease deadlines. It is called when this node acquires the master's read lease,
-// at which point no other node can acknowledge keep-alives, and when a restore completes. To avoid
-// blocking the event loop, the deadlines are recomputed incrementally by sweep and on demand by
-// find.
+// restart resets all lease deadlines. It is called when a restore completes, and when this node
+// acquires the master's read lease. Holding the read lease guarantees that no other node can
+// acknowledge keep-alives. To avoid blocking the event loop, the deadlines are recomputed lazily by
+// the sweep and find methods.
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // pending keep-alives will be retried
@@ -168,10 +177,12 @@ func (ls *leases) sweep() {
 	})
 }
 
-// refreshDeadline computes the deadline of l relative to the last restart, unless that has already
-// been done. A lease that the master has proposed to expire keeps its deadline, and a renewed lease
-// gets its full TTL. For other leases, the ticks since the grant are subtracted, except for the
-// first tick, which may have occurred immediately after the grant.
+// refreshDeadline recomputes the deadline of l if it predates the last reset of all deadlines.
+//
+// A lease that the master has proposed to expire keeps its deadline. A lease that has ever been
+// renewed gets its full TTL. Any other lease gets its TTL minus its age on the replicated lease
+// clock. The first clock tick does not count towards the age, because it may have occurred
+// immediately after the grant.
 func (ls *leases) refreshDeadline(l *lease) {
 	if l.restartNumber == ls.lastRestart.number {
 		return
@@ -197,8 +208,8 @@ func (ls *leases) find(id int64) (l *lease, found bool) {
 }
 
 // keepAlive resets the deadline of l, unless the master has already proposed to expire l. It
-// reports whether the keep-alive can be acknowledged, which requires that all future masters will
-// honour it.
+// reports whether the keep-alive can be acknowledged. That is safe only once the log records l as
+// renewed, because future masters then give l its full TTL.
 func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 	if ls.expiring[l.Ref()] {
 		return false
@@ -210,7 +221,8 @@ func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 	return l.Renewed
 }
 
-// due returns the time at which the requests method should next be called.
+// due returns the time at which the master next has lease work to do, such as proposing an
+// expiration.
 func (ls *leases) due() core.Time {
 	first, some := ls.byDeadline.Min()
 	switch {

@@ -30,9 +30,9 @@ type LeaseStatus struct {
 	Revision  int64         // current revision of the key space
 }
 
-// Lessor implements core.LeaderTasks for one state machine. NoteLease and NoteState must be called
-// by the job that applies updates. All other methods must be called by the goroutine that owns the
-// state machine.
+// Lessor expires leases and compacts history on behalf of the master. It implements
+// core.LeaderTasks. NoteLease and NoteState must be called by the goroutine that applies updates.
+// All other methods must be called by the goroutine that owns the state machine.
 type Lessor struct {
 	notes notes
 
@@ -45,7 +45,7 @@ type Lessor struct {
 // notes accumulates the changes that have been applied since the last call to Observe.
 type notes struct {
 	leases   btree.Map[int64, mvcc.Lease]
-	counters mvcc.Counters // zero if the key space has not changed
+	counters mvcc.Counters // latest counters of the key space, or zero if it has not changed
 	// sizeTarget is the revision at which to compact to bring the history within Retention.Bytes,
 	// or 0 if no such compaction is needed.
 	sizeTarget int64
@@ -126,7 +126,8 @@ func (le *Lessor) Lead(now core.Time, b core.Ballot) {
 
 // Due implements core.LeaderTasks.
 func (le *Lessor) Due() core.Time {
-	// During a restore, every update would be rejected and immediately become due again.
+	// Propose nothing during a restore, because every update would be rejected and immediately
+	// become due again.
 	if le.counters.Restoring {
 		return core.Never
 	}

@@ -20,8 +20,8 @@ type Generator struct {
 	values int
 }
 
-// keys is the set of generated keys. They include prefixes of each other and the bytes that the
-// storage layout escapes. All of them sort before "l".
+// keys lists the keys that generated requests use. Some are prefixes of others, and some contain
+// bytes that the storage layout must escape. All of them sort before "l".
 var keys = []string{"\x00", "a", "a\x00", "a\x00\x00", "a\x00\xff", "a\x01", "a\xff", "b", "c"}
 
 // leases is the number of distinct lease IDs, which start at 1.

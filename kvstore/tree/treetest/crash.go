@@ -38,7 +38,8 @@ func (h *history) checkPowerLoss() error {
 }
 
 // randomFate returns a function that randomly decides whether an unsynced operation is lost, torn
-// or kept in a power loss. The value of k selects a survival probability of 0, 50, 95 or 5 percent.
+// or kept in a power loss. The k argument selects one of four survival probabilities: 0, 50, 95 or
+// 5 percent.
 func randomFate(rng *rand.Rand, k int) func(simdisk.Op) simdisk.Fate {
 	kept := []int{0, 50, 95, 5}[k%4]
 	return func(simdisk.Op) simdisk.Fate {
@@ -184,8 +185,8 @@ func (h *history) checkSecondPowerLoss(image *simdisk.Mem, at core.Instance) err
 	return errors.Join(t.Finish(cp), checkFile(image), t.Close())
 }
 
-// hookDisk is a disk.Disk that calls the before hook ahead of file creations, renames, writes,
-// truncations and syncs.
+// hookDisk is a disk.Disk that calls a hook before every file creation, rename, write, truncation
+// and sync.
 type hookDisk struct {
 	disk.Disk
 	before func() error

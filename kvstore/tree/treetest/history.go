@@ -84,7 +84,7 @@ type history struct {
 	tree    *tree.Tree
 	at      core.Instance // instance of the newest checkpoint that may be durable
 	models  map[core.Instance]model
-	durable core.Instance // lowest instance that a power loss may leave
+	durable core.Instance // lowest instance that recovery may return after a power loss
 	held    *tree.Root    // root retained by a simulated reader, or nil
 	exists  bool          // set once the file has been created durably
 	// lateSyncFault is set if an fsync may have falsely reported success, in which case a later
@@ -330,9 +330,9 @@ func (h *history) reopen() error {
 	return h.verify()
 }
 
-// durableInstance returns the lowest instance that can be recovered after a power loss. This is the
-// instance of the older checkpoint, because the newest one is used only if its sync marker
-// survives. If the older meta slot is invalid, the previous bound still applies.
+// durableInstance returns the lowest instance that recovery may return after a power loss. This is
+// the instance of the older checkpoint, because the record that the newest one was synced may
+// itself be lost. If the older meta slot is invalid, it returns the previous bound.
 func (h *history) durableInstance(t *tree.Tree) core.Instance {
 	if older := t.OlderApplied(); older > 0 {
 		return older

@@ -64,16 +64,17 @@ type Config struct {
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
 	Slots  *guard.Admission
-	Limits guard.Limits // defaults must already be filled in
+	Limits guard.Limits // resource limits, with defaults already filled in
 	Log    *slog.Logger
 }
 
 // Node is the interface through which a Port accesses its node. Its methods are safe for concurrent
 // use.
 type Node interface {
-	// CallReplica runs call on the event loop goroutine, and calls done on the same goroutine when
-	// the Replica responds to the tag. Neither function may block. If the node is overloaded
-	// (replica.ErrBusy) or has stopped, CallReplica returns an error and calls neither function.
+	// CallReplica runs call on the event loop goroutine. call must pass its tag argument to the
+	// Replica, whose response is then delivered to done on the same goroutine. Neither function may
+	// block. If the node is overloaded (replica.ErrBusy) or has stopped, CallReplica returns an
+	// error and calls neither function.
 	CallReplica(call func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
 	// Admit validates an update. It returns an error if the update can never be executed.
 	Admit(update []byte) error

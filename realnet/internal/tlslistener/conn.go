@@ -61,8 +61,9 @@ func (c *Conn) WriteLast(b []byte) {
 	_, _ = c.Write(b) // fails only if the connection is no longer usable
 }
 
-// socket is the connection beneath the TLS layer. During the handshake, it holds the CPU semaphore
-// between its reads and writes, because that is when crypto/tls performs its computations.
+// socket is the connection beneath the TLS layer. It limits the CPU time spent on handshakes.
+// crypto/tls computes between reads and writes, so during the handshake the socket holds a
+// semaphore at those times and releases it for I/O.
 type socket struct {
 	net.Conn
 	slot        guard.Slot
@@ -70,8 +71,10 @@ type socket struct {
 	nonBlocking atomic.Bool // set by WriteLast to make writes non-blocking
 
 	// The following fields are modified only by the goroutine that performs the handshake.
-	queues      *queues
-	queue       Semaphore // queue through which the CPU semaphore is held, or nil
+	queues *queues
+	// queue is the waiting queue in which this socket holds a place while it has the CPU semaphore.
+	// It is nil at other times.
+	queue       Semaphore
 	handshaking bool
 	responded   bool // true once the server has written handshake data
 	received    int  // number of bytes read during the handshake
@@ -161,7 +164,8 @@ func (s *socket) abort() {
 	})
 }
 
-// abortOn blocks until the socket is settled, and aborts the socket if stop is closed first.
+// abortOn blocks until the socket has been returned by Accept or aborted. If stop is closed first,
+// it aborts the socket.
 func (s *socket) abortOn(stop <-chan struct{}) {
 	select {
 	case <-stop:

@@ -10,13 +10,13 @@ type Semaphore chan struct{}
 // at least one.
 func NewCPUSemaphore() Semaphore { return make(Semaphore, max(runtime.GOMAXPROCS(0)/4, 1)) }
 
-// queues holds the semaphores through which the handshakes of one port wait for the node's CPU
-// semaphore. Each queue admits only as many handshakes as the CPU semaphore does, so a flood in one
-// queue causes little delay in the others.
+// queues divides the handshakes of one port into classes that wait separately for the node's CPU
+// semaphore. Each class has a semaphore of the same capacity as the CPU semaphore, so a flood in
+// one class causes little delay in the others.
 type queues struct {
 	cpu     Semaphore
-	trusted Semaphore // for origins that have previously presented a valid certificate
-	begun   Semaphore // for other handshakes to which the server has already responded
+	trusted Semaphore // for hosts that have previously presented a valid certificate
+	begun   Semaphore // for untrusted hosts, once the server has sent its first response
 	fresh   Semaphore
 }
 

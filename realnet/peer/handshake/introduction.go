@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// Fingerprint is a hash of an incarnation. It identifies a disk and, unlike the incarnation, is not
-// secret. The zero value means that the disk is unknown.
+// Fingerprint is a hash of an incarnation, the secret random ID of a node's disk. It identifies the
+// disk without revealing that ID. The zero value means that the disk is unknown.
 type Fingerprint [16]byte
 
 // FingerprintOf returns the fingerprint of an incarnation. The zero incarnation has the zero
@@ -42,7 +42,7 @@ const (
 	Accepted    Refusal = iota
 	UnknownName         // the dialler is neither a member nor in the listener's configuration
 	NameInUse           // the listener is connected to another process with that name
-	Replaced            // like NameInUse, and the dialler's disk has been replaced
+	Replaced            // the name is in use, and the dialler's disk is one that was replaced
 )
 
 // Introduction is the handshake message in which each end identifies its process.
@@ -52,9 +52,9 @@ type Introduction struct {
 	Refusal Refusal  // set by the listener
 }
 
-// Sign sets Proof to an HMAC that demonstrates knowledge of the incarnations of the cluster and the
-// addressee. The HMAC covers the hello and the identity, so an eavesdropper cannot reuse it to
-// announce a different address.
+// Sign sets Proof to an HMAC that is keyed with the secret IDs (incarnations) of the cluster and of
+// the receiving node. The HMAC covers the hello and the identity, so an eavesdropper cannot reuse
+// it to announce a different address.
 func (in *Introduction) Sign(h Hello, cluster, addressee core.Incarnation) {
 	mac := hmac.New(sha256.New, slices.Concat(cluster[:], addressee[:]))
 	mac.Write(AppendIntroduction(AppendHello(nil, h), Introduction{Identity: in.Identity}))

@@ -3,8 +3,9 @@ package choice
 // Million is the denominator of all probabilities, which are given in parts per million (ppm).
 const Million = 1_000_000
 
-// Odds is the probability distribution of one decision. With a probability of PPM parts per
-// million, the choice is drawn uniformly from 1 to Outcomes. Otherwise it is 0, the default.
+// Odds is the probability distribution of one decision. PPM is the probability, in parts per
+// million, of a non-default choice. Such a choice is drawn uniformly from 1 to Outcomes. The
+// default choice is 0.
 type Odds struct {
 	PPM      int
 	Outcomes int
@@ -67,8 +68,9 @@ func (s Schedule) Choose(id Identity, odds Odds) int {
 	return min(int(s[id]), max(odds.Outcomes, 0))
 }
 
-// Override is a Decider that uses Table for the decisions listed there and Next for all others. It
-// allows a search to change individual decisions of a seed.
+// Override is a Decider that replaces individual decisions of another Decider, which lets a search
+// vary the run of a seed. Decisions listed in Table use the choice given there, and all others are
+// delegated to Next.
 type Override struct {
 	Table Schedule
 	Next  Decider

@@ -10,91 +10,96 @@ import (
 type DecisionKind uint8
 
 // The kinds of decisions. Choice 0 is always the default: no fault, the shortest delay, or no data
-// loss. A, B, Msg, N and M refer to the fields of [Identity]. A decision about a message applies to
-// the N-th message of kind Msg from node A to node B.
+// loss.
+//
+// The other fields of [Identity] select the subject of a decision. A is usually a node or a client,
+// and N is the sequence number of its job, crash, operation or similar event. For a job, B is the
+// job kind. For a message, A is the sender, B is the receiver, and N counts the messages of kind
+// Msg. For a scheduled fault, A is the fault class and N is the time slot. M distinguishes the
+// parts of one subject, such as the keys of an operation or the unsynced writes in a power loss.
 const (
-	DecideLose               DecisionKind = 1 + iota // whether the message is dropped
-	DecideDuplicate                                  // whether the message is delivered twice
-	DecideDelay                                      // the network delay of the message
-	DecideCopyDelay                                  // the network delay of the duplicate message
-	DecideLoopDelay                                  // the delay before node A's N-th event loop iteration
-	DecideJobTime                                    // the duration of node A's N-th job of kind B
-	DecideStall                                      // how long node A's N-th job of kind B stalls
-	DecideJobCrash                                   // the disk operation at which node A crashes during a job
-	DecideOpenCrash                                  // the disk operation at which node A crashes during startup
-	DecideCrashPower                                 // whether node A's N-th crash is a power loss
+	DecideLose               DecisionKind = 1 + iota // whether a message is dropped
+	DecideDuplicate                                  // whether a message is delivered twice
+	DecideDelay                                      // the network delay of a message
+	DecideCopyDelay                                  // the network delay of a duplicated message
+	DecideLoopDelay                                  // the delay before an event loop iteration
+	DecideJobTime                                    // the duration of a background job
+	DecideStall                                      // how long a background job stalls
+	DecideJobCrash                                   // the disk operation at which a node crashes during a job
+	DecideOpenCrash                                  // the disk operation at which a node crashes during startup
+	DecideCrashPower                                 // whether a crash is a power loss
 	DecideCrashOps                                   // how many more disk operations complete before a crash
-	DecideImage                                      // whether a power loss discards the M-th unsynced operation
-	DecideTorn                                       // where a power loss tears the M-th unsynced operation
-	DecideDown                                       // the downtime of node A after its N-th crash
-	DecideFault                                      // whether a fault of class A is injected in time slot N
-	DecideFaultAt                                    // when the fault starts within its time slot
-	DecideFaultTarget                                // which node the fault affects
-	DecideFaultDuration                              // how long the fault lasts
-	DecideClockRate                                  // the rate of node A's clock during its N-th interval
-	DecideClockRateDuration                          // how long node A's clock keeps its N-th rate
-	DecideLoopPause                                  // how long node A pauses after its N-th event loop iteration
-	DecideReadPause                                  // how long node A pauses before the lease check of a read
-	DecideLeaveOut                                   // which node is excluded permanently, and how
-	DecideClientOp                                   // the type of client A's N-th operation
-	DecideClientKey                                  // the M-th key of client A's N-th operation
-	DecideClientArg                                  // the M-th non-key argument of client A's N-th operation
+	DecideImage                                      // whether a power loss discards an unsynced operation
+	DecideTorn                                       // where a power loss tears an unsynced write
+	DecideDown                                       // the downtime of a node after a crash
+	DecideFault                                      // whether a class of fault is injected in a time slot
+	DecideFaultAt                                    // when a fault starts within its time slot
+	DecideFaultTarget                                // which node a fault affects
+	DecideFaultDuration                              // how long a fault lasts
+	DecideClockRate                                  // the next rate of a node's clock
+	DecideClockRateDuration                          // how long a node's clock keeps its rate
+	DecideLoopPause                                  // how long a node pauses after an event loop iteration
+	DecideReadPause                                  // how long a node pauses before the lease check of a read
+	DecideLeaveOut                                   // which node stays faulty while the others recover, and how
+	DecideClientOp                                   // the type of a client operation
+	DecideClientKey                                  // a key of a client operation
+	DecideClientArg                                  // an argument of a client operation, other than a key
 	DecideClientNode                                 // which node a client contacts if the master is unknown
-	DecideClientDelay                                // the delay of a request (M=0) or its response (M=1)
-	DecideClientLose                                 // whether a request (M=0) or its response (M=1) is lost
-	DecideClientThink                                // client A's think time before its next operation
-	DecideSyncFault                                  // the failure mode of node A's fsync calls
-	DecideSyncLost                                   // whether node A's N-th failed fsync loses its M-th write
+	DecideClientDelay                                // the delay of a client request or its response
+	DecideClientLose                                 // whether a client request or its response is lost
+	DecideClientThink                                // a client's think time before its next operation
+	DecideSyncFault                                  // the failure mode of a node's fsync calls
+	DecideSyncLost                                   // whether a failed fsync loses a particular write
 	DecideWritebackError                             // whether writeback fails after a crash, and for which writes
-	DecideEvict                                      // when pages that failed writeback are evicted, and which
-	DecideBulk                                       // the M-th argument of the N-th update of the bulk load
-	DecideAdminRequest                               // which admin request is sent in time slot N
-	DecideAdminTarget                                // which node the admin request targets
-	DecideFull                                       // the bytes left when node A's disk fills for the N-th time
-	DecideLoseKind                                   // whether the message is dropped because of its kind
-	DecideBurst                                      // the length of a loss burst that starts at the message
-	DecideBurstLose                                  // whether the current loss burst drops the message
-	DecideFrameDamage                                // how and where the message's frame is corrupted
-	DecideReset                                      // whether the connection resets, and which end detects it
+	DecideEvict                                      // which pages are evicted after a failed writeback, and when
+	DecideBulk                                       // an argument of an update in the background workload
+	DecideAdminRequest                               // which admin request is sent in a time slot
+	DecideAdminTarget                                // which node an admin request targets
+	DecideFull                                       // how many bytes remain free when a disk fills up
+	DecideLoseKind                                   // whether a message is dropped because of its kind
+	DecideBurst                                      // the length of a burst of message loss
+	DecideBurstLose                                  // whether a message is dropped during a loss burst
+	DecideFrameDamage                                // how and where a network frame is corrupted
+	DecideReset                                      // whether a connection resets, and which end detects it
 	DecideResetLoss                                  // how much in-flight data a connection reset discards
 	DecideRedial                                     // the time to reconnect after a connection reset
-	DecideReplay                                     // whether and when the message is replayed
-	DecideLeftOutMode                                // an excluded node's fault (M=0) and flap interval (M=1)
-	DecideLeftOutPeer                                // which healthy node remains linked to an excluded node
-	DecideLeftOutLoss                                // whether a permanently lossy link drops the message
-	DecideReadHold                                   // how long client A's N-th request holds its read view
-	DecideWeakRead                                   // the consistency level of client A's N-th operation
+	DecideReplay                                     // whether and when a message is replayed
+	DecideLeftOutMode                                // the type and flapping interval of a permanent fault
+	DecideLeftOutPeer                                // which healthy node stays linked to a permanently faulty one
+	DecideLeftOutLoss                                // whether a permanently lossy link drops a message
+	DecideReadHold                                   // how long a slow read holds its view of the store
+	DecideWeakRead                                   // the consistency level of a client's read
 	DecideRetry                                      // whether a client retries an update with an unknown outcome
-	DecideCorrupt                                    // whether the N-th corruption of node A's disk is injected
+	DecideCorrupt                                    // whether a scheduled disk corruption is injected
 	DecideCorruptFile                                // which file is corrupted
 	DecideCorruptOffset                              // the offset of the corruption, in 65536ths of the file size
 	DecideCorruptBit                                 // which bit the corruption flips
 	DecideAfterCorruption                            // whether the node restarts or loses power after a corruption
 	DecideImages                                     // the disk image that a power loss leaves behind
 	DecideTimersFirst                                // whether a resumed node handles timers before its inputs
-	DecideLeaseReplay                                // whether and when a lease message is replayed the M-th time
+	DecideLeaseReplay                                // whether and when a copy of a lease message is replayed
 	DecideCorruptBatchHeader                         // which byte of a batch header is corrupted, if any
 	DecideReadAlone                                  // whether a pause during a read affects only the reader
 	DecideStaleResponse                              // whether and when an old response is replayed in a new ballot
 	DecideSlowJob                                    // the extra delay of an apply or read job
-	DecideSyncTarget                                 // which fsync node A's N-th fsync failure affects
-	DecideRequestBatch                               // how many pipelined requests client A sends at once
-	DecideLateRequests                               // how many requests miss node A's N-th event loop iteration
-	DecideLockOp                                     // whether client A's N-th operation is a lock or unlock
-	DecideResultDelay                                // the delay of the result of node A's N-th job of kind B
-	DecideMixed                                      // whether client A's N-th operation is a random sequence
-	DecideRenameCrash                                // whether node A crashes right after its N-th file rename
+	DecideSyncTarget                                 // which fsync call an injected failure affects
+	DecideRequestBatch                               // how many pipelined requests a client sends at once
+	DecideLateRequests                               // how many requests just miss an event loop iteration
+	DecideLockOp                                     // whether a client operation is a lock or unlock
+	DecideResultDelay                                // the delay before a job's result reaches the event loop
+	DecideMixed                                      // whether a client operation is a sequence of random updates
+	DecideRenameCrash                                // whether a node crashes right after renaming a file
 	DecidePartialWrite                               // how many bytes of a write complete before a crash
 	DecideMisread                                    // whether and how a read in a job or at startup is corrupted
 	DecideMisreadAt                                  // which read returns corrupt data
-	DecideMisreadAgain                               // whether the corrupted read is the first repeated read
+	DecideMisreadAgain                               // whether corrupt data is returned when a read is retried
 	DecideLoseSite                                   // which datacentre fails permanently, if any
-	DecideDiverge                                    // which node's state machine diverges in time slot N, if any
+	DecideDiverge                                    // which node's state machine diverges in a time slot, if any
 	DecideCorruptFileHeader                          // which byte of a log file's header is corrupted, if any
-	DecideOldVersion                                 // whether node A's N-th process runs the previous version
-	DecideInject                                     // whether a fault of class M is injected on the message
-	DecideMidChange                                  // the fault at node A's N-th step of a membership change
-	DecideUsers                                      // whether client A's N-th operation manages users
+	DecideOldVersion                                 // whether a node starts with the previous binary
+	DecideInject                                     // whether a fault from Options.Rates affects a message
+	DecideMidChange                                  // which fault is injected at a step of a membership change
+	DecideUsers                                      // whether a client operation manages users
 	DecisionEnd
 )
 
@@ -117,7 +122,7 @@ type Identity struct {
 	A, B uint8            // node, client or job kind, depending on Kind
 	Msg  core.MessageKind // zero unless the decision is about a message
 	N    uint32           // sequence number, starting at 1
-	M    uint32           // index of a part of a compound decision
+	M    uint32           // index within the subject, such as one key of an operation
 }
 
 // String formats the identity as it is stored in a schedule.

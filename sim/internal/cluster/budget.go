@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// An exemption is a kind of data loss that a production node cannot repair by itself, or cannot
-// repair immediately. It relaxes the liveness requirements for the affected node.
+// An exemption is a reason why a node need not catch up with the cluster, or not immediately. Each
+// exemption is a kind of data loss that a production node repairs late or cannot repair by itself.
 type exemption uint8
 
 // exemptions lists the only reasons for which a node may fail to converge. Every fault that
@@ -45,16 +45,17 @@ const (
 
 func (g exemption) String() string { return exemptions[g].name }
 
-// LossBudget limits the injected data loss to an amount that a correct cluster can survive. It
-// determines which nodes hold intact copies from the ledgers and the durable bytes on disk, and
-// does not rely on the status that nodes report.
+// LossBudget limits the injected data loss to an amount that a correct cluster can survive. To find
+// the nodes that still hold intact copies, it uses the durable bytes on each disk and the
+// simulator's record of each node's writes (the ledger). It does not rely on the status that nodes
+// report.
 type LossBudget struct {
 	W        *World
 	Exceeded bool // an injected fault destroyed more than the cluster can survive
 }
 
-// Unavailable returns the nodes that recovery cannot count on: exempt nodes, voters with a replaced
-// disk, and nodes with a diverged store.
+// Unavailable returns the nodes that recovery cannot count on, because they have lost data, their
+// disk was replaced, or their store has diverged.
 func (b *LossBudget) Unavailable() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
 
 func (b *LossBudget) diverged() (set core.SeatSet) {
@@ -70,7 +71,7 @@ func (b *LossBudget) diverged() (set core.SeatSet) {
 // It may lose its vote temporarily.
 func (g exemption) recoversByItself() bool { return g != ExemptNeedsRepair }
 
-// exempt returns the nodes that have an exemption.
+// exempt returns the nodes that need not catch up immediately because they have lost data.
 func (b *LossBudget) exempt() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
 		if n.Exemption != NotExempt {
@@ -80,8 +81,9 @@ func (b *LossBudget) exempt() (set core.SeatSet) {
 	return set
 }
 
-// Recoverable reports whether the cluster can recover without the nodes in out, if node at also
-// loses the entries for which lost returns true.
+// Recoverable reports whether the cluster can survive a proposed fault. The fault makes the nodes
+// in out unavailable, and destroys some log entries of one node. The parameter at is that node, and
+// lost reports whether an entry is destroyed.
 //
 // The remaining voters must have intact promises, and roles and locations that allow them to elect
 // a master and choose values. Together they must hold every chosen instance in a log or a
@@ -121,9 +123,9 @@ func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.In
 func LosesNothing(core.Instance) bool { return false }
 
 // allows reports whether a fault with impact h may be injected at n. If n remains a voter, the lost
-// entries must be held elsewhere. If n becomes exempt, the cluster must be able to recover without
-// it. In refusal mode (config.CampaignRefusal), allows occasionally permits a fault that exceeds
-// the budget.
+// entries must be held elsewhere. If the fault excuses n from catching up, the cluster must be able
+// to recover without n. Runs with config.CampaignRefusal test excessive data loss, so in these runs
+// allows occasionally permits a fault that exceeds the budget.
 func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	out := b.Unavailable()
 	if h.Exemption != NotExempt {
@@ -142,12 +144,12 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	return true
 }
 
-// exceedBudgetPPM is the probability, in parts per million, that a run in refusal mode injects a
-// fault that exceeds the loss budget.
+// exceedBudgetPPM is the probability, in parts per million, of injecting a fault that destroys more
+// data than the cluster can repair. It applies only to runs with config.CampaignRefusal.
 const exceedBudgetPPM = 200_000
 
-// Exempt records that the node need not converge, or not immediately, for reason g. If the node is
-// already exempt, the more severe reason is kept.
+// Exempt excuses the node from catching up, temporarily or permanently, because of the data loss g.
+// If the node is already exempt, the more severe reason is kept.
 func (n *Node) Exempt(g exemption) {
 	if g != NotExempt && (n.Exemption == NotExempt || g < n.Exemption) {
 		n.Exemption = g
@@ -155,9 +157,9 @@ func (n *Node) Exempt(g exemption) {
 	}
 }
 
-// During a membership change, a loss must be survivable both with the current voters and with every
-// configuration that can follow without a further request, because a proposed change cannot be
-// withdrawn.
+// A proposed membership change cannot be withdrawn. Data loss during a change must therefore be
+// survivable with the current voters, and also with every configuration that can follow without a
+// further request.
 
 // Voters returns the voters of the first instance that is not yet chosen.
 func (w *World) Voters() core.SeatSet {
@@ -193,8 +195,8 @@ func (b *LossBudget) configurations() []*oracle.Configuration {
 	return all
 }
 
-// changeOf returns the change that makes node in a voter with its current disk and removes node
-// out. Either name may be empty.
+// changeOf returns a change of voters that adds the node named in, with its current disk, and
+// removes the node named out. Either name may be empty.
 func (w *World) changeOf(in, out string) core.Change {
 	if in == "" {
 		return core.Change{Removed: out}
@@ -215,8 +217,8 @@ func (b *LossBudget) Viable(out core.SeatSet) bool {
 // its disk or store.
 func (b *LossBudget) Steady() bool { return len(b.configurations()) == 1 && b.Unavailable() == 0 }
 
-// replacedDisks returns the voters whose vote is, or may become, registered for a different disk
-// than their current one.
+// replacedDisks returns the voters whose disk was replaced. A vote is tied to one disk, and the
+// membership lists, or may soon list, a disk other than the one that these nodes now have.
 func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 	if b.W.Truth.Ghost.Prefix == 0 {
 		return 0

@@ -62,7 +62,8 @@ func (b *Bulk) tick() {
 	w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 }
 
-// draw returns a random number in [0, n). m distinguishes the draws that belong to the same update.
+// draw returns a random number in [0, n) for the current update. Each draw for the same update must
+// use a different index m.
 func (b *Bulk) draw(m uint32, n int) int {
 	return b.W.Choose(choice.Identity{N: b.n, M: m}, choice.DecideBulk, choice.Odds{PPM: choice.Million - choice.Million/n, Outcomes: n - 1})
 }

@@ -54,7 +54,8 @@ func (n *Node) CheckBounds() *oracle.Violation {
 }
 
 // window returns the maximum number of instances that may be in flight after the given commit
-// index. After a change of voters, this includes all instances up to the epoch boundary.
+// index. If a change of voters is pending, it covers at least all instances until the new voters
+// take over.
 func (w *World) window(commit core.Instance) int {
 	next := w.Truth.Ghost.Configuration(commit + w.Truth.Ghost.Delta)
 	return max(w.Opts.Window(), int(next.From)-int(commit)-1)
@@ -81,8 +82,8 @@ func CheckJobConcurrency(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
 	return nil
 }
 
-// CheckImportExclusive checks that the job r, which replaces the state machine with a snapshot, did
-// not overlap with a job that uses the state machine or writes to the log.
+// CheckImportExclusive checks that a snapshot import ran in isolation. The import job r must not
+// overlap with any job that uses the state machine or writes to the log.
 func CheckImportExclusive(seat core.Seat, r *RunningJob) *oracle.Violation {
 	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport} {
 		if r.Overlapped[k] {
@@ -120,8 +121,8 @@ func (n *Node) CheckNoLeftoverFiles() *oracle.Violation {
 	return nil
 }
 
-// newestStateUnreachable reports whether an excluded node has applied more instances than n. A
-// snapshot transfer from such a node may never finish, so n may keep the partial file.
+// newestStateUnreachable reports whether a permanently faulty node has applied more instances than
+// n. A snapshot transfer from such a node may never finish, so n may keep the partial file.
 func (n *Node) newestStateUnreachable() bool {
 	return slices.ContainsFunc(n.W.Nodes, func(o *Node) bool {
 		return o.Excluded && o.Up && o.Machine != nil && o.Machine.Applied() > n.Machine.Applied()

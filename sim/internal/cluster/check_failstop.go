@@ -61,9 +61,9 @@ func CheckStepsDownFirst(seat core.Seat, leads bool, voters int) *oracle.Violati
 	return nil
 }
 
-// silentlyStalled describes an exempt node that lags behind the others without reporting a reason
-// in its status. It returns "" if there is none. Nodes that are down are skipped, because they
-// reported an error when they exited.
+// silentlyStalled looks for a node that has lost data and lags behind the others, but reports no
+// reason in its status. It returns a description of that node, or "" if there is none. Nodes that
+// are down are skipped, because they reported an error when they exited.
 func (l *Liveness) silentlyStalled() string {
 	top := core.Instance(0)
 	for _, n := range l.present() {
@@ -82,9 +82,9 @@ func (l *Liveness) silentlyStalled() string {
 	return ""
 }
 
-// expired ends a run in which the cluster has not converged by the deadline. That is a failure
-// unless the loss budget was exceeded. Even then, a node that lags behind a working cluster must
-// report why.
+// expired ends a run in which the cluster has not converged by the deadline. The run fails, unless
+// the faults destroyed more data than the cluster can repair. Even then, a node that lags behind a
+// working cluster must report why.
 func (l *Liveness) expired(missing, stalled string) {
 	w := l.W
 	switch {

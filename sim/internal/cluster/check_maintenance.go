@@ -32,7 +32,7 @@ func (n *Node) CheckLogMaintenance(kind replica.JobKind) *oracle.Violation {
 	return nil
 }
 
-// checkStoreSize checks that the store file is not too large once it needs no more maintenance.
+// checkStoreSize checks that the store file is not too large after compaction has finished.
 func (n *Node) checkStoreSize() *oracle.Violation {
 	if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(n.W.Now)).Exports > 0 {
 		return nil // the store is closed, or a snapshot export pins old pages

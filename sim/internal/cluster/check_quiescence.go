@@ -11,35 +11,43 @@ import (
 // hold almost no elections and send little besides heartbeats.
 type Quiescence struct {
 	since     int64  // start of the observation, or 0 if the cluster has not recovered
-	campaigns uint64 // election campaigns before the observation
-	messages  uint64 // messages sent before the observation
-	starts    uint64 // process starts before the observation
+	campaigns uint64 // total number of election campaigns when the observation began
+	messages  uint64 // total number of messages sent when the observation began
+	starts    uint64 // total number of process starts when the observation began
 
-	// Log syncs are counted only in the second half of the observation, when outstanding writes
-	// have completed. The following fields are set at the midpoint.
-	secondHalf      bool
-	syncs           uint64        // log syncs before the midpoint
-	campaignsAtHalf uint64        // election campaigns before the midpoint
-	ChosenAtHalf    core.Instance // last chosen instance at the midpoint
-	Unpersisted     uint64        // chosen instances that some log had not yet recorded as chosen
+	// secondHalf is true once half of the observation time has passed. Log syncs are counted only
+	// from then on, when outstanding writes have completed. The remaining fields are recorded at
+	// that midpoint.
+	secondHalf bool
+	// syncs is the total number of log syncs halfway through the observation.
+	syncs uint64
+	// campaignsAtHalf is the total number of election campaigns halfway through the observation.
+	campaignsAtHalf uint64
+	// ChosenAtHalf is the last instance that was chosen halfway through the observation.
+	ChosenAtHalf core.Instance
+	// Unpersisted is the number of chosen instances that some node had not durably recorded as
+	// chosen halfway through the observation.
+	Unpersisted uint64
 }
 
 // Limits on the activity of an idle cluster.
 const (
-	// IdleCampaigns is the number of election campaigns allowed. An unreachable master may lose its
-	// lease only now, two nodes may compete to replace it, and a preferred node may then take over.
+	// IdleCampaigns is the number of election campaigns allowed in an idle cluster. A few are
+	// legitimate: an unreachable master may lose its lease late, two nodes may compete to replace
+	// it, and a preferred node may then take over.
 	IdleCampaigns = 4
-	// campaignsPerFaultyMaster is the number of additional campaigns allowed for each further
-	// master that turns out to be unreachable.
+	// campaignsPerFaultyMaster is the number of extra election campaigns allowed for each
+	// permanently faulty node beyond the first. Each such node may become master and then have to
+	// be replaced.
 	campaignsPerFaultyMaster = 3
-	// preferredAttempts is the number of times that an excluded preferred node may try to become
-	// master, not counting a term that it already holds.
+	// preferredAttempts is the number of times that a preferred master with a permanent fault may
+	// try to regain leadership while the cluster is idle.
 	preferredAttempts = 3
 	// idleSyncs is the number of syncs allowed per log and per new instance. It includes the sync
 	// that seals the log when no more entries follow.
 	idleSyncs = 2
-	// electSyncs is the number of syncs allowed per log and per campaign, for the promise and the
-	// new master's proposals.
+	// electSyncs is the number of log syncs allowed on each node per election campaign. They
+	// persist the promise and the new master's proposals.
 	electSyncs = 3
 	// idleMessages is the number of messages allowed per node in addition to twice the expected
 	// heartbeats. It covers partly reachable nodes and responses to delayed messages.
@@ -69,17 +77,17 @@ func (l *Liveness) checkQuiescence() bool {
 	}
 	w.Report(rules.CheckIdleSyncs(l.syncs()-c.syncs, uint64(len(l.present()))*c.MaxSyncs(w.Truth.Ghost.Prefix, l.Campaigns)))
 	w.Report(rules.CheckIdleElections(l.Campaigns-c.campaigns, w.maxIdleCampaigns()))
-	// A starting process asks every peer which entries it had acknowledged, and a node with a
-	// damaged disk may restart repeatedly.
+	// Allow extra messages for each process start. A starting process asks every peer for its own
+	// earlier acknowledgements, and a node with a damaged disk may restart repeatedly.
 	begun := (w.starts() - c.starts) * 2 * uint64(len(w.Nodes)-1)
 	w.Report(rules.CheckIdleMessages(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.preVotes(took)+w.reports(took)+begun+idleMessages*uint64(len(w.Nodes))))
 	return true
 }
 
-// MaxSyncs returns how often each log may be synced in the second half of the observation, given
-// the current last chosen instance and campaign count. The master may still propose a freeze point.
-// Instances that some log lacks must be caught up, and each new master may propose them again,
-// possibly one at a time.
+// MaxSyncs returns how often each log may be synced in the second half of the idle observation. top
+// is the last chosen instance, and stood is the total number of election campaigns. Some syncs are
+// legitimate: the master may still propose a checkpoint, and lagging logs must catch up. Each new
+// master may also propose the missing instances again, possibly one at a time.
 func (c *Quiescence) MaxSyncs(top core.Instance, stood uint64) uint64 {
 	return idleSyncs*uint64(1+top-c.ChosenAtHalf) + c.Unpersisted + (electSyncs+c.Unpersisted)*(stood-c.campaignsAtHalf)
 }
@@ -102,8 +110,8 @@ func (w *World) starts() (all uint64) {
 	return all
 }
 
-// syncs returns the total number of log syncs on the nodes that are required to recover. Excluded
-// nodes are not counted, because they may still be catching up over a faulty link.
+// syncs returns the total number of log syncs on the nodes that are required to recover.
+// Permanently faulty nodes are not counted, because they may still be catching up over a bad link.
 func (l *Liveness) syncs() (all uint64) {
 	for _, n := range l.present() {
 		all += uint64(n.JobN[replica.JobSync])
@@ -112,9 +120,9 @@ func (l *Liveness) syncs() (all uint64) {
 }
 
 // maxIdleCampaigns returns the number of election campaigns allowed while the cluster is idle.
-// Several excluded nodes may become master and fail one after another. An excluded preferred node
-// may never be able to win, but it retries with exponential backoff, and each attempt is followed
-// by the election of another node.
+// Permanently faulty nodes raise the limit, because several of them may become master and fail in
+// turn. If a preferred master is faulty, it retries with exponential backoff, and each attempt is
+// followed by the election of another node.
 func (w *World) maxIdleCampaigns() uint64 {
 	may := IdleCampaigns + campaignsPerFaultyMaster*uint64(max(w.excludedCount(), 1)-1)
 	if w.Opts.Preferred&^w.present() != 0 {
@@ -130,9 +138,9 @@ func (w *World) heartbeats(took int64) uint64 {
 	return uint64(rounds) * 2 * uint64(len(w.Nodes)-1)
 }
 
-// preVotes returns the number of pre-vote messages expected from and to excluded nodes within took
-// nanoseconds. A node that can send but not receive requests a pre-vote ten times per lease period,
-// and its peers respond.
+// preVotes returns the number of pre-vote messages that permanently faulty nodes are expected to
+// cause within took nanoseconds. A node that can send but not receive requests a pre-vote ten times
+// per lease period, and its peers respond.
 func (w *World) preVotes(took int64) uint64 {
 	return uint64(1+took*10/w.shortestPeriod()) * 2 * uint64(w.excludedCount()*(len(w.Nodes)-1))
 }
@@ -150,7 +158,8 @@ func (w *World) reports(took int64) (all uint64) {
 	return all
 }
 
-// excludedCount returns the number of excluded nodes, including those that are down.
+// excludedCount returns the number of nodes that stay faulty while the others must recover,
+// including those that are down.
 func (w *World) excludedCount() (all int) {
 	for _, n := range w.Nodes {
 		if n.Excluded {

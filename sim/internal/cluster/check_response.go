@@ -48,8 +48,9 @@ func (n *Node) CheckAdminAnswered() *oracle.Violation {
 }
 
 // isIdleFollower reports whether the process is not master, has no pending work, and has applied
-// all instances up to its commit index. Such a process has no reason to hold on to updates, except
-// for one lease period after stepping down, while it may be raising its ballot.
+// all instances up to its commit index. Such a process should reject updates instead of queueing
+// them. The exception is the first lease period after it steps down, when it may be raising its
+// ballot.
 func (n *Node) isIdleFollower() bool {
 	return !n.IsMaster && len(n.Jobs)+len(n.Inbox)+n.pendingResults == 0 && n.Replica != nil && n.Machine.Applied() == n.Replica.Status(n.Clk.At(n.W.Now)).Commit
 }
@@ -67,7 +68,8 @@ func (n *Node) CheckRejectsPromptly(now core.Time) *oracle.Violation {
 		switch {
 		case r.Op.Update != nil:
 			updates++
-		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent: // weak reads may wait for a view on any node
+		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent:
+			// Only consistent reads must be rejected. Any node may queue other reads.
 			reads++
 		}
 	}

@@ -24,7 +24,9 @@ type peerFetch struct {
 	receivedClock core.Time     // arrival on the local clock, which stops during a suspend
 	whilePaused   bool          // the request arrived while the process was paused
 	servedAt      int64         // time at which entries were sent in response, or 0
-	lowest        core.Instance // lowest instance requested while the peer has pinned the log
+	// lowest is the lowest instance that the peer has requested while its requests have prevented
+	// log truncation.
+	lowest core.Instance
 }
 
 // RecordEntriesSent records that the node sent chosen entries to a peer. Only the most recent
@@ -46,7 +48,7 @@ func (n *Node) RecordFetch(from core.Seat, m *core.Fetch) {
 	f := &n.Fetches[from]
 	least := m.From
 	if n.mayPinLog(f) {
-		least = min(least, f.lowest) // the earlier pin remains if the new request gets no entries
+		least = min(least, f.lowest) // the earlier request may still prevent truncation
 	}
 	n.prevFetches[from] = *f
 	*f = peerFetch{From: m.From, receivedAt: n.W.Now, receivedClock: n.Clk.At(n.W.Now), whilePaused: n.PausedUntil > n.W.Now, lowest: least}
@@ -77,14 +79,15 @@ func (n *Node) ResetFetches() {
 	n.prevFetches = [config.MaxNodes]peerFetch{}
 }
 
-// mayPinLog reports whether the request f may still have pinned the log the last time the node was
-// required to check its retention.
+// mayPinLog reports whether the catch-up request f is recent enough to explain why the node has not
+// truncated its log. It allows for the delay between an expired request and the node's next
+// cleanup.
 func (n *Node) mayPinLog(f *peerFetch) bool {
 	return f.receivedAt > 0 && int64(n.Clk.At(n.W.Now).Sub(f.receivedClock)) < n.pinDuration()*n.W.slowestClockPPM()/choice.Million+cleanupDelay
 }
 
-// pinDuration returns how long a catch-up request pins the log, in nanoseconds. Clock drift can
-// make the actual time slightly shorter or longer.
+// pinDuration returns how long a peer's catch-up request prevents log truncation, in nanoseconds.
+// Clock drift can make the actual time slightly shorter or longer.
 func (n *Node) pinDuration() int64 {
 	if n.W.Opts.Hold == 0 {
 		return int64(time.Minute)
@@ -100,11 +103,12 @@ func (n *Node) CheckSegmentRemoval(segment uint64, given int64) *oracle.Violatio
 		return nil // recovery may remove the leftovers of the previous process
 	}
 	if n.FullUntil > 0 && given < n.FullUntil+cleanupDelay {
-		return nil // peers cannot pin the log while a full disk blocks updates
+		return nil // the log may be truncated regardless of peers while the disk is full
 	}
 	hold := n.pinDuration()
 	if slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.collapses }) {
-		// A collapse request does not wait the full time for a peer that has stopped fetching.
+		// When an operator requests a collapse, the node waits only briefly for a peer that has
+		// stopped fetching.
 		hold = min(hold, int64(n.Period()/2))
 	}
 	hold = hold * choice.Million / n.W.slowestClockPPM()
@@ -145,8 +149,8 @@ func (n *Node) CheckRetention() *oracle.Violation {
 		return nil
 	}
 	if e := n.Replica.Status(n.Clk.At(n.W.Now)).MaintenanceError; e != "" && !strings.Contains(e, disk.ErrFull.Error()) {
-		// After a failed sync, a process stops removing segments and reports the error. A full disk
-		// is no excuse, because the process retries in that case.
+		// After a failed sync, a process stops removing segments and reports the error. This does
+		// not apply to a full disk, because the process then retries.
 		return nil
 	}
 	keep := n.CheckpointCover() + 1
@@ -159,11 +163,12 @@ func (n *Node) CheckRetention() *oracle.Violation {
 	if len(segments) < 2 || segments[0].Top >= keep {
 		return nil
 	}
-	// Until recently, the oldest segment was also the newest, which is never removed.
+	// The newest segment is never removed. If the second segment was only just created, the node
+	// has had no time to remove the first.
 	if n.W.Now-segments[1].began < cleanupDelay {
 		return nil
 	}
-	spare := 0 // unneeded entries that would remain without the oldest segment
+	spare := 0 // number of unneeded entries in all segments but the oldest
 	for _, s := range segments[1:] {
 		if s.Top < keep {
 			spare += s.entries
@@ -176,9 +181,9 @@ func (n *Node) CheckRetention() *oracle.Violation {
 	return nil
 }
 
-// RecordDirty records when an idle node was first seen with changes that no freeze point covers.
-// This can happen after the workload has stopped, because a new master may commit a value that was
-// chosen long ago.
+// RecordDirty records when an idle node was first seen with changes for which no checkpoint is
+// scheduled. This can happen after the workload has stopped, because a new master may commit a
+// value that was chosen long ago.
 func (n *Node) RecordDirty() {
 	if !n.Up || n.Machine == nil || !n.Machine.Dirty() {
 		n.dirtySince = 0
@@ -187,9 +192,8 @@ func (n *Node) RecordDirty() {
 	}
 }
 
-// CheckCheckpointDelay checks that the changes on an idle node have not waited for a checkpoint for
-// longer than the configured period allows. The limit is three periods, which leaves time for one
-// failed attempt.
+// CheckCheckpointDelay checks that an idle node checkpoints its changes in time. The limit is three
+// times the configured checkpoint period, which leaves time for one failed attempt.
 func (n *Node) CheckCheckpointDelay() *oracle.Violation {
 	most := 3 * int64(n.W.Opts.Period) * int64(n.W.Opts.Lease) / 10
 	if most == 0 || n.dirtySince == 0 || n.W.Now-n.dirtySince < most {

@@ -33,8 +33,8 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 		before := n.Replica.Status(now)
 		n.Replica.Deliver(now, env)
 		after := n.Replica.Status(now)
-		// Only offers from known voters must be accepted. An offer from any other node counts only
-		// as the response to a request.
+		// The node is only required to accept an offer from a voter that it knows. An offer from
+		// any other node is treated merely as the response to a request.
 		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc {
 			n.W.Report(rules.CheckOfferAccepted(n.Seat, m, &before, &after))
 		}
@@ -54,10 +54,10 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 	}
 }
 
-// checkReminder checks an Identity message in which a peer reports the ballot and entries that this
-// node has acknowledged, which is how a rolled-back disk is detected. The node must trust its own
-// voters and nodes of a later configuration. Acknowledgements made under an earlier member ID are
-// ignored.
+// checkReminder checks how the node reacts to a peer's Identity message. The message contains the
+// ballot and entries that this node has acknowledged, so that the node can detect a rollback of its
+// disk. The node must trust reports from its own voters and from nodes with a newer configuration.
+// Acknowledgements made under an earlier member ID are ignored.
 func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity) *oracle.Violation {
 	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation {
 		return nil
@@ -83,8 +83,8 @@ func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle
 	found := n.CheckFetchTarget(now, out)
 	takes := slices.ContainsFunc(out.Jobs, func(j *replica.Job) bool { return j.Kind == replica.JobImport })
 	if takes {
-		// On a slow node, the process includes the delay of its first iteration in the latency that
-		// it measures.
+		// A slow process measures the latency of a chunk from the start of its event loop
+		// iteration, so add the delay of the iteration.
 		n.Chunk.Received(now.Add(time.Duration(n.iterationDelay())))
 	}
 	for i := range out.Send {
@@ -119,9 +119,9 @@ func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle
 	return found
 }
 
-// checkSourceTimeout is called for each chunk request. It checks that the process switches to
-// another peer once its source has been unresponsive for three lease periods, or about six if
-// transfers from all peers have already failed.
+// checkSourceTimeout checks, on each chunk request, that the process does not keep waiting for an
+// unresponsive snapshot source. The process must switch to another peer after three lease periods.
+// The limit is about six periods if transfers from all peers have already failed.
 func (n *Node) checkSourceTimeout(now core.Time) *oracle.Violation {
 	a := &n.Chunk
 	if a.FirstRequest == 0 {

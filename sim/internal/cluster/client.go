@@ -31,11 +31,12 @@ type Client struct {
 	Done    uint32                    // successful operations
 	failed  uint32                    // rejected requests
 
-	// The following fields are used only with pipelining.
+	// conn is the client's pipelined connection. It and the remaining fields are used only with
+	// pipelining.
 	conn        *Conn
 	scheduled   bool                 // an event to send more requests is scheduled
 	reconnectAt int64                // earliest time for opening a new connection
-	retry       []workload.Operation // operations to resend before any new ones
+	retry       []workload.Operation // operations to resend before starting new ones
 }
 
 // Request is a request from a client or operator to a node, together with its outcome.
@@ -51,18 +52,21 @@ type Request struct {
 	Sent      int64 // simulated time at which the request was sent
 	Taken     int64 // simulated time at which a process accepted the request
 
-	ended          bool // the client is no longer waiting for a response
-	Outcome        outcome
-	Instance       core.Instance
-	result         command.Result
-	Applied        any // raw result of applying the update to the store
-	Reply          command.QueryResult
-	Refused        string // error text, if the request was rejected
-	versionRefused bool   // rejected because of a node's version or user functions
-	err            error  // error returned for an admin request
+	ended    bool // the client is no longer waiting for a response
+	Outcome  outcome
+	Instance core.Instance
+	result   command.Result
+	Applied  any // raw result of applying the update to the store
+	Reply    command.QueryResult
+	Refused  string // error text, if the request was rejected
+	// versionRefused is true if the request was rejected because some node's binary is too old or
+	// lacks a user function.
+	versionRefused bool
+	err            error // error returned for an admin request
 	OnResponse     func(*Request)
 
-	// The following fields are used only on a pipelined connection.
+	// Conn is the connection that carries a pipelined request, or nil. The remaining fields are
+	// used only for pipelined requests.
 	Conn           *Conn
 	next           *Request // next request in the same batch
 	position       uint64   // position in the session's pipeline
@@ -125,8 +129,8 @@ func (c *Client) draw() workload.Operation {
 	return workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen)
 }
 
-// Send sends r to the node that the client assumes to be master, or to a random node if r is a weak
-// read. The request may be lost or delayed.
+// Send sends r to the node that the client assumes to be master. A read that allows stale data goes
+// to a random node instead. The request may be lost or delayed.
 func (c *Client) Send(r *Request) {
 	w := c.w
 	c.tries++
@@ -299,8 +303,8 @@ func (n *Node) request(e *Event) {
 	}
 }
 
-// read serves the consistent read r, and the reads batched with it, from the published view if the
-// node holds the lease. Otherwise it queues the reads for the replica.
+// read serves the consistent read r and the reads batched with it. If the node holds the lease, it
+// serves them directly from the latest view of the store. Otherwise it queues them for the replica.
 func (n *Node) read(r *Request) {
 	w := n.W
 	w.Stats.Reads++
@@ -343,9 +347,9 @@ func (n *Node) readClock() core.Time {
 	return n.Clk.At(n.W.Now)
 }
 
-// pauseWithinRead may pause a read after it has loaded the published view and before it reads the
-// clock. Either the whole process or only the reading goroutine is paused, while the rest of the
-// simulation continues.
+// pauseWithinRead may pause a read after it has obtained its view of the store and before it checks
+// the lease against the clock. Either the whole process or only the reading goroutine is paused,
+// while the rest of the simulation continues.
 func (n *Node) pauseWithinRead() {
 	w := n.W
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadPause, choice.Odds{PPM: w.Opts.ReadPause, Outcomes: len(w.Durations.Fault) - 1})

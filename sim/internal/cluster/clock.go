@@ -10,7 +10,7 @@ import (
 // Clock is a node's monotonic clock, modelled as a piecewise linear function of simulated time. It
 // drifts by Ppm parts per million and never jumps.
 type Clock struct {
-	Base  core.Time // clock reading at time Since
+	Base  core.Time // clock reading at the last rate change
 	Since int64     // simulated time of the last rate change
 	Ppm   int64
 }
@@ -24,8 +24,8 @@ func (c *Clock) At(t int64) core.Time {
 	return c.Base + core.Time(d+choice.MulDiv(d, c.Ppm, choice.Million))
 }
 
-// When returns the earliest simulated time at which the clock reads i or later, assuming that its
-// rate does not change.
+// When returns the earliest simulated time at which the clock shows at least the reading i,
+// assuming that its rate does not change.
 func (c *Clock) When(i core.Time) int64 {
 	if i <= c.Base {
 		return c.Since
@@ -83,7 +83,7 @@ func (n *Node) ResumeClock() {
 	if n.ClockStopped {
 		n.ClockStopped = false
 		n.Clk.SetRate(n.W.Now, n.ppmAfterResume)
-		n.MasterUntil += n.W.Now - n.ClockStoppedAt // no time has passed for the process
+		n.MasterUntil += n.W.Now - n.ClockStoppedAt // the time of the suspension does not count for the process
 	}
 }
 

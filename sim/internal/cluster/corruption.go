@@ -17,8 +17,8 @@ import (
 // A corruptor implements one class of corruption.
 type corruptor struct {
 	Apply func(d *simdisk.Mem, w *Corruption, bit func() byte) error
-	// Shape adjusts w to the range that this class corrupts in a file of the given size. It returns
-	// false if the offset is unsuitable.
+	// Shape sets the byte range that w corrupts in a file of the given size. It returns false if
+	// this class of corruption cannot be applied at w's offset.
 	Shape func(w *Corruption, size int64) bool
 }
 
@@ -103,7 +103,8 @@ func (w *World) BitToFlip(id choice.Identity) func() byte {
 }
 
 // maybeRestart restarts the node, by a crash or a power loss, so that recovery encounters the
-// corruption. It always does so if now is set, and otherwise in half of the cases.
+// corruption. The restart is certain if the parameter now is true, and happens in half of the cases
+// otherwise.
 func (n *Node) maybeRestart(id choice.Identity, now bool) {
 	then := n.W.Choose(id, choice.DecideAfterCorruption, choice.Odds{PPM: 500_000, Outcomes: 2})
 	if now {
@@ -151,8 +152,8 @@ const OffsetSteps = 1 << 16
 // Some corruption is aimed at headers. Headers determine how the remaining data is read, but they
 // are so small that a uniformly random offset would rarely hit one.
 const (
-	fileHeaderBytes  = 32  // prefix of a file that holds its type and length
-	batchHeaderBytes = 192 // prefix of a batch that holds its header, if it has few records
+	fileHeaderBytes  = 32  // size of the file header, which holds the type and length
+	batchHeaderBytes = 192 // size of the header of a batch with few records
 	batchHeaderPPM   = 500_000
 )
 
@@ -201,9 +202,9 @@ func LoseWriteAs(class config.Fault) func(*World, *Node, int64) {
 	}
 }
 
-// armLostWrite makes the node's next sync drop or misdirect its writes. The loss is undetectable
-// until an intact batch follows the lost one, so the node's page cache is preserved until then (see
-// exemptions).
+// armLostWrite makes the node's next sync drop or misdirect its writes. Recovery cannot detect the
+// loss until an intact batch follows the lost one, so the simulator preserves the node's page cache
+// until then.
 func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 	w := n.W
 	w.Line(trace.Disk, n.Id(), "next sync will falsely report success: %v", class)

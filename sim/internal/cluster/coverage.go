@@ -14,19 +14,20 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// coverage counts the coverage marks that a run hits. It observes spec actions, messages, process
-// starts and crashes, and finally the contents of the disks. It does not affect the run.
+// coverage counts how often a run reaches each of the rare situations listed as a Mark. It observes
+// protocol actions, messages, process starts and crashes, and finally the contents of the disks. It
+// does not affect the run.
 type coverage struct {
 	w      *World
 	counts MarkCounts
 	seats  [config.MaxNodes]nodeCoverage
 
 	leader      masterProcess
-	holder      core.Seat // latest lease holder, last observed at heldAt
+	holder      core.Seat // node most recently seen holding the lease
 	heldAt      int64
 	handedOver  int64 // time of the latest leadership transfer
 	successor   core.Seat
-	crashingJob replica.JobKind // kind of the job in which a node is crashing, or noJob
+	crashingJob replica.JobKind // kind of job that a crash is interrupting, or noJob
 	unknown     [][]byte        // encoded updates whose outcome is unknown
 }
 
@@ -42,16 +43,17 @@ type nodeCoverage struct {
 	campaignBallot core.Ballot // ballot of the node's latest campaign
 	campaignAt     int64
 	commit         core.Instance
-	refused        bool // the node rejected a request during its restart quarantine
-	batches        int  // log batches synced
-	installed      bool // a snapshot was installed and the log has not been synced since
-	fetching       bool
-	source         core.Seat
-	served         bool  // the node held the lease when it was paused
-	fileBytes      int64 // size of the store file after the latest checkpoint slice
-	// The following fields are carried over from the previous process.
-	powerBefore bool // the previous process ended in a power loss
-	full        int  // disk-full errors counted at the latest sync
+	// refused is true if the node rejected a request just after a restart, while it was waiting for
+	// its earlier lease grants to expire.
+	refused     bool
+	batches     int  // log batches synced
+	installed   bool // a snapshot was installed and the log has not been synced since
+	fetching    bool
+	source      core.Seat
+	served      bool  // the node held the lease when it was paused
+	fileBytes   int64 // size of the store file after the latest checkpoint step
+	powerBefore bool  // the node's previous process ended in a power loss
+	full        int   // disk-full errors as of the latest sync, kept across restarts
 }
 
 // NewCoverage returns a tracker for the coverage marks of w.
@@ -71,7 +73,7 @@ func (k *coverage) hitIf(cond bool, m Mark) {
 	}
 }
 
-// Traced updates the coverage marks for a spec action that n has performed.
+// Traced updates the coverage marks after n has performed an action of the TLA+ specification.
 func (k *coverage) Traced(n *Node, e *core.Event) {
 	s := &k.seats[n.Seat]
 	s.commit = e.Commit
@@ -214,7 +216,7 @@ func (k *coverage) synced(n *Node) {
 	s.full = full
 }
 
-// sliced is called after each slice of a checkpoint.
+// sliced is called after each incremental step of writing a checkpoint.
 func (k *coverage) sliced(n *Node) {
 	s := &k.seats[n.Seat]
 	size := n.Machine.Stats().Tree.FileBytes

@@ -10,17 +10,21 @@ import (
 
 // diskChangeState is the part of Node that tracks disk replacements and membership changes.
 type diskChangeState struct {
-	DiskChanges   int               // number of times that the disk was replaced
-	Moves         int               // number of moves to a machine with a new address
-	Unopened      bool              // no process has started on the current disk yet
-	Forgot        core.Acknowledged // promise and last instance before the latest rollback
-	changeSteps   uint32            // membership change steps that this node has taken
-	listed        core.SeatSet      // voters in its configuration file besides the initial ones
-	diskChangedAt core.Instance     // last chosen instance when the disk was last replaced
+	DiskChanges int  // number of times that the disk was replaced
+	Moves       int  // number of moves to a machine with a new address
+	Unopened    bool // no process has started on the current disk yet
+	// Forgot is the promise and the last instance that the node held before its disk was last
+	// rolled back.
+	Forgot      core.Acknowledged
+	changeSteps uint32 // membership change steps that this node has taken
+	// listed is the set of voters that were added to the node's configuration file after bootstrap.
+	listed        core.SeatSet
+	diskChangedAt core.Instance // last chosen instance when the disk was last replaced
 }
 
-// SetDisk gives a stopped node the disk d, whose contents the ledger holds describes. The checks
-// keep a copy of the old ledger, because a ballot may still depend on the promises recorded there.
+// SetDisk installs the disk d in a stopped node. holds is the ledger that records the contents of
+// d. The checks keep a copy of the old ledger, because a ballot may still depend on the promises
+// recorded there.
 func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
@@ -58,16 +62,16 @@ func (n *Node) LoseLog() {
 }
 
 // updateConfigFile adds the current voters to the configuration file of a node that starts without
-// a vote. No peer would contact such a node, so it needs their names. The configuration files of
-// voters are never updated.
+// a vote. No peer would contact such a node, so it must know which voters to contact. The
+// configuration files of voters are never updated.
 func (n *Node) updateConfigFile() {
 	if !n.Ledger.Votes() {
 		n.listed = n.W.Voters()
 	}
 }
 
-// applyConfigFile modifies c where the node's configuration file differs from the file used to
-// bootstrap the cluster.
+// applyConfigFile updates c with the changes made to the node's configuration file since the
+// cluster was bootstrapped.
 func (n *Node) applyConfigFile(c *core.Config) {
 	c.Seats[n.Seat].Address = n.W.Opts.Address(n.Seat, n.Moves)
 	for seat := range c.Seats {
@@ -80,19 +84,21 @@ func (n *Node) applyConfigFile(c *core.Config) {
 	}
 }
 
-// DiskHealthy reports whether the node is using its own disk and that disk has no faults, so that
-// an image of the disk matches the node's ledger.
+// DiskHealthy reports whether the node is using its own disk and that disk has no faults. A copy of
+// such a disk contains exactly the writes that the simulator has recorded as durable.
 func (n *Node) DiskHealthy() bool {
 	return n.Ledger.Genesis != nil && !n.Unopened && !n.W.Nemesis.Swapped().Has(n.Seat) &&
 		n.Exemption == NotExempt && !n.Corrupted && !n.LateSyncError && !n.MayStop && !n.Tap.Failed && n.FullUntil <= n.W.Now
 }
 
-// diskIsNew reports whether the node's disk was replaced and has not yet recorded any instance
-// chosen since. Until it has, the master may still rely on acknowledgements from the previous disk.
+// diskIsNew reports whether the node's disk was replaced and the new disk has not yet recorded a
+// newly chosen instance. Until then, the master may still rely on acknowledgements from the
+// previous disk.
 func (n *Node) diskIsNew() bool { return n.DiskChanges > 0 && n.Ledger.Hard.Commit <= n.diskChangedAt }
 
-// endExemptions clears the exemption of each rolled-back node that has its vote back and has caught
-// up with all of the state that it lost. This returns the node to the loss budget.
+// endExemptions marks nodes as healthy again once they have recovered from a disk rollback. A node
+// has recovered when it can vote and has caught up with all of the state that it lost. Further data
+// loss may then be injected.
 func (w *World) endExemptions() {
 	for _, n := range w.Nodes {
 		whole := n.Exemption == ExemptRolledBack && !n.Ledger.Hard.Promised.Less(n.Forgot.B) && n.Ledger.Hard.Commit >= n.Forgot.Through

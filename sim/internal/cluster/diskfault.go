@@ -37,10 +37,12 @@ const storeSyncFaultPPM = 300_000
 type syncTarget uint8
 
 const (
-	targetAny       syncTarget = iota // the next sync of any file
-	targetStore                       // the next sync of the store file
-	targetMeta                        // the sync after the next meta page write, which commits a checkpoint
-	targetAfterMeta                   // the sync after that, which should reveal any deferred error
+	targetAny   syncTarget = iota // the next sync of any file
+	targetStore                   // the next sync of the store file
+	targetMeta                    // the sync after the next meta page write, which commits a checkpoint
+	// targetAfterMeta is the second sync after the next meta page write. It should reveal any error
+	// that the first sync deferred.
+	targetAfterMeta
 	targetEnd
 )
 
@@ -49,8 +51,8 @@ type storeFault struct {
 	target syncTarget // targetAny if no fault is pending
 	mode   simdisk.SyncFault
 	id     choice.Identity
-	// progress tracks the syncs since the last meta page write. It is 0 until a meta page is
-	// written, is set to targetStore by the write, and increases with each sync.
+	// progress is the target that matches the latest sync of the store file. It is 0 until a meta
+	// page is written. That write sets it to targetStore, and each following sync increments it.
 	progress syncTarget
 }
 
@@ -112,8 +114,8 @@ func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
 	}
 }
 
-// oneSegment reports whether the log never rolls over to a new segment, which is a precondition for
-// injecting a late sync error.
+// oneSegment reports whether the log never rolls over to a new segment. Only then may the simulator
+// make a sync report its error late.
 //
 // A sync that falsely reports success loses acknowledged data. The node can recover only if the
 // page cache still holds the data and the next sync of the same file reports the error, which

@@ -22,7 +22,8 @@ func (m *Nemesis) drawDivergence(slot uint32) {
 	w := m.W
 	c := w.Choose(choice.Identity{N: slot}, choice.DecideDiverge, choice.Odds{PPM: w.Opts.Diverge, Outcomes: len(w.Nodes)})
 	if c == 0 || w.Opts.Period == 0 {
-		// Without periodic freeze points, an idle cluster would never compare digests.
+		// Nodes compare digests only at checkpoints. Without periodic checkpoints, an idle cluster
+		// would never detect the divergence.
 		return
 	}
 	if n := w.Nodes[c-1]; w.mayDiverge(n) {
@@ -36,10 +37,10 @@ func (w *World) mayDiverge(n *Node) bool {
 	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.diverged() == 0 && w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
 }
 
-// maybeDiverge returns the value that the node's store applies for the chosen value v. If the node
-// is due to diverge and the first update is a Set, one byte of the written value is changed. The
-// size stays the same, so that all nodes still reach their freeze points, where digests are
-// compared, at the same instances.
+// maybeDiverge returns the value that the node's store applies in place of the chosen value v. If
+// the node is due to diverge and the first update is a Set, one byte of the written value is
+// changed. The size stays the same, so that all nodes still checkpoint and compare digests at the
+// same instances.
 func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	updates, err := v.Updates()
 	if !n.WillDiverge || err != nil || len(updates) == 0 {

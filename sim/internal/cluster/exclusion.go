@@ -8,21 +8,21 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// In the liveness phase, a healthy core of nodes is sufficient to elect a master and choose values.
-// All of its nodes are up and all links between them work. The other nodes may be excluded, which
-// means that they stay faulty for the whole phase. Excluded nodes must not prevent the core from
-// making progress.
+// At the end of a run, faults stop and the cluster must recover. Only a healthy core of nodes is
+// needed to elect a master and choose values. All nodes of the core are up and all links between
+// them work. The other nodes may be excluded, which means that they stay faulty. Excluded nodes
+// must not prevent the core from making progress.
 
-// A permanentFault is a network fault that an excluded node keeps for the whole liveness phase. Its
-// apply function receives the excluded node, one member of the healthy core, and the flapping
-// interval in nanoseconds.
+// A permanentFault is a network fault that continues while the rest of the cluster must recover.
+// Its apply function receives the faulty node, one healthy node, and the flapping interval in
+// nanoseconds.
 type permanentFault struct {
 	Name  string
 	apply func(w *World, n, member *Node, interval int64)
 }
 
-// PermanentFaults lists the faults that an excluded node can have. The first is the default. The
-// names appear in saved schedules and must not change.
+// PermanentFaults lists the network faults that a node can keep while the rest of the cluster must
+// recover. The first is the default. The names appear in saved schedules and must not change.
 var PermanentFaults = []permanentFault{
 	{"cut off", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Around("left out", n.Self(), w.Seats())) }},
 	{"deaf", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", w.Seats(), n.Self())) }},
@@ -55,15 +55,15 @@ var PermanentFaults = []permanentFault{
 // period. The node is then reachable for half as long.
 var FlapIntervals = []int64{1, 4, 8, 11, 15, 25}
 
-// ExcludeNodes randomly excludes a minority of nodes from the liveness phase, as far as the cluster
-// remains viable without them. It does nothing before the first instance is chosen, because
-// bootstrapping needs every node.
+// ExcludeNodes randomly selects a minority of nodes that stay faulty while the others must recover.
+// It selects only nodes that the cluster can do without. It does nothing before the first instance
+// is chosen, because bootstrapping needs every node.
 func (w *World) ExcludeNodes() {
 	if !w.Opts.LeaveOut || w.Truth.Ghost.Prefix == 0 || w.Live.site.name != "" {
 		return
 	}
 	out := w.Budget.Unavailable()
-	var apart []func() // deferred until all excluded nodes are known
+	var apart []func() // faults to apply once all faulty nodes are selected
 	for range (len(w.Nodes) - 1) / 2 {
 		w.exclusionDraws++
 		k := w.exclusionDraws
@@ -124,7 +124,7 @@ func (w *World) present() (set core.SeatSet) {
 // flapForever alternately isolates and reconnects n for as long as it is excluded.
 func (w *World) flapForever(n *Node, interval int64) {
 	if !n.Excluded {
-		return // the quiet period has ended
+		return // the node's permanent fault has been lifted
 	}
 	c := simnet.Around("left out", n.Self(), w.Seats())
 	w.cutPermanently(c)
@@ -134,8 +134,8 @@ func (w *World) flapForever(n *Node, interval int64) {
 	}})
 }
 
-// cutPermanently applies a partition that lasts until the end of the run or of the current quiet
-// period.
+// cutPermanently applies a partition that stays in place while the cluster must recover. It lasts
+// until the run ends or fault injection resumes.
 func (w *World) cutPermanently(c *simnet.Cut) {
 	w.Net.Begin(c)
 	w.permanentCuts = append(w.permanentCuts, c)

@@ -28,8 +28,8 @@ func SegmentPath(number uint64) string { return fmt.Sprintf("%s/%03d.tlog", LogD
 
 func compressedPath(number uint64) string { return fmt.Sprintf("%s/%03d.tlx", LogDir, number) }
 
-// Paths of the log's metadata files, and the page size. The ID file consists of two copies of one
-// page each.
+// Paths of the log's metadata files, and the size of a disk page in bytes. The ID file holds two
+// copies of its contents, one per page.
 const (
 	IdPath   = LogDir + "/ID"
 	basePath = LogDir + "/BASE"
@@ -44,7 +44,8 @@ func (n *Node) NewestSegment() uint64 {
 			if oracle.LittleEndian.Uint32(b[8:]) == 1 {
 				return oracle.LittleEndian.Uint64(b[36:])
 			}
-			return oracle.LittleEndian.Uint64(b[45:]) // later formats have extra version fields before this one
+			// Later formats store extra version fields before the segment number.
+			return oracle.LittleEndian.Uint64(b[45:])
 		}
 	}
 	return 0
@@ -96,8 +97,8 @@ func (n *Node) InLog() []bool {
 	return held
 }
 
-// CheckpointCover returns the instance of the older of the store's two durable checkpoints. The
-// store covers this instance whichever checkpoint recovery uses. It returns 0 if the store is
+// CheckpointCover returns the highest instance that the store is certain to contain after recovery.
+// This is the instance of the older of its two durable checkpoints. It returns 0 if the store is
 // missing or corrupt.
 func (n *Node) CheckpointCover() core.Instance {
 	const metaPages, magic = 3, "ARKTREE\n"
@@ -120,7 +121,8 @@ func (n *Node) CheckpointCover() core.Instance {
 	return cover
 }
 
-// pagesIntact reports whether the store file is free of corruption after its first skip pages.
+// pagesIntact reports whether the store file is free of corruption, ignoring the given number of
+// pages at its start.
 func (n *Node) pagesIntact(skip int64) bool {
 	size := n.storeSize()
 	return size <= skip*PageSize || n.Disk.Intact(StorePath, skip*PageSize, size-skip*PageSize)

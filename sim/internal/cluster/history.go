@@ -21,11 +21,12 @@ type History struct {
 }
 
 // MaxSearchSteps limits the search for a linearization of one partition of a history. If the search
-// exceeds this limit, the result of the log-order checker is used.
+// exceeds this limit, the history is checked only against the order of the log.
 const MaxSearchSteps = 2_000_000
 
-// Histories of up to searchable operations are always searched for a linearization. Longer
-// histories are searched for one in every searchShare seeds.
+// The search for a linearization is expensive, so it is sampled. searchable is the number of
+// operations up to which a history is always searched. Longer histories are searched in one of
+// every searchShare runs.
 const (
 	searchable  = 2000
 	searchShare = 16
@@ -58,8 +59,8 @@ func (h *History) check() {
 	w.Report(CheckHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, h.Ops, w.Truth.Ghost.Order(), search))
 }
 
-// CheckHistory checks that ops is linearizable. It always runs the log-order checker, and also runs
-// the search checker if search is set.
+// CheckHistory checks that ops is linearizable. It always checks the operations against the order
+// of the log. If search is true, it also searches for a valid order independently of the log.
 func CheckHistory(c model.Checker, ops []model.Op, chosen model.ChosenLog, search bool) *oracle.Violation {
 	if !search {
 		return linearizabilityViolation(c.CheckLogOrder(ops, chosen))
@@ -71,9 +72,10 @@ func CheckHistory(c model.Checker, ops []model.Op, chosen model.ChosenLog, searc
 	return CheckVerdictsAgree(followed, report.Err())
 }
 
-// CheckVerdictsAgree combines the verdicts of the log-order checker and the search checker, each of
-// which is nil for a valid history. It returns a checkers-agree violation if they differ, and a
-// linearizable violation if both reject the history.
+// CheckVerdictsAgree combines the results of the two linearizability checkers. followed comes from
+// replaying the log, and searched from the search for any valid order. Each is nil for a valid
+// history. The result is a checkers-agree violation if only one checker rejects the history, and a
+// linearizable violation if both do.
 func CheckVerdictsAgree(followed, searched error) *oracle.Violation {
 	switch {
 	case (followed == nil) == (searched == nil):

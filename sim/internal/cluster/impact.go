@@ -53,8 +53,9 @@ func (n *Node) AssessImpact(w *Corruption) Impact {
 	}
 }
 
-// assessCopies assesses corruption of data that is stored as consecutive copies of size bytes each,
-// starting at offset from. One intact copy is sufficient, as long as no read fails.
+// assessCopies predicts the effect of corrupting data that is stored in several consecutive copies.
+// The copies start at offset from and are size bytes long. One intact copy is sufficient, as long
+// as no read fails.
 func (n *Node) assessCopies(w *Corruption, size, from int64, copies int) Impact {
 	if w.unreadable || w.Deleted {
 		return Impact{Exemption: ExemptNeedsRepair}
@@ -78,8 +79,9 @@ func (w *Corruption) overlaps(off, size int64) bool {
 	}
 }
 
-// assessBase assesses corruption of the BASE file, which has two slots of two copies each. The
-// current slot must remain readable, or recovery would report a removed segment as missing.
+// assessBase predicts the effect of corrupting the BASE file, which records where the log starts.
+// The file has two slots of two copies each. The current slot must remain readable, or recovery
+// would report a removed segment as missing.
 func (n *Node) assessBase(w *Corruption) Impact {
 	for slot := range int64(2) {
 		if h := n.assessCopies(w, PageSize, 2*slot*PageSize, 2); h.Exemption != NotExempt {
@@ -89,9 +91,10 @@ func (n *Node) assessBase(w *Corruption) Impact {
 	return Impact{}
 }
 
-// assessSegment assesses corruption of an uncompressed log segment. The segment header has two
-// copies. Losing a batch suspends the node's vote until it has fetched the lost entries, unless a
-// checkpoint covers the whole batch and the adjacent batches are intact to identify it.
+// assessSegment predicts the effect of corrupting an uncompressed log segment. The segment header
+// has two copies. A node that loses a batch cannot vote until it has fetched the lost entries. The
+// loss is harmless only if a checkpoint covers the whole batch and the adjacent batches are intact,
+// so that recovery can identify it.
 func (n *Node) assessSegment(w *Corruption, segment uint64) Impact {
 	newest := n.NewestSegment()
 	s := n.Ledger.Extents[segment]
@@ -116,7 +119,7 @@ func (n *Node) assessSegment(w *Corruption, segment uint64) Impact {
 		if p.Number == 0 || !w.overlaps(p.Off, p.Size) || n.batchIsExpendable(segment, k, &h) {
 			continue
 		}
-		if p.Genesis { // without the genesis, the directory belongs to no cluster
+		if p.Genesis { // a log without its genesis record belongs to no cluster
 			h.Exemption = ExemptNeedsRepair
 		} else if h.Exemption == NotExempt {
 			h.Exemption = ExemptLostRecords
@@ -125,8 +128,8 @@ func (n *Node) assessSegment(w *Corruption, segment uint64) Impact {
 	return h
 }
 
-// batchIsExpendable adds the entries of batch k of a segment to the lost entries of h, and reports
-// whether the node keeps its vote without that batch.
+// batchIsExpendable reports whether the node can still vote after losing batch k of a segment. It
+// also records the entries of that batch as lost in h.
 func (n *Node) batchIsExpendable(segment uint64, k int, h *Impact) bool {
 	s := n.Ledger.Extents[segment]
 	p := &s.List[k]
@@ -198,7 +201,8 @@ func (n *Node) assessStore(w *Corruption) Impact {
 	case w.unreadable || w.Truncated || w.Off >= metas+PageSize:
 		return Impact{Exemption: ExemptNeedsRepair}
 	case w.Off >= metas:
-		// This page confirms the last sync. Without it, recovery uses the older checkpoint.
+		// The corrupt page only confirms the last sync. Without it, recovery safely uses the older
+		// checkpoint.
 		return Impact{}
 	case !n.BothMetas() || n.writesMeta():
 		return Impact{Exemption: ExemptNeedsRepair}

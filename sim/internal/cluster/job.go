@@ -15,7 +15,9 @@ type RunningJob struct {
 	Job      *replica.Job
 	N        uint32 // sequence number among the node's jobs of this kind
 	issuedAt int64  // simulated time at which the job was issued
-	crash    int    // if nonzero, the node crashes after crash-1 disk operations of the job
+	// crash is the position, counting from 1, of the disk operation before which the node crashes
+	// during this job. It is 0 if no crash is injected.
+	crash int
 	// Overlapped records the kinds of the jobs that were running at any time during this job.
 	Overlapped [replica.JobKinds]bool
 }
@@ -63,8 +65,8 @@ func (n *Node) scheduleJob(j *replica.Job) {
 }
 
 // crashOdds returns the probability of a crash inside a job of kind k, and the range of disk
-// operations after which it can occur. Other jobs are rarer and longer than log syncs, so they get
-// a higher probability and a wider range.
+// operations after which it can occur. Log syncs are frequent and short, so all other kinds get a
+// higher probability and a wider range.
 func (n *Node) crashOdds(k replica.JobKind) choice.Odds {
 	ppm := n.W.Opts.JobCrash
 	switch k {
@@ -305,9 +307,9 @@ func (n *Node) runJobsPartially(id choice.Identity) {
 	}
 }
 
-// dropUnsyncedReminder is called when a process exits. If the log still has queued writes, the
-// record of a detected rollback may be among them, so the ledger stops expecting the node to
-// remember the rollback.
+// dropUnsyncedReminder stops the checks from expecting the node to remember a detected disk
+// rollback. It is called when a process exits, and applies only if the log still has queued writes,
+// because the record of the rollback may be among them.
 func (n *Node) dropUnsyncedReminder() {
 	if n.Ledger.HeldAtRollback != nil && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Log.Queued > 0 {
 		n.Ledger.HeldAtRollback = nil

@@ -22,26 +22,28 @@ import (
 // a list of the unmet conditions.
 type Liveness struct {
 	W          *World
-	from       int64         // simulated time at which the last fault ended
-	Deadline   int64         // simulated time by which the cluster must recover
-	extended   bool          // the deadline has already been extended
-	Obstructed bool          // an excluded or diverged node has legitimately delayed recovery
-	lagBackoff time.Duration // longest time that an excluded master may keep leading without progress
+	from       int64 // simulated time at which the last fault ended
+	Deadline   int64 // simulated time by which the cluster must recover
+	extended   bool  // the deadline has already been extended
+	Obstructed bool  // a permanently faulty or diverged node has delayed recovery
+	// lagBackoff is the longest observed time for which a permanently faulty master may refuse to
+	// step down while its followers lag.
+	lagBackoff time.Duration
 	marker     *Request
 	acked      bool
 	Campaigns  uint64 // election campaigns in the whole run
 	quiescence Quiescence
 
-	changedAt core.Instance // instance of the latest membership or version entry
-	changes   int           // membership and version entries since the last fault
+	changedAt core.Instance // instance of the latest change of membership or protocol version
+	changes   int           // changes of membership or protocol version since the last fault
 
 	site     lostSite
 	Stopping int64 // start of the final shutdown, or 0 if it has not begun
 }
 
 // livenessBound is the number of lease periods after the last fault within which the cluster must
-// recover. It allows for the restart quarantine, the expiry of an old lease grant, two periods for
-// a master to step down, and elections that each lose a round.
+// recover. It allows for the wait before a restarted node may vote, the expiry of an old lease
+// grant, two periods for a master to step down, and elections that need a second round.
 const livenessBound = 8
 
 func (l *Liveness) begin() {
@@ -52,17 +54,17 @@ func (l *Liveness) begin() {
 }
 
 // extendDeadline extends the deadline if recovery is legitimately slow, for example because a node
-// is still catching up or an excluded node is obstructing the others. It reports whether it did so.
-// The deadline is extended at most once.
+// is still catching up or a permanently faulty node is obstructing the others. It reports whether
+// it did so. The deadline is extended at most once.
 func (l *Liveness) extendDeadline() bool {
 	more := catchUpTime(&l.W.Opts, l.applyLag())
-	// Divergence is detected only at the next freeze point, which follows the checkpoint in
-	// progress.
+	// Divergence is detected only at the next checkpoint, which cannot start until the current one
+	// has finished.
 	if l.Obstructed || l.W.Budget.diverged() != 0 {
 		more += livenessBound * l.W.longestPeriod()
 	}
-	// Restoring a vote requires a master that has led for two periods, and a comparison of
-	// checkpoints.
+	// A node regains its vote only after the master has led for two lease periods and has compared
+	// their checkpoints.
 	if l.unsettled() != nil {
 		more += livenessBound * l.W.longestPeriod()
 	}
@@ -77,9 +79,9 @@ func (l *Liveness) extendDeadline() bool {
 	return true
 }
 
-// observeExcluded records whether an excluded or diverged node is delaying recovery. This happens
-// in two ways: a node that is downloading its snapshot contacts no other peer, and no other node
-// can become master while its heartbeats reach a quorum.
+// observeExcluded records whether a permanently faulty or diverged node is delaying recovery. Such
+// a node can do so in two ways. As a snapshot source, it keeps the receiver from contacting other
+// peers. As master, it prevents an election for as long as its heartbeats reach a quorum.
 func (l *Liveness) observeExcluded() {
 	for _, n := range l.present() {
 		from := l.W.Nodes[n.Source.From]
@@ -94,9 +96,9 @@ func (l *Liveness) observeExcluded() {
 	}
 }
 
-// Obstructs reports whether an excluded master may delay recovery beyond the usual bound. That is
-// the case if its links lose messages, or if failed elections have increased its stall timeout to
-// more than a lease period (see core/DESIGN.md, item 18).
+// Obstructs reports whether a permanently faulty master may delay recovery beyond the usual bound.
+// That is the case if its links lose messages, or if failed elections have increased its stall
+// timeout to more than a lease period (see core/DESIGN.md, item 18).
 func Obstructs(lossy bool, stallTimeout, period time.Duration) bool {
 	return lossy || stallTimeout > period
 }
@@ -117,7 +119,7 @@ func (l *Liveness) applyLag() int64 {
 // catchUpTime returns the extra time, in nanoseconds, that a node may need to catch up on the given
 // number of entries.
 func catchUpTime(o *config.Options, entries int64) (more int64) {
-	more = freezes(o, entries) * int64(o.Lease) / 4 // one checkpoint per freeze point, on the slowest disk
+	more = freezes(o, entries) * int64(o.Lease) / 4 // one checkpoint per full memtable, on the slowest disk
 	// Small segments are read in small pieces, so each entry may need its own request, disk read
 	// and response.
 	if o.Segment > 0 {
@@ -179,8 +181,8 @@ func (l *Liveness) scheduleProbe() {
 	l.W.Push(Event{At: l.W.Now + int64(l.W.Opts.Lease)/4, Kind: evProbe})
 }
 
-// pollQuiescence waits until the idle cluster has been observed for long enough. It then runs the
-// idle checks and ends the quiet period or the run.
+// pollQuiescence waits until the idle cluster has been observed for long enough and then runs the
+// idle checks. Afterwards, either fault injection resumes or the run ends.
 func (l *Liveness) pollQuiescence() {
 	for _, n := range l.present() {
 		n.recordExports()
@@ -212,8 +214,8 @@ func (l *Liveness) checkIdleNodes() {
 		l.W.Report(n.CheckNoLeftoverFiles())
 		l.W.Report(n.CheckRetention())
 		l.W.Report(n.checkStoreSize())
-		// Only a master proposes freeze points, and an excluded master may be unable to reach this
-		// node.
+		// Only the master schedules checkpoints, and a permanently faulty master may be unable to
+		// reach this node.
 		if led {
 			l.W.Report(n.CheckCheckpointDelay())
 		}
@@ -242,9 +244,9 @@ func (l *Liveness) hasOldJobs() bool {
 	})
 }
 
-// submitMarker sends a no-op update to a master, unless one is in flight or was already
-// acknowledged. The master may be an excluded node, because no other node can take over while it
-// reaches a quorum.
+// submitMarker tests that the cluster can commit by sending a no-op update to a master. It does
+// nothing if such an update is in flight or was acknowledged. Even a permanently faulty master is
+// used, because no other node can take over while it reaches a quorum.
 func (l *Liveness) submitMarker() {
 	w := l.W
 	if l.acked || l.marker != nil && l.marker.Outcome == Pending {
@@ -297,8 +299,8 @@ func (l *Liveness) missing() string {
 }
 
 // requiredApplied returns the applied index that all nodes must reach. This is the highest instance
-// reported to a client, even if only an exempt node has applied it. It returns 0 while an excluded
-// node with lossy links is master, because that master may need longer to propagate its commit
+// reported to a client, even if only a node with data loss has applied it. It returns 0 while the
+// master has permanently lossy links, because that master may need longer to propagate its commit
 // index.
 func (l *Liveness) requiredApplied() core.Instance {
 	for _, n := range l.W.Nodes {

@@ -18,8 +18,8 @@ import (
 const maxChanges = 2 * config.MaxNodes
 
 // unsettled lists the membership conditions that the cluster does not meet yet. Most conditions are
-// waived if the master is excluded, because it may be unable to reach the affected node, or if the
-// cluster's protocol version does not support membership changes.
+// skipped if the master is permanently faulty, because it may be unable to reach the affected node.
+// They are also skipped if the cluster's protocol version does not support membership changes.
 func (l *Liveness) unsettled() (lacks []string) {
 	w := l.W
 	g := l.W.Truth.Ghost
@@ -58,9 +58,9 @@ func (n *Node) unsettled() string {
 	return ""
 }
 
-// assist performs the recovery steps that require an operator. It promotes a retired disk that has
-// returned. It also restarts, with an updated configuration file, any non-voter that knows none of
-// the current voters.
+// assist performs the recovery steps that require an operator. It promotes a node that is back on a
+// disk that had lost its vote. If a non-voter knows none of the current voters, assist restarts it
+// with an updated configuration file.
 func (l *Liveness) assist() {
 	w := l.W
 	voting := core.SeatSet(0)
@@ -85,9 +85,9 @@ func (n *Node) Retired() bool {
 	return n.W.Truth.Ghost.Newest().Seats.Has(n.Seat) && n.vote() == core.VoteRetired
 }
 
-// followChanges restarts the deadline and the idle observation after each new membership or version
-// entry. Changes are made one at a time, and each may involve a wait for the old disk and an
-// election.
+// followChanges restarts the recovery deadline and the idle observation after each change of
+// membership or protocol version. Changes are made one at a time, and each may have to wait for a
+// timeout on a replaced disk and for an election.
 func (l *Liveness) followChanges() {
 	w := l.W
 	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
@@ -99,8 +99,9 @@ func (l *Liveness) followChanges() {
 	}
 }
 
-// abandoned reports whether the node was removed without learning of it, and none of the voters
-// that it knows is still an available voter. No member has a reason to contact such a node.
+// abandoned reports whether the node was removed from the cluster and cannot find out. This is the
+// case if none of the voters that it knows is still an available voter, because no other member has
+// a reason to contact it.
 func (n *Node) abandoned() bool {
 	w := n.W
 	g := n.W.Truth.Ghost

@@ -10,15 +10,15 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// This file simulates the permanent loss of a whole datacentre at the start of the liveness phase.
-// Under the locality rule, no update is acknowledged until an operator waives that datacentre. The
-// remaining nodes must then make progress by themselves, even after all of them restart, which
-// verifies that the waiver is durable.
+// This file simulates the permanent loss of a whole datacentre at the end of a run. The locality
+// rule requires every datacentre to store each update. No update is therefore acknowledged until an
+// operator waives that requirement for the lost datacentre. The remaining nodes must then make
+// progress even after all of them restart, which verifies that the waiver is durable.
 
 // lostSite describes a datacentre that is lost for the whole liveness phase.
 type lostSite struct {
 	name   string // empty if no datacentre is lost
-	waived bool   // the cluster has acknowledged the operator's waiver
+	waived bool   // the cluster has agreed to stop waiting for this datacentre
 }
 
 // loseSite may permanently isolate one datacentre, provided that the remaining nodes form a
@@ -46,9 +46,9 @@ func (w *World) loseSite() {
 	w.cutPermanently(simnet.Around("left out", site, w.Seats()))
 }
 
-// waive asks the master to waive the lost datacentre. After the waiver is acknowledged, all
-// remaining nodes are restarted. The request is then repeated only if a master revives an earlier
-// request to restore the datacentre, whose outcome was unknown to the operator.
+// waive asks the master to stop waiting for the lost datacentre. Once the master confirms, all
+// remaining nodes are restarted. The request is repeated only if a new master recovers an older,
+// unfinished request to wait for the datacentre again.
 func (l *Liveness) waive() {
 	w := l.W
 	if l.site.name == "" {
@@ -61,8 +61,9 @@ func (l *Liveness) waive() {
 	}
 }
 
-// isRestoring reports whether the master is waiting for a datacentre that the chosen entries have
-// waived. In that case the blocked entry is a request to restore that datacentre.
+// isRestoring reports whether the master is trying to make a datacentre required for updates again.
+// This is the case if the master is waiting for the datacentre although the committed configuration
+// does not require it.
 func (n *Node) isRestoring(datacentre string) bool {
 	s := n.Replica.Status(n.Clk.At(n.W.Now)).Protocol
 	return s.Setting.Has(datacentre) && slices.Contains(s.Awaited, datacentre)
@@ -83,7 +84,8 @@ func (l *Liveness) onWaived(done bool) {
 	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
 }
 
-// restoreSite withdraws the waiver for a lost datacentre shortly after the datacentre has returned.
+// restoreSite makes updates wait for a lost datacentre again, shortly after the datacentre has
+// returned.
 func (w *World) restoreSite(site lostSite) {
 	if !site.waived {
 		return

@@ -70,8 +70,9 @@ const (
 	markEnd
 )
 
-// markInfo describes a coverage mark. usual is the measured number of seeds, out of 1,000 with the
-// ci profile, that hit the mark. It is 0 if the mark is too rare to be required.
+// markInfo describes a coverage mark. Its usual field is the measured number of runs that hit the
+// mark, out of 1,000 runs with the ci profile. The field is 0 if the mark is too rare to be
+// required.
 type markInfo struct {
 	name, meaning string
 	usual         uint64
@@ -170,7 +171,8 @@ func (m Mark) Required(seeds uint64) uint64 {
 // counts the seeds with at least one hit.
 type MarkCounts [markEnd]uint64
 
-// AddSeed increments the counter of every mark that was hit in the run with counts o.
+// AddSeed adds one run to the totals in c. It increments the counter of every mark that has a
+// nonzero count in o.
 func (c *MarkCounts) AddSeed(o MarkCounts) {
 	for m := range c {
 		if o[m] > 0 {

@@ -59,8 +59,8 @@ func (n *Node) NewMemberChange(op core.MemberOp, old *Node) *MemberChange {
 	return o
 }
 
-// MayChangeMembers reports whether the cluster remains viable if o replaces the pending membership
-// change.
+// MayChangeMembers reports whether the cluster can still elect a master and choose values if o
+// replaces the pending membership change.
 func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 	m := &b.W.Nemesis
 	before := m.PendingChange
@@ -153,7 +153,7 @@ func (n *Node) switchOn() {
 
 // A change of voters completes within a few round trips, so randomly timed faults rarely hit one.
 // Some faults are therefore injected at the moment when a node proposes a change, learns that it is
-// chosen, or crosses the epoch boundary.
+// chosen, or switches to the new voters.
 
 // midChange lists the fault classes that can be injected in the middle of a membership change.
 var midChange = []config.Fault{config.FaultIsolate, config.FaultIsolateInbound, config.FaultLink, config.FaultHalves, config.FaultPause,
@@ -169,7 +169,7 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 	return words
 }
 
-// traced receives each spec action that the node's process performs.
+// traced is called for each action of the TLA+ specification that the node's process performs.
 func (n *Node) traced(_ core.Time, e core.Event) {
 	n.W.Checks.Traced(n, &e)
 	if g := n.W.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {

@@ -10,9 +10,9 @@ import (
 // This file injects two transient faults: a read that returns wrong data once, and a write that is
 // cut short because its process is killed.
 
-// Misreadings lists the kinds of wrong data that a read can return: the contents from before the
-// current job (Shift 0), or the contents at an offset that differs by Shift bytes. Word is the name
-// used in schedules.
+// Misreadings lists the kinds of wrong data that a read can return. If Shift is 0, the read returns
+// the contents from before the current job. Otherwise it returns the contents that are Shift bytes
+// away from the requested offset. Word is the name used in saved schedules.
 var Misreadings = [...]struct {
 	Word  string
 	Shift int64

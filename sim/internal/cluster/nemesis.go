@@ -16,7 +16,7 @@ type Nemesis struct {
 	Cuts []*simnet.Cut // partitions started so far
 	// PendingChange is the membership change that the operator is waiting for, or nil.
 	PendingChange *MemberChange
-	// SourcesToKill is the number of upcoming snapshot senders to crash.
+	// SourcesToKill is the number of nodes that will be crashed when they next send a snapshot.
 	SourcesToKill int
 	LagCut        *simnet.Cut // latest partition that forces a node to need a snapshot, or nil
 	swaps         int
@@ -51,8 +51,8 @@ func (m *Nemesis) slot(n uint32) {
 	}
 }
 
-// slotShare is the average number of fault classes enabled in a run. Dividing Options.Fault by it
-// gives the probability for a single class.
+// slotShare is the average number of fault classes enabled in a run. The overall fault probability,
+// Options.Fault, is divided by slotShare to get the probability of a single class.
 const slotShare = 8
 
 // slotOdds returns the probability that a fault of class f occurs in a slot.
@@ -78,15 +78,15 @@ func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 type SlotFault struct {
 	Inject       func(w *World, n *Node, span int64)
 	AtMaster     bool // target the lease holder, if there is one
-	CountsItself bool // World.Inject does not update the fault counter, the fault does
+	CountsItself bool // the fault counts its own injections instead of World.Inject
 	Weight       int  // relative frequency, where 0 is treated as 1
 }
 
 // Faults holds one SlotFault for each fault class that the nemesis schedules.
 type Faults [config.SlotFaults]SlotFault
 
-// Inject injects one fault of class what for span nanoseconds. The target is who, unless the class
-// targets the lease holder and there is one.
+// Inject injects one fault of the given class for span nanoseconds. The fault affects the given
+// node, unless the class targets the lease holder and there is one.
 func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	f := &w.faults[what]
 	if s := w.Truth.Leases.Holder; f.AtMaster && s != core.NoSeat {
@@ -143,9 +143,9 @@ func (w *World) Restart(n *Node) {
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/200, Kind: EvStart, Node: n.Id()})
 }
 
-// RestartGrantors disconnects one node from the master until that node's lease grant has expired,
-// and then repeatedly restarts the other nodes, whose grants are still valid. A restarted node must
-// honour its earlier grant even though it no longer remembers it.
+// RestartGrantors tests that a restarted node honours a lease grant that it no longer remembers. It
+// disconnects one node from the master until that node's grant has expired. It then repeatedly
+// restarts the other nodes, whose grants are still valid.
 func (w *World) RestartGrantors(master *Node, span int64) {
 	BothLinks(w, master, span)
 	every := int64(w.Opts.Lease) / 3
@@ -167,8 +167,8 @@ func (w *World) Seats() (all core.SeatSet) {
 	return all
 }
 
-// healPermanently starts the final liveness phase. If a quiet period is in progress, that period
-// becomes the final phase.
+// healPermanently stops fault injection for the rest of the run. If faults are already paused, the
+// pause becomes permanent.
 func (w *World) healPermanently() {
 	w.inQuietPeriod = false
 	if !w.Healed {
@@ -176,8 +176,8 @@ func (w *World) healPermanently() {
 	}
 }
 
-// Heal stops all faults and starts the liveness phase. A minority of nodes may be excluded and stay
-// faulty.
+// Heal stops all faults and starts the liveness phase, in which the cluster must recover. A
+// minority of nodes may stay faulty.
 func (w *World) Heal() {
 	w.traceCluster(trace.World, -1, "all faults end")
 	w.Healed = true

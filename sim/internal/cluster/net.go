@@ -34,12 +34,12 @@ func (r netRun) Receive(env *core.Envelope) {
 	r.w.Nodes[env.To].Enqueue(Input{Kind: InMessage, Env: *env})
 }
 
-// Lies implements simnet.Run.
+// HasDivergedData implements simnet.Run.
 func (r netRun) HasDivergedData(env *core.Envelope) bool {
 	return r.w.Nodes[env.From].LeaksDivergedState(env.Msg)
 }
 
-// Meet implements simnet.Run.
+// NoteVersionMismatch implements simnet.Run.
 func (r netRun) NoteVersionMismatch(from, to uint8, understood bool) {
 	if understood {
 		r.w.Coverage.Hit(MarkMixed)

@@ -19,7 +19,7 @@ import (
 )
 
 // Node is one simulated machine. It has a disk and a clock, which survive restarts, and runs at
-// most one process at a time. Life numbers the successive processes.
+// most one process at a time. Its Life field counts the processes started so far.
 type Node struct {
 	W    *World
 	Seat core.Seat
@@ -37,13 +37,13 @@ type Node struct {
 	Tap                *tap
 	Deaths             uint32
 	rates              uint32 // sequence number of the next clock rate change
-	Excluded           bool   // stays faulty during the liveness phase
-	StaysDown          bool   // is not restarted during the liveness phase
+	Excluded           bool   // stays faulty while the rest of the cluster must recover
+	StaysDown          bool   // stays down while the rest of the cluster must recover
 	Off                bool   // removed from the cluster and powered off
 	closing            bool   // graceful shutdown is waiting only for running jobs
 	injectedCrashes    uint32 // crashes injected into disk operations so far
 	iterations         uint32
-	upgraded           bool // never runs an older binary again
+	upgraded           bool // the node was upgraded and is never downgraded again
 	Replica            *replica.Replica
 	Machine            *machine
 	cache              *tree.Cache
@@ -59,14 +59,14 @@ type Node struct {
 	Reads              uint32
 	Waiting            []*Request    // requests that the process has not responded to yet
 	IsMaster           bool          // the process considers itself master
-	MasterUntil        int64         // simulated time at which it last stepped down
+	MasterUntil        int64         // simulated time at which the node last stepped down as master
 	running            *RunningJob   // current or most recently executed job
 	openedCheckpoint   core.Instance // instance of the checkpoint found at startup
 	skippedMeta        []byte        // meta page of a checkpoint that recovery skipped
 	Installed          bool          // a snapshot was installed since the last log sync
 	pendingResults     int           // completed jobs whose results are delayed
 	conns              []*Conn       // pipelined connections that this process has accepted
-	connUpdates        []*Request    // updates from conns, to submit in the next iteration
+	connUpdates        []*Request    // pipelined updates to submit in the next event loop iteration
 	ClockFn            func() core.Time
 }
 
@@ -206,8 +206,8 @@ func (n *Node) open() (*replica.Replica, error) {
 	return replica.Open(n.Config(), d, m, n.Clk.At(n.W.Now))
 }
 
-// openCrash decides whether the process crashes during startup. It returns 0 for no crash, or k for
-// a crash after k-1 disk operations.
+// openCrash decides whether the process crashes during startup. It returns the position, counting
+// from 1, of the disk operation before which the process crashes, or 0 for no crash.
 func (n *Node) openCrash() int {
 	w := n.W
 	if w.Healed {
@@ -421,8 +421,8 @@ func (n *Node) handleInput(in *Input) {
 	}
 }
 
-// setTimer schedules the next flush for local time wake. A wake-up that is already due is delayed
-// by one microsecond, so that time always advances between two iterations.
+// setTimer schedules the process to wake up at the given local time. A wake-up that is already due
+// is delayed by one microsecond, so that time always advances between two event loop iterations.
 func (n *Node) setTimer(wake core.Time) {
 	if wake == core.Never {
 		n.timer++
@@ -448,8 +448,9 @@ func (n *Node) changeRate(piece uint32) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: piece}
 	rate := int64(w.Opts.ClockError)
-	// The choices start with no drift, which is the default. In adversarial mode, any nonzero draw
-	// is replaced by the worst case: the lease holder's clock runs slow and all others run fast.
+	// Pick a drift, where the first entry (no drift) is the default. With adverse clocks, any
+	// nonzero draw is replaced by the worst case: the lease holder's clock runs slow and all others
+	// run fast.
 	ppm := [...]int64{0, -rate, rate, -rate / 2, rate / 2, rate / 3}[w.Choose(id, choice.DecideClockRate, choice.Always(5))]
 	if w.Opts.AdverseClocks && ppm != 0 {
 		ppm = rate

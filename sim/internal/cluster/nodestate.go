@@ -17,12 +17,12 @@ type timingState struct {
 	SlowLoopUntil  int64  // event loop iterations are delayed until this time
 	resumes        uint32 // number of times that the process has resumed
 	ClockStopped   bool   // the machine is suspended together with its clock
-	ClockStoppedAt int64  // start of the suspension
+	ClockStoppedAt int64  // time at which the clock was stopped
 	ppmAfterResume int64
 }
 
-// diskFaultState is the part of Node that tracks the injected disk faults and the resulting
-// exemption.
+// diskFaultState is the part of Node that tracks the injected disk faults and the data loss that
+// they caused.
 type diskFaultState struct {
 	MayStop         bool   // a disk fault allows the process to exit with an error
 	badSyncs        uint32 // sync faults injected so far
@@ -41,7 +41,7 @@ type diskFaultState struct {
 type divergenceState struct {
 	Diverged      bool          // the store has applied an update incorrectly
 	RepairedAt    int64         // simulated time at which a snapshot last repaired the store
-	DivergedBelow core.Instance // exported snapshots below this instance hold diverged state
+	DivergedBelow core.Instance // snapshots exported before this instance contain diverged state
 	WillDiverge   bool          // the store will misapply the next suitable update
 }
 
@@ -65,24 +65,39 @@ const (
 type VerifiedStore struct {
 	Known      bool
 	Version    simdisk.Version
-	Diverged   bool // only the pages were verified, not their contents
+	Diverged   bool // the store had diverged, so only its page structure was verified
 	Checkpoint core.Instance
-	Store      core.StateMachine // opened on an image of the disk
+	Store      core.StateMachine // the store, opened on a copy of the disk
 }
 
 // imageCheckState is the part of Node that holds the sampling state of the checks that open copies
 // of its disk.
 type imageCheckState struct {
-	StoreTruncated    bool             // the store file was truncated since the last no-log-gap check
-	SkippedGapChecks  int              // opportunities skipped since the last no-log-gap check
-	KeepSizes         bool             // the next no-log-gap check also keeps unsynced file sizes
-	SkippedDirSyncs   int              // directory syncs since recovery was last checked before one
-	DirSyncChecks     int              // recovery checks made before a directory sync
-	WhatIfChecks      uint32           // recovery checks made with hypothetical corruption
-	Images            int              // disk images whose log was opened
-	GapCheckCounters  simdisk.Counters // disk counters last seen by the no-log-gap check
-	Verified          VerifiedStore    // most recently verified store file
-	NextRecoveryCheck uint32           // log sync count at which recovery is checked next
+	// StoreTruncated is true if the store file was truncated since the last check for a gap between
+	// the checkpoint and the log.
+	StoreTruncated bool
+	// SkippedGapChecks is the number of consecutive times that sampling has skipped the check for a
+	// gap between the checkpoint and the log.
+	SkippedGapChecks int
+	// KeepSizes is true if unsynced changes of file sizes survive the power loss that the next log
+	// gap check simulates.
+	KeepSizes bool
+	// SkippedDirSyncs is the number of consecutive directory syncs at which sampling has skipped
+	// the recovery check.
+	SkippedDirSyncs int
+	// DirSyncChecks is the number of recovery checks made just before a directory sync.
+	DirSyncChecks int
+	// WhatIfChecks is the number of attempts to check recovery from a deliberately corrupted copy
+	// of the disk.
+	WhatIfChecks uint32
+	// Images is the number of disk copies on which a check has opened the log.
+	Images int
+	// GapCheckCounters holds the disk's operation counters as last seen by the log gap check.
+	GapCheckCounters simdisk.Counters
+	// Verified is the result for the most recently verified store file.
+	Verified VerifiedStore
+	// NextRecoveryCheck is the number of log syncs at which recovery is checked next.
+	NextRecoveryCheck uint32
 }
 
 // processCheckState is the part of Node that holds the state of the per-process checks. It does not
@@ -90,16 +105,16 @@ type imageCheckState struct {
 type processCheckState struct {
 	Fetches            [config.MaxNodes]peerFetch // latest catch-up request of each peer
 	prevFetches        [config.MaxNodes]peerFetch // previous catch-up request of each peer
-	storeResultAt      int64                      // when the node, as master, last received a store job result
+	storeResultAt      int64                      // when an apply or checkpoint job last finished while master
 	retentionChangedAt int64                      // when the set of removable segments last changed
 	dirtySince         int64                      // when uncheckpointed changes were first seen, or 0
-	removed            int                        // count of removed files at retentionChangedAt
+	removed            int                        // number of removed files when retention last changed
 	transfer           rules.Transfer             // state of the current snapshot transfer
 	Chunk              rules.PendingChunk
 	Source             rules.Source
 	StoreMaintenance   rules.StoreMaintenance
 	LogMaintenanceJobs int           // maintenance jobs since the last write
-	logFiles           int           // number of log files at the first of those jobs
-	LastLocal          core.Instance // instance of the latest weak read served by this process
+	logFiles           int           // number of log files when maintenance began
+	LastLocal          core.Instance // instance of the latest possibly stale read that was served
 	spins              int           // consecutive iterations that requested an immediate wake-up
 }

@@ -21,14 +21,14 @@ type Observer interface {
 	Changed(n *Node, r *RunningJob)
 	// Checkpointed is called after a job that may have made a checkpoint durable.
 	Checkpointed(n *Node)
-	// Sliced is called after each slice of checkpoint or vacuum work on the store.
+	// Sliced is called after each incremental step of a checkpoint or a vacuum of the store.
 	Sliced(n *Node)
 	// Sent is called for each message that a node sends.
 	Sent(env *core.Envelope)
 	// Applied is called after a state machine has applied instance i.
 	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte)
-	// Counted is called after Applied. dirty reports whether the store has changes that no freeze
-	// point covers yet.
+	// Counted is called after Applied. dirty reports whether the store has changes for which no
+	// checkpoint is scheduled yet.
 	Counted(n *Node, i core.Instance, dirty bool)
 	// Marked is called for each digest that a store reports.
 	Marked(n *Node, m core.Digest)
@@ -40,9 +40,9 @@ type Observer interface {
 	LeaseRead(n *Node, i core.Instance)
 	// Served is called when a consistent read uses v as the state at instance i.
 	Served(n *Node, v *kvstore.View, i core.Instance)
-	// ServedLocal is like Served, but for a weak read, whose view may be stale.
+	// ServedLocal is like Served, but for a read that allows stale data.
 	ServedLocal(n *Node, v *kvstore.View, i core.Instance)
-	// Traced is called for each spec action that a node performs.
+	// Traced is called for each action of the TLA+ specification that a node performs.
 	Traced(n *Node, e *core.Event)
 	// Overdue is called periodically to check for overdue requests and excessive resource use.
 	Overdue()
@@ -57,7 +57,8 @@ type Observer interface {
 type script struct {
 	// Config modifies the configuration of a process before it starts.
 	Config func(*Node, *replica.Config)
-	// Starts is called before a process opens its store and log, and Started afterwards.
+	// Starts is called before a process opens its store and log. Started is called after both are
+	// open.
 	Starts, Started func(*Node)
 	// Died replaces the default handling of a crash during a disk operation.
 	Died func(*Node)

@@ -19,8 +19,8 @@ type AdminOp func(r *replica.Replica, now core.Time, tag any)
 const (
 	adminHandOver   = 1 + iota // transfer leadership to the best candidate
 	adminHandOverTo            // transfer leadership to a random node
-	adminWaive                 // waive a datacentre
-	adminRestore               // withdraw the waiver of a datacentre
+	adminWaive                 // stop requiring a datacentre for updates
+	adminRestore               // require a datacentre for updates again
 	adminCollapse              // collapse the log of one node
 	adminCheckpoint            // write a checkpoint on one node
 	adminStop                  // shut down one process gracefully
@@ -44,13 +44,14 @@ func HandOver(to string) AdminOp {
 // DropMaster is an AdminOp that makes the master step down.
 func DropMaster(r *replica.Replica, now core.Time, tag any) { r.DropMaster(now, tag) }
 
-// Waive returns an AdminOp that sets or clears the waiver of a datacentre. Updates do not wait for
-// a waived datacentre.
+// Waive returns an AdminOp that controls whether updates wait for a datacentre. If waived is true,
+// updates no longer wait for it.
 func Waive(datacentre string, waived bool) AdminOp {
 	return func(r *replica.Replica, now core.Time, tag any) { r.Waive(now, datacentre, waived, tag) }
 }
 
-// Collapse returns an AdminOp that collapses a node's log, keeping the newest leave segments.
+// Collapse returns an AdminOp that collapses a node's log. leave is the number of recent segments
+// to keep.
 func Collapse(leave int) AdminOp {
 	return func(r *replica.Replica, _ core.Time, tag any) { r.Collapse(leave, tag) }
 }

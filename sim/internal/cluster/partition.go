@@ -21,8 +21,8 @@ func (w *World) Following(n *Node, k int) (set core.SeatSet) {
 	return set
 }
 
-// CutAllExcept returns a partition that cuts every link for which open returns false. The arguments
-// of open are node positions relative to n, which has position 0.
+// CutAllExcept returns a partition that cuts every link for which the function open returns false.
+// That function identifies nodes by their position relative to n, which has position 0.
 func (w *World) CutAllExcept(name string, n *Node, open func(from, to int) bool) *simnet.Cut {
 	c := &simnet.Cut{Name: name}
 	for i := range w.Nodes {

@@ -13,8 +13,8 @@ import (
 type Conn struct {
 	Client       *Client
 	Node         *Node
-	life         uint32     // Node.Life of the process that the client connected to
-	number       uint32     // unique within the run, starting at 1
+	life         uint32     // start count (Node.Life) of the process that the client connected to
+	number       uint32     // connection ID, unique within the run and starting at 1
 	Sent         []*Request // requests awaiting a response, oldest first
 	lastArrival  int64      // arrival time of the latest request, used to preserve order
 	lastResponse int64      // arrival time of the latest response, used to preserve order
@@ -70,7 +70,7 @@ func (c *Client) nextOperation() (op workload.Operation, any bool) {
 	}
 	c.n++
 	op = c.draw()
-	op.Consistency = workload.Consistent // weak reads use separate connections
+	op.Consistency = workload.Consistent // reads that allow stale data are never pipelined
 	return op, true
 }
 

@@ -19,8 +19,8 @@ var tears = map[string][]simdisk.FateKind{ // used only for lookups, so map orde
 const maxEnumeratedOps = 10
 
 // losePower decides which unsynced disk operations survive a power loss. By default, each operation
-// is decided independently. With Options.Images, losePower picks one of all possible disk states,
-// or applies one of imageRules if there are too many.
+// is decided independently. With Options.Images, losePower picks uniformly among all possible disk
+// states. If there are too many states, it applies one of the patterns in imageRules instead.
 func (n *Node) losePower(id choice.Identity) {
 	w := n.W
 	if !w.Opts.Images {
@@ -46,7 +46,8 @@ func (n *Node) losePower(id choice.Identity) {
 }
 
 // imageRules lists patterns of lost operations that have exposed bugs in the past. Each rule
-// reports whether the k-th unsynced operation is lost, given a random index from.
+// reports whether the unsynced operation op, at index k, is lost. The parameter from is a randomly
+// chosen index.
 var imageRules = []func(k, from int, op simdisk.Op) bool{
 	func(int, int, simdisk.Op) bool { return false },
 	func(k, from int, _ simdisk.Op) bool { return k < from }, // keep newer operations and lose older ones

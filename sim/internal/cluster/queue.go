@@ -101,8 +101,8 @@ const (
 	evResult                             // a delayed job result reaches the event loop
 	evDie                                // a process crashes
 	evResume                             // a paused process resumes
-	evFaultSlot                          // a fault slot begins
-	evFault                              // a fault drawn for a slot is injected
+	evFaultSlot                          // a time slot for fault injection begins
+	evFault                              // a scheduled fault is injected
 	evEndCut                             // a partition ends
 	evRate                               // a clock changes its rate
 	evClient                             // a client issues its next operation
@@ -122,11 +122,13 @@ func (k eventKind) String() string { return eventNames[k] }
 // Event is an action that is scheduled for one instant of simulated time. Kind determines which of
 // the other fields are used.
 type Event struct {
-	At     int64
-	Kind   eventKind
-	Node   uint8          // index of the node, client or fault class
-	From   uint8          // sender of Packet
-	Life   uint32         // Node.Life of the target process, so that a restart cancels the event
+	At   int64
+	Kind eventKind
+	Node uint8 // index of the node, client or fault class
+	From uint8 // sender of Packet
+	// Life identifies the target process by its node's start count, so that a restart cancels the
+	// event.
+	Life   uint32
 	N      uint32         // sequence number or generation
 	Packet *simnet.Packet // set for EvDeliver
 	cut    *simnet.Cut

@@ -6,8 +6,8 @@ import "github.com/openvstorage/arakoon-go/sim/internal/trace"
 // become idle. Faults and clients then resume from the resulting state. Many bugs appear only when
 // faults stop, and without quiet periods that would happen only once per run.
 
-// ScheduleQuietPeriods schedules a quiet period every Options.QuietInterval lease periods, leaving
-// at least one such interval before the final liveness phase.
+// ScheduleQuietPeriods schedules a temporary stop of all faults every Options.QuietInterval lease
+// periods. The last stop is at least one such interval before faults end permanently.
 func (w *World) ScheduleQuietPeriods() {
 	every := int64(w.Opts.QuietInterval) * int64(w.Opts.Lease)
 	for at := every; every > 0 && at+every <= w.End(); at += every {
@@ -18,8 +18,9 @@ func (w *World) ScheduleQuietPeriods() {
 // End returns the simulated time at which fault injection stops permanently.
 func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.Opts.Leases) }
 
-// beginQuietPeriod starts a quiet period, unless the previous one is still in progress. Runs that
-// have exceeded the loss budget or have unbounded clock drift get no quiet periods.
+// beginQuietPeriod stops all faults temporarily, unless the previous stop is still in progress. It
+// does nothing in runs that have lost more data than the cluster can repair or have unbounded clock
+// drift.
 func (w *World) beginQuietPeriod() {
 	if w.Healed || w.Budget.Exceeded || w.Opts.Drift {
 		return

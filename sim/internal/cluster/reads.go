@@ -15,14 +15,15 @@ import (
 // has seen. The result may be stale, but it must be the state after some chosen instance, and
 // successive reads from one process must never go back in time.
 
-// weakTarget picks a random node for a weak read, which need not go to the master.
+// weakTarget picks a random node for a read that allows stale data. Such a read need not go to the
+// master.
 func (c *Client) weakTarget() uint8 {
 	w := c.w
 	return uint8(max(0, w.Choose(choice.Identity{A: c.Id, N: c.tries, M: 1}, choice.DecideClientNode, choice.Always(len(w.Nodes)))-1))
 }
 
-// readLocal serves a weak read from the published view, or queues it for the replica if no view is
-// available.
+// readLocal serves a read that allows stale data from the node's latest view of the store. If no
+// view is available, it queues the read for the replica.
 func (n *Node) readLocal(r *Request) {
 	w := n.W
 	if w.Opts.Witnesses.Has(n.Seat) {
@@ -40,8 +41,8 @@ func (n *Node) readLocal(r *Request) {
 	n.finishLocal(r, view, at)
 }
 
-// finishLocal responds to a weak read. It rejects the read if the view is older than the minimum
-// instance that the client requested.
+// finishLocal responds to a read that allows stale data. It rejects the read if the view is older
+// than the minimum instance that the client requested.
 func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	defer view.Release()
 	v := view.(*kvstore.View)
@@ -55,8 +56,9 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	n.respondToRead(r)
 }
 
-// CheckMonotonicRead checks that a weak read at instance at is not older than the previous read
-// served by the same process. It stores at in *last.
+// CheckMonotonicRead checks that successive reads from one process never go back in time. The
+// parameter at is the instance of the current read. *last is the instance of the previous read, and
+// is updated.
 func CheckMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
 	before := *last
 	*last = at

@@ -14,10 +14,10 @@ import (
 type session struct {
 	queued   []*Request // requests received but not yet started
 	pipeline connorder.Pipeline[*Request]
-	shown    oracle.ResponseOrder // checks the order of the instances in the responses
+	shown    oracle.ResponseOrder // checks that responses never go back to an earlier instance
 	closed   bool
-	// wake is a dummy request that resumes dispatching in a separate event, because reads never run
-	// inside an event loop iteration.
+	// wake is a dummy request that resumes dispatching in a separate event. It is needed because
+	// reads must not run inside an event loop iteration.
 	wake   *Request
 	waking bool
 }
@@ -106,9 +106,9 @@ func (p *Conn) submit(updates []*Request) {
 	n.scheduleIteration()
 }
 
-// lateUpdatePPM is the probability, in parts per million, that some pipelined updates arrive just
-// after an event loop iteration has begun. A rejection in that iteration can cancel them before the
-// next one.
+// lateUpdatePPM is the probability, in parts per million, that some pipelined updates just miss an
+// event loop iteration. This tests that they are cancelled if that iteration rejects an earlier
+// request on their connection.
 const lateUpdatePPM = 300_000
 
 // submitConnUpdates passes the updates from pipelined connections to the replica. Like the

@@ -9,18 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// tap wraps a node's in-memory disk and records log writes for the node's ledger. A write counts as
-// durable once a sync of its file has succeeded.
+// tap wraps a node's in-memory disk and records which log writes are durable, for use by the
+// checks. A write counts as durable once a sync of its file has succeeded.
 //
 // The tap decodes writes with its own parser, based on the formats documented in core/tlog
 // (batch.go and segment.go), so that a bug in the reader of package tlog cannot mask itself.
 type tap struct {
 	*simdisk.Mem
 	n       *Node
-	written map[string][]oracle.Batch // unsynced batches by path, never iterated
+	written map[string][]oracle.Batch // unsynced batches by path (only looked up, so map order is irrelevant)
 	synced  []oracle.Batch            // durable batches not yet added to the ledger
 	err     error
-	Failed  bool // a sync has failed, so the disk may hold more than the ledger
+	Failed  bool // a sync has failed, so the disk may hold unrecorded writes
 }
 
 func (n *Node) tap() disk.Disk {
@@ -28,8 +28,8 @@ func (n *Node) tap() disk.Disk {
 	return n.Tap
 }
 
-// Scan adds the batches that have become durable to the node's ledger and returns the first
-// violation that they cause.
+// Scan adds the batches that have become durable to the node's ledger, which is the simulator's
+// record of the disk's contents. It returns the first violation that these batches cause.
 func (n *Node) Scan() (found *oracle.Violation) {
 	t := n.Tap
 	if t.err != nil {

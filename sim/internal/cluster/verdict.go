@@ -72,7 +72,7 @@ func (w *World) fired(check string) bool {
 	return false
 }
 
-// Report fails the run with v, unless v is nil or the World is muted.
+// Report fails the run with the violation v. It does nothing if v is nil or w.Muted is set.
 func (w *World) Report(v *oracle.Violation) {
 	if v != nil && !w.Muted {
 		w.fail(v)

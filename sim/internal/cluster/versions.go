@@ -13,9 +13,9 @@ import (
 )
 
 // This file simulates rolling upgrades and downgrades. In some runs, a process may start with the
-// previous binary, which supports one protocol version less. Once the cluster has moved to the
-// newer version, such a process is rejected by its peers or refuses to open its data directory. The
-// node is then upgraded permanently.
+// previous binary, which lacks the newest protocol version. Once the cluster has moved to that
+// version, such a process is rejected by its peers or refuses to open its data directory. The node
+// is then upgraded permanently.
 
 // drawVersion randomly selects the protocol version that the node's next process supports.
 func (n *Node) drawVersion() {
@@ -44,8 +44,9 @@ func (n *Node) upgradeIfTooOld(err error) bool {
 	return true
 }
 
-// ScheduleUpgrade simulates an operator who upgrades an old binary because peers reject it or
-// cannot send it the entries in their logs. A production node logs a warning in both cases.
+// ScheduleUpgrade simulates an operator who upgrades the node's binary in response to a logged
+// warning. A production node logs such a warning when its binary is too old for its peers to accept
+// it or to send it their log entries.
 func (n *Node) ScheduleUpgrade() {
 	w := n.W
 	if n.upgraded || n.MaxVersion == core.Version {
@@ -70,18 +71,18 @@ func (n *Node) observeVersion(version byte, since core.Instance) {
 // functions describes which user functions are missing from a node's binary.
 type functions struct {
 	LacksFunction string                     // function to omit at the next start, or empty
-	Missed        *core.MissingFunctionError // error with which a process last exited
+	Missed        *core.MissingFunctionError // missing-function error with which a process last exited
 }
 
-// available returns the given functions, without the omitted one.
+// available returns the given user functions, except for the one that the node's binary lacks.
 func (f *functions) available(all command.Functions) command.Functions {
 	some := maps.Clone(all)
 	delete(some, f.LacksFunction)
 	return some
 }
 
-// stoppedForMissingFunction reports whether err was caused by a call to the omitted user function.
-// If so, the node's next process includes that function.
+// stoppedForMissingFunction reports whether err was caused by a call to the user function that the
+// node's binary lacks. If so, the node's next process includes that function.
 func (f *functions) stoppedForMissingFunction(err error) bool {
 	if !errors.As(err, &f.Missed) || f.Missed.Function != f.LacksFunction {
 		return false

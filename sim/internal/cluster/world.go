@@ -41,15 +41,15 @@ type World struct {
 	Healed            bool
 	inQuietPeriod     bool          // faults have stopped only temporarily
 	KeepRunning       bool          // skip the final shutdown, so that a scenario can inspect the nodes
-	permanentCuts     []*simnet.Cut // partitions that isolate the excluded nodes
-	exclusionDraws    uint32        // random draws so far for excluding a node
-	siteLossDraws     uint32        // random draws so far for losing a datacentre
+	permanentCuts     []*simnet.Cut // partitions that isolate the permanently faulty nodes
+	exclusionDraws    uint32        // number of random draws made to select permanently faulty nodes
+	siteLossDraws     uint32        // number of random draws made to select a lost datacentre
 	Done              bool
 	Failure           *Failure  // first failure, or nil
 	also              []Failure // later failures of other checks (see ContinueAfterFailure)
 	failedAt          uint64    // event count at the first failure
 	ContinueOnFailure bool
-	Muted             bool   // ignore violations passed to Report, so only the outcome counts
+	Muted             bool   // ignore the violations passed to Report
 	Limit             uint64 // maximum number of events, or 0 for no limit
 	SkipHistoryCheck  bool   // skip the linearizability check
 
@@ -68,8 +68,9 @@ type Durations struct {
 type Stats struct {
 	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
 	Snapshots                                                                               uint64 // snapshots installed
-	// Overlaps counts the events after which two nodes could serve consistent reads, or one could
-	// serve stale state. It is nonzero only with Options.Drift.
+	// Overlaps counts lease violations: the events after which two nodes could serve consistent
+	// reads, or one node could serve stale state. It is nonzero only if Options.Drift lets clocks
+	// exceed the drift bound.
 	Overlaps uint64
 }
 

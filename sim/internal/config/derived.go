@@ -16,9 +16,9 @@ func (o *Options) AllowsStaleMessages() bool {
 // which the new voters take over.
 const DefaultDelta = 2*core.DefaultAlpha + 64
 
-// Window returns the maximum number of instances in flight. Under the locality rule, the normal
-// window can fill with updates that are blocked by a failed datacentre. Admin requests may
-// therefore exceed it, up to the limit that acceptors enforce.
+// Window returns the maximum number of instances in flight. The limit is higher if the quorum rule
+// requires every datacentre. A failed datacentre can then block enough updates to fill the normal
+// window, so admin requests may exceed it, up to the limit that acceptors enforce.
 func (o *Options) Window() int {
 	if o.Rule == core.RuleLocality.String() {
 		return max(DefaultDelta, o.Delta)
@@ -57,11 +57,11 @@ func NodeName(seat core.Seat) string { return "n" + string('0'+rune(seat)) }
 // SeatOf is the inverse of [NodeName].
 func SeatOf(name string) core.Seat { return core.Seat(name[1] - '0') }
 
-// A campaign determines how much durable data a run may destroy, and what is then expected of the
-// cluster.
+// The values of Options.Campaign, which determines how much durable data a run may destroy and what
+// is then expected of the cluster.
 const (
 	// campaignRecoverable keeps data loss within the amount that the cluster can repair. All nodes
-	// that are not exempt must converge.
+	// must converge, except those that need manual repair.
 	campaignRecoverable = "recoverable"
 	// CampaignRefusal occasionally destroys more data than the cluster can repair. Progress is then
 	// no longer required, but nodes must not return wrong results, and a node that cannot continue

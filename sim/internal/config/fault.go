@@ -6,8 +6,8 @@ import "strings"
 // result includes the number of injections of each class.
 type Fault uint8
 
-// Package fault injects these classes in time slots of half a lease period. Their values are part
-// of decision identities, so new classes must be appended.
+// These fault classes are scheduled in time slots of half a lease period and injected by package
+// fault. Their numeric values identify random decisions, so new classes must be appended.
 const (
 	FaultCrash Fault = iota
 	FaultPower
@@ -136,10 +136,10 @@ type FaultClass struct {
 	Name        string
 	Family      string
 	Description string // what the fault does
-	Purpose     string // the condition that this class triggers more reliably than any other
-	// PPM lists the injection rates, in parts per million, from which a seed picks the entry in
-	// Options.Rates. It is nil if the class is controlled by other options. Package simnet applies
-	// the rates of message faults in Link.injects.
+	Purpose     string // the situation that this class is best at triggering
+	// PPM lists the possible injection rates of the class, in parts per million. Each run picks one
+	// and stores it in Options.Rates. PPM is nil if other options control the class. For message
+	// faults, package simnet applies the rate in Link.injects.
 	PPM []int
 }
 

@@ -7,8 +7,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// focusedSeedStep separates the seeds of focused runs from ordinary seeds. For example,
-// 20000000000007 is the seed of the second focused run that accompanies seed 7.
+// focusedSeedStep is the offset between an ordinary seed and the seeds of its focused runs, which
+// are small runs with one kind of fault. For example, 20000000000007 is the seed of the second
+// focused run for seed 7.
 const focusedSeedStep = 10_000_000_000_000
 
 // IsFocused reports whether seed selects a focused run, which simulates a small cluster for a few
@@ -32,8 +33,8 @@ func WithFocused(seed uint64) []uint64 {
 	return all
 }
 
-// FocusedPresets lists the presets of focused runs. Seeds select a preset by index, so new presets
-// must be appended.
+// FocusedPresets lists the option presets for small runs with one kind of fault. Seeds select a
+// preset by index, so new presets must be appended.
 var FocusedPresets = []preset{
 	// Disks lose durable data, and reads of the remaining data occasionally return corrupt bytes.
 	{"bare disks", func(o *Options, s *choice.Stream) {
@@ -134,8 +135,8 @@ var FocusedPresets = []preset{
 		o.Lose = choice.Pick(s, 0, 100_000, 300_000)
 		o.LeaveOut = true
 	}},
-	// The most recent writes are lost in a two-node cluster in which only one node may be master
-	// and the other node's log is corrupt.
+	// A two-node cluster loses its most recent writes. Only one node may be master, and the log of
+	// the other node is corrupt.
 	{"bare losses", func(o *Options, s *choice.Stream) {
 		o.onlyFaults(FaultCrashAll, FaultFlip)
 		o.Nodes = 2
@@ -210,7 +211,8 @@ var FocusedPresets = []preset{
 	}},
 }
 
-// minimize is like simplify, but also removes network faults and makes the run short and small.
+// minimize configures a short, small run with only the given faults. Unlike simplify, it also
+// disables network faults.
 func (o *Options) minimize(faults ...Fault) {
 	o.simplify(faults...)
 	o.Delay = "local"

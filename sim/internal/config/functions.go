@@ -10,9 +10,10 @@ import (
 // Functions returns the user functions that are registered on every simulated node.
 func Functions() command.Functions { return command.Functions{"move": move} }
 
-// move parses its argument as "source target", moves the value from the source key to the target
-// key with the prefix "m", and returns the original value. It first writes the current key count to
-// the target, so a missing source key tests that the writes of a failed function are rolled back.
+// move is a user function that moves a value to another key. Its argument has the form "source
+// target". It stores the value at the target with "m" prepended, and returns the original value. It
+// writes to the target before it reads the source, so a missing source tests that the writes of a
+// failed function are rolled back.
 func move(tx command.Tx, arg command.Option) (command.Option, error) {
 	source, target, ok := strings.Cut(string(arg.Bytes), " ")
 	// Invalid arguments test that a panic in a user function leaves the state unchanged.

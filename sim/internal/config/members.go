@@ -31,8 +31,10 @@ func (o *Options) swarmMembers(s *choice.Stream) {
 	o.swarmDelta(s)
 }
 
-// swarmDelta usually picks a small delta, so that more membership changes complete within a run.
-// Runs under the locality rule keep the default, because waivers need the additional instances.
+// swarmDelta draws the number of instances after which a membership change takes effect. It usually
+// picks a small number, so that more changes complete within a run. Runs under the locality rule
+// keep the default, because a request to stop waiting for a failed datacentre needs the additional
+// instances.
 func (o *Options) swarmDelta(s *choice.Stream) {
 	if o.Rule != core.RuleLocality.String() {
 		o.Delta = choice.Pick(s, 0, core.DefaultAlpha+1, core.DefaultAlpha+1, 24)
@@ -47,7 +49,7 @@ func (o *Options) AddSpares(n int) {
 	}
 }
 
-// focusedMembers is the focused preset that combines disk losses or membership changes with one
+// focusedMembers configures a small run that combines disk losses or membership changes with one
 // other kind of fault.
 func focusedMembers(o *Options, s *choice.Stream) {
 	o.onlyFaults(choice.Pick(s, FaultRestart, FaultPower, FaultPowerAll, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultMasterLink, FaultDropMaster))
@@ -80,7 +82,7 @@ func focusedMembers(o *Options, s *choice.Stream) {
 }
 
 // focusedCluster draws the cluster for focusedMembers. It adds spare nodes if membership changes
-// are enabled, and uses the locality rule in one of three runs.
+// are enabled. In one of three runs, it selects the quorum rule that requires every datacentre.
 func (o *Options) focusedCluster(s *choice.Stream) {
 	spares := 0
 	if o.Faults&memberChanges != 0 {

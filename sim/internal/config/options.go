@@ -27,10 +27,11 @@ type Options struct {
 	// Sites is the number of network sites, to which nodes are assigned round-robin. Zero places
 	// all nodes at one site.
 	Sites int
-	// Far names the delay distribution for messages to a higher-numbered site. The value "same"
-	// selects the distribution used within a site.
+	// Far is the name of the delay distribution for messages to a site with a higher index. The
+	// value "same" selects the distribution used within a site.
 	Far string
-	// FarBack is like Far, but applies to messages to a lower-numbered site.
+	// FarBack is the name of the delay distribution for messages to a site with a lower index, or
+	// "same" for the distribution used within a site.
 	FarBack string
 	// ShareFrames packs the messages that one event loop iteration sends to a peer into one frame.
 	ShareFrames bool
@@ -51,8 +52,8 @@ type Options struct {
 	Corrupt int
 	// Replay is the probability that a message is delivered again much later.
 	Replay int
-	// LeaseReplay is like Replay, but applies only to lease messages and is drawn eight times per
-	// message.
+	// LeaseReplay is the probability that a lease message is delivered again later. It is drawn
+	// eight times per message, so several copies may arrive.
 	LeaseReplay int
 	// StaleResponse is the probability that each recent response to a node is replayed when the
 	// node starts or wins a ballot.
@@ -74,7 +75,8 @@ type Options struct {
 	Power int
 	// Lost is the probability that a power loss discards each unsynced disk operation.
 	Lost int
-	// Torn is the probability that an operation is torn instead of being discarded by a power loss.
+	// Torn is the probability that a write lost in a power loss is torn instead of being discarded
+	// completely.
 	Torn int
 	// WritebackError is the probability that the kernel silently fails to write back the dirty
 	// pages of a crashed process.
@@ -89,12 +91,12 @@ type Options struct {
 	// Misread is the probability that one read in a job transiently returns corrupt data.
 	Misread int
 
-	// OldVersion is the probability that a node starts with the previous binary, which supports one
-	// protocol version less.
+	// OldVersion is the probability that a node starts with the previous binary, which lacks the
+	// newest protocol version.
 	OldVersion int
 
-	// ClockError is the maximum error of a clock's rate, in ppm. The lease margin, which is twice
-	// the drift bound of 2%, tolerates up to 19,600.
+	// ClockError is the maximum error of a clock's rate, in parts per million. Leases are safe up
+	// to 19,600, because their margin is twice the drift bound of 2%.
 	ClockError int
 	// Drift allows clocks to exceed the declared drift bound. Overlapping leases are then counted
 	// instead of reported, and reads may be stale.
@@ -119,8 +121,8 @@ type Options struct {
 	// Diverge is the probability, per time slot, that one state machine applies an update
 	// incorrectly.
 	Diverge int
-	// LoseSite is the probability that a whole datacentre stays down after fault injection ends,
-	// and is waived by an operator.
+	// LoseSite is the probability that a whole datacentre stays down after fault injection ends. An
+	// operator then tells the cluster to stop waiting for it.
 	LoseSite int
 	// QuietInterval is the number of lease periods between fault-free periods, during which the
 	// cluster must recover. Zero disables these periods.
@@ -153,8 +155,8 @@ type Options struct {
 	Weak int
 	// Retry is the probability that a client retries an update whose outcome is unknown.
 	Retry int
-	// LockOps is the probability that an operation acquires or releases a lock. The encoding of
-	// these updates is identical for all clients.
+	// LockOps is the probability that an operation acquires or releases a lock. These operations
+	// test updates that are byte-for-byte identical for all clients.
 	LockOps int
 	// Mixed is the probability that an operation is a sequence of random updates.
 	Mixed int
@@ -164,7 +166,8 @@ type Options struct {
 	// Bulk is the number of distinct keys in a write-only background workload. Zero disables this
 	// workload.
 	Bulk int
-	// MVCCClients is the number of MVCC clients of each type. It is ignored if Users is set.
+	// MVCCClients is the number of clients of each type that use the etcd key space. It is ignored
+	// if Users is nonzero.
 	MVCCClients int
 
 	// Datacentres is the number of datacentres, to which nodes are assigned round-robin. If it is
@@ -196,8 +199,8 @@ type Options struct {
 	Segment int
 	// Retain is the number of log entries that are kept although checkpoints cover them.
 	Retain int
-	// Hold is how long a peer that is catching up prevents log truncation, in tenths of a lease
-	// period. Zero selects the default.
+	// Hold is the time for which a node keeps log entries for a peer that is catching up, in tenths
+	// of a lease period. Zero selects the default.
 	Hold     int
 	Compress bool
 	// Reserve is the number of bytes that the log sets aside for use when the disk is full.
@@ -222,8 +225,8 @@ type Options struct {
 	Slice int
 	// Chunk is the size of a snapshot chunk in bytes, or 0 for the default.
 	Chunk int
-	// Skip is the minimum log replay in bytes that a snapshot must save to be offered. Zero selects
-	// the default, which a run never reaches.
+	// Skip is the number of bytes of log replay that a snapshot must save a lagging peer before it
+	// is offered in place of the log. Zero selects the default, which a run never reaches.
 	Skip int
 	// Vacuum is the number of free pages at which the store file is shrunk. Zero selects the
 	// default, which a run never reaches.

@@ -12,8 +12,8 @@ import (
 // rate. Options that a preset does not set keep their random values, so runs of the same preset
 // still differ.
 
-// One in singleNodeOneIn seeds uses one of SingleNodePresets. One in extraOneIn of the remaining
-// seeds uses one of ExtraPresets.
+// These constants set how often presets are used. One in ten seeds uses one of SingleNodePresets,
+// and one in four of the remaining seeds uses one of ExtraPresets.
 const extraOneIn, singleNodeOneIn = 4, 10
 
 // preset is a named adjustment of the options that targets one subsystem or scenario.
@@ -22,8 +22,8 @@ type preset struct {
 	Apply func(o *Options, s *choice.Stream)
 }
 
-// Of the seeds that use neither a single-node preset nor an extra preset, two in five use one of
-// Presets.
+// These constants give the fraction of seeds that use one of Presets. The fraction applies to the
+// seeds that use neither a single-node preset nor an extra preset.
 const presetNumerator, presetDenominator = 2, 5
 
 // Presets lists the basic presets. Seeds select a preset by index, so new presets must be appended.
@@ -35,8 +35,8 @@ var Presets = []preset{
 		o.Chunk = choice.Pick(s, 300, 4_000)
 		o.Fault = 500_000
 		o.shortLog()
-		// The longer default hold time also tests which peers still prevent log truncation at the
-		// end of the run.
+		// Sometimes keep log entries for lagging peers for the longer default time. This tests
+		// which peers still prevent log truncation at the end of the run.
 		o.Hold = choice.Pick(s, 0, 1)
 	}},
 	// Checkpoints cannot keep up with updates, so the memtable fills.
@@ -108,7 +108,7 @@ var Presets = []preset{
 }
 
 // ExtraPresets lists further presets. They are selected using a separate random stream, so that
-// most seeds of the basic presets are unaffected by them.
+// most seeds keep the basic preset that they would otherwise use.
 var ExtraPresets = []preset{
 	// Writes are split into small steps, and processes crash between the steps and restart.
 	{"pieces", func(o *Options, s *choice.Stream) {
@@ -143,7 +143,8 @@ var ExtraPresets = []preset{
 		o.LoseKind = kindGroupNames[GroupAccepts]
 		o.LoseKindRate = choice.Pick(s, 300_000, 600_000)
 	}},
-	// Datacentres become unreachable under the locality rule, and operators waive them.
+	// Datacentres that must store every update become unreachable, and operators tell the cluster
+	// to stop waiting for them.
 	{"lost sites", func(o *Options, s *choice.Stream) {
 		o.simplify(FaultWaive, FaultSite, FaultIsolateMaster, FaultRestart, FaultPower)
 		o.Nodes = choice.Pick(s, 3, 5)

@@ -68,7 +68,7 @@ func (o *Options) DelayBetween(from, to core.Seat) string {
 }
 
 // ApplyRoles sets the fields of c that describe the cluster: its nodes, the quorum rule, the
-// eligible and preferred masters, and the membership delta.
+// eligible and preferred masters, and the delay of membership changes.
 func (o *Options) ApplyRoles(c *core.Config) {
 	c.Seats = make([]core.SeatConfig, o.Nodes)
 	for s := range core.Seat(o.Nodes) {
@@ -104,9 +104,9 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// With applies changes as [ParseOptions] does and validates the result. If the changes conflict
-// with the cluster configuration in o, With resets the roles, datacentres, quorum rule and uneven
-// leases, and then applies the changes again.
+// With returns o with the given changes applied, as by [ParseOptions], and validates the result. If
+// the result is invalid, With resets the roles, datacentres, quorum rule and uneven leases in o,
+// and then applies the changes again.
 func (o Options) With(changes string) (Options, error) {
 	changed, err := ParseOptions(o, changes)
 	if err != nil || changed.Validate() == nil {
@@ -194,7 +194,8 @@ func (o *Options) SeatsIn(datacentre int) (set core.SeatSet) {
 	return set
 }
 
-// Lacks reports whether the datacentre contains at least one of the voters but no node of set.
+// Lacks reports whether set has no node in the given datacentre, although the datacentre contains a
+// voter.
 func (o *Options) Lacks(voters, set core.SeatSet, datacentre int) bool {
 	return o.hasNodeIn(voters, datacentre) && !o.hasNodeIn(set, datacentre)
 }

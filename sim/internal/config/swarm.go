@@ -160,7 +160,7 @@ func (o *Options) swarmClients(s *choice.Stream) {
 	o.ClientLose = choice.Pick(s, 0, 0, 20_000)
 }
 
-// swarmWorkload draws the options for additional operation types, weak reads and retries.
+// swarmWorkload draws the options for additional operation types, stale reads and retries.
 func (o *Options) swarmWorkload(s *choice.Stream) {
 	o.Wide = s.Below(2) == 0
 	o.Weak = choice.Pick(s, 0, 0, 200_000, 700_000)

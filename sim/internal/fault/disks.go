@@ -5,8 +5,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// wipe replaces a node's disk with an empty one, if the loss budget allows it. If span exceeds two
-// lease periods, the whole machine is replaced, so the node also gets a new address.
+// wipe replaces a node's disk with an empty one, if the cluster can survive the loss. If span
+// exceeds two lease periods, the whole machine is replaced, so the node also gets a new address.
 func wipe(w *cluster.World, n *cluster.Node, span int64) {
 	if !w.Budget.MayLoseDisk(n) {
 		return
@@ -19,9 +19,9 @@ func wipe(w *cluster.World, n *cluster.Node, span int64) {
 	}
 }
 
-// loseLog deletes a node's log but keeps its store file, provided that the store identifies its
-// cluster. A node refuses to start on any other store until an operator moves the file away, which
-// is equivalent to a wipe.
+// loseLog deletes a node's log but keeps its store file. It does so only if the store records which
+// cluster it belongs to. Otherwise the node would refuse to start until an operator moved the file
+// away, which is equivalent to a wipe.
 func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
 	if !n.DiskHealthy() || n.Diverged || w.Truth.Ghost.InForce(n.CheckpointCover()).Members.Instance == 0 || !w.Budget.MayLoseDisk(n) {
 		return

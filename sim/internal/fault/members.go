@@ -26,8 +26,8 @@ func replace(w *cluster.World, n *cluster.Node, span int64) {
 	}
 }
 
-// remove requests the removal of a member, which may still be joining. It never shrinks the cluster
-// by more than one voter below its initial size.
+// remove requests the removal of a member, which may still be joining. The cluster always keeps at
+// least its initial number of voters minus one.
 func remove(w *cluster.World, n *cluster.Node, span int64) {
 	if isLearner(n) || isVoter(n) && w.Voters().Len() >= w.Opts.Voters().Len() {
 		submitChange(w, config.FaultRemove, n.NewMemberChange(core.MemberOpRemove, nil), span)

@@ -72,8 +72,8 @@ func Star(w *cluster.World, n *cluster.Node, span int64) {
 	w.CutFor(w.CutAllExcept("star", n, func(from, to int) bool { return from == hub || to == hub }), span)
 }
 
-// Constrained sets up a constrained election, in which the only node that can win has a stale log.
-// It first isolates a hub node so that the hub misses chosen entries. It then isolates n and lets
+// Constrained sets up an election in which the only node that can win has a stale log. It first
+// isolates one node, the hub, so that the hub misses chosen entries. It then isolates n and lets
 // the remaining nodes reach only the hub.
 func Constrained(w *cluster.World, n *cluster.Node, span int64) {
 	hub := hubOf(w, n)
@@ -119,8 +119,8 @@ func IsolateSite(w *cluster.World, n *cluster.Node, span int64) {
 }
 
 // IsolateAndWaive isolates the datacentre of the node after n, where n is normally the master.
-// Under the locality rule, updates then block on that datacentre. An operator waives the datacentre
-// while the updates are blocked, and withdraws the waiver after the partition heals.
+// Updates then block if the quorum rule requires every datacentre. An operator tells the cluster to
+// stop waiting for that datacentre, and reverts this after the partition heals.
 func IsolateAndWaive(w *cluster.World, n *cluster.Node, span int64) {
 	if w.Opts.Datacentres < 2 {
 		return
@@ -156,8 +156,8 @@ func LagBehindLog(w *cluster.World, n *cluster.Node, _ int64) {
 	pollLag(w, c, n, w.Now+maxLagPeriods*int64(w.Opts.Lease))
 }
 
-// pollLag heals the partition c once n needs a snapshot, or at time until. It polls ten times per
-// lease period.
+// pollLag heals the partition c once n needs a snapshot, or when the given deadline passes. It
+// polls ten times per lease period.
 func pollLag(w *cluster.World, c *simnet.Cut, n *cluster.Node, until int64) {
 	if w.Now >= until || needsSnapshot(w, n) {
 		w.EndCut(c)

@@ -50,8 +50,8 @@ func mayRollBack(w *cluster.World, n *cluster.Node) bool {
 	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
 }
 
-// restoreImage replaces the node's disk with an older image, whose contents the ledger was
-// describes.
+// restoreImage replaces the node's disk with an older image. The parameter was is the ledger that
+// records the contents of that image.
 func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultRollback]++
@@ -64,13 +64,14 @@ func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	n.Exempt(cluster.ExemptRolledBack)
 }
 
-// stateHeldByPeers reports whether every quorum contains another node that holds the promises and
-// votes that n has made since its ledger was in the state was.
+// stateHeldByPeers reports whether it is safe to roll n back to an earlier state, which the
+// parameter was describes. It is safe if every quorum contains another node that holds the promises
+// and votes that n has made since then.
 func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) bool {
 	promised := n.Ledger.Hard.Promised
 	if was.Hard.Promised != promised && w.Opts.AllowsStaleMessages() {
-		// The network may redeliver an Accept that the node had rejected, before a peer reports the
-		// rollback to the node.
+		// A rollback is unsafe here. The network may redeliver an Accept that the node had
+		// rejected, before the node learns of the rollback from a peer.
 		return false
 	}
 	if !everyMajorityHas(w, n, n.Ledger.Hard.Commit+1, func(o *oracle.Ledger) bool { return !o.Hard.Promised.Less(promised) }) {
@@ -87,7 +88,7 @@ func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) boo
 }
 
 // everyMajorityHas reports whether every majority of the voters of instance i contains a node other
-// than n whose ledger satisfies has.
+// than n whose durable state satisfies the given predicate.
 func everyMajorityHas(w *cluster.World, n *cluster.Node, i core.Instance, has func(*oracle.Ledger) bool) bool {
 	c := w.Truth.Ghost.Configuration(i)
 	without := c.Seats

@@ -24,7 +24,7 @@ type Group struct {
 	checker *oracle.MVCC
 	fence   oracle.Fence
 	clients []*client
-	indexes map[process]*mvcc.Index // never iterated
+	indexes map[process]*mvcc.Index // only used for lookups
 	enabled bool                    // whether a client has successfully enabled the MVCC store
 }
 

@@ -34,7 +34,8 @@ func (l *locker) step() {
 	case !l.granted:
 		l.lease++
 		l.update(mvcc.Grant{ID: l.lease}, func(r mvcc.Result) { l.granted = r.Refusal == 0 })
-	case l.blocker != 0: // for the holder, revocation is equivalent to lease expiry
+	case l.blocker != 0:
+		// Revoke the current holder's lease. To the holder, this looks the same as an expiry.
 		l.update(mvcc.Revoke{ID: l.blocker}, func(mvcc.Result) { l.blocker = 0 })
 	case l.token == 0:
 		l.acquire()

@@ -50,7 +50,7 @@ func FirstOf(violations ...*Violation) *Violation {
 	return nil
 }
 
-// ThreeVoters returns a Ghost for a cluster of three voters.
+// ThreeVoters returns an empty record of chosen values for a cluster of three voters.
 func ThreeVoters() *Ghost { return NewGhost(0b111) }
 
 // Ballot returns the ballot with the given round and owner.
@@ -66,7 +66,8 @@ func Entry(i core.Instance, b core.Ballot, value string) core.Record {
 	return core.Record{Kind: core.RecordAccepted, Instance: i, Ballot: b, Bytes: []byte(value)}
 }
 
-// From returns an envelope that carries msg from seat to the next node of a three-node cluster.
+// From returns an envelope that carries msg from the given node to the next node of a three-node
+// cluster.
 func From(seat core.Seat, msg core.Message) *core.Envelope {
 	return &core.Envelope{From: seat, To: (seat + 1) % 3, FromInc: core.Incarnation{byte(seat + 1)}, Msg: msg}
 }
@@ -76,8 +77,8 @@ func Set(key string) core.Value {
 	return core.EncodeBatch([][]byte{command.Encode(command.Set{Key: key, Value: []byte(key)})})
 }
 
-// TestGenesis returns the genesis of a cluster of three voters with the incarnations {1}, {2} and
-// {3}.
+// TestGenesis returns the bootstrap record of a cluster of three voters, whose disks have the
+// incarnation IDs {1}, {2} and {3}.
 func TestGenesis() *core.Genesis {
 	g := &core.Genesis{ClusterID: ClusterID, Cluster: core.Incarnation{9}, Alpha: 16}
 	for i := range 3 {
@@ -87,8 +88,8 @@ func TestGenesis() *core.Genesis {
 	return g
 }
 
-// TestLedgers returns ledgers for the three voters of [TestGenesis]. Each already contains the
-// genesis.
+// TestLedgers returns a ledger for each of the three voters of [TestGenesis]. Each ledger describes
+// a log that already contains that bootstrap record.
 func TestLedgers(g *Ghost) []*Ledger {
 	var all []*Ledger
 	for i := range 3 {

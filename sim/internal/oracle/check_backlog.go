@@ -8,8 +8,8 @@ import "github.com/openvstorage/arakoon-go/core"
 // recovers.
 
 // maxRepeats is the number of identical messages that one event loop iteration may send to a peer.
-// One more is allowed for each input of the iteration, because each input can trigger a response or
-// a retry.
+// The limit grows by one for each input that the iteration processes, because each input can
+// trigger a response or a retry.
 const maxRepeats = 4
 
 // CheckRepeats verifies that one event loop iteration did not send too many identical messages.
@@ -21,7 +21,9 @@ func CheckRepeats(sent []core.Envelope, inputs int) *Violation {
 	type messageKey struct {
 		to   core.Seat
 		text string
-		life uint64 // process ID in an Identity message, because each probing process needs its own reply
+		// life is the process ID in an Identity message. Replies to different processes of the same
+		// peer do not count as repeats.
+		life uint64
 	}
 	times := map[messageKey]int{}
 	for i := range sent {

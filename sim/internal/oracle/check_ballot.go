@@ -2,7 +2,7 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// vote records a durable vote by seat in ballot b of instance i, and returns all nodes that have
+// vote records a node's durable vote in ballot b of instance i, and returns all nodes that have
 // voted in that ballot. It reports a violation of one-value-per-ballot if the ballot already has a
 // different value for the instance.
 func (g *Ghost) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) (seats core.SeatSet, found *Violation) {
@@ -28,7 +28,7 @@ func (g *Ghost) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint
 // used by a single process. A node that reused a ballot after a restart could propose a different
 // value in it. The check observes the messages that only the owner of a ballot sends.
 type Ballots struct {
-	owner map[core.Ballot]ballotOwner // never iterated
+	owner map[core.Ballot]ballotOwner // only used for lookups
 }
 
 type ballotOwner struct {
@@ -39,7 +39,8 @@ type ballotOwner struct {
 // NewBallots returns a Ballots with no recorded owners.
 func NewBallots() *Ballots { return &Ballots{owner: map[core.Ballot]ballotOwner{}} }
 
-// Sent checks an outgoing message. life identifies the sender's process lifetime.
+// Sent checks an outgoing message. life distinguishes the sender's current process from its earlier
+// ones.
 func (b *Ballots) Sent(env *core.Envelope, life uint32) *Violation {
 	ballot, owned := ownBallot(env.Msg)
 	if !owned {
@@ -57,7 +58,8 @@ func (b *Ballots) Sent(env *core.Envelope, life uint32) *Violation {
 	return nil
 }
 
-// ownBallot returns the ballot of msg if only the owner of a ballot sends this type of message.
+// ownBallot returns the ballot of msg and true if msg is of a type that only the ballot's owner
+// sends.
 func ownBallot(msg core.Message) (core.Ballot, bool) {
 	switch m := msg.(type) {
 	case *core.Prepare:

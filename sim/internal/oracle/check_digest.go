@@ -20,12 +20,14 @@ type chainAt struct {
 	seat       core.Seat
 	chain      [32]byte
 	dirtyKnown bool // whether dirty has been set
-	dirty      bool // whether anything was applied since the last freeze point
+	// dirty is true if the store had changes after this instance that no started checkpoint
+	// covered.
+	dirty bool
 }
 
-// CheckFreezePoint verifies that all nodes agree on whether instance i is a freeze point. Otherwise
-// they would have no common instances at which to compare digests. CheckChain must have been called
-// for i first.
+// CheckFreezePoint verifies that all nodes agree on whether to start a checkpoint at instance i.
+// Digests are computed at these instances, so nodes that disagreed could not compare their digests.
+// CheckChain must have been called for i first.
 func (a *Applies) CheckFreezePoint(seat core.Seat, i core.Instance, dirty bool) *Violation {
 	c := &a.chains[i]
 	if !c.dirtyKnown {

@@ -7,14 +7,15 @@ import (
 )
 
 // DurableBeforeSend implements the durable-before-send check. When a message is sent, the state
-// that it claims must already be durable on the sender's disk. Messages are compared with the
-// ledgers, so sending before an fsync is detected immediately, without the need for a crash.
+// that it claims must already be durable on the sender's disk. Each message is compared with the
+// durable contents of the sender's log, so sending before an fsync is detected even without a
+// crash.
 type DurableBeforeSend struct {
 	ledgers []*Ledger
 	ghost   *Ghost
-	// asked holds the lease period requested in each heartbeat round. First holds the first
-	// instance that was proposed in each ballot.
+	// asked holds the lease period that the master requested in each heartbeat round.
 	asked map[round]time.Duration
+	// First holds the first instance that was proposed in each ballot.
 	First map[core.Ballot]core.Instance
 }
 
@@ -23,12 +24,12 @@ type round struct {
 	number uint64
 }
 
-// NewDurableBeforeSend returns a check that uses the given ledgers, which are indexed by seat.
+// NewDurableBeforeSend returns a check that uses the given ledgers, which are indexed by node.
 func NewDurableBeforeSend(ledgers []*Ledger, g *Ghost) *DurableBeforeSend {
 	return &DurableBeforeSend{ledgers: ledgers, ghost: g, asked: map[round]time.Duration{}, First: map[core.Ballot]core.Instance{}}
 }
 
-// Sent checks an outgoing message against the sender's ledger.
+// Sent checks an outgoing message against the durable contents of the sender's log.
 func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	l := x.ledgers[env.From]
 	if l.lostPromise && votes(env.Msg) {
@@ -64,7 +65,8 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	}
 }
 
-// votes reports whether msg may only be sent by a node whose promises are intact.
+// votes reports whether msg takes part in an election, a proposal or a lease grant. A node that has
+// lost its promises must not send such a message.
 func votes(msg core.Message) bool {
 	switch m := msg.(type) {
 	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat:
@@ -88,9 +90,9 @@ func (x *DurableBeforeSend) promised(l *Ledger, b core.Ballot, env *core.Envelop
 	return nil
 }
 
-// begins checks that all messages of a ballot state the same first instance, and that no earlier
-// instance is proposed. Votes are cumulative from the first instance, so an earlier instance would
-// escape the check of Accepted messages.
+// begins checks that all messages of a ballot agree on the ballot's first instance, and that no
+// earlier instance is proposed. An Accepted message is only checked from the first instance on, so
+// a vote for an earlier one would go unchecked.
 func (x *DurableBeforeSend) begins(l *Ledger, b core.Ballot, first, from core.Instance, env *core.Envelope) *Violation {
 	before, known := x.First[b]
 	if !known {
@@ -140,8 +142,8 @@ func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Enve
 	return nil
 }
 
-// granted checks that the promise and the lease period of a grant are durable. The node needs both
-// in order to honour the grant after a restart.
+// granted checks a heartbeat reply that grants a lease. The sender's promise and the lease period
+// must be durable, because the sender needs both to honour the lease after a restart.
 func (x *DurableBeforeSend) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envelope) *Violation {
 	if !m.Granted {
 		return nil
@@ -159,8 +161,9 @@ func (x *DurableBeforeSend) granted(l *Ledger, m *core.HeartbeatReply, env *core
 	return nil
 }
 
-// identity checks that the incarnation, genesis and adoptions in an Identity message are durable on
-// the sender's disk, and that each initial voter reported as an adopter has stored the genesis.
+// identity checks the claims in an Identity message. The sender's disk incarnation, its bootstrap
+// record (genesis), and its list of the nodes that have adopted that record must all be durable.
+// Each initial voter in that list must really have stored a genesis.
 func (x *DurableBeforeSend) identity(l *Ledger, m *core.Identity, env *core.Envelope) *Violation {
 	if env.FromInc != l.Incarnation {
 		return Violated("durable-before-send", "n%d reported incarnation %v, but its log directory has incarnation %v", l.seat, env.FromInc, l.Incarnation)
@@ -196,9 +199,9 @@ func CheckResponseChosen(g *Ghost, seat core.Seat, i core.Instance) *Violation {
 	return nil
 }
 
-// CheckChosenInOwnBallot verifies that an update that a node reports as successful was chosen in
-// one of that node's ballots. An identical update chosen in another master's ballot could belong to
-// a different client.
+// CheckChosenInOwnBallot verifies that a node reports an update as successful only if it was chosen
+// in one of the node's own ballots. An identical update chosen in another master's ballot could
+// belong to a different client.
 func CheckChosenInOwnBallot(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
 	s := g.slot(i)
 	for _, v := range s.Votes {

@@ -6,16 +6,17 @@ import (
 )
 
 // HandOvers implements the clean-handover check. A master must not leave undecided proposals when
-// it transfers leadership, and a voter must not grant a lease in a released ballot, which would
-// delay the successor. Neither mistake affects safety, so no other check would detect them.
+// it transfers leadership. A voter must not grant a lease in a ballot that the master has given up,
+// because that would delay the successor. Neither mistake affects safety, so no other check would
+// detect them.
 type HandOvers struct {
 	proposed    map[core.Ballot]core.Instance // last instance proposed in each ballot
 	transferred map[core.Ballot]core.Instance // commit index at each ballot's leadership transfer
 	released    [config.MaxNodes]releasedBallot
 }
 
-// releasedBallot is the highest ballot for which a process has received a Release. The node is not
-// required to remember it after a restart.
+// releasedBallot records the highest ballot for which a process has received a Release message,
+// with which a master gives up its lease. A node may forget this ballot when it restarts.
 type releasedBallot struct {
 	life   uint32
 	ballot core.Ballot
@@ -26,8 +27,8 @@ func NewHandOvers() *HandOvers {
 	return &HandOvers{proposed: map[core.Ballot]core.Instance{}, transferred: map[core.Ballot]core.Instance{}}
 }
 
-// Sent checks that a master proposes no undecided instance in a ballot after transferring
-// leadership.
+// Sent checks an outgoing proposal. Once a master has transferred leadership, it must not propose
+// undecided instances in the same ballot.
 func (h *HandOvers) Sent(env *core.Envelope) *Violation {
 	m, ok := env.Msg.(*core.Accept)
 	if !ok || len(m.Values) == 0 {
@@ -38,7 +39,8 @@ func (h *HandOvers) Sent(env *core.Envelope) *Violation {
 	return h.inDoubt(env.From, m.B)
 }
 
-// Traced checks a trace event of a node. life identifies the node's process lifetime.
+// Traced checks a trace event of a node. life distinguishes the node's current process from its
+// earlier ones.
 func (h *HandOvers) Traced(seat core.Seat, life uint32, e *core.Event) *Violation {
 	r := &h.released[seat]
 	switch {

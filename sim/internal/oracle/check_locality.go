@@ -6,22 +6,25 @@ import (
 )
 
 // Locality implements the locality check. Under the locality rule, an update may only be
-// acknowledged once it is durable on a voter in every datacentre, except datacentres with a chosen
-// waiver. This ensures that any surviving datacentre has all acknowledged updates.
+// acknowledged once it is durable on a voter in every datacentre. This ensures that any surviving
+// datacentre has all acknowledged updates. A datacentre can be exempted from the rule by a chosen
+// log entry, called a waiver.
 type Locality struct {
 	Ghost   *Ghost
 	Opts    *config.Options
 	through core.Instance // last instance that has been verified
 }
 
-// waiver is a waiver entry that is durable on at least one disk.
+// waiver is a log entry that exempts a datacentre from quorums or ends such an exemption. The entry
+// is durable on at least one disk.
 type waiver struct {
 	instance core.Instance
 	digest   uint64
 	core.Waiver
 }
 
-// noteWaiver records value if it is a waiver entry.
+// noteWaiver records value if it is a waiver, which changes whether quorums must include a
+// datacentre.
 func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 	if value.Kind() != core.KindLocality {
 		return
@@ -31,10 +34,12 @@ func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 	}
 }
 
-// HasWaivers reports whether a waiver entry has become durable on any disk.
+// HasWaivers reports whether any disk has durably stored a waiver, which is a log entry that
+// changes whether quorums must include a datacentre.
 func (g *Ghost) HasWaivers() bool { return len(g.waivers) > 0 }
 
-// chosenWaivers yields the chosen waiver entries, including those beyond the chosen prefix.
+// chosenWaivers yields the chosen entries that start or end a datacentre's exemption from quorums.
+// It includes entries that follow an undecided instance.
 func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
 	for _, w := range g.waivers {
 		if d, ok := g.Chosen(w.instance); ok && d == w.digest && !yield(w) {
@@ -43,8 +48,8 @@ func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
 	}
 }
 
-// excused reports whether a datacentre may lack instance i, because it was waived at that instance
-// or later.
+// excused reports whether a datacentre is not required to store instance i. This is the case if the
+// datacentre was exempt from quorums at that instance or a later one.
 func (g *Ghost) excused(datacentre string, i core.Instance) bool {
 	for w := range g.chosenWaivers {
 		if w.instance > i && w.Waived && w.Datacentre == datacentre {
@@ -90,8 +95,9 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 }
 
 // isPadding reports whether instance i is an empty entry that pads the log up to the start of a new
-// configuration. A majority suffices for such entries. Otherwise a datacentre failure would block
-// the membership change at a point where no waiver can be proposed.
+// configuration. Such entries need only a majority, not a vote from every datacentre. Otherwise a
+// datacentre failure would block the membership change at a point where the master cannot propose
+// to exempt that datacentre.
 func (g *Ghost) isPadding(i core.Instance) bool {
 	for _, c := range g.Configurations[1:] {
 		if c.At+core.Instance(g.Genesis.Alpha) < i && i < c.From {

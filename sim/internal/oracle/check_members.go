@@ -56,8 +56,8 @@ func (g *Ghost) checkNewID(j core.Instance, in core.Member) *Violation {
 	return nil
 }
 
-// checkBallotEpoch verifies that the voters of instance i are already determined when ballot b is
-// used there, and that b is never used in any other configuration.
+// checkBallotEpoch checks a use of ballot b at instance i. The voters of that instance must already
+// be determined, and the ballot must never be used with another configuration of voters.
 func (g *Ghost) checkBallotEpoch(seat core.Seat, b core.Ballot, i core.Instance) *Violation {
 	if i > g.Prefix+g.Delta {
 		return Violated("one-configuration", "n%d used ballot %v at instance %d, whose voters are not yet determined because only instances through %d are chosen", seat, b, i, g.Prefix)
@@ -127,9 +127,9 @@ func (x *Members) checkVoter(env *core.Envelope, b core.Ballot) *Violation {
 	return nil
 }
 
-// checkAckedBy verifies that an Identity message attributes an acknowledgement to the correct
-// member ID. If a voter were blamed for an acknowledgement by its predecessor, it could wrongly
-// conclude that its disk was rolled back and stop voting.
+// checkAckedBy verifies the member ID in an Identity message that tells a peer what it has
+// acknowledged. A voter must not be credited with an acknowledgement by the member that it
+// replaced. It could otherwise conclude that its disk was rolled back, and stop voting.
 func (x *Members) checkAckedBy(env *core.Envelope, m *core.Identity) *Violation {
 	from, known := x.Ghost.ballots[m.Acked.B]
 	if id := x.Ghost.Configuration(from).Voter(env.To).ID; known && m.AckedBy != 0 && m.AckedBy != id {
@@ -146,9 +146,9 @@ func (x *Members) Electors(seat core.Seat) *Configuration {
 	return x.Ghost.Configuration(x.began[seat])
 }
 
-// CheckServing verifies that a node that serves consistent reads has not committed the last
-// instance of the configuration that elected it. From then on, the next configuration can elect a
-// master without involving any node that granted the lease.
+// CheckServing verifies that a master stops serving consistent reads when the configuration that
+// elected it ends. Once the last instance of that configuration is committed, the next
+// configuration can elect a master without involving any node that granted the lease.
 func (x *Members) CheckServing(seat core.Seat, commit core.Instance) *Violation {
 	if c := x.Ghost.Configuration(commit + 1); c != x.Electors(seat) {
 		return Violated("one-configuration", "n%d has commit index %d and would serve reads under a lease from a configuration that was replaced at instance %d", seat, commit, c.From)
@@ -156,9 +156,9 @@ func (x *Members) CheckServing(seat core.Seat, commit core.Instance) *Violation 
 	return nil
 }
 
-// CheckChangeDone is called when a node reports to an operator that the nodes in in are now voters
-// and the nodes in out are not. The operator may switch off removed machines immediately, so the
-// new configuration must already have chosen a value.
+// CheckChangeDone is called when a node reports a completed membership change to an operator. in is
+// the set of added voters, and out is the set of removed voters. The operator may switch off
+// removed machines immediately, so the new configuration must already have chosen a value.
 func (g *Ghost) CheckChangeDone(seat core.Seat, in, out core.SeatSet) *Violation {
 	if c := g.Configuration(g.Prefix); !c.Seats.Covers(in) || (c.Seats|g.Newest().Seats)&out != 0 {
 		return Violated("one-configuration", "n%d reported a membership change as complete (added: %s, removed: %s), but the voters of the last chosen instance %d are %s", seat,

@@ -10,14 +10,16 @@ import (
 	"github.com/openvstorage/arakoon-go/model/revisions"
 )
 
-// MVCC applies the chosen values to a reference model of the MVCC store. It implements the
-// revised-answers check, which compares results and their revisions with the model, and the
-// revised-events check, which does the same for watch events. It assumes a cluster without users.
+// MVCC applies the chosen values to a reference model of the MVCC store, and implements two checks
+// against that model. The revised-answers check compares the results of requests, including their
+// revisions. The revised-events check compares watch events. Both assume a cluster without users.
 type MVCC struct {
-	ghost     *Ghost
-	model     *revisions.Model
-	enabled   bool
-	ballot    string         // highest ballot with a barrier since the MVCC store was enabled
+	ghost   *Ghost
+	model   *revisions.Model
+	enabled bool
+	// ballot is the encoded ballot of the newest master that has committed its barrier entry since
+	// the MVCC store was enabled. Updates that are tagged with a lower ballot have no effect.
+	ballot    string
 	instances []mvccInstance // indexed by instance
 }
 

@@ -10,14 +10,17 @@ import (
 // executed in the order in which they were sent. Linearizability does not imply this, because
 // pipelined requests are concurrent.
 type ConnectionOrder struct {
-	sent    map[uint64]requestPosition // keyed by the digest of the encoded update
-	Batched bool                       // whether consecutive updates in one instance came from one connection
+	sent map[uint64]requestPosition // keyed by the digest of the encoded update
+	// Batched is true if some log entry contained consecutive updates from the same connection.
+	Batched bool
 }
 
 // requestPosition identifies the connection of an update and its position on that connection.
 type requestPosition struct {
 	connection, nth uint32
-	duplicate       bool // whether identical bytes were sent more than once, making the position ambiguous
+	// duplicate is true if the same bytes were sent more than once, which makes the position
+	// ambiguous.
+	duplicate bool
 }
 
 // NewConnectionOrder returns a ConnectionOrder with no recorded updates.

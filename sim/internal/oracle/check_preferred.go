@@ -8,9 +8,9 @@ import (
 )
 
 // PreferredBackoff implements the part of the liveness check that applies to preferred masters.
-// After each ballot in which a preferred node commits nothing, it must wait twice as long before
-// requesting leadership again. Otherwise it would interrupt a working master every few lease
-// periods indefinitely.
+// Each time a preferred node starts a ballot but commits nothing, it must wait twice as long before
+// requesting leadership again. Otherwise it would keep interrupting a working master every few
+// lease periods.
 type PreferredBackoff [config.MaxNodes]struct {
 	life     uint32
 	failures int         // ballots started since the node last committed a value
@@ -39,9 +39,10 @@ func (w *PreferredBackoff) Traced(seat core.Seat, life uint32, now core.Time, e 
 	}
 }
 
-// CheckReply verifies that a heartbeat reply does not request leadership during the backoff. It
-// ignores replies that were created before the node's latest campaign. Such replies are sent at the
-// instant of the campaign, or belong to an older ballot and were waiting for a sync.
+// CheckReply verifies that a preferred node does not request leadership in a heartbeat reply while
+// it should be backing off. Replies that were created before the node's latest campaign are
+// ignored. They are recognized by an older ballot, or by being sent at the same instant as the
+// campaign.
 func (w *PreferredBackoff) CheckReply(seat core.Seat, now core.Time, period time.Duration, m *core.HeartbeatReply) *Violation {
 	s := &w[seat]
 	if since := now.Sub(s.last); m.WantsToLead && s.failures > 0 && since > 0 && !m.B.Less(s.ballot) && since < 2*period<<min(s.failures, maxBackoffShift) {

@@ -22,8 +22,9 @@ func (l *Ledger) checkMonotonic(next *core.HardState) *Violation {
 	}
 }
 
-// checkAbovePromise verifies that an entry that is not known to be chosen has a ballot of at least
-// promised, the durable promise before the entry's batch.
+// checkAbovePromise verifies that a node has not accepted an entry below its promise, unless the
+// entry is known to be chosen. promised is the durable promise before the entry's batch was
+// written.
 func (l *Ledger) checkAbovePromise(promised core.Ballot, i core.Instance, b core.Ballot) *Violation {
 	if b.Less(promised) {
 		return Violated("promises-only-grow", "n%d accepted instance %d in ballot %v below its durable promise %v", l.seat, i, b, promised)

@@ -7,7 +7,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // ballot, which makes its votes below b final. If that quorum has such votes, the proposed value
 // must be that of the vote with the highest ballot.
 type Proposals struct {
-	ledgers []*Ledger // includes the ledgers of lost disks
+	ledgers []*Ledger // durable contents of all logs, including those on lost disks
 	ghost   *Ghost
 	seen    map[proposal]uint64 // digest of each proposed value
 	OnNew   func(core.Seat, core.Ballot, core.Instance, uint64)
@@ -49,8 +49,9 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			p.OnNew(env.From, m.B, i, digest)
 		}
 		if chosen, ok := p.ghost.Chosen(i); ok && chosen == digest {
-			// Proposing the chosen value is always safe. The quorum search could reject it wrongly,
-			// because votes for a chosen value can be mistaken for catch-up entries.
+			// Proposing the chosen value is always safe, so skip the search for a quorum of
+			// promises. That search could fail wrongly, because a vote for a chosen value can look
+			// like an entry that was copied during catch-up.
 			continue
 		}
 		if !p.safe(m.B, i, digest) {

@@ -15,11 +15,12 @@ import (
 // installation.
 type Reference struct {
 	Ghost *Ghost
-	// front only moves forward. back serves requests for older instances and is rebuilt from the
+	// front and back are the stores to which the chosen values are applied. front is at the highest
+	// instance requested so far. back serves requests for older instances and is rebuilt from the
 	// start when necessary.
 	front, back *kvstore.Store
-	chains      []kvstore.Chain             // hash chain after each instance that front has applied
-	contents    map[core.Instance]contentAt // never iterated
+	chains      []kvstore.Chain             // expected hash chain after each instance computed so far
+	contents    map[core.Instance]contentAt // cache, only used for lookups
 	cache       DigestCache
 }
 
@@ -29,7 +30,7 @@ type contentAt struct {
 	entries uint64
 	digest  kvstore.Digest
 	policy  []byte // encoded users and roles
-	mvcc    []byte // result of scanMVCC
+	mvcc    []byte // encoded entry count and digest of the MVCC store
 }
 
 // Chain returns the expected hash chain after instance i, which must be chosen.
@@ -123,8 +124,8 @@ func (r *Reference) At(i core.Instance) *kvstore.Store {
 	return r.back
 }
 
-// Matches performs the same-state check on a state that was loaded from disk or from a snapshot.
-// what names that state in the violation.
+// Matches verifies that a state loaded from disk or from a snapshot equals the expected state. The
+// string what describes the loaded state in the violation message.
 func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	i := got.Applied()
 	if i > r.Ghost.Prefix {

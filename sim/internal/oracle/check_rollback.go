@@ -8,9 +8,10 @@ import "github.com/openvstorage/arakoon-go/core"
 // contrast, a node that lost entries to corruption can identify them, and may vote again after
 // recovering them. A node with an intact disk must always have everything that it acknowledged.
 
-// CheckAcknowledged is called when a peer reports that a node acknowledged acked under member ID
-// id, while the node has held. If the node has less than it acknowledged, this is recorded for a
-// rolled-back disk and is a violation for an intact disk.
+// CheckAcknowledged compares what a node has acknowledged according to a peer (acked) with what the
+// node has on disk (held). id is the member ID under which the node sent the acknowledgement.
+// Having less than was acknowledged is a violation if the disk is intact. If the disk was rolled
+// back, the loss is only recorded.
 func (x *DurableBeforeSend) CheckAcknowledged(seat core.Seat, id core.MemberID, acked, held core.Acknowledged) *Violation {
 	l := x.ledgers[seat]
 	if l.HeldAtRollback != nil && id <= l.lostID || !held.B.Less(acked.B) && acked.Through <= held.Through {
@@ -26,8 +27,9 @@ func (x *DurableBeforeSend) CheckAcknowledged(seat core.Seat, id core.MemberID, 
 	return nil
 }
 
-// beyond reports whether msg is a vote for a ballot or instance above held. Votes up to held are
-// allowed, because they may have been waiting for a sync when the rollback was detected.
+// beyond reports whether msg is a vote for a higher ballot or instance than held, the node's state
+// when its disk rollback was detected. Lower votes are allowed, because they may have been waiting
+// for a sync at that time.
 func beyond(held *core.Acknowledged, msg core.Message) bool {
 	b := core.Ballot{}
 	through := core.Instance(0)
@@ -43,7 +45,9 @@ func beyond(held *core.Acknowledged, msg core.Message) bool {
 		if m.Granted {
 			b = m.B
 		}
-	default: // not a vote, and a master's messages are covered by its earlier Prepare
+	default:
+		// Other messages are either not votes, or are sent by a master whose Prepare has already
+		// been checked.
 	}
 	return held.B.Less(b) || through > held.Through
 }

@@ -31,9 +31,9 @@ type ReadState struct {
 	Leased  bool
 }
 
-// CheckRead verifies a consistent read of the state after instance i against o, the node's state
-// when the reader obtained its view. The lease may expire afterwards, because the read was already
-// in progress and no client could have observed a newer state at that instant.
+// CheckRead verifies a consistent read of the state after instance i. The receiver is the node's
+// state at the instant when the reader obtained its view. The lease only has to be valid at that
+// instant, because the read had already begun and no client could have observed a newer state.
 func (o ReadState) CheckRead(seat core.Seat, i core.Instance) *Violation {
 	if !o.Leased {
 		return Violated("one-lease-holder", "n%d served a consistent read from a view obtained after its lease had expired by its own clock", seat)
@@ -44,8 +44,8 @@ func (o ReadState) CheckRead(seat core.Seat, i core.Instance) *Violation {
 	return nil
 }
 
-// CheckView verifies that view v contains the state after instance at, the index reported to its
-// reader. It is part of the linearizable check.
+// CheckView verifies that the view v really contains the state after the instance that was reported
+// to its reader. It is part of the linearizability check.
 func CheckView(seat core.Seat, v *kvstore.View, at core.Instance) *Violation {
 	if v.Applied() != at {
 		return Violated("linearizable", "n%d served the state after instance %d, but reported it as instance %d", seat, v.Applied(), at)

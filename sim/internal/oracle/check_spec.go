@@ -26,14 +26,17 @@ type Steps struct {
 // NewSteps returns a check that starts in the initial state of the specification.
 func NewSteps(o *config.Options) *Steps {
 	window := spec.Inst(core.DefaultAlpha)
-	if o.Rule == core.RuleLocality.String() { // waiver entries may exceed the normal window
+	// Widen the proposal window, because entries that exempt a datacentre from quorums may be
+	// proposed beyond the normal window.
+	if o.Rule == core.RuleLocality.String() {
 		window = 3*core.DefaultAlpha + core.MaxSeats
 	}
 	return &Steps{spec: spec.Init(&spec.Config{Nodes: o.Nodes, Voters: spec.Set(o.Voters()), Window: window, HoleFree: true, Runs: true})}
 }
 
-// Changed records a membership change that was chosen at instance at and takes effect at instance
-// from. ids holds the member ID of each seat, or 0 for a non-voter.
+// Changed records a chosen membership change. at is the instance of its log entry, and from is the
+// first instance that the new voters decide. ids holds the member ID of each node, or 0 for a
+// non-voter.
 func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
 	refine.AddConfiguration(s.spec, at, from, ids)
 }
@@ -43,8 +46,8 @@ func (s *Steps) Epoch(seat core.Seat) core.Instance {
 	return core.Instance(max(1, s.spec.Epoch(int(seat))))
 }
 
-// CheckStep verifies one trace event of a node. voter indicates whether the node's disk belongs to
-// a voter in its current epoch, and now is the time on the node's clock.
+// CheckStep verifies one trace event of a node. voter is true if the node's disk belongs to a voter
+// of the node's current configuration. now is the time on the node's clock.
 func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
 	if s.Failed {
 		return nil
@@ -55,8 +58,8 @@ func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Eve
 	return s.report(refine.Step(s.spec, seat, now, e))
 }
 
-// Restarted verifies the state that a node recovered from its disk, which the events in found
-// describe.
+// Restarted verifies the state that a node recovered from its disk. That state is given as a list
+// of trace events in found.
 func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Time, found []core.Event) *Violation {
 	if s.Failed {
 		return nil

@@ -16,7 +16,7 @@ type StepDownBackoff struct {
 
 // stepDown records when a process last stepped down, according to its own clock.
 type stepDown struct {
-	life uint32 // 0 if no step-down is recorded
+	life uint32 // identifies the process, or 0 if no step-down is recorded
 	at   core.Time
 }
 
@@ -24,8 +24,9 @@ type stepDown struct {
 // down.
 const backoffLeases = 2
 
-// Traced checks a trace event of a process with the given lease period. The backoff does not apply
-// after a leadership transfer, or if alone is true, which means that no other node may be master.
+// Traced checks that a process does not campaign too soon after stepping down. period is the node's
+// lease period. The backoff does not apply after a leadership transfer, or if alone is true because
+// no other node may be master.
 func (a *StepDownBackoff) Traced(seat core.Seat, life uint32, now core.Time, period time.Duration, alone bool, e *core.Event) *Violation {
 	g := &a.last[seat]
 	switch e.Action {

@@ -20,7 +20,7 @@ type Effects struct {
 	ghost   *Ghost
 	model   *model.Model
 	content map[string]string // current keys and values of the model
-	// instances[i-1] holds one difference for each successful update of instance i.
+	// instances[i-1] holds the changed keys of each successful update in log instance i.
 	instances [][]difference
 }
 
@@ -35,7 +35,7 @@ func NewEffects(g *Ghost) *Effects { return &Effects{ghost: g, model: model.New(
 // the chosen prefix.
 func (e *Effects) Keys() int { return len(e.content) }
 
-// of returns the differences of instance i, which must be chosen.
+// of returns the changed keys of each successful update in instance i, which must be chosen.
 func (e *Effects) of(i core.Instance) []difference {
 	for next := core.Instance(len(e.instances)) + 1; next <= i; next++ {
 		var all []difference
@@ -75,10 +75,12 @@ func (e *Effects) difference() difference {
 type WatchChecker struct {
 	effects *Effects
 	prefix  string
-	at      core.Instance     // position of the watcher
-	want    map[string]string // expected contents of the prefix at that position
-	got     map[string]string // contents built from the batches, or nil before the first
-	partial bool              // whether the initial contents are only complete up to lastKey
+	at      core.Instance     // log instance that the watcher has reached
+	want    map[string]string // expected keys and values under the watched prefix
+	got     map[string]string // keys and values received so far, or nil before the first batch
+	// partial is true while the watcher is still loading the initial contents and has only received
+	// the keys up to lastKey.
+	partial bool
 	lastKey string
 }
 
@@ -136,8 +138,8 @@ func (t *WatchChecker) follow(d difference) (concerns bool) {
 
 func (t *WatchChecker) covers(key string) bool { return !t.partial || key <= t.lastKey }
 
-// instance verifies that the changes reported for instance i pass through the expected state after
-// each of its updates.
+// instance verifies the changes that the watcher received for log instance i. Applied in order,
+// they must reproduce the expected state after each update of that instance.
 func (t *WatchChecker) instance(i core.Instance, changes []watch.Change) *Violation {
 	t.at = i
 	differences := t.effects.of(i)

@@ -11,9 +11,12 @@ type Extent struct {
 	Off, Size int64
 	Number    uint64 // batch number, or 0 for the two copies of the segment header
 	Entries   []core.Instance
-	Other     bool // whether it contains records other than entries
-	Genesis   bool // whether it contains the genesis, which is only repeated in later segments
-	Lost      bool // whether it was already corrupt when the segment was compressed
+	Other     bool // whether the batch has records other than log entries
+	// Genesis is true if the batch contains the cluster's bootstrap record. The only other copies
+	// of that record are in later segments.
+	Genesis bool
+	// Lost is true if the range was already corrupt when the segment was compressed.
+	Lost bool
 }
 
 // MaxInstance returns the highest instance in the extent, or 0 if it contains no entries.

@@ -15,16 +15,21 @@ type Ghost struct {
 	Slots  []Slot // indexed by instance, so element 0 is unused
 	Prefix core.Instance
 
-	Genesis        *core.Genesis        // nil until a genesis is durable on some disk
-	Delta          core.Instance        // instances after which a membership change takes effect
+	Genesis *core.Genesis // bootstrap record, or nil until one is durable on some disk
+	// Delta is the number of instances between a membership entry and the point where the change
+	// takes effect.
+	Delta          core.Instance
 	Configurations []*Configuration     // all chosen configurations, starting with the initial one
 	Changed        func(*Configuration) // if not nil, called for each newly chosen configuration
 
-	waivers  []waiver                      // waivers that are durable on at least one disk
-	settings []core.Setting                // the zero setting, then the setting after each chosen control entry
-	open     []proposedMembers             // membership entries that may still be chosen
-	lastID   core.MemberID                 // highest member ID assigned so far
-	ballots  map[core.Ballot]core.Instance // first instance of each ballot's configuration
+	waivers []waiver // durable entries that start or end a datacentre's exemption
+	// settings is the history of the cluster-wide settings. It starts with the zero value and has
+	// one more element for each chosen control entry.
+	settings []core.Setting
+	open     []proposedMembers // membership entries that may still be chosen
+	lastID   core.MemberID     // highest member ID assigned so far
+	// ballots maps each ballot to the first instance of the configuration in which it is used.
+	ballots map[core.Ballot]core.Instance
 }
 
 // Slot holds the durable votes for one instance and the chosen value, if any.
@@ -49,8 +54,8 @@ type Vote struct {
 	Seats  core.SeatSet
 }
 
-// NewGhost returns an empty Ghost. It uses the given voters until a genesis is durable on some
-// disk.
+// NewGhost returns a Ghost in which no value is chosen. It uses the given voters until the
+// cluster's bootstrap record is durable on some disk.
 func NewGhost(voters core.SeatSet) *Ghost {
 	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: voters}},
 		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
@@ -87,7 +92,7 @@ func (g *Ghost) Value(i core.Instance) core.Value {
 	panic(fmt.Sprintf("sim: instance %d is chosen, but its value is not on any disk", i))
 }
 
-// Record counts a durable vote by seat for the value with the given digest, in ballot b of instance
+// Record counts a node's durable vote for the value with the given digest, in ballot b of instance
 // i. It returns a violation if the vote breaks a consensus invariant.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)

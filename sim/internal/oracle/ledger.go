@@ -11,7 +11,7 @@ import (
 // Ledger belongs to the directory, so it persists across restarts of the node.
 type Ledger struct {
 	seat        core.Seat
-	ghost       *Ghost // nil until the log contains a genesis
+	ghost       *Ghost // nil until the log contains the cluster's bootstrap record
 	Incarnation core.Incarnation
 	Hard        core.HardState
 	Genesis     *core.Genesis
@@ -22,8 +22,8 @@ type Ledger struct {
 	// last updated. One append can require several syncs.
 	SyncReported bool
 	adopted      core.SeatSet
-	// Accepted lists, for each instance, every ballot and value digest that has ever been durable
-	// in this log.
+	// Accepted lists, for each instance, the ballot and value digest of every entry that has ever
+	// been durable in this log.
 	Accepted    [][]Held
 	Last        core.Instance
 	Damaged     bool // whether durable data was corrupted or rolled back
@@ -32,26 +32,29 @@ type Ledger struct {
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
 	// have any ballot, because a node with a corrupt log does not vote.
 	relearned map[core.Instance]Held
-	// HeldAtRollback is the state that the node had when a peer revealed that it had acknowledged
-	// more. It is nil if no peer has done so.
+	// HeldAtRollback is the node's promise and log position at the time when a peer revealed that
+	// its disk had been rolled back. It is nil if no peer has done so.
 	HeldAtRollback *core.Acknowledged
-	lostID         core.MemberID              // member ID under which the lost state was acknowledged
-	Extents        map[uint64]*segmentExtents // locations of the durable batches, by segment number
-	setting        core.Instance              // instance of the latest durable setting
-	InStore        core.Instance              // last instance that the store covers and the log may omit
-	commitChecked  core.Instance              // last instance verified by CheckCommitDurable
+	// lostID is the member ID under which the node acknowledged the state that it lost in the
+	// rollback.
+	lostID        core.MemberID
+	Extents       map[uint64]*segmentExtents // locations of the durable batches, by segment number
+	setting       core.Instance              // instance of the latest durable cluster-wide settings
+	InStore       core.Instance              // last instance that the store covers and the log may omit
+	commitChecked core.Instance              // last instance verified by CheckCommitDurable
 }
 
-// firstNotice is the lowest record kind that the log uses internally to record corruption or its
-// own end. See core/tlog/batch.go.
+// firstNotice is the lowest of the record kinds that are internal to the log. Such records mark
+// corruption or the end of the log. See core/tlog/batch.go.
 const firstNotice core.RecordKind = 128
 
 // Held is an entry that is durable in a log.
 type Held struct {
 	Ballot core.Ballot
 	Digest uint64
-	// caughtUp is true if the entry was already chosen and its ballot was below the node's promise
-	// when it was stored. It may then come from catch-up instead of being a vote.
+	// caughtUp is true if the entry may have been copied during catch-up instead of being a vote.
+	// This is the case if, when it was stored, it was already chosen and its ballot was below the
+	// node's promise.
 	caughtUp bool
 }
 
@@ -76,7 +79,7 @@ type Batch struct {
 }
 
 // Add records a batch that has become durable. It returns the first violation that the batch
-// causes, for example of promises-only-grow, commit-is-chosen or exact-recovery.
+// causes, such as a lowered promise or a commit index that is not chosen.
 func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	l.addExtent(b)
 	if b.Header {
@@ -94,8 +97,8 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 	through := l.Extents[b.Segment].Carried
 	carried := !b.Header && through > 0 && b.Number <= through
 	if carried {
-		// Recovery copied this batch from an older segment. The promise in the new header may be
-		// more recent than the entries, so it does not constrain them.
+		// Recovery copied this batch from an older segment. The promise in the new segment's header
+		// may be more recent than the entries, so do not check the entries against it.
 		promised = core.Ballot{}
 	}
 	for i := range b.Records {
@@ -125,9 +128,9 @@ func (l *Ledger) relearn(records []core.Record, g *Ghost) {
 	}
 }
 
-// keepPromise returns s with the promise and lease period raised to their previous durable values.
-// If corruption has lowered either, it sets lostPromise, and the durable-before-send check then
-// forbids the node to vote.
+// keepPromise returns s with its promise and longest lease period raised to at least their previous
+// durable values. If corruption had lowered either value, keepPromise sets l.lostPromise. Any later
+// vote by the node is then a violation.
 func (l *Ledger) keepPromise(s core.HardState) core.HardState {
 	if s.Promised.Less(l.Hard.Promised) || s.LongestLease < l.Hard.LongestLease {
 		l.lostPromise = true
@@ -219,7 +222,8 @@ func (l *Ledger) VotesAt(i core.Instance) bool { return l.MemberAt(i) != 0 }
 // Votes reports whether this log belongs to a voter of the first instance that is not chosen.
 func (l *Ledger) Votes() bool { return l.ghost != nil && l.VotesAt(l.ghost.Prefix+1) }
 
-// MemberOf reports whether this log belongs to one of the initial voters listed in g.
+// MemberOf reports whether this log belongs to one of the initial voters listed in the bootstrap
+// record g.
 func (l *Ledger) MemberOf(g *core.Genesis) bool {
 	v, ok := l.Voter(g)
 	return ok && v.Incarnation == l.Incarnation

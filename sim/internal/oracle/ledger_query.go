@@ -70,13 +70,15 @@ func (l *Ledger) CheckRecovery(r *core.Restored, g *Ghost) *Violation {
 	case r.LongestLease != l.Hard.LongestLease:
 		return Violated("exact-recovery", "n%d recovered a longest lease of %v, but the durable value is %v", l.seat, r.LongestLease, l.Hard.LongestLease)
 	case (r.Genesis == nil) != (l.Genesis == nil) || r.Adopted != l.adopted && !(l.Damaged && l.adopted.Covers(r.Adopted)):
-		// A corrupt log may lose adoption records, because peers announce their adoption of the
-		// genesis again.
+		// The bootstrap record (genesis) and the set of nodes known to have adopted it must both be
+		// recovered. A corrupt log may lose part of that set, because the peers announce their
+		// adoption again.
 		return Violated("exact-recovery", "n%d recovered a genesis or adoption set that differs from its disk: recovered adoptions %v, durable adoptions %v", l.seat, r.Adopted, l.adopted)
 	case r.Commit > g.Prefix:
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, but only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
 	case r.Commit < l.Hard.Commit && !l.Damaged:
-		// Corruption of entries below the checkpoint can erase the commit indexes stored with them.
+		// The recovered commit index may only be too low if the disk is damaged. Corruption of
+		// entries below the checkpoint can erase the commit indexes that were stored with them.
 		return Violated("exact-recovery", "n%d recovered commit index %d, but its durable commit index is %d", l.seat, r.Commit, l.Hard.Commit)
 	case len(r.Unknown) > 0:
 		return Violated("exact-recovery", "n%d reported log corruption during recovery, but its disk is intact: %v", l.seat, r.Unknown)
@@ -130,7 +132,7 @@ func (l *Ledger) highest(i core.Instance) (top Held, ok bool) {
 }
 
 // CheckDamagedRecovery verifies the state recovered from a log that reports corruption. Entries may
-// be missing, but each recovered entry must be either the latest durable entry of its instance or a
+// be missing. Each recovered entry must be either the latest durable entry of its instance, or a
 // chosen entry that the node received after the corruption.
 func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *Ghost) *Violation {
 	if r.Commit > g.Prefix {

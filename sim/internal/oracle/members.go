@@ -26,12 +26,15 @@ func (c *Configuration) Majority(seats core.SeatSet) bool {
 	return 2*(seats&c.Seats).Len() > c.Seats.Len()
 }
 
-// Voter returns the voter with the given seat, or the zero Member if that node is not a voter.
+// Voter returns the member record of the given node, or the zero Member if that node is not a
+// voter.
 func (c *Configuration) Voter(seat core.Seat) core.Member {
 	if c.Voters == nil || !c.Seats.Has(seat) {
 		return core.Member{}
 	}
-	return c.Voters[(c.Seats & (1<<seat - 1)).Len()] // sorting by name also sorts by seat
+	// Voters is sorted by name, which is also the order of the node indexes. The node's position is
+	// therefore the number of voters with a lower index.
+	return c.Voters[(c.Seats & (1<<seat - 1)).Len()]
 }
 
 // After returns the configuration that results from applying change. Its At and From fields are not
@@ -70,8 +73,8 @@ func (g *Ghost) Newest() *Configuration { return g.Configurations[len(g.Configur
 // configuration has not chosen any value yet.
 func (g *Ghost) Changing() bool { return g.Newest().From > g.Prefix }
 
-// noteGenesis records a genesis that has become durable on a node. A different genesis may replace
-// it until the first entry is accepted.
+// noteGenesis records a bootstrap record that has become durable on a node. A different bootstrap
+// record may replace it until the first log entry is accepted.
 func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 	switch {
 	case g.Genesis != nil && g.Genesis.Cluster == genesis.Cluster:

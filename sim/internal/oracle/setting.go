@@ -10,7 +10,8 @@ import (
 // This file computes the cluster setting (waivers, version and membership) from the chosen control
 // entries. Like members.go, it is independent of the implementation in package core.
 
-// fold applies the value chosen at instance i to the setting. All earlier instances must be chosen.
+// fold updates the cluster-wide settings with the value chosen at instance i. All earlier instances
+// must be chosen.
 func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	if k := v.Kind(); k != core.KindLocality && k != core.KindVersion && k != core.KindMembers {
 		return nil
@@ -33,8 +34,9 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	return found
 }
 
-// waive applies w to s. The latest entry for a datacentre wins, except that a master's provisional
-// entry cannot override an operator's waiver.
+// waive starts or ends a datacentre's exemption from quorums in s. The latest entry for a
+// datacentre wins, except that an automatic (provisional) entry from the master cannot override an
+// exemption set by an operator.
 func waive(s *core.Setting, w core.Waiver) {
 	dc := w.Datacentre
 	if !w.Provisional || !s.Has(dc) || slices.Contains(s.Provisional, dc) {
@@ -43,7 +45,8 @@ func waive(s *core.Setting, w core.Waiver) {
 	}
 }
 
-// withName returns a sorted copy of names that contains name if and only if with is true.
+// withName returns a sorted copy of names. It adds name if with is true, and removes name
+// otherwise.
 func withName(names []string, name string, with bool) []string {
 	names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
 	if with {
@@ -53,8 +56,8 @@ func withName(names []string, name string, with bool) []string {
 	return names
 }
 
-// setting returns the setting after the last control entry at or before instance i, in the form in
-// which nodes store it.
+// setting returns the cluster-wide settings that result from the control entries through instance
+// i, in the form in which nodes store them.
 func (g *Ghost) setting(i core.Instance) *core.Setting {
 	k := len(g.settings) - 1
 	for g.settings[k].Instance > i {
@@ -63,15 +66,15 @@ func (g *Ghost) setting(i core.Instance) *core.Setting {
 	return &g.settings[k]
 }
 
-// InForce returns the setting that results from the entries through instance i, with the voters
-// that decide instance i.
+// InForce returns the cluster-wide settings that result from the entries through instance i. The
+// voters in the result are those that decide instance i.
 func (g *Ghost) InForce(i core.Instance) core.Setting {
 	return advancedTo(*g.setting(i), g.Configuration(i))
 }
 
-// advancedTo returns s as it is after configuration c takes effect. A datacentre's waiver ends when
-// its last voter is removed. A provisional waiver also ends when a voter is added to the
-// datacentre.
+// advancedTo returns the settings s as they are after configuration c takes effect. A datacentre's
+// exemption from quorums ends when its last voter is removed. An exemption that the master issued
+// automatically also ends when a voter is added to the datacentre.
 func advancedTo(s core.Setting, c *Configuration) core.Setting {
 	m := &s.Members
 	in := s.Members.Change.Added
@@ -134,10 +137,10 @@ func (g *Ghost) LastChange() core.Instance {
 	return max(s.Since, s.Members.Instance)
 }
 
-// CheckStoredSetting verifies that an encoded setting from a disk reflects all control entries
-// chosen through instance i, or through the setting's own instance if that is later. With a wrong
-// setting, the node would count the votes of the wrong nodes or apply the wrong quorum rule. who
-// names the node in the violation.
+// CheckStoredSetting verifies the encoded cluster-wide settings that were read from a disk. They
+// must reflect all control entries chosen through instance i, or through the instance recorded in
+// them if that is later. With wrong settings, the node would count the votes of the wrong nodes or
+// apply the wrong quorum rule. The string who identifies the node in the violation message.
 func (g *Ghost) CheckStoredSetting(who string, encoded []byte, i core.Instance) *Violation {
 	s, err := core.DecodeSetting(encoded)
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// Submissions implements the part of the answer-in-time check that verifies rejections. An update
-// may be executed at most as often as it was submitted without being rejected. This rules out the
-// execution of rejected, duplicated and fabricated updates.
+// Submissions checks that rejected updates have no effect, as part of the answer-in-time check. The
+// number of times that an update is executed must not exceed its submissions minus its rejections.
+// This also rules out duplicated and fabricated updates.
 type Submissions struct {
 	allowed map[uint64]int // permitted executions, keyed by the digest of the encoded update
 }
@@ -26,7 +26,7 @@ func (s *Submissions) Refused(encoded []byte) { s.allowed[DigestOf(encoded)]-- }
 
 // Check verifies that no update occurs in the chosen log more often than permitted.
 func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
-	done := map[uint64]int{} // never iterated
+	done := map[uint64]int{} // executions so far, keyed by the digest of the update
 	for i := core.Instance(1); i <= chosen.Last; i++ {
 		updates, err := chosen.Value(i).Updates()
 		if err != nil {

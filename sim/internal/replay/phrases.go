@@ -201,7 +201,8 @@ func delayTimes(o *config.Options, id choice.Identity) []string {
 	return times(func(o *config.Options) choice.Distribution { return choice.MessageDelays(name, o.Lease) })(o, id)
 }
 
-// from1 shifts a table so that its first entry names choice 1.
+// from1 shifts a table of choice names by one, so that its first name applies to choice 1 instead
+// of choice 0.
 func from1(of table) table {
 	return func(o *config.Options, id choice.Identity) []string { return append([]string{""}, of(o, id)...) }
 }
@@ -229,7 +230,8 @@ func jobTimes(o *config.Options, id choice.Identity) []string {
 	return times(func(o *config.Options) choice.Distribution { return choice.SyncTimes(o.Sync, o.Lease) })(o, id)
 }
 
-// slotTimes returns the possible offsets of a fault from the start of its slot.
+// slotTimes returns the possible start times of a fault, relative to the start of its time slot. A
+// slot lasts half a lease period.
 func slotTimes(o *config.Options, _ choice.Identity) []string {
 	var list []string
 	for c := range int64(1001) {
@@ -246,9 +248,9 @@ func nodeNames(o *config.Options, _ choice.Identity) []string {
 	return list
 }
 
-// leftOut names the choices for excluding a node from the liveness phase. The first half leaves a
-// node running with a permanent fault, and the second half keeps a node down. Within each half, n0
-// comes last.
+// leftOut returns the names of the ways in which one node can stay faulty while the rest of the
+// cluster must recover. In the first half of the list, the node runs with a permanent fault. In the
+// second half, it stays down. Within each half, n0 comes last.
 func leftOut(o *config.Options, id choice.Identity) []string {
 	list := []string{""}
 	nodes := nodeNames(o, id)
@@ -269,7 +271,8 @@ func siteNames(o *config.Options, _ choice.Identity) []string {
 	return list
 }
 
-// leftOutModes returns the names of the permanent faults that an excluded node can have.
+// leftOutModes returns the names of the permanent faults that a node can have while the rest of the
+// cluster must recover.
 func leftOutModes(*config.Options, choice.Identity) []string {
 	var list []string
 	for _, way := range cluster.PermanentFaults {

@@ -94,8 +94,8 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 
 // Text returns the recording in the schedule file format. The file starts with "name value" header
 // lines, followed by one decision per line. Decisions are grouped by topic, and within a topic they
-// appear in the order in which the run made them. A trailing "#" comment gives the true time of
-// each decision in seconds.
+// appear in the order in which the run made them. A trailing "#" comment gives the simulated time
+// of each decision in seconds.
 func (r *Recording) Text() string {
 	var b strings.Builder
 	b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")

@@ -13,9 +13,10 @@ import (
 // A Budget limits the search for a smaller run. Searches with the same Runs and Events and no Stop
 // function produce the same result.
 type Budget struct {
-	Runs     int           // maximum number of runs, or 0 for no limit
-	Events   uint64        // approximate maximum of events over all runs, or 0 for no limit
-	Stop     func() bool   // if not nil, called before each run, and true ends the search
+	Runs   int    // maximum number of runs, or 0 for no limit
+	Events uint64 // approximate maximum of events over all runs, or 0 for no limit
+	// Stop, if not nil, is called before each run. The search ends if it returns true.
+	Stop     func() bool
 	AnyCheck bool          // accept candidates that fail any check, not just the original one
 	Progress func(*Shrunk) // if not nil, called with each new smallest run
 }
@@ -89,26 +90,26 @@ func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 	return s.best, nil
 }
 
-// A shrinker holds the state of a search. It performs several greedy descents from the initial run,
-// each with a different order of passes. No single order is best, because each removal affects
-// which later removals are possible.
+// A shrinker holds the state of a search for a smaller failing run. The search consists of several
+// descents. Each descent greedily applies the shrinking passes in a different order. No single
+// order is best, because each removal affects which later removals are possible.
 type shrinker struct {
 	budget  Budget
 	run     runFunc
 	target  cluster.Failure
 	initial Shrunk
-	current Shrunk // smallest run of the current descent
-	best    Shrunk // smallest run of all descents
+	current Shrunk // smallest run found with the current order of passes
+	best    Shrunk // smallest run found overall
 	forward bool   // remove decisions from the start of the list first
-	since   int    // number of runs at the start of the current descent
+	since   int    // run count when the current order of passes was started
 	events  uint64 // total number of events simulated so far
 }
 
 type descent struct {
 	passes  []func(*shrinker)
 	forward bool
-	// fresh starts the descent from a new random run that fails the same check. Such a descent is
-	// skipped if the best run is already short.
+	// fresh is true if shrinking starts from a new random run that fails the same check, instead of
+	// from the initial run. Such an attempt is skipped if the best run is already short.
 	fresh bool
 }
 
@@ -121,7 +122,8 @@ func (s *shrinker) restart() {
 	s.current.Runs = runs
 }
 
-// descend applies the passes repeatedly until none makes progress or the descent is over.
+// descend applies the shrinking passes repeatedly until none makes progress or descentOver returns
+// true.
 func (s *shrinker) descend(passes []func(*shrinker)) {
 	for before := s.cost(); ; before = s.cost() {
 		for _, pass := range passes {
@@ -134,16 +136,19 @@ func (s *shrinker) descend(passes []func(*shrinker)) {
 			break
 		}
 	}
-	if s.current.After == s.best.After { // otherwise an earlier descent found a smaller run
+	// Mark the best run as minimal only if this attempt reached the same size. An earlier attempt
+	// may have found a smaller run.
+	if s.current.After == s.best.After {
 		s.best.Minimal = true
 	}
 }
 
-// longDescent is the number of runs after which a descent is abandoned if its result still has more
-// than longRun decisions.
+// longDescent is the number of runs after which an order of shrinking passes is abandoned, if the
+// result is still large (more than longRun decisions).
 const longDescent = 600
 
-// descentOver reports whether the budget is spent or the current descent should be abandoned.
+// descentOver reports whether to stop shrinking with the current order of passes, because the
+// budget is spent or the result is still large after many runs.
 func (s *shrinker) descentOver() bool {
 	return s.budgetSpent() || s.current.Runs-s.since > longDescent && s.current.After.Decisions > longRun
 }
@@ -163,8 +168,8 @@ func (s *shrinker) cost() string {
 	return fmt.Sprint(len(s.current.Decisions), sum, s.current.Options)
 }
 
-// try runs a candidate and reports whether it still fails the target check. If so, the candidate
-// becomes the current run, without the decisions that it never queried.
+// try runs a candidate and reports whether it still fails the same check. If so, the candidate
+// becomes the current run, and any decisions that it did not use are dropped.
 func (s *shrinker) try(o config.Options, decisions []choice.Decision) bool {
 	if s.descentOver() {
 		return false
@@ -177,7 +182,8 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 		return false
 	}
 	s.current.Runs++
-	// A candidate that has not failed after twice as many events is unlikely to fail at all.
+	// Limit the candidate to about twice as many events as the current run. If it has not failed by
+	// then, it is unlikely to fail at all.
 	limit := 2*s.current.After.Events + 2000
 	r := s.run(&Recording{Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
 	s.events += r.Stats.Events

@@ -57,8 +57,9 @@ func dropsMessage(d *choice.Decision) bool {
 	}
 }
 
-// A coarse describes a network fault that can replace individual message losses. match reports
-// whether the fault, applied to node at, would also drop the message that d drops.
+// A coarse describes a network fault that can replace individual message losses. Its match function
+// reports whether applying the fault to the given node would also drop the message that decision d
+// drops.
 type coarse struct {
 	fault config.Fault
 	match func(s *shrinker, d *choice.Decision, at uint8) bool
@@ -123,8 +124,9 @@ func (s *shrinker) cutThrough(f config.Fault, at uint8, group []choice.Decision)
 	s.cutThrough(f, at, group[len(group)/2:])
 }
 
-// cutDecisions returns the decisions that apply fault f to node at between the times from and to.
-// It returns nil if the fault slot for that time is not available.
+// cutDecisions returns the decisions that apply fault f to the given node during the given time
+// range. A fault of each class can start once per half lease period, except in the first.
+// cutDecisions returns nil if no such fault can start at that time.
 func (s *shrinker) cutDecisions(f config.Fault, at uint8, from, to int64) []choice.Decision {
 	half := int64(s.current.Options.Lease) / 2
 	id := choice.Identity{Kind: choice.DecideFault, A: uint8(f), N: uint32(from / half)}
@@ -146,8 +148,8 @@ func (s *shrinker) cutDecisions(f config.Fault, at uint8, from, to int64) []choi
 	return list
 }
 
-// A result with at least longRun decisions is large enough that a new random run may shrink better.
-// freshDraws is the number of random runs to try for each set of options.
+// longRun is the number of decisions at which a shrunk run is so large that a new random run may
+// shrink better. freshDraws is the number of random runs to try for each set of options.
 const (
 	longRun    = 40
 	freshDraws = 150
@@ -191,8 +193,8 @@ func (s *shrinker) drawFresh() bool {
 	return false
 }
 
-// A short run has a fault phase of shortLeases lease periods. drawShort tries at most shortDraws
-// such runs.
+// shortLeases is the length of the fault phase of a short run, in lease periods. shortDraws is the
+// maximum number of short runs that drawShort tries.
 const (
 	shortLeases = 12
 	shortDraws  = 200

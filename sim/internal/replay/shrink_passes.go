@@ -157,8 +157,8 @@ func (s *shrinker) lower() {
 	}
 }
 
-// rewrite tries to replace the value of every decision selected by which with the result of to. It
-// reports whether the modified run still fails.
+// rewrite tries to change the values of some decisions, and reports whether the modified run still
+// fails. The function which selects the decisions, and the function to computes their new values.
 func (s *shrinker) rewrite(which func(*choice.Decision) bool, to func(uint32) uint32) bool {
 	list := slices.Clone(s.current.Decisions)
 	changed := false

@@ -19,8 +19,8 @@ type wording struct {
 	tables map[tableKey][]string // cache, filled on first use
 }
 
-// A tableKey identifies a cached table. Apart from the options, a table depends only on the phrase
-// and on the A and B fields of the decision's identity.
+// A tableKey identifies a cached table of choice names. Apart from the run's options, a table
+// depends only on the sentence template and on the A and B fields of the decision's identity.
 type tableKey struct {
 	phrase int
 	a, b   uint8
@@ -54,8 +54,8 @@ func (g *wording) format(d choice.Decision) string {
 	return d.String()
 }
 
-// fill substitutes d into phrase k. Fields of d that the phrase does not mention are dropped, so
-// the caller must verify that the result parses back to d.
+// fill formats d using the sentence template with index k. Fields of d that the template does not
+// mention are dropped, so the caller must verify that the result parses back to d.
 func (g *wording) fill(k int, d choice.Decision) string {
 	out := make([]string, len(phraseWords[k]))
 	for i, word := range phraseWords[k] {
@@ -85,7 +85,7 @@ func (g *wording) parse(line string) (choice.Decision, error) {
 	return d, nil
 }
 
-// match parses words as an instance of phrase k and reports whether they match.
+// match parses words using the sentence template with index k, and reports whether they match.
 func (g *wording) match(k int, words []string) (choice.Decision, bool) {
 	p := &phrases[k]
 	pattern := phraseWords[k]

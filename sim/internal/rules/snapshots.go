@@ -75,12 +75,12 @@ type PendingChunk struct {
 	// FirstRequest is the local time of the first unanswered request for any snapshot, or 0 if
 	// there is none.
 	FirstRequest     core.Time
-	FirstRequestTrue int64 // FirstRequest in simulated time
-	// Since is the local time at which the current series of retries began, or 0 if no chunk is
-	// pending.
+	FirstRequestTrue int64 // simulated time of the first unanswered request
+	// Since is the local time of the first request for the pending chunk, or 0 if no chunk is
+	// pending. It is reset after five attempts, together with the retry count.
 	Since       core.Time
 	snapshot    core.Instance // instance of the requested snapshot, or 0 for the newest
-	retries     int           // retries in the current series
+	retries     int           // number of times that the request has been retried
 	LastLatency time.Duration // time that the previous chunk took to arrive
 }
 
@@ -88,9 +88,11 @@ type PendingChunk struct {
 //
 // The timeout starts at a fifth of a lease period and doubles with each retry. It is extended to
 // twice the latency of the previous chunk if that is longer. Each peer is asked five times, so the
-// timeout never exceeds 16/5 of a lease period. A process whose source reports that the snapshot is
-// gone requests another one immediately. The latency is padded by iteration, because the process
-// measures from the start of its event loop iteration.
+// timeout never exceeds 16/5 of a lease period. If the source reports that the snapshot is gone,
+// the process requests another snapshot immediately.
+//
+// The parameter iteration is the delay of an event loop iteration. It is added to the latency,
+// because the process measures from the start of the iteration.
 func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, period, iteration time.Duration) time.Duration {
 	if of == a.snapshot {
 		a.retries++
@@ -132,11 +134,10 @@ type Source struct {
 	commit core.Instance
 }
 
-// Requested records a snapshot request to peer from. It clears Failed, because an old offer may
-// legitimately lead the process back to the failed source, and the transfer may succeed this time.
-//
-// done is the number of snapshots installed so far. A change in that number is the only sign that a
-// single-chunk transfer has completed.
+// Requested records a snapshot request to the given peer. It clears Failed, because an old offer
+// may legitimately lead the process back to the failed source, and the transfer may succeed this
+// time. done is the number of snapshots installed so far. A change in that number is the only sign
+// that a single-chunk transfer has completed.
 func (s *Source) Requested(from core.Seat, done uint64) {
 	if done != s.installed {
 		s.installed = done

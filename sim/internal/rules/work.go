@@ -74,9 +74,9 @@ func CheckNoWritesAfterFatal(seat core.Seat, jobs []*replica.Job) *oracle.Violat
 	return nil
 }
 
-// CheckNoWorkLeft checks that a second flush at the same instant produced no output and no earlier
-// wake-up time. again is the output of the second flush, and wake is the wake-up time that the
-// first flush requested.
+// CheckNoWorkLeft checks that a replica left no work undone after a flush. A second flush at the
+// same instant must produce no output and must not request an earlier wake-up. The parameter again
+// is the output of the second flush, and wake is the wake-up time that the first flush requested.
 func CheckNoWorkLeft(seat core.Seat, now, wake core.Time, again *replica.Output) *oracle.Violation {
 	switch {
 	case again.Fatal != nil:
@@ -122,8 +122,8 @@ func CheckIdleSyncs(syncs, limit uint64) *oracle.Violation {
 // working on it.
 type StoreMaintenance struct {
 	Checkpoint core.Instance // instance of the newest checkpoint
-	Slices     int           // maintenance slices since that checkpoint
-	Pages      int           // peak file size in pages since that checkpoint
+	Slices     int           // number of maintenance steps since the newest checkpoint
+	Pages      int           // peak file size in pages since the newest checkpoint
 }
 
 // MaxSlices returns the maximum number of maintenance slices (bounded units of work) allowed for a
@@ -131,8 +131,8 @@ type StoreMaintenance struct {
 // are moved more than once.
 func MaxSlices(pages int) int { return 100 + 10*pages }
 
-// CheckSlice records one slice of store maintenance. It returns a violation if more than MaxSlices
-// have run since the newest checkpoint.
+// CheckSlice records one step of store maintenance. It returns a violation if the number of steps
+// since the newest checkpoint exceeds MaxSlices.
 func (u *StoreMaintenance) CheckSlice(seat core.Seat, newest core.Instance, pages int) *oracle.Violation {
 	if newest != u.Checkpoint {
 		*u = StoreMaintenance{Checkpoint: newest}

@@ -117,9 +117,9 @@ func runFirstBoot(s *sim.Stage) string {
 	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
 }
 
-// runLostAtBoot wipes n2's disk during bootstrap, after n2 has reported an empty disk but before it
-// receives the genesis that names that disk. No master may be elected until n0 is restarted with
-// --bootstrap-without n2.
+// runLostAtBoot wipes n2's disk during bootstrap. At that point n2 has reported its empty disk, but
+// has not yet received the bootstrap record, which refers to that disk. No master may be elected
+// until n0 is restarted with --bootstrap-without n2.
 func runLostAtBoot(s *sim.Stage) string {
 	s.Net.Drop = func(_, to core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Identity)

@@ -34,8 +34,8 @@ func bootWithLoad(s *sim.Stage) *sim.Writer {
 	return wr
 }
 
-// awaitProgress waits until more than five further updates are acknowledged, and reports whether
-// they were. after names the preceding step for the failure message.
+// awaitProgress waits until more than five further updates are acknowledged, and returns false on
+// timeout. The string after describes the preceding step in the failure message.
 func awaitProgress(s *sim.Stage, wr *sim.Writer, after string) bool {
 	before := len(wr.Acked)
 	return s.Until("updates after "+after, 40, func() bool { return len(wr.Acked) > before+5 })

@@ -8,10 +8,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// runShortFrames tests a master whose large messages are lost. Only the master has the latest
-// commit index, and its log no longer contains the entries that the followers lack. The followers
-// restart and honour its old lease, so it becomes master again. It can then neither commit updates
-// nor send the snapshot that it offers, so another node must take over.
+// runShortFrames verifies that another node takes over from a master whose large messages are lost.
+// Only the master has the latest commit index, and its log no longer contains the entries that the
+// followers lack. The followers restart and honour its old lease, so it becomes master again. It
+// can then neither commit updates nor send a snapshot.
 func runShortFrames(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {

@@ -37,8 +37,8 @@ func call(s *sim.Stage) *cluster.Request {
 	return r
 }
 
-// wantCall calls newFunction and fails the scenario unless the call is executed or refused as
-// specified by executed.
+// wantCall submits a call of the user function newFunction and fails the scenario on an unexpected
+// outcome. The cluster must execute the call if executed is true, and refuse it otherwise.
 func wantCall(s *sim.Stage, executed bool, when string) {
 	if r := call(s); executed && r.Outcome != cluster.Success || !executed && r.Outcome != cluster.NothingHappened {
 		s.Failf("%s, a call had outcome %d %q, want executed=%t", when, r.Outcome, r.Refused, executed)

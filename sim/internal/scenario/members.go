@@ -44,8 +44,8 @@ func spares(machines int) func(*config.Options) {
 	}
 }
 
-// changeMembers submits a membership change and waits until it completes. A machine that the change
-// removes is switched off by then.
+// changeMembers submits a membership change and waits until it completes. If the change removes a
+// machine, that machine is switched off before changeMembers returns.
 func changeMembers(s *sim.Stage, o *cluster.MemberChange) {
 	s.ChangeMembers(o)
 	awaitChange(s, o)
@@ -98,8 +98,9 @@ func runSleeper(s *sim.Stage) string {
 }
 
 // runPendingChange tests snapshots and power loss while a membership change is chosen but not yet
-// in effect. All no-ops are dropped, so that the log does not reach the epoch boundary. Every
-// update triggers a freeze point, and some updates are in flight after the change.
+// in effect. All no-ops are dropped, so that the log does not reach the instance at which the new
+// voters take over. Every update triggers a checkpoint, and some updates are in flight after the
+// change.
 func runPendingChange(s *sim.Stage) string {
 	wr := bootWithLoad(s)
 	g := s.Truth.Ghost
@@ -108,7 +109,7 @@ func runPendingChange(s *sim.Stage) string {
 	}
 	m := s.Serving()
 	old, blank := s.Others(m)[0], s.Others(m)[1]
-	s.Wait(30) // let the nodes remove the start of their logs
+	s.Wait(30) // wait for the nodes to remove old log entries
 	s.Net.Drop = holdBoundary(s, m)
 	o := s.Nodes[3].NewMemberChange(core.MemberOpReplace, old)
 	s.ChangeMembers(o)
@@ -129,8 +130,9 @@ func runPendingChange(s *sim.Stage) string {
 	return fmt.Sprintf("change=%d snapshot=%d boundary=%d %s", c.At, snapshot, c.From, verifyConverged(s, wr))
 }
 
-// holdBoundary returns a network filter that drops Accept messages that end in a no-op. It also
-// sends the master an update right after each membership entry.
+// holdBoundary returns a network filter that keeps a membership change from taking effect, by
+// dropping Accept messages that end in a no-op. The filter also sends the master an update right
+// after each membership entry.
 func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ core.Message) bool {
 	return func(_, _ core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Accept)

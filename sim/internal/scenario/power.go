@@ -12,19 +12,21 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// A blackout is one test case of the power loss sweep. In a fixed run of three nodes, the disk of
-// node seat stops at operation op, and the nodes in victims lose power at that moment. image
-// selects which of the possible disk images that node finds when it restarts.
-//
-// If late is set, the master restarts only after the other nodes have continued without it. If
-// again is not negative, the power fails a second time at that operation of the recovery, and
-// againImage selects the resulting image.
+// A blackout is one test case for recovery from a power loss. It interrupts a fixed run of three
+// nodes at one disk operation.
 type blackout struct {
-	seat       core.Seat
-	op         int
-	victims    core.SeatSet
-	image      int
-	late       bool
+	// seat is the node whose disk triggers the power loss, and op is the number of the disk
+	// operation at which it does so.
+	seat core.Seat
+	op   int
+	// victims is the set of nodes that lose power.
+	victims core.SeatSet
+	// image selects which of the possible disk images the triggering node finds when it restarts.
+	image int
+	// late is true if the master restarts only after the other nodes have continued without it.
+	late bool
+	// again is the disk operation during recovery at which the power fails a second time, or
+	// negative if it does not. againImage selects the resulting disk image.
 	again      int
 	againImage int
 }
@@ -50,22 +52,25 @@ type PowerReport struct {
 	muted      bool
 }
 
-// Disk images are enumerated exhaustively if at most imageLimit operations are pending. An evenly
-// spaced sample of at most firstImages of them is tested for the first power loss, and of at most
-// secondImages for the second.
+// These constants limit the number of disk images that are tested per power loss. All possible
+// images are generated if at most imageLimit operations are pending. An evenly spaced sample is
+// then tested: at most firstImages for the first power loss, and at most secondImages for the
+// second.
 const (
 	imageLimit   = 6
 	firstImages  = 96
 	secondImages = 6
 )
 
-// A Boundary identifies a disk operation of the fixed run by node and operation number.
+// A Boundary is a point at which a power loss is tested. It identifies a disk operation by node and
+// operation number.
 type Boundary struct {
 	Seat core.Seat
 	Op   int
 }
 
-// Boundaries returns all disk operations of the fixed run.
+// Boundaries returns all points at which a power loss can be tested, one for each disk operation of
+// the run that the test cases share.
 func Boundaries() []Boundary {
 	var all []Boundary
 	for seat, ops := range fixedRunOps() {
@@ -86,8 +91,8 @@ func (rep *PowerReport) Add(o PowerReport) {
 }
 
 // Power runs all test cases for a power loss at b. If outcomeOnly is set, the safety checks are
-// ignored, and only the outcome at the end of each case counts, such as a missing acknowledged
-// update.
+// ignored. A case then fails only if its final state is wrong, for example if an acknowledged
+// update is missing.
 func Power(b Boundary, outcomeOnly bool) PowerReport {
 	rep := PowerReport{Boundaries: 1, muted: outcomeOnly}
 	rep.boundary(b.Seat, b.Op)
@@ -206,7 +211,8 @@ func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
 	return s, wr
 }
 
-// fixedRunLength is the duration of the fixed run in tenths of a lease period.
+// fixedRunLength is the duration of the run that all power loss tests share, in tenths of a lease
+// period.
 const fixedRunLength = 35
 
 // fixedRunOps returns the number of disk operations that each node performs in the fixed run
@@ -246,8 +252,8 @@ func (b blackout) run(first, second *images, muted bool) *blackoutRun {
 	return c
 }
 
-// starts configures the target node's disk to fail: at operation c.op after the first start, and at
-// operation c.again after the second start.
+// starts is called when a node starts, and schedules the failure of the target node's disk. The
+// disk fails at operation c.op after the first start, and at operation c.again after the second.
 func (c *blackoutRun) starts(n *cluster.Node) {
 	switch {
 	case n.Seat != c.seat:
@@ -300,7 +306,8 @@ func (c *blackoutRun) blackOut(v *cluster.Node, first, late bool, image int, fou
 		v.Disk.PowerLoss(simdisk.LoseAll)
 	}
 	c.TraceExit(trace.PowerLoss, v.Id(), "loses power, image %d", image)
-	if !late { // a late node is started when the liveness phase begins
+	// Restart the node shortly, unless it must stay down until the final recovery phase.
+	if !late {
 		c.Push(cluster.Event{At: c.Now + c.Lease(1)/10, Kind: cluster.EvStart, Node: v.Id()})
 	}
 }

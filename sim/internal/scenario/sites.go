@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// siteScenarios returns the scenarios for the locality rule. Unless a scenario has its own options,
-// n0 and n2 are in dc0, n1 is in dc1, and n0 is the master.
+// siteScenarios returns the scenarios in which quorums must include every datacentre. Unless a
+// scenario has its own options, n0 and n2 are in dc0, n1 is in dc1, and n0 is the master.
 func siteScenarios() []Scenario {
 	sites := func(o *config.Options) {
 		o.Datacentres = 2
@@ -134,8 +134,9 @@ func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 	return store.View().(*kvstore.View), nil
 }
 
-// runWaive crashes n2, the only node in dc2, and waives that datacentre. The waiver must survive
-// three changes of master. After it is revoked, updates must wait for dc2 again.
+// runWaive crashes n2, the only node in dc2, and exempts that datacentre from quorums. The
+// exemption must survive three changes of master. After it is revoked, updates must wait for dc2
+// again.
 func runWaive(s *sim.Stage) string {
 	if s.Boot() == nil {
 		return ""

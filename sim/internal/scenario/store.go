@@ -214,8 +214,8 @@ func runDiskFull(s *sim.Stage) string {
 	return fmt.Sprintf("refused=%d deleted=%d acked_before=%d after=%d", wr.Full, deleted, acked, len(wr.Acked)-acked)
 }
 
-// runSmallDisk gives each disk space for the log of only a few hundred updates, while the
-// configured retention would keep the entire log.
+// runSmallDisk tests disks that are too small for the configured log retention. Each disk has space
+// for the log of only a few hundred updates, while the configuration would keep the entire log.
 func runSmallDisk(s *sim.Stage) string {
 	const freeBytes = 4 << 20
 	m := s.Boot()
@@ -240,8 +240,8 @@ func runSmallDisk(s *sim.Stage) string {
 	return fmt.Sprintf("acked=%d refused=%d log_segments=%d", len(wr.Acked), wr.Full, s.Status(m).Log.Segments)
 }
 
-// runDivergence makes one follower's store diverge by one update, and verifies that the node
-// detects this, keeps the diverged file and rebuilds its store from a snapshot.
+// runDivergence makes one follower's store diverge by one update. The node must detect this, keep
+// the diverged file, and rebuild its store from a snapshot.
 func runDivergence(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {

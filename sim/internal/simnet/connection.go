@@ -11,8 +11,9 @@ import (
 // message loss, regardless of which end detects it. The sender discards its queue and any messages
 // sent while it reconnects, and the receiver discards any partial frame.
 type connection struct {
-	// epoch counts the resets of the connection. Frames from the previous epoch are dropped if they
-	// arrive at or after dropFrom. Frames from older epochs are always dropped.
+	// epoch counts the resets of the connection. Frames sent before the latest reset are dropped if
+	// they arrive at or after the time dropFrom. Frames sent before an earlier reset are always
+	// dropped.
 	epoch    uint32
 	dropFrom int64
 	// deadUntil is the time until which sent messages are lost, because the connection is closed or
@@ -38,9 +39,9 @@ func (c *connection) takePartial(life uint32, now int64) []byte {
 	return rest
 }
 
-// noteMissingBytes starts a timeout after a frame was truncated. The receiver treats subsequent
-// frames as the remainder of the truncated frame, and without a timeout small frames could take
-// minutes to complete a large frame. Corruption that removes no bytes does not start a timeout.
+// noteMissingBytes starts a connection timeout after a frame was truncated. The receiver treats
+// later frames as the rest of the truncated frame. Without a timeout, it could wait for minutes
+// until enough small frames had arrived. Corruption that removes no bytes does not start a timeout.
 func (l *Link) noteMissingBytes() {
 	net := l.net
 	if l.timeoutAt == 0 {
@@ -51,7 +52,7 @@ func (l *Link) noteMissingBytes() {
 	}
 }
 
-// timeOutBy brings a pending timeout forward to soon, if it is later than that.
+// timeOutBy makes a pending timeout expire no later than the given time.
 func (c *connection) timeOutBy(soon int64) { c.timeoutAt = min(c.timeoutAt, soon) }
 
 // detection specifies which ends of a connection detect a reset.
@@ -103,8 +104,9 @@ func (l *Link) reset(s detection) {
 	net.run.Line(trace.Network, l.from, "connection to n%d reset, detected by %s", l.to, s)
 }
 
-// dropBacklog replaces the connection if frames are scheduled to arrive after soon. Otherwise the
-// backlog of a slow link would delay new messages for seconds after faults have ended.
+// dropBacklog replaces the connection if frames are scheduled to arrive after the given time.
+// Otherwise the backlog of a slow link would delay new messages for seconds after faults have
+// ended.
 func (l *Link) dropBacklog(soon int64) {
 	if l.latest > soon {
 		l.epoch++
@@ -115,7 +117,8 @@ func (l *Link) dropBacklog(soon int64) {
 	}
 }
 
-// stale reports whether a frame from the given connection epoch arrives too late to be delivered.
+// stale reports whether a frame is lost because its connection was reset. epoch is the number of
+// resets at the time when the frame was sent.
 func (l *Link) stale(epoch uint32) bool {
 	return epoch != l.epoch && (epoch+1 != l.epoch || l.net.run.Now() >= l.dropFrom)
 }

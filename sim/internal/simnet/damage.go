@@ -23,8 +23,9 @@ const (
 // valid again.
 const minMissing = 8
 
-// damages lists the functions that corrupt a frame at a given offset. If the result still starts
-// with the original frame, Link.damage also flips a bit in the last byte of that frame.
+// damages lists the functions that corrupt a frame at a given offset. A function may leave the
+// original frame intact as a prefix of its result. Link.damage then also flips a bit in the last
+// byte of that frame.
 var damages = []struct {
 	fault config.Fault
 	to    func(f []byte, at int) []byte

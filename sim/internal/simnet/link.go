@@ -14,8 +14,8 @@ type Link struct {
 	from, to uint8
 	delay    choice.Distribution
 	connection
-	// counts holds the number of messages sent of each kind. It provides the sequence numbers for
-	// decision identities.
+	// counts holds the number of messages sent of each kind. The counts identify each message in
+	// the random decisions about it.
 	counts [maxKinds]uint32
 	// latest is the latest arrival time scheduled so far. It is used to enforce FIFO order and to
 	// detect reordering.
@@ -46,7 +46,8 @@ type Link struct {
 // faultsEnabled reports whether faults may still be injected on the link.
 func (l *Link) faultsEnabled() bool { return !l.net.run.Healed() || l.Broken }
 
-// identify returns the decision identity for the next message of the given kind.
+// identify returns the identity under which random decisions about the next message of the given
+// kind are made.
 func (l *Link) identify(kind core.MessageKind) choice.Identity {
 	l.counts[kind]++
 	return choice.Identity{A: l.from, B: l.to, Msg: kind, N: l.counts[kind]}
@@ -216,8 +217,8 @@ func (l *Link) flush() {
 	}
 }
 
-// HealedDelay bounds message delays in the liveness phase to the lease period divided by
-// HealedDelay. Progress is only required under this bound.
+// HealedDelay limits message delays after faults have ended: no message takes longer than the lease
+// period divided by HealedDelay. The cluster is only required to make progress under this bound.
 const HealedDelay = 50
 
 // put schedules the arrival of a frame. choice is an index into the link's delay distribution.

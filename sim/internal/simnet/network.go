@@ -20,7 +20,7 @@ type Network struct {
 	run       Run
 	opts      *config.Options
 	times     distributions
-	processes []*Process          // indexed by seat
+	processes []*Process          // indexed by node
 	Delay     choice.Distribution // delays within a site and between clients and nodes
 	Links     [config.MaxNodes][config.MaxNodes]Link
 	// Cuts holds the number of active partitions that block each link.
@@ -28,8 +28,8 @@ type Network struct {
 	// BlockedUntil holds, for each group of message kinds, the time until which all links drop that
 	// group.
 	BlockedUntil [config.KindGroupEnd]int64
-	// LateUntil is the latest arrival time of messages that a clogged link held back before fault
-	// injection ended.
+	// LateUntil is the time by which all messages that were held back by a fault have arrived. It
+	// is set when fault injection ends.
 	LateUntil int64
 	// Extra is an additional delay for each link, in nanoseconds. It is set by scripted scenarios.
 	Extra [config.MaxNodes][config.MaxNodes]int64
@@ -38,7 +38,7 @@ type Network struct {
 	// Drop, if not nil, reports whether to drop a message. It is set by scripted scenarios.
 	Drop func(from, to core.Seat, msg core.Message) bool
 
-	loseGroup config.KindGroup // group selected by Options.LoseKind, or KindGroupEnd
+	loseGroup config.KindGroup // message kinds to drop selectively, or KindGroupEnd for none
 	replays   int              // number of pending replays
 	responses [config.MaxNodes]responseHistory
 	reader    *frame.Reader
@@ -75,7 +75,7 @@ func New(run Run, opts *config.Options) *Network {
 	return net
 }
 
-// Join adds a node to the network. Nodes must be added in seat order.
+// Join adds a node to the network. Nodes must be added in index order.
 func (net *Network) Join(p *Process) { net.processes = append(net.processes, p) }
 
 // Send sends a message on its link. If Options.ShareFrames is set, the message may be buffered
@@ -261,7 +261,7 @@ func (net *Network) deliver() {
 	clear(net.envs)
 }
 
-// Break sets whether the links to and from a node remain faulty during the liveness phase.
+// Break sets whether the links to and from a node remain faulty after all other faults have ended.
 func (net *Network) Break(seat core.Seat, broken bool) {
 	for o := range net.processes {
 		net.Links[o][seat].Broken = broken
@@ -325,8 +325,8 @@ func (net *Network) End(c *Cut) {
 	}
 }
 
-// Between returns a one-way partition that blocks all links from the nodes in from to the nodes in
-// to.
+// Between returns a one-way partition that blocks all links from the first set of nodes to the
+// second.
 func Between(name string, from, to core.SeatSet) *Cut {
 	c := &Cut{Name: name}
 	for i := range c.Links {
@@ -337,7 +337,7 @@ func Between(name string, from, to core.SeatSet) *Cut {
 	return c
 }
 
-// Around returns a partition that separates the nodes in inside from the other nodes, in both
+// Around returns a partition that separates the set inside from all other nodes, in both
 // directions.
 func Around(name string, inside, all core.SeatSet) *Cut {
 	c := Between(name, inside, all&^inside)

@@ -20,9 +20,9 @@ type Run interface {
 	// HasDivergedData reports whether a message carries data from a state machine that the
 	// simulator made diverge. The network drops such messages.
 	HasDivergedData(env *core.Envelope) bool
-	// NoteVersionMismatch is called for a message between processes of different versions, and for
-	// a message that cannot be sent in the negotiated version. understood reports whether the
-	// message could be sent.
+	// NoteVersionMismatch is called when the two ends of a link support different protocol
+	// versions, or when a message cannot be encoded in the negotiated version. understood reports
+	// whether the message could be sent.
 	NoteVersionMismatch(from, to uint8, understood bool)
 
 	Count(f config.Fault)
@@ -42,8 +42,8 @@ type Process struct {
 // Packet is a frame in transit.
 type Packet struct {
 	From, To         uint8
-	FromLife, ToLife uint32 // Process.Life of both nodes when the frame was sent
-	Epoch            uint32 // connection epoch when the frame was sent
+	FromLife, ToLife uint32 // start counts of the sender and receiver when the frame was sent
+	Epoch            uint32 // number of connection resets before the frame was sent
 	Mark             Mark
 	Frame            []byte
 }

@@ -21,7 +21,8 @@ type responseHistory struct {
 	starts uint32 // number of times the node has started or won a ballot
 }
 
-// recordResponse saves env for later replay if it is a response within a ballot.
+// recordResponse saves env for later replay if it is a response that belongs to a particular
+// ballot.
 func (net *Network) recordResponse(env *core.Envelope) {
 	if net.opts.StaleResponse == 0 {
 		return

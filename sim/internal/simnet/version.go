@@ -26,6 +26,7 @@ func (l *Link) setVersion(env *core.Envelope) bool {
 	return encodable
 }
 
-// versionMatches reports whether an intact frame uses the link's current protocol version. If it
-// does not, one end has restarted with a different binary, which closed the frame's connection.
+// versionMatches reports whether an intact frame uses the link's current protocol version. A
+// mismatch means that one end has restarted with a different binary, so the connection that carried
+// the frame is closed.
 func (l *Link) versionMatches(f []byte) bool { return f[frame.HeaderSize] == l.version() }

@@ -71,7 +71,7 @@ func (t *Timeline) BeforeEvent(e *cluster.Event) {
 }
 
 // arrive records the arrival of the message identified by key. It completes the oldest matching
-// arrow in flight, or adds a new arrow if the message is a duplicate or a replay.
+// transmission in flight, or records a new transmission if the message is a duplicate or a replay.
 func (t *Timeline) arrive(key string, copied bool) {
 	k, known := t.last[key]
 	switch flying := t.sent[key]; {

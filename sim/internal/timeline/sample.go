@@ -79,8 +79,8 @@ func updateSpans(spans []Span, on bool, now, until int64, text string) []Span {
 	return spans
 }
 
-// leasedUntil returns the true time at which the node's lease expires, assuming that its clock rate
-// does not change. It returns 0 if the node holds no lease.
+// leasedUntil returns the simulation time at which the node's lease expires, assuming that the rate
+// of the node's clock does not change. It returns 0 if the node holds no lease.
 func leasedUntil(n *cluster.Node) int64 {
 	if !n.Up || n.Replica == nil || !n.Replica.Reads().Leased(n.ClockFn) {
 		return 0
@@ -139,8 +139,8 @@ func exemptionReason(n *cluster.Node) string {
 	}
 }
 
-// sampleBudget starts a new budget span if the set of unavailable nodes, the set of voters or the
-// state of the fault budget has changed.
+// sampleBudget records which further failures the cluster can tolerate. It starts a new span in
+// t.Budget whenever that tolerance, the set of unavailable nodes or the set of voters changes.
 func (t *Timeline) sampleBudget() {
 	w := t.w
 	voters := w.Voters()

@@ -25,13 +25,14 @@ type Timeline struct {
 	// Budget describes which nodes are unavailable and which further failures the cluster can
 	// tolerate.
 	Budget []Span `json:"budget"`
-	Healed int64  `json:"healed"` // start of the liveness phase, or -1 if it was not reached
+	Healed int64  `json:"healed"` // time at which fault injection ended, or -1 if it did not
 	End    int64  `json:"end"`
 
 	w *cluster.World
-	// sent maps an encoded message to the indexes of its arrows in flight. It is never iterated.
+	// sent maps an encoded message to the indexes of its transmissions that are in flight. It is
+	// only used for lookups.
 	sent map[string][]int
-	// last maps an encoded message to the index of its most recent arrow.
+	// last maps an encoded message to the index of its most recent transmission.
 	last map[string]int
 	// calls holds, for each client, the index in Calls of its latest call, or -1 if it has made
 	// none.
@@ -74,7 +75,7 @@ type Span struct {
 type Lane struct {
 	Name    string      `json:"name"`
 	Role    string      `json:"role"`  // voter, learner or witness, and the datacentre
-	Lives   []Span      `json:"lives"` // process lifetimes, with the kind of exit as text
+	Lives   []Span      `json:"lives"` // process lifetimes, each labelled with how the process ended
 	Stops   []Span      `json:"stops"`
 	Leases  []Span      `json:"leases"` // periods in which the node held the master lease
 	Disk    []Span      `json:"disk"`   // periods in which the disk was slow or full

@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// maxKeys is the number of keys above which randomly added watchers stop. The limit is needed
-// because the checker copies all keys of the model after each update.
+// maxKeys is the number of keys in the store above which the randomly added watchers stop watching.
+// The limit is needed because the checker copies all keys of the model after each update.
 const maxKeys = 64
 
 // Group manages all watchers of a run.
@@ -24,7 +24,7 @@ type Group struct {
 	w        *cluster.World
 	effects  *oracle.Effects
 	watchers []*Watcher
-	indexes  map[process]*changefeed.Index // never iterated
+	indexes  map[process]*changefeed.Index // only used for lookups
 }
 
 // process identifies one process lifetime of a node, from its start until it stops.
@@ -38,8 +38,8 @@ func New(w *cluster.World) *Group {
 	return &Group{w: w, effects: oracle.NewEffects(w.Truth.Ghost), indexes: map[process]*changefeed.Index{}}
 }
 
-// Draw adds up to three random watchers and gives some processes a small change feed. The watched
-// prefixes match the keys that package workload generates.
+// Draw adds up to three random watchers. It also gives some processes only a small buffer for the
+// history of changes. The watched prefixes match the keys that package workload generates.
 func (c *Group) Draw() {
 	rng := choice.NamedStream(c.w.Seed, "watchers")
 	for range rng.Below(4) {

@@ -80,8 +80,8 @@ func (w *Watcher) act() {
 	}
 }
 
-// serves reports whether process p can serve watchers. A state machine that the simulator made
-// diverge is hidden from watchers, as it is from other clients.
+// serves reports whether process p can serve watchers. It cannot if the simulator has deliberately
+// made its state diverge, because such a state is hidden from all clients.
 func serves(p process) bool {
 	n := p.node
 	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
@@ -156,8 +156,8 @@ func (w *Watcher) report(v *oracle.Violation) {
 	}
 }
 
-// advance updates the change feed index, as a server does after each Flush, and reports whether the
-// connection has data to send.
+// advance brings the server's index of watches up to date with the latest changes, as a real server
+// does after each Flush. It reports whether the connection has data to send.
 func (c *connection) advance(group *Group) bool {
 	group.indexOf(c.process).Advance(c.History(), c.node.Replica.Reads().Freshness().Applied)
 	return c.ready

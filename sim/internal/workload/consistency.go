@@ -8,7 +8,8 @@ type Consistency uint8
 const (
 	Consistent Consistency = iota
 	Dirty
-	AtLeast // at least as recent as Operation.Stamp
+	// AtLeast requests a state that is at least as recent as the log position in Operation.Stamp.
+	AtLeast
 	consistencyEnd
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// wideKinds lists the additional operations on individual keys that Options.Wide enables.
-// wideRangeKinds also requires Options.Ranges.
+// wideKinds lists the generators of additional single-key operations, which are enabled by
+// Options.Wide. The generators in wideRangeKinds also require Options.Ranges.
 var wideKinds = []func(*draw) Operation{
 	(*draw).large, (*draw).empty, (*draw).multiGetAll, (*draw).assertExists, (*draw).assertAlone, (*draw).failLate, (*draw).undo,
 	(*draw).nested, (*draw).setIfAbsent, (*draw).confirmAgain, (*draw).large, (*draw).set, (*draw).get, (*draw).get,
@@ -87,7 +87,8 @@ func (d *draw) setIfAbsent() Operation {
 	return Operation{Update: command.TestAndSet{Key: d.key(), Expected: command.None, Wanted: command.Some(d.value())}}
 }
 
-// confirmAgain returns a Confirm of the value that the client last saw, which may be a no-op.
+// confirmAgain returns a Confirm command for the value that the client last saw. The command has no
+// effect if the key still has that value.
 func (d *draw) confirmAgain() Operation {
 	key := d.key()
 	if known := d.expectedValue(key); known.Some {
@@ -167,8 +168,8 @@ func (d *draw) move(from string) command.Update {
 }
 
 // callUnknown returns a sequence in which a write is followed by a failing function call, so the
-// write must not become visible. The function is either unregistered, in which case the update
-// never enters the log, or fails with an error that closes the connection.
+// write must not become visible. The function is either unregistered or returns an error that
+// closes the connection. In the first case, the update never enters the log.
 func (d *draw) callUnknown() Operation {
 	call := command.UserFunction{Name: "nobody registered it", Arg: command.None}
 	write := command.Set{Key: d.key(), Value: d.value()}

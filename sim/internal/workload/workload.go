@@ -105,9 +105,9 @@ func (d *draw) key() string {
 	return keyName(d.opts, k)
 }
 
-// keyName returns the key with index k. Long keys share a prefix that is about as long as the part
-// of a key that the store keeps inline in a page. Binary keys are often prefixes of each other and
-// contain the bytes 0x00 and 0xff.
+// keyName returns the key with index k. With Options.LongKeys, keys are about as long as the limit
+// up to which the store keeps a key inside a page. With Options.BinaryKeys, keys contain the bytes
+// 0x00 and 0xff and are often prefixes of each other.
 func keyName(o *config.Options, k int) string {
 	switch {
 	case o.BinaryKeys && o.LongKeys:
@@ -160,9 +160,8 @@ func (d *draw) expectedValue(key string) command.Option {
 	return command.None
 }
 
-// lock returns an operation that acquires or releases a lock. All clients send identical bytes, so
-// only the responses distinguish them, and at most one client may be reported to have acquired the
-// lock.
+// lock returns an operation that acquires or releases a lock. All clients send identical requests,
+// and at most one of them may be told that it has acquired the lock.
 func (d *draw) lock() Operation {
 	key := d.key()
 	if d.below(2) == 0 {
@@ -246,8 +245,8 @@ func (d *draw) prefix() Operation {
 	return Operation{Query: command.PrefixKeys{Prefix: "k", Max: -1}}
 }
 
-// deletePrefix returns a prefix deletion that covers either one key and its extensions, or all
-// workload keys.
+// deletePrefix returns an operation that deletes keys by prefix. The prefix is either one key or
+// the common prefix of all workload keys.
 func (d *draw) deletePrefix() Operation {
 	if d.below(3) != 1 {
 		return Operation{Update: command.DeletePrefix{Prefix: d.key()}}

@@ -31,8 +31,8 @@ type Integer interface {
 	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64
 }
 
-// One returns 1, or 0 if mutation n is enabled. It is used to drop the constant from x + 1 or x -
-// 1. The second argument only determines the result type.
+// One returns 1, or 0 if mutation n is enabled. It replaces the constant in x + 1 or x - 1 to
+// inject an off-by-one error. The second argument only determines the result type.
 func One[T Integer](n int, _ T) T {
 	if n == active {
 		return 0

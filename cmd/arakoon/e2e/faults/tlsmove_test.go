@@ -23,10 +23,11 @@ import (
 const (
 	// plaintextWarning is part of the output of "arakoon status" while a port is used without TLS.
 	plaintextWarning = "receiving plaintext connections"
-	// tlsRequired is part of the error for a plaintext connection to a port that requires TLS.
-	tlsRequired = "the remote side uses TLS"
-	// peerTLSRequired is the reason that the messaging port sends when it rejects a plaintext peer.
-	peerTLSRequired = "speaks TLS"
+	// tlsRequired is part of the reason that the client port and the messaging port send when they
+	// reject a plaintext connection.
+	tlsRequired = "speaks TLS"
+	// tlsMismatch is part of the error that our clients return for a plaintext request to a TLS port.
+	tlsMismatch = "the remote side uses TLS"
 )
 
 // TestClusterMigratesToTLSWithoutDowntime enables TLS with two rolling restarts. No operation may be
@@ -51,8 +52,8 @@ func TestClusterMigratesToTLSWithoutDowntime(t *testing.T) {
 		node := plaintextConfig.Node(name)
 		require.ErrorContains(t, s.probe(t, certs.Dialer{}, name), tlsRequired, "client port of %s", name)
 		_, err := adminclient.Status(waitContext(t), plaintextConfig, node, true)
-		require.ErrorContains(t, err, tlsRequired, "admin port of %s", name)
-		require.Contains(t, s.plaintextPeerRejection(t, node), peerTLSRequired, "messaging port of %s", name)
+		require.ErrorContains(t, err, tlsMismatch, "admin port of %s", name)
+		require.Contains(t, s.plaintextPeerRejection(t, node), tlsRequired, "messaging port of %s", name)
 	}
 }
 
@@ -75,7 +76,7 @@ func TestControlMigrationWithoutOptionalTLSRejectsClients(t *testing.T) {
 		time.Sleep(leasePeriod)
 	}
 	s.load.stop()
-	require.ErrorContains(t, s.load.checkAvailable(), tlsRequired)
+	require.ErrorContains(t, s.load.checkAvailable(), tlsMismatch)
 }
 
 func startPlaintextScenario(t *testing.T) *scenario {

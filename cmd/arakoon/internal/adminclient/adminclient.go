@@ -21,11 +21,11 @@ import (
 )
 
 // ErrNoAdminPort is returned if the node's section of the configuration file has no admin_port.
-var ErrNoAdminPort = errors.New("no admin_port in the configuration, but this command requires one")
+var ErrNoAdminPort = errors.New("this command requires the admin port, but there is no admin_port in the configuration")
 
 // ErrLoopbackOnly is returned if the node runs on another machine and its admin port listens only
 // on the loopback interface, which is the default.
-var ErrLoopbackOnly = errors.New("its admin port only accepts local connections: run the command on that machine, or set admin_ip for the node")
+var ErrLoopbackOnly = errors.New("the admin port only accepts local connections: run the command on the node's machine, or set admin_ip for the node")
 
 // maxResponseBytes is the maximum number of bytes that are read from a response body.
 const maxResponseBytes = 4 << 20
@@ -135,7 +135,7 @@ func Status(ctx context.Context, cfg *config.Config, n *config.Node, brief bool)
 		return page, err
 	}
 	if err := json.Unmarshal(body, &page); err != nil {
-		return page, fmt.Errorf("node %s: %s: %w", n.Name, path, err)
+		return page, fmt.Errorf("node %s: invalid response from %s: %w", n.Name, path, err)
 	}
 	return page, nil
 }

@@ -74,7 +74,7 @@ func LocalNode(cfg *config.Config) (*config.Node, error) {
 	case 1:
 		return here[0], nil
 	case 0:
-		return nil, fmt.Errorf("no node of %s has an address of this machine: select the node with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
+		return nil, fmt.Errorf("no node in %s has an address of this machine: select a node with --node (one of: %s)", cfg.File, strings.Join(cfg.Names(), ", "))
 	}
-	return nil, fmt.Errorf("several nodes of %s have an address of this machine: select the node with --node (%s)", cfg.File, strings.Join(cfg.Names(), ", "))
+	return nil, fmt.Errorf("several nodes in %s have an address of this machine: select a node with --node (one of: %s)", cfg.File, strings.Join(cfg.Names(), ", "))
 }

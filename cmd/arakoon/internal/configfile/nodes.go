@@ -53,7 +53,7 @@ type editor struct {
 
 func (e *editor) set(n Node) error {
 	if n.Name != "" && slices.Contains(slices.Concat(e.Added, e.Moved), n.Name) {
-		return fmt.Errorf("%s is specified more than once", n.Name)
+		return fmt.Errorf("node %s is specified more than once", n.Name)
 	}
 	was := e.cfg.Node(n.Name)
 	like := &e.cfg.Nodes[0]
@@ -135,11 +135,11 @@ func issue(cfg *config.Config, added []string) error {
 	}
 	ca, err := authority.Open(filepath.Dir(cfg.TLS.CA))
 	if err != nil {
-		return fmt.Errorf("new nodes need certificates: %v. Next: run this command on the machine that has the CA key", err)
+		return fmt.Errorf("cannot issue certificates for the new nodes: %v. Next: run this command on the machine that has the CA key", err)
 	}
 	for _, name := range added {
 		if _, err := os.Lstat(ca.KeyPath(name)); err == nil {
-			return fmt.Errorf("%s already exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
+			return fmt.Errorf("key file %s already exists. Next: give the node another name, or remove that file", ca.KeyPath(name))
 		}
 	}
 	for _, name := range added {

@@ -27,7 +27,7 @@ func Single(dir string, node Node) (path string, err error) {
 		return path, nil // other errors are reported when the file is read
 	}
 	if node.Name != "" {
-		return "", fmt.Errorf("neither %s nor %s exists, so node %s is not configured. Next: pass --config FILE, or omit --node to create a new single node", SystemPath, path, node.Name)
+		return "", fmt.Errorf("no configuration file found at %s or %s for node %s. Next: pass --config FILE, or omit --node to create a new single node", SystemPath, path, node.Name)
 	}
 	if err := checkUnused(dir); err != nil {
 		return "", err
@@ -56,14 +56,14 @@ func checkUnused(dir string) error {
 			if e.Name() == filepath.Base(tlssetup.DefaultDir(stateFileName)) && len(entries) <= 2 {
 				next = "if the first start was interrupted, remove that directory. Otherwise " + next
 			}
-			return fmt.Errorf("%s contains %s, but no %s. Next: %s", dir, e.Name(), stateFileName, next)
+			return fmt.Errorf("directory %s is not empty (it contains %s) but has no configuration file %s. Next: %s", dir, e.Name(), stateFileName, next)
 		}
 	}
 	return nil
 }
 
-// freePort returns the lowest client port, starting at DefaultPort, that is free together with its
-// messaging port and admin port.
+// freePort returns the lowest usable client port, starting at DefaultPort. A port is usable if it
+// and the corresponding messaging and admin ports are all free.
 func freePort(host string) int {
 	taken := func(port int) bool {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))

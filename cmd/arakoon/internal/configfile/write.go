@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// DefaultPort is the default client port of a node. The messaging port and the admin port follow
-// the client port at intervals of portStep.
+// DefaultPort is the default client port of a node. The messaging port is the client port plus
+// portStep, and the admin port is another portStep higher.
 const (
 	DefaultPort = 4000
 	portStep    = 10
@@ -25,7 +25,7 @@ const (
 
 // Node specifies the name and address of a node to be written to a configuration file.
 type Node struct {
-	Name string // if empty, the first unused name of arakoon_0, arakoon_1, ...
+	Name string // defaults to the first unused name among arakoon_0, arakoon_1, ...
 	Host string // IP address or host name
 	// Port is the client port. If it is 0, the default port is used, or the next port that no other
 	// node on the same host uses.
@@ -63,10 +63,12 @@ func ParseNode(text string) (n Node, err error) {
 
 // Cluster describes the cluster for which Write generates a configuration file.
 type Cluster struct {
-	ID, Home   string
-	Nodes      []Node
-	Plaintext  bool // disables TLS
-	PlainAdmin bool // with TLS, admin ports also accept plain HTTP and listen only on loopback
+	ID, Home  string
+	Nodes     []Node
+	Plaintext bool // disables TLS
+	// PlainAdmin makes the admin ports accept plain HTTP even if TLS is enabled. They then listen
+	// only on the loopback interface.
+	PlainAdmin bool
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It

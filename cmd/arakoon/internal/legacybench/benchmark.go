@@ -24,8 +24,8 @@ import (
 // OCaml Arakoon.
 type Options struct {
 	Keys       int    // number of keys per client
-	KeyBytes   int    // key size, raised to at least 12
-	ValueBytes int    // value size, raised to at least 10
+	KeyBytes   int    // key size in bytes (minimum 12)
+	ValueBytes int    // value size in bytes (minimum 10)
 	Batch      int    // keys per sequence, multi-get or range request
 	Clients    int    // number of concurrent clients
 	Scenario   string // phase names, separated by commas or spaces
@@ -77,7 +77,7 @@ func (o *Options) applyDefaults() (scenario []phase, err error) {
 	o.KeyBytes = max(o.KeyBytes, 12)
 	o.ValueBytes = max(o.ValueBytes, 10)
 	if min(o.Keys, o.Batch, o.Clients) < 0 || o.Clients > maxClients || o.Batch > command.MaxSteps || max(o.KeyBytes, o.ValueBytes) >= command.MaxValueBytes {
-		return nil, fmt.Errorf("invalid options: numbers must not be negative, the limits are %d clients and %d keys in a sequence, and sizes must be below %d",
+		return nil, fmt.Errorf("invalid options: a value is negative or too large (at most %d clients and %d keys per sequence, key and value sizes below %d bytes)",
 			maxClients, command.MaxSteps, command.MaxValueBytes)
 	}
 	if o.Scenario == "" {

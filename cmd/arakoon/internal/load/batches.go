@@ -20,7 +20,7 @@ type Batches struct {
 	Steps   int // keys per sequence
 	Window  int // sequences in flight per connection
 
-	next atomic.Int64 // the first key that no connection has claimed
+	next atomic.Int64 // index of the next key to be written
 	done atomic.Int64
 }
 
@@ -54,7 +54,7 @@ func (b *Batches) connection(ctx context.Context) error {
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, c.Close)()
-	var waiting []int // the number of keys of each sequence in flight
+	var waiting []int // key count of each request in flight
 	for {
 		request, keys := b.sequence()
 		if keys == 0 && len(waiting) == 0 {
@@ -77,7 +77,8 @@ func (b *Batches) connection(ctx context.Context) error {
 	}
 }
 
-// sequence claims the next keys. It returns the request that writes them, and their number.
+// sequence reserves the next batch of keys. It returns an encoded request that writes them, and the
+// number of keys in the batch.
 func (b *Batches) sequence() ([]byte, int) {
 	first := int(b.next.Add(int64(b.Steps))) - b.Steps
 	last := min(first+b.Steps, b.Keys.Count)

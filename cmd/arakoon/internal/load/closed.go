@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// Closed describes a closed-loop load of raw clients, each with its own connection to the master.
-// A client that loses the master reconnects to the next one. Failed requests are counted, and do
-// not end the load.
+// Closed describes a closed-loop workload, in which each client waits for a response before it
+// sends its next request. Each client has its own connection to the master and reconnects after a
+// failover. Failed requests are counted but do not stop the workload.
 type Closed struct {
 	Router   *Router
 	Cluster  string // the cluster ID
 	Clients  int
 	Source   Source
-	Seed     uint64 // seeds the random numbers that Source receives
+	Seed     uint64 // seed of the random number generators passed to Source
 	Recorder *Recorder
 }
 
@@ -43,9 +43,9 @@ func (w *Closed) Run(ctx context.Context) error {
 	return run.Stop()
 }
 
-// Measure runs the clients for the duration warmUp and then for the duration d, and returns the
-// window of the second period. It replaces w.Recorder. If during is not nil, Measure calls it in
-// another goroutine at the start of the second period, and waits for it to return.
+// Measure runs the clients for a warm-up period, and then returns the measurements of a further
+// period of length d. It replaces w.Recorder. If the function during is not nil, Measure starts it
+// in another goroutine after the warm-up, and waits for it to return.
 func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (Window, error) {
 	w.Recorder = NewRecorder()
 	run := w.Start(ctx)
@@ -69,8 +69,9 @@ func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during fu
 	return window, err
 }
 
-// Wait waits for the duration d while a load runs in another goroutine, which sends its result to
-// ended. It returns an error if the load or ctx ends first. The channel may be nil.
+// Wait sleeps for the duration d while a workload runs in another goroutine. It returns an error if
+// ctx is done first, or if the workload stops early and sends its result on ended. The channel may
+// be nil.
 func Wait(ctx context.Context, d time.Duration, ended <-chan error) error {
 	select {
 	case <-time.After(d):
@@ -82,14 +83,15 @@ func Wait(ctx context.Context, d time.Duration, ended <-chan error) error {
 	}
 }
 
-// rawClient is the requester of a Closed load.
+// rawClient is one client of a Closed workload. It sends encoded requests directly, without the
+// client library.
 type rawClient struct {
 	session
 	source Source
 	rng    *rand.Rand
 
-	frame []byte // the next request
-	shape Shape  // the shape of its response
+	frame []byte // the encoded request to send next
+	shape Shape  // layout of the expected response
 }
 
 func (c *rawClient) prepare(ctx context.Context) error {

@@ -17,7 +17,7 @@ import (
 // Shape is the layout of the result in a successful response.
 type Shape uint8
 
-// The shapes of results.
+// The possible layouts of a result.
 const (
 	Unit    Shape = iota // no result
 	Bytes                // one string
@@ -30,7 +30,9 @@ const (
 	// responseTimeout limits the wait for one response, because the connections of a suspended
 	// node stay open.
 	responseTimeout = 30 * time.Second
-	maxString       = 32 << 20 // in bytes, and a longer string indicates a corrupt response
+	// maxString is the maximum length of a string in a response, in bytes. A longer string
+	// indicates a corrupt response.
+	maxString = 32 << 20
 )
 
 // Conn is a connection to one node that uses the native protocol directly. It has none of the
@@ -44,7 +46,7 @@ type Conn struct {
 // Dial connects to a node and sends the prologue for the given cluster ID. With TLS, it accepts the
 // certificate of any node of the cluster.
 func Dial(ctx context.Context, d certs.Dialer, address, cluster string) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, responseTimeout) // for the handshake
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout) // limits the TLS handshake
 	defer cancel()
 	d.Connect = (&net.Dialer{Timeout: dialTimeout}).DialContext
 	nc, err := d.Dial(ctx, "", address)
@@ -169,8 +171,9 @@ func (c *Conn) str() (string, error) {
 	return string(b), err
 }
 
-// Collapse asks the node to remove all but the last leave segments of its log, and waits until it
-// has done so. It returns the number of steps that the node reported.
+// Collapse asks the node to remove its old log segments, and waits until it has done so. leave is
+// the number of segments to keep. Collapse returns the number of progress steps that the node
+// reported.
 func (c *Conn) Collapse(leave int) (int, error) {
 	if err := c.Send(wire.AppendInt32(wire.AppendCommand(nil, wire.OpCollapseTLogs), int32(leave))); err != nil {
 		return 0, err
@@ -185,7 +188,7 @@ func (c *Conn) Collapse(leave int) (int, error) {
 		}
 		err = c.Receive(Unit)
 		if err == nil {
-			_, err = c.r.Discard(8) // the duration of the step
+			_, err = c.r.Discard(8) // skip the reported duration of the step
 		}
 	}
 	return int(steps), err

@@ -14,20 +14,23 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// ErrWrong is wrapped by the error of a read whose result a correct store cannot have returned.
+// ErrWrong indicates that a read returned a result that a correct store could not have returned.
 var ErrWrong = errors.New("incorrect response")
 
 const (
 	// KeyBytes is the length of a key without its prefix.
 	KeyBytes = 16
-	// MinValueBytes is the size of the version at the start of each value.
+	// MinValueBytes is the minimum size of a value, because each value starts with an 8-byte
+	// version number.
 	MinValueBytes = 8
 )
 
-// Data is a set of keys in one store, together with the versions that a read of each key may
-// return. A value consists of a version and of bytes derived from the key and the version. Only one
-// client writes a key at a time, so its versions increase. A read must return a version between the
-// last one that was acknowledged before the read and the last one that was sent.
+// Data is a set of test keys that tracks the writes to each key, so that reads can be verified.
+// Each value consists of a version number followed by bytes derived from the key and the version.
+// Only one client writes a key at a time, so its versions increase.
+//
+// A read must return a version that is at least the last one acknowledged before the read, and at
+// most the last one sent.
 type Data struct {
 	keys       []key // in ascending order
 	valueBytes int
@@ -35,7 +38,7 @@ type Data struct {
 
 type key struct {
 	name               string
-	sent, acknowledged atomic.Uint64 // versions, starting at 1
+	sent, acknowledged atomic.Uint64 // latest version sent and acknowledged (the first is 1)
 	// doubtful is set once an update of the key has failed. That update may still take effect and
 	// overwrite a later version, so stale reads of the key can no longer be detected.
 	doubtful atomic.Bool
@@ -53,7 +56,8 @@ func NewData(prefix string, keys, valueBytes int) *Data {
 	return d
 }
 
-// appendValue appends the given version of the i-th key's value, which is incompressible.
+// appendValue appends to b the value that key number i has at the given version. The value is
+// incompressible.
 func (d *Data) appendValue(b []byte, i int, version uint64) []byte {
 	end := len(b) + d.valueBytes
 	b = binary.LittleEndian.AppendUint64(b, version)
@@ -64,12 +68,13 @@ func (d *Data) appendValue(b []byte, i int, version uint64) []byte {
 	return b[:end]
 }
 
-// verify checks a value of the i-th key. oldest is the last version that was acknowledged when the
-// read began. scratch should have the capacity for a value and eight more bytes.
+// verify checks a value that was read from key number i. oldest is the last version that was
+// acknowledged when the read began. scratch is a temporary buffer, which should be eight bytes
+// larger than a value.
 func (d *Data) verify(i int, oldest uint64, value, scratch []byte) error {
 	k := &d.keys[i]
 	if len(value) != d.valueBytes {
-		return fmt.Errorf("%w: key %q has a value of %d bytes, but %d were written", ErrWrong, k.name, len(value), d.valueBytes)
+		return fmt.Errorf("%w: key %q has a value of %d bytes, expected %d bytes", ErrWrong, k.name, len(value), d.valueBytes)
 	}
 	version := binary.LittleEndian.Uint64(value)
 	if version > k.sent.Load() || !bytes.Equal(value, d.appendValue(scratch[:0], i, version)) {
@@ -109,8 +114,8 @@ func (d *Data) Start(ctx context.Context, l Load, stores ...Store) *Run {
 	return run
 }
 
-// Fill writes every key once. Even after an error or the end of ctx it waits for the updates in
-// flight, each for at most the timeout.
+// Fill writes every key once. It always waits for the updates in flight, even after an error or
+// cancellation. The timeout applies to each update.
 func (d *Data) Fill(ctx context.Context, s Store, timeout time.Duration) error {
 	return d.inParts(ctx, s, timeout, func(ctx context.Context, w *worker, first, n int) error {
 		for i := range n {
@@ -127,8 +132,8 @@ func (d *Data) Verify(ctx context.Context, s Store, timeout time.Duration) error
 	})
 }
 
-// inParts calls do concurrently for runs of consecutive keys that together cover all keys. Each run
-// is small enough for one request to any store.
+// inParts splits the keys into batches of consecutive keys and calls do concurrently for each
+// batch. A batch is small enough for a single request.
 func (d *Data) inParts(ctx context.Context, s Store, timeout time.Duration, do func(ctx context.Context, w *worker, first, n int) error) error {
 	const (
 		partKeys    = 100

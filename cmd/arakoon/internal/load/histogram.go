@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Bucket is one line of a histogram. It counts the responses with a latency of at most UpToMicros
-// that are not in an earlier bucket.
+// Bucket is one bucket of a latency histogram. It counts the responses whose latency is above the
+// previous bucket's limit and at most UpToMicros.
 type Bucket struct {
 	UpToMicros int64 `json:"up_to_us"`
 	Count      int64 `json:"count"`

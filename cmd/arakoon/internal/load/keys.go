@@ -10,14 +10,14 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// LowHalf and HighHalf are the prefixes of the first and the second half of a Keys.
+// LowHalf and HighHalf are the key prefixes of the first and second half of a key set.
 const (
 	LowHalf  = "a/"
 	HighHalf = "b/"
 )
 
-// stride is the step of Keys.Scattered. It is a prime that exceeds any number of keys, so the walk
-// visits every key once.
+// stride is the distance between consecutive results of Keys.Scattered. It is a prime larger than
+// any key count, so every key is visited exactly once.
 const stride = 2_654_435_761
 
 // Keys is a set of numbered keys whose values all have the same size.
@@ -45,8 +45,8 @@ func (k Keys) AppendName(b []byte, i int) []byte {
 	return strconv.AppendInt(b, int64(i), 10)
 }
 
-// Scattered returns the i-th number of a permutation of all key numbers in which neighbours are far
-// apart.
+// Scattered maps i to a key number such that consecutive values of i yield keys that are far apart.
+// The mapping is a permutation of the key numbers.
 func (k Keys) Scattered(i int) int { return int(uint64(i) * stride % uint64(k.Count)) }
 
 // AppendValue appends a value of pseudo-random bytes that depend only on seed.
@@ -59,8 +59,9 @@ func (k Keys) AppendValue(b []byte, seed uint64) []byte {
 	return b[:have+k.Value]
 }
 
-// A Source appends one encoded request to b. It returns the extended slice and the shape of the
-// response. It is called concurrently, with a different rng for each client.
+// A Source generates requests. It appends one encoded request to b, and returns the extended slice
+// and the layout of the expected response. It is called concurrently, with a different rng for each
+// client.
 type Source func(b []byte, rng *rand.Rand) ([]byte, Shape)
 
 // Updates returns a Source that sets uniformly chosen keys.
@@ -105,7 +106,7 @@ func (k Keys) Ranges(n int) Source {
 	}
 }
 
-// String describes the set.
+// String returns a short description of the key set.
 func (k Keys) String() string {
 	return fmt.Sprintf("%d keys with values of %d bytes", k.Count, k.Value)
 }

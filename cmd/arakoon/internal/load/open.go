@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Open describes an open-loop load, which sends requests at a fixed rate regardless of the
-// responses. Request n is due n/Rate seconds after the start and is sent on connection n modulo
-// Conns. Its latency is measured from the time at which it was due.
+// Open describes an open-loop workload, which sends requests at a fixed rate without waiting for
+// responses. The requests are distributed round-robin over the connections. Latency is measured
+// from the time at which a request was scheduled, not from when it was sent.
 type Open struct {
 	Router   *Router
 	Cluster  string // the cluster ID
@@ -24,8 +24,8 @@ type Open struct {
 }
 
 const (
-	openWindow = 1 << 14 // the most requests in flight on one connection
-	openBurst  = 256     // the most overdue requests in one write
+	openWindow = 1 << 14 // maximum number of requests in flight per connection
+	openBurst  = 256     // maximum number of overdue requests sent in one write
 )
 
 // Run sends requests until ctx ends, and then returns nil. Requests that are lost with a connection
@@ -42,7 +42,8 @@ func (w *Open) Run(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// lane is the share of an Open load that is sent on one connection, or on its replacements.
+// lane sends one connection's share of the requests of an open-loop workload. It keeps its position
+// in the schedule across reconnects.
 type lane struct {
 	w    *Open
 	id   int
@@ -132,7 +133,7 @@ func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-
 			}
 		}
 		if c.Send(requests) != nil {
-			c.Close() // receive reports the error
+			c.Close() // the receiving goroutine then reports the error
 			return
 		}
 	}

@@ -13,34 +13,35 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Plan holds the parameters of "arakoon bench", which creates keys, runs one verified load after
-// another on them, and removes them.
+// Plan holds the parameters of "arakoon bench". The benchmark creates a set of keys, runs each
+// workload on them while verifying the responses, and then removes the keys.
 type Plan struct {
 	Kinds            []Kind
 	Clients, Batch   int
 	Keys, ValueBytes int
 	Separate         bool          // gives each client its own connection
 	Prefix           string        // the prefix of all keys, to which a random part is appended
-	Duration         time.Duration // the length of each load
+	Duration         time.Duration // how long each workload runs
 	Timeout          time.Duration // a load fails if no request succeeds for this long
 	Progress         func(line string)
 }
 
-// Result holds the measurements of one load.
+// Result holds the measurements of one workload.
 type Result struct {
 	Kind Kind
 	Window
 }
 
-// The limits of a Plan.
+// Upper limits on the benchmark parameters.
 const (
 	maxClients = 1000
-	// maxSeparate leaves connections for other users. Each client opens two, and a node accepts 1,024.
+	// maxSeparate is the maximum number of clients when each has its own connections. A client
+	// opens two connections and a node accepts 1,024, so this leaves half for other users.
 	maxSeparate    = 256
 	maxKeys        = 1_000_000
 	maxPrefixBytes = 256
 	maxDataBytes   = 1 << 30
-	maxFlightBytes = 256 << 20 // the total size of the requests and responses in flight
+	maxFlightBytes = 256 << 20 // limit on the total size of requests and responses in flight
 )
 
 // Check validates the Plan. Its errors name the flags of the command.
@@ -67,7 +68,7 @@ func (p *Plan) Check() error {
 	case p.Separate && p.Clients > maxSeparate:
 		return fmt.Errorf("--separate allows at most %d clients, because more would evict other connections", maxSeparate)
 	case len(p.Prefix) > maxPrefixBytes:
-		return fmt.Errorf("--prefix has more than %d bytes", maxPrefixBytes)
+		return fmt.Errorf("--prefix must not be longer than %d bytes", maxPrefixBytes)
 	}
 	return p.checkSizes()
 }
@@ -88,30 +89,31 @@ func (p *Plan) checkSizes() error {
 	}
 	switch {
 	case int64(p.Keys) < needed:
-		return fmt.Errorf("--keys %d: these clients and batches need at least %d keys", p.Keys, needed)
+		return fmt.Errorf("--keys %d is too low: the given --clients and --batch require at least %d keys", p.Keys, needed)
 	case int64(p.Keys)*entry > maxDataBytes:
-		return fmt.Errorf("the keys would take more than %d MiB: lower --keys or --value-bytes", maxDataBytes>>20)
+		return fmt.Errorf("the benchmark data would exceed %d MiB: lower --keys or --value-bytes", maxDataBytes>>20)
 	case batch*entry > command.MaxUpdateBytes:
-		return fmt.Errorf("a batch would have more than %d MiB: lower --batch or --value-bytes", command.MaxUpdateBytes>>20)
+		return fmt.Errorf("a batch would exceed %d MiB: lower --batch or --value-bytes", command.MaxUpdateBytes>>20)
 	case clients*batch*entry > maxFlightBytes:
-		return fmt.Errorf("more than %d MiB would be in flight: lower --clients, --batch or --value-bytes", maxFlightBytes>>20)
+		return fmt.Errorf("the requests in flight would exceed %d MiB: lower --clients, --batch or --value-bytes", maxFlightBytes>>20)
 	}
 	return nil
 }
 
-// Execute runs a Plan that has passed Check. It calls connect for each client of the library that
-// it needs. After an error or the end of ctx it returns the results measured so far. It always
+// Execute runs the benchmark. The Plan must have passed Check. connect is called to create each
+// client. After an error or cancellation, Execute returns the results measured so far. It always
 // tries to remove its keys, and returns their prefix as leftover if that fails.
 func (p *Plan) Execute(ctx context.Context, connect func() (*client.Client, error)) (results []Result, leftover string, err error) {
 	c, err := connect()
 	if err != nil {
 		return nil, "", err
 	}
-	defer func() { _ = c.Close() }() // no request is in flight
+	defer func() { _ = c.Close() }() // a close error does not affect the result
 	prefix := fmt.Sprintf("%s%016x/", p.Prefix, rand.Uint64())
-	// There are no keys yet. This checks that the user may remove keys before any are written.
+	// Delete the still empty prefix to verify, before writing any keys, that the user has
+	// permission to remove them afterwards.
 	if err := p.remove(ctx, c, prefix); err != nil {
-		return nil, "", fmt.Errorf("nothing was written: checking the permission to delete the benchmark keys: %w", err)
+		return nil, "", fmt.Errorf("cannot verify permission to delete the benchmark keys (nothing was written): %w", err)
 	}
 	results, err = p.measureAll(ctx, NewData(prefix, p.Keys, p.ValueBytes), Arakoon{c}, connect)
 	p.Progress("removing the keys")
@@ -140,7 +142,7 @@ func (p *Plan) measureAll(ctx context.Context, d *Data, first Store, connect fun
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = c.Close() }() // no request is in flight
+		defer func() { _ = c.Close() }() // a close error does not affect the result
 		stores = append(stores, Arakoon{c})
 	}
 	p.Progress(fmt.Sprintf("writing %d keys", p.Keys))
@@ -169,7 +171,7 @@ func (p *Plan) measure(ctx context.Context, d *Data, kind Kind, stores []Store) 
 		took := time.Since(began).Seconds()
 		p.Progress(fmt.Sprintf("%s: %.0f of %.0f s, %.0f per second", kind, took, p.Duration.Seconds(), float64(run.Total()-before)/took))
 	}
-	// Continue until the first response, because a result without any would be meaningless.
+	// Wait for at least one successful response, because the result would otherwise be meaningless.
 	for run.Total() == before && run.Wait(ctx, time.Millisecond) {
 	}
 	r := Result{Kind: kind, Window: run.Take()}

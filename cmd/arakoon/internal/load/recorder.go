@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	longestMicros = 300_000_000 // the highest latency that is recorded exactly
+	longestMicros = 300_000_000 // upper limit of the latency histogram, in microseconds
 	digits        = 3           // significant digits of a recorded latency
 	shards        = 16
 )
 
-// Recorder collects the outcomes of the requests of many clients, and returns them one Window at a
-// time. It is safe for concurrent use.
+// Recorder collects the latencies and failures of requests from many clients, and reports them per
+// measurement interval (see Window). It is safe for concurrent use.
 type Recorder struct {
 	shards  [shards]shard
 	base    time.Time
@@ -48,11 +48,13 @@ func NewRecorder() *Recorder {
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longestMicros, digits) }
 
-// Ack records that a request of the numbered client has just succeeded with the given latency.
+// Ack records a successful request and its latency. client is the index of the client that sent it.
 func (r *Recorder) Ack(client int, latency time.Duration) {
 	now := int64(time.Since(r.base))
 	atomicMax(&r.longest, now-r.lastAck.Swap(now))
-	defer r.total.Add(1) // last, so that every request in Total is also in a Window
+	// Increment the total last, so that every request counted by Total has already been recorded in
+	// the histogram.
+	defer r.total.Add(1)
 	s := &r.shards[client%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +62,7 @@ func (r *Recorder) Ack(client int, latency time.Duration) {
 	_ = s.hist.RecordValue(min(max(latency.Microseconds(), 1), longestMicros))
 }
 
-// Fail records that n requests of the numbered client have failed with the error why.
+// Fail records that n requests of the given client have failed. why is the cause.
 func (r *Recorder) Fail(client int, n int64, why error) {
 	s := &r.shards[client%shards]
 	s.mu.Lock()
@@ -100,7 +102,7 @@ func (r *Recorder) Take() Window {
 		r.shards[i].take(&w)
 	}
 	w.Acked = w.Latencies.TotalCount()
-	// An ongoing stall counts in both windows.
+	// A stall that is still in progress counts towards both this measurement window and the next.
 	w.Stall = max(time.Duration(r.longest.Swap(0)), now.Sub(r.base)-time.Duration(r.lastAck.Load()))
 	w.Stall = min(w.Stall, w.Took)
 	return w

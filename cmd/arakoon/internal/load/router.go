@@ -66,7 +66,8 @@ func (r *Router) dial(ctx context.Context, cluster string) (*Conn, string, error
 // retryPause is the time between two attempts to connect to a master.
 const retryPause = 5 * time.Millisecond
 
-// session is one client's connection to the current master. Both engines use it to reconnect.
+// session is one client's connection to the current master. It handles reconnection for both
+// open-loop and closed-loop workloads.
 type session struct {
 	router  *Router
 	cluster string

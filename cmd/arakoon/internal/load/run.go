@@ -10,14 +10,16 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// A requester is one client of a closed loop. Its methods are called from a single goroutine.
+// A requester is one client of a closed-loop workload. Its methods are called from a single
+// goroutine.
 type requester interface {
-	// prepare does the work that must not count as latency of the next request, such as
-	// connecting. An error ends the Run.
+	// prepare does any setup for the next request that must be excluded from its latency, such as
+	// connecting. An error stops the workload.
 	prepare(ctx context.Context) error
 	// request sends one request and waits for the response.
 	request(ctx context.Context) error
-	// tolerates reports whether an error of request is only counted. Other errors end the Run.
+	// tolerates reports whether the workload can continue after a request failed with err.
+	// Tolerated errors are counted as failures.
 	tolerates(err error) bool
 	// close releases the requester's resources.
 	close()

@@ -97,9 +97,9 @@ func TestLostUpdatesAreNoticed(t *testing.T) {
 
 func TestIncorrectResponsesAreDetected(t *testing.T) {
 	for words, spoil := range map[string]func(e []client.Entry) []client.Entry{
-		"never written":     func(e []client.Entry) []client.Entry { e[0].Value[20]++; return e },
-		"value of 20 bytes": func(e []client.Entry) []client.Entry { e[0].Value = e[0].Value[:20]; return e },
-		"is missing|has 4":  func(e []client.Entry) []client.Entry { return e[1:] },
+		"never written":         func(e []client.Entry) []client.Entry { e[0].Value[20]++; return e },
+		"value of 20 bytes":     func(e []client.Entry) []client.Entry { e[0].Value = e[0].Value[:20]; return e },
+		"is missing|returned 4": func(e []client.Entry) []client.Entry { return e[1:] },
 	} {
 		for _, kind := range []Kind{Reads, Ranges} {
 			d, m := filled(t)

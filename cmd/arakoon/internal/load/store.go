@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Store is a client of the database under a verified load. Its reads must be linearizable. It must
-// be safe for concurrent use if several clients of a load share it.
+// Store is a client of the database under test. Its reads must be linearizable, because the
+// workload verifies them. It must be safe for concurrent use if several clients share it.
 type Store interface {
 	Set(ctx context.Context, key string, value []byte) error
 	// SetAll stores the entries in one atomic update. The keys are distinct.
@@ -36,7 +36,7 @@ func (a Arakoon) SetAll(ctx context.Context, entries []client.Entry) error {
 // Get reads a key at the master.
 func (a Arakoon) Get(ctx context.Context, key string) ([]byte, error) { return a.Client.Get(ctx, key) }
 
-// Between reads a range at the master.
+// Between reads the entries from first to last inclusive from the master.
 func (a Arakoon) Between(ctx context.Context, first, last string) ([]client.Entry, error) {
 	return a.RangeEntries(ctx, client.Including(first), client.Including(last), -1)
 }
@@ -71,7 +71,7 @@ func (s *ConnStore) Get(_ context.Context, key string) ([]byte, error) {
 	return reply.Bytes, err
 }
 
-// Between reads a range.
+// Between reads the entries from first to last inclusive.
 func (s *ConnStore) Between(_ context.Context, first, last string) ([]client.Entry, error) {
 	query := command.RangeEntries{First: command.Including(first), Last: command.Including(last), Max: -1}
 	reply, err := s.query(query, wire.OpRangeEntries)

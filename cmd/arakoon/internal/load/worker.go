@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Kind is the type of the requests of a verified load. Keys are chosen uniformly.
+// Kind selects the requests that a workload sends. Keys are chosen uniformly at random.
 type Kind string
 
 // The kinds of load.
@@ -24,8 +24,8 @@ const (
 
 const mixedEvery = 10
 
-// Load describes a verified load. The Data must have at least Batch keys for Ranges, Clients keys
-// for a kind that writes, and Clients*Batch keys for Sequences.
+// Load describes a workload whose responses are verified. Its Data must contain enough keys: Batch
+// for range reads, Clients for single updates, and Clients*Batch for sequences.
 type Load struct {
 	Kind    Kind
 	Clients int
@@ -33,12 +33,14 @@ type Load struct {
 	Timeout time.Duration // the load fails if no request succeeds for this long
 }
 
-// worker is the requester of a verified load.
+// worker is one client of a workload. It verifies every response.
 type worker struct {
 	Load
-	data   *Data
-	store  Store
-	number int // the worker writes the keys number, number+Clients, and so on
+	data  *Data
+	store Store
+	// number is the index of this worker. The worker writes only the keys whose index modulo
+	// Clients equals number.
+	number int
 
 	// These buffers are reused for each request.
 	indexes []int
@@ -130,7 +132,7 @@ func (w *worker) between(ctx context.Context, first, n int) error {
 	}
 	entries, err := w.store.Between(ctx, keys[0].name, keys[n-1].name)
 	if err == nil && len(entries) != n {
-		return fmt.Errorf("%w: the range from %q has %d keys, but %d were written", ErrWrong, keys[0].name, len(entries), n)
+		return fmt.Errorf("%w: the range starting at key %q returned %d keys, expected %d", ErrWrong, keys[0].name, len(entries), n)
 	}
 	for i := 0; i < n && err == nil; i++ {
 		if entries[i].Key != keys[i].name {

@@ -97,7 +97,7 @@ func (c *Cluster) load(path string) error {
 	}
 	for _, n := range cfg.Nodes {
 		if n.AdminPort == 0 {
-			return fmt.Errorf("%s: node %s has no admin_port, so this directory was not created by arakoon dev", path, n.Name)
+			return fmt.Errorf("%s was not created by arakoon dev: node %s has no admin_port", path, n.Name)
 		}
 		if err := os.MkdirAll(n.Home, 0o755); err != nil {
 			return err

@@ -11,9 +11,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// EnableEtcd enables the revisions feature and returns instructions for connecting with etcdctl. If
-// no node has an etcd port, it does nothing and returns "". It retries until ctx is done, because
-// the nodes must first agree on a protocol version.
+// EnableEtcd enables the cluster's etcd key space (the "revisions" feature) and returns
+// instructions for connecting with etcdctl. If no node has an etcd port, it does nothing and
+// returns "". It retries until ctx is done, because the nodes must first agree on a protocol
+// version.
 func (c *Cluster) EnableEtcd(ctx context.Context) (usage string, err error) {
 	var endpoints []string
 	for _, n := range c.Config().Nodes {

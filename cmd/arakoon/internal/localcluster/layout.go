@@ -78,7 +78,7 @@ func create(opts Options, path string) error {
 // writeConfig chooses ports and writes the configuration file of a new cluster.
 func writeConfig(opts Options, path string) error {
 	if strings.ContainsAny(opts.Dir, " \t") {
-		return fmt.Errorf("%q: a path in an INI file cannot contain spaces: choose another directory", opts.Dir)
+		return fmt.Errorf("invalid directory %q: a path in an INI file cannot contain spaces. Next: choose another directory", opts.Dir)
 	}
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
 		return err

@@ -64,7 +64,7 @@ func (c *Cluster) Start(name string) error {
 		return fmt.Errorf("node %s is already running", name)
 	}
 	if c.Config().Node(name) == nil {
-		return fmt.Errorf("no node %s in %s", name, c.Config().File)
+		return fmt.Errorf("no node %s in configuration file %s", name, c.Config().File)
 	}
 	out, err := os.OpenFile(c.OutputPath(name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {

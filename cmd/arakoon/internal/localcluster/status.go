@@ -27,7 +27,7 @@ func (c *Cluster) Brief(ctx context.Context, name string) (admin.StatusPage, err
 func (c *Cluster) fetchStatus(ctx context.Context, name string, brief bool) (admin.StatusPage, error) {
 	n := c.Config().Node(name)
 	if n == nil {
-		return admin.StatusPage{}, fmt.Errorf("no node %s in %s", name, c.Config().File)
+		return admin.StatusPage{}, fmt.Errorf("no node %s in configuration file %s", name, c.Config().File)
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -53,8 +53,8 @@ func (c *Cluster) WaitMaster(ctx context.Context) (string, error) {
 	}
 }
 
-// WaitEqual waits until all nodes report the same content digest and apply chain at the same
-// instance, and returns one of their status pages.
+// WaitEqual waits until all nodes have applied the same instance and report identical state hashes.
+// It returns the status page of one of them.
 func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 	var why error
 	for {
@@ -84,11 +84,11 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 func compareStates(pages []admin.StatusPage) error {
 	first := pages[0]
 	for _, p := range pages[1:] {
-		// A node omits the content digest while it holds many changes in memory. In that case the
-		// comparison relies on the apply chain.
+		// A node omits its content digest while it holds many changes in memory. In that case the
+		// comparison relies on Chain, the running hash of all applied entries.
 		content := p.ContentDigest != first.ContentDigest && p.ContentDigest != "" && first.ContentDigest != ""
 		if p.Instance != first.Instance || content || p.KeyCount != first.KeyCount || p.Chain != first.Chain {
-			return fmt.Errorf("%s at instance %d: %s, %d keys; %s at instance %d: %s, %d keys",
+			return fmt.Errorf("node states differ: %s (instance %d, digest %s, %d keys) and %s (instance %d, digest %s, %d keys)",
 				first.Name, first.Instance, first.ContentDigest, first.KeyCount, p.Name, p.Instance, p.ContentDigest, p.KeyCount)
 		}
 	}

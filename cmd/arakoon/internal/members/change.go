@@ -26,10 +26,10 @@ const retryInterval = 50 * time.Millisecond
 type Changer struct {
 	File          *config.Config
 	MasterTimeout time.Duration     // how long to wait for a master
-	Progress      func(line string) // receives a description of each wait
+	Progress      func(line string) // called with a message whenever the change has to wait
 
-	// known lists the nodes found by the latest survey. It is used instead of File because all
-	// nodes in File may be removed from the cluster.
+	// known is the configuration of the members that were most recently discovered. It is used
+	// instead of File, because every node in File may be removed from the cluster.
 	known  *config.Config
 	master *config.Node       // nil if the master is unknown
 	last   *client.Membership // most recently received membership
@@ -44,7 +44,8 @@ func (c *Changer) Prepare(ctx context.Context, newcomers []*config.Node) error {
 	}
 	for _, n := range newcomers {
 		if m := c.last.Find(n.Name); m != nil && m.Voter {
-			continue // the master reports that the node is already a voter
+			// The node is already a voter, so it needs no check.
+			continue
 		}
 		if err := c.checkNewcomer(ctx, n); err != nil {
 			return err
@@ -88,7 +89,8 @@ func (c *Changer) findMaster(ctx context.Context) error {
 	defer cancel()
 	err := c.survey(ctx)
 	for (errors.Is(err, client.ErrNoMaster) || errors.Is(err, client.ErrUnavailable)) && pause(ctx) == nil {
-		// If the deadline interrupts a survey, keep the previous error, which is more informative.
+		// If the deadline interrupts an attempt, keep the previous error, which is more
+		// informative.
 		if next := c.survey(ctx); next == nil || !expired(ctx) {
 			err = next
 		}
@@ -138,10 +140,10 @@ func noMaster(m *client.Membership) error {
 		}
 	}
 	if left := m.Voters - len(without); left < m.Needed {
-		return fmt.Errorf("%w: %d of %d vote (%s), but a membership change requires %d: restore the missing voters",
+		return fmt.Errorf("%w: only %d of %d voters are available (%s), but a membership change requires %d. Restore the missing voters",
 			client.ErrNoMaster, left, m.Voters, strings.Join(without, ", "), m.Needed)
 	}
-	return fmt.Errorf("%w, and a membership change requires one", client.ErrNoMaster)
+	return fmt.Errorf("cannot change the membership: %w", client.ErrNoMaster)
 }
 
 // Do sends a membership request to the current master, and repeats it until it completes or is
@@ -170,9 +172,9 @@ func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 	}
 }
 
-// checkIsMember rejects a request that refers to a node that is not a member. The master reports a
-// repeated removal of an unknown node as successful. Without this check, a mistyped name could lead
-// the operator to shut down a node that is still a voter.
+// checkIsMember returns an error if the request names a node that is not a member. The master
+// cannot detect this, because it treats a retried removal of an unknown node as successful. Without
+// this check, a mistyped name could lead the operator to shut down a node that is still a voter.
 func checkIsMember(o *core.MemberRequest, ms *client.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Op == core.MemberOpReplace && ms.Find(o.Old) == nil:
@@ -200,8 +202,9 @@ type rejection string
 
 func (r rejection) Error() string { return string(r) }
 
-// try sends the request once. The request is complete when the master has reported success and the
-// change is also visible in its membership, which lags slightly.
+// try sends the membership request once and reports whether it is complete. Completion requires
+// both a successful response and that the master's membership shows the change, which can take
+// slightly longer.
 func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	if err := c.findMaster(ctx); err != nil {
 		return false, err
@@ -248,9 +251,9 @@ func (c *Changer) onPostError(a *attempt, err error) (done bool, _ error) {
 	return false, nil
 }
 
-// watch tracks an accepted request through the client port when the master's admin port is
-// unreachable. This is common after a master has replaced itself, because by default the new
-// master's admin port only accepts local connections.
+// watch follows the progress of an accepted membership request through the client port, for use
+// when the master's admin port is unreachable. This is common after the old master has been
+// replaced, because admin ports only accept local connections by default.
 func (c *Changer) watch(a *attempt, closed error) (done bool, err error) {
 	o := &a.request
 	m := c.last.Find(a.request.Node.Name)

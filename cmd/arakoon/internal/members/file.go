@@ -33,8 +33,8 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 		}
 		sections = append(sections, s.String())
 	}
-	// Keep the sections that do not describe nodes, and those of learners, which do not have to be
-	// members.
+	// Keep all sections that do not describe a node. Also keep the sections of learners, because a
+	// learner does not have to be a member.
 	for _, s := range old.Sections {
 		if n := cfg.Node(s.Name); s.Name != "global" && old.Section(s.Name) == s && ms.Find(s.Name) == nil && (n == nil || n.Learner) {
 			sections = append(sections, copyOf(old, s.Name).String())

@@ -33,10 +33,10 @@ func checkJoinable(a response, cluster string) error {
 	case errors.Is(a.err, ErrOldVersion):
 		return fmt.Errorf("%s: %w", n.Name, a.err)
 	case a.err != nil:
-		return fmt.Errorf("%s does not respond at %s (%s). Next: on its machine, set cluster_incarnation = %s in the configuration file and run: arakoon server --node %[1]s",
+		return fmt.Errorf("%s does not respond at %s (%s). Next: on the new node's machine, set cluster_incarnation = %s in the configuration file and run: arakoon server --node %[1]s",
 			n.Name, addressText(n), a.err.Error(), cluster)
 	case m.Cluster == "" && m.File.Cluster == "":
-		return fmt.Errorf("%s has not joined a cluster, and its configuration allows it to bootstrap a second one. Next: set cluster_incarnation = %s in its [global] section, "+
+		return fmt.Errorf("node %s has no cluster_incarnation and could bootstrap a second cluster. Next: set cluster_incarnation = %s in its [global] section, "+
 			"and start it again", n.Name, cluster)
 	case cmp.Or(m.Cluster, m.File.Cluster) != cluster:
 		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories aside, "+

@@ -98,7 +98,8 @@ func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 	return lines
 }
 
-// onlyIn formats one line for each voter in a whose datacentre has no voter in b.
+// onlyIn returns a line of text for each voter in membership a whose datacentre has no voter in
+// membership b.
 func onlyIn(a, b *client.Membership, format string) (lines []string) {
 	for _, m := range a.Members {
 		if m.Voter && !slices.ContainsFunc(b.Members, func(o client.Member) bool { return o.Voter && o.Datacentre == m.Datacentre }) {

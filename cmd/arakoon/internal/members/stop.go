@@ -17,7 +17,7 @@ const safeToStopInterval = 200 * time.Millisecond
 
 // errNodeRequired marks a failure that waiting cannot resolve. Its text is the next step for the
 // operator.
-var errNodeRequired = errors.New("restart it when clients can tolerate the downtime")
+var errNodeRequired = errors.New("restart the node when clients can tolerate the downtime")
 
 // WaitSafeToStop waits until the named node can be stopped without making the cluster unavailable.
 // It returns an error with the reason if ctx is done first, or if the cluster always requires the
@@ -32,7 +32,7 @@ func WaitSafeToStop(ctx context.Context, c *client.Client, name, onlyMaster stri
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%v. Next: arakoon status, and try again when all nodes are healthy", why)
+			return fmt.Errorf("%v. Next: run arakoon status, and try again when all nodes are healthy", why)
 		case <-time.After(safeToStopInterval):
 		}
 		// If ctx interrupts a check, keep the previous error, which is more informative.
@@ -55,7 +55,7 @@ type stopCheck struct {
 func (q *stopCheck) check(ctx context.Context) error {
 	ms, err := q.queryMaster(ctx)
 	if err != nil {
-		return fmt.Errorf("no master responds (%v)", cause(err))
+		return fmt.Errorf("cannot reach the master: %v", cause(err))
 	}
 	if ms.Changing {
 		return errors.New("a membership change is in progress")
@@ -81,7 +81,7 @@ func (q *stopCheck) queryMaster(ctx context.Context) (*client.Membership, error)
 		return nil, err
 	}
 	if !ms.Serving {
-		return nil, fmt.Errorf("%s is not serving yet", ms.Source)
+		return nil, fmt.Errorf("master %s is not serving yet", ms.Source)
 	}
 	applied, err := q.client.GetTxID(ctx, ms.Source)
 	q.applied = cmp.Or(q.applied, applied)
@@ -103,7 +103,7 @@ func (q *stopCheck) checkVoter(ctx context.Context, name string, others []client
 		return fmt.Errorf("%s does not respond (%v)", name, cause(err))
 	}
 	if applied < q.applied {
-		return fmt.Errorf("%s is %d instances behind", name, q.applied-applied)
+		return fmt.Errorf("node %s is %d instances behind the master", name, q.applied-applied)
 	}
 	return nil
 }

@@ -18,15 +18,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// A survey waits at most surveyTimeout for unresponsive nodes, and at most graceAfterMaster once
-// the master has responded.
+// Time limits for querying the membership from all nodes. The overall limit is surveyTimeout. Once
+// the master has responded, the remaining nodes get at most graceAfterMaster.
 const (
 	surveyTimeout    = 2 * time.Second
 	graceAfterMaster = 200 * time.Millisecond
 )
 
 // ErrOldVersion is returned for a node whose version does not support membership queries.
-var ErrOldVersion = errors.New(`it runs an older version that does not support membership changes. Next: replace its binary, see "Rolling upgrades" in docs/operations/maintenance.md`)
+var ErrOldVersion = errors.New(`the node runs an older version that does not support membership changes. Next: upgrade the node (see "Rolling upgrades" in docs/operations/maintenance.md)`)
 
 // Survey holds the memberships reported by the configured nodes and by any further members
 // discovered through them.
@@ -61,7 +61,7 @@ func queryNode(ctx context.Context, file *config.Config, n *config.Node) respons
 	defer cancel()
 	m, err := c.Members(ctx, n.Name)
 	if err == nil && m.Source != n.Name {
-		err = fmt.Errorf("node %s responded at its address", m.Source)
+		err = fmt.Errorf("expected node %s at this address, but node %s responded", n.Name, m.Source)
 		m = nil
 	}
 	return response{n, m, cause(err)}
@@ -98,8 +98,8 @@ func nodeOf(m *client.Member) *config.Node {
 		AdminIP: m.AdminIP, Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
 }
 
-// maxQueries limits the number of queries in a survey, because each response may list further
-// nodes.
+// maxQueries limits how many nodes RunSurvey queries. The limit is needed because each response may
+// list further nodes.
 const maxQueries = 256
 
 // RunSurvey concurrently queries the membership from all configured nodes, and from every
@@ -135,8 +135,8 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	return s
 }
 
-// record stores a response. A successful response from the configured address takes precedence over
-// one from the member's advertised address, because the configured address may be a tunnel.
+// record stores a node's response. If the node responded at both its configured and its advertised
+// address, the configured address wins, because it may be a tunnel.
 func (s *Survey) record(a response) {
 	was, known := s.responses[a.node.Name]
 	if !known || a.err == nil && (was.err != nil || a.node == s.file.Node(a.node.Name)) {
@@ -161,7 +161,7 @@ func (s *Survey) Best() (*client.Membership, error) {
 		switch m := s.responses[name].membership; {
 		case !s.isOurCluster(m):
 		case best != nil && best.Cluster != m.Cluster:
-			return nil, fmt.Errorf("the nodes belong to two clusters: %s has cluster_incarnation %s, and %s has %s. Next: arakoon status, then "+
+			return nil, fmt.Errorf("the nodes belong to two clusters: %s has cluster_incarnation %s, and %s has %s. Next: run arakoon status, then "+
 				"set cluster_incarnation in the configuration file to the cluster that holds your data", best.Source, best.Cluster, m.Source, m.Cluster)
 		case best == nil || best.Before(m) || !m.Before(best) && sourceRank(m) > sourceRank(best):
 			best = m
@@ -193,7 +193,7 @@ func (s *Survey) noMembershipError() error {
 		case errors.Is(a.err, ErrOldVersion):
 			return fmt.Errorf("%s: %w", name, a.err)
 		case errors.As(a.err, new(*certs.Error)):
-			return fmt.Errorf("%w to %s: %w", client.ErrTLS, name, a.err)
+			return fmt.Errorf("%w to node %s: %w", client.ErrTLS, name, a.err)
 		case a.err != nil:
 			why = append(why, name+": "+a.err.Error())
 		case a.membership.Cluster == "":
@@ -202,12 +202,12 @@ func (s *Survey) noMembershipError() error {
 			why = append(why, name+": it has cluster_incarnation "+a.membership.Cluster)
 		}
 	}
-	return fmt.Errorf("%w with the members (%s)", client.ErrUnavailable, strings.Join(why, "; "))
+	return fmt.Errorf("cannot fetch the cluster membership: %w (%s)", client.ErrUnavailable, strings.Join(why, "; "))
 }
 
-// Config returns the configuration updated with the current members and their addresses. A
-// configured voter that is not a member and did not respond is omitted, unless it is listed in
-// named.
+// Config returns the configuration updated with the current members and their addresses. It omits
+// configured voters that are not members and did not respond, except for the nodes whose names are
+// passed as arguments.
 func (s *Survey) Config(named ...string) *config.Config {
 	best, err := s.Best()
 	if err != nil {

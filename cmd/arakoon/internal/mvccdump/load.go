@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// A part is sent as soon as it holds partItems leases and keys, or their dump lines total partBytes
-// bytes.
+// These constants limit the size of a part, which is a chunk of the dump that is restored in one
+// update. partItems counts keys and leases, and partBytes counts bytes of dump text.
 const (
 	partItems = 1000
 	partBytes = 1 << 20
@@ -27,10 +27,10 @@ const revisionGap = 1_000_000_000
 type Loader struct {
 	// Send submits an encoded mvcc.Part to the cluster. It may submit the same part more than once.
 	Send func(ctx context.Context, part []byte) error
-	// Now is the current time. The restored store starts at a revision of at least Now in
-	// microseconds since the Unix epoch. No cluster creates a revision every microsecond, so this
-	// exceeds every revision of the lost cluster, regardless of the age of the dump and of how
-	// often it has been restored.
+	// Now is the current time. The restored store starts at a revision of at least Now, expressed
+	// in microseconds since the Unix epoch. Because no cluster creates a revision every
+	// microsecond, this is higher than any revision of the original cluster. That holds even if the
+	// dump is old or has been restored before.
 	Now time.Time
 
 	Keys, Leases int // number of keys and leases read so far
@@ -83,7 +83,7 @@ func (l *Loader) begin(ctx context.Context, line string) error {
 	return l.send(ctx)
 }
 
-// Finish sends the last part, which makes the MVCC store available to etcd clients again. It does
+// Finish completes the restore, which makes the MVCC store available to etcd clients again. It does
 // nothing if no line was read.
 func (l *Loader) Finish(ctx context.Context) error {
 	if l.part.Number == 0 {
@@ -106,7 +106,7 @@ func (l *Loader) send(ctx context.Context) error {
 	return nil
 }
 
-var errMalformed = errors.New("malformed etcd line: expected a lease, a key, or the revision as the first line")
+var errMalformed = errors.New("malformed line in the etcd section of the dump: expected a lease, a key or an initial revision")
 
 func (l *Loader) parse(line string) error {
 	var lease mvcc.Lease

@@ -26,7 +26,7 @@ type Spool struct {
 	dropped int           // number of lines dropped since the last warning
 	torn    bool          // a failed write left a partial line in the output
 	closed  bool          // set by CloseSpools
-	wake    chan struct{} // signals a change of waiting or closed
+	wake    chan struct{} // wakes the writer goroutine when text is buffered or the spool is closed
 	ended   chan struct{} // closed when the writer goroutine exits
 }
 

@@ -10,7 +10,7 @@ import (
 
 // Offsets of the B+tree fields in the header of a Tokyo Cabinet file.
 const (
-	atComparator = 128 // the value 0 selects bytewise key order
+	atComparator = 128 // offset of the comparator type, where 0 means bytewise key order
 	atFirstLeaf  = 152
 	atLastLeaf   = 160
 	atKeyCount   = 184

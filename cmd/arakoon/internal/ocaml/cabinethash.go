@@ -14,11 +14,13 @@ const cabinetMagic = "ToKyO CaBiNeT\n"
 
 // Field offsets and flag values in the header of a Tokyo Cabinet file.
 const (
-	atKind      = 32
-	atFlags     = 33
-	atAlignment = 34 // number of bits by which a link is shifted left to get a file offset
+	atKind  = 32
+	atFlags = 33
+	// atAlignment is the offset of the alignment field. A link is shifted left by that many bits to
+	// get a file offset.
+	atAlignment = 34
 	atOptions   = 36
-	atBuckets   = 40 // number of hash buckets, which are stored after the header
+	atBuckets   = 40 // offset of the number of hash buckets
 	atFileSize  = 56
 	headerBytes = 256
 

@@ -8,8 +8,10 @@ import (
 
 // Position identifies a location in a file.
 type Position struct {
-	File   string
-	Offset int64 // byte offset in the file, or of the enclosing block in an archive
+	File string
+	// Offset is the byte offset in the file. In a compressed file, it is the offset of the
+	// enclosing block.
+	Offset int64
 	// Unpacked is the byte offset within the decompressed block. It is only valid if InBlock is
 	// set.
 	Unpacked int64

@@ -76,7 +76,7 @@ func listLogFiles(dirs []string) (files []logFile, err error) {
 				continue
 			}
 			if other := paths[name.Name()]; other != "" && !sameFile(other, path) {
-				return nil, fmt.Errorf("%s and %s have the same name: pass the directories of only one node", other, path)
+				return nil, fmt.Errorf("log files %s and %s have the same name: pass the directories of only one node", other, path)
 			}
 			number, _ := strconv.ParseUint(match[1], 10, 64) // cannot fail, because 18 digits fit in a uint64
 			paths[name.Name()] = path
@@ -130,9 +130,9 @@ type Replayed struct {
 	Files   int
 	Entries int64 // entries read, including duplicates and entries before the requested range
 	Highest int64 // highest instance read, or -1 if there were no entries
-	// Last is the highest instance up to which the log is complete. It is also valid after a
-	// CorruptionError. If no requested instance was found, it is one less than the first requested
-	// instance.
+	// Last is the highest instance up to which the log has no gaps. It is set even if Replay
+	// returns a CorruptionError. If the log contains none of the requested instances, Last is the
+	// instance just before the requested range.
 	Last int64
 	// Chosen is true if the log continues after Last, which proves that Last was chosen. The final
 	// entry of a log may have been accepted without being chosen.
@@ -145,7 +145,7 @@ type Replayed struct {
 }
 
 // ErrStartsTooLate is returned if the log starts after the first requested instance.
-var ErrStartsTooLate = errors.New("the log begins too late")
+var ErrStartsTooLate = errors.New("the start of the log is missing")
 
 // Replay calls apply for each instance from first to last inclusive, and stops at the first error.
 // last may be End. If an instance has several entries, the newest is used.
@@ -180,8 +180,10 @@ type replay struct {
 	apply       func(*Entry) error
 	// held is the most recently read entry. It is only applied once it is certain that no later
 	// entry has the same instance.
-	held     *Entry
-	replaces bool // held is in the requested range and has overwritten a different value
+	held *Entry
+	// replaces is true if the held entry is in the requested range and has overwritten a different
+	// value for its instance.
+	replaces bool
 }
 
 func (r *replay) readFiles(ctx context.Context, files []logFile) error {
@@ -237,7 +239,7 @@ func (r *replay) hold(e *Entry) error {
 func (r *replay) checkNumber(e *Entry) error {
 	switch held := r.held; {
 	case held == nil && e.Instance > r.first:
-		return fmt.Errorf("%v: %w: its first instance is %d, but %d is needed", e.Position, ErrStartsTooLate, e.Instance, r.first)
+		return fmt.Errorf("%v: %w: the log begins at instance %d, but instance %d is required", e.Position, ErrStartsTooLate, e.Instance, r.first)
 	case held == nil:
 	case e.Instance < held.Instance:
 		return e.corrupt("instance %d follows %d", e.Instance, held.Instance)

@@ -87,11 +87,11 @@ func TestValue_EveryTag(t *testing.T) {
 
 func TestValue_RefusesWhatIsMalformed(t *testing.T) {
 	for want, body := range map[string][]byte{
-		"18 is not a valid update tag":             old.Fields(18),
-		"120 is not a valid kind of value":         old.Fields(0xff, byte('x')),
-		"2 is not a valid boolean":                 old.Fields(16, "k", byte(2)),
-		"2 is not a valid kind of range assertion": old.Fields(17, "p", 2, 0),
-		"its fields do not match its length":       old.Fields(old.Marked(old.Fields(6), "m"), byte(0)),
+		"18 is not a valid update tag":                  old.Fields(18),
+		"120 is not a valid kind of value":              old.Fields(0xff, byte('x')),
+		"2 is not a valid boolean":                      old.Fields(16, "k", byte(2)),
+		"2 is not a valid kind of range assertion":      old.Fields(17, "p", 2, 0),
+		"the field sizes do not match the entry length": old.Fields(old.Marked(old.Fields(6), "m"), byte(0)),
 	} {
 		_, _, err := decodeValue(body)
 		require.EqualError(t, err, want)
@@ -215,10 +215,10 @@ func TestLog_ReportsCorruptionAndLastValidInstance(t *testing.T) {
 		"001.tlog, offset 39: instance 1 follows 2":                                {files{"000.tlog": {a, b}, "001.tlog": {c, b}}, 2},
 		"002.tlog, offset 0: instance 1 follows 3":                                 {files{"000.tlog": {a, b}, "001.tlog": {c, d}, "002.tlog": {b}}, 3},
 		"the log ends with instance 1, but contains the higher instance 3":         {files{"000.tlog": {a, b, c, d}, "001.tlog": {b}}, 1},
-		"instance 3 follows 1":                                                           {files{"000.tlog": {a, b, set(1, "c"), d}}, 0},
-		"a marker repeats instance 0, but has number 1":                                  {files{"000.tlog": {a, old.Entry(1, old.Marked(a[16:], "m"))}}, 0},
-		"001.tlog, offset 0: the log begins too late: its first instance is 2, but 0 is": {files{"001.tlog": {c}}, -1},
-		"000.tlog have the same name: pass the directories of only one node":             {files{"000.tlog": {a}, "tlx/000.tlog": {a}}, 0},
+		"instance 3 follows 1":                          {files{"000.tlog": {a, b, set(1, "c"), d}}, 0},
+		"a marker repeats instance 0, but has number 1": {files{"000.tlog": {a, old.Entry(1, old.Marked(a[16:], "m"))}}, 0},
+		"001.tlog, offset 0: the start of the log is missing: the log begins at instance 2, but instance 0 is": {files{"001.tlog": {c}}, -1},
+		"000.tlog have the same name: pass the directories of only one node":                                   {files{"000.tlog": {a}, "tlx/000.tlog": {a}}, 0},
 	} {
 		_, r, err := test.files.replayed(t, 0, End)
 		require.ErrorContains(t, err, want)

@@ -9,13 +9,13 @@ import (
 // Store holds the metadata of an OCaml Arakoon store.
 type Store struct {
 	Next int64 // first instance that is not fully applied, or 0 for a new store
-	// Done is the number of updates of instance Next that have already been applied. It is always 0
-	// for a dump, which does not record it.
+	// Done is the number of updates that have already been applied from the partially applied
+	// instance Next. It is always 0 for a dump, which does not record it.
 	Done      int
 	IsDump    bool
 	ClusterID string // empty if unknown
-	// Nursery is true if the store contains a routing table, an interval or other administrative
-	// keys. These keys are not passed to the visitor.
+	// Nursery is true if the store contains administrative keys of a nursery (a sharded group of
+	// OCaml clusters), such as a routing table or a key interval. ReadStore skips these keys.
 	Nursery  bool
 	LeftOpen bool // the file was not closed, because its node was killed or is still running
 }

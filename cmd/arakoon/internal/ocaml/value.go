@@ -15,23 +15,25 @@ type Tag uint32
 
 // The update tags. The comments list the fields that follow each tag in the encoding.
 const (
-	TagSet             Tag = 1  // key, value
-	TagDelete          Tag = 2  // key
-	TagTestAndSet      Tag = 3  // key, optional expected value, optional new value
-	TagMasterSet       Tag = 4  // master name, int64
-	TagSequence        Tag = 5  // int32 count, updates
-	TagNop             Tag = 6  // no fields
-	TagUserFunction    Tag = 7  // function name, optional argument
-	TagAssert          Tag = 8  // key, optional expected value
-	TagAdminSet        Tag = 9  // key, optional value
-	TagSetInterval     Tag = 10 // four optional strings
-	TagSetRouting      Tag = 11 // a tree, encoded as true and a name, or as false, a separator and two subtrees
-	TagSetRoutingDelta Tag = 12 // name, separator, name
+	TagSet          Tag = 1  // fields: key, value
+	TagDelete       Tag = 2  // field: key
+	TagTestAndSet   Tag = 3  // fields: key, optional expected value, optional new value
+	TagMasterSet    Tag = 4  // fields: master name, int64
+	TagSequence     Tag = 5  // fields: int32 count, updates
+	TagNop          Tag = 6  // no fields
+	TagUserFunction Tag = 7  // fields: function name, optional argument
+	TagAssert       Tag = 8  // fields: key, optional expected value
+	TagAdminSet     Tag = 9  // fields: key, optional value
+	TagSetInterval  Tag = 10 // fields: four optional strings
+	// TagSetRouting is followed by a routing tree. A leaf is encoded as true and a name. An inner
+	// node is encoded as false, a separator and two subtrees.
+	TagSetRouting      Tag = 11
+	TagSetRoutingDelta Tag = 12 // fields: name, separator, name
 	TagSyncedSequence  Tag = 13 // same fields as TagSequence
-	TagDeletePrefix    Tag = 14 // prefix
-	TagAssertExists    Tag = 15 // key
-	TagReplace         Tag = 16 // key, optional new value
-	TagAssertRange     Tag = 17 // prefix, int32 1, int32 count, keys in reverse order
+	TagDeletePrefix    Tag = 14 // field: key prefix
+	TagAssertExists    Tag = 15 // field: key
+	TagReplace         Tag = 16 // fields: key, optional new value
+	TagAssertRange     Tag = 17 // fields: prefix, the int32 1, int32 count, keys in reverse order
 )
 
 // Step is a single operation of an update. A sequence is represented as one Step for the sequence
@@ -106,7 +108,7 @@ func decodeValue(body []byte) (v Value, marked bool, err error) {
 	case d.unknown != "":
 		return Value{}, false, errors.New(d.unknown)
 	case !d.Done():
-		return Value{}, false, errors.New("its fields do not match its length")
+		return Value{}, false, errors.New("the field sizes do not match the entry length")
 	}
 	return v, marked, nil
 }
@@ -160,7 +162,7 @@ func (d *decoder) option() command.Option {
 func (d *decoder) valueHeader() int {
 	switch kind := d.U8(); kind {
 	case 'c': // client updates
-		d.flag() // whether the log was synced
+		d.flag() // skip the flag that records whether the log was synced
 		return d.count()
 	case 'm': // master name and lease start time
 		d.bytes()

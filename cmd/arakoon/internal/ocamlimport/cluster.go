@@ -32,9 +32,9 @@ func (c *Cluster) CheckEmpty(ctx context.Context) error {
 	}
 	// The error from Exists is ignored, because the result only selects the error message.
 	if unfinished, _ := c.Client.Exists(ctx, UnfinishedKey); unfinished {
-		return fmt.Errorf("the cluster holds %d keys, and an import into it has not finished: remove all keys (arakoon delete-prefix ''), and import again", keys)
+		return fmt.Errorf("the cluster holds %d keys from an import that has not finished. Next: remove all keys with arakoon delete-prefix '' --yes and run the import again", keys)
 	}
-	return fmt.Errorf("the cluster holds %d keys, but an import requires an empty cluster. If this is the old cluster, stop it first", keys)
+	return fmt.Errorf("the cluster holds %d keys, but an import requires an empty cluster. Next: check that --into refers to the new cluster and that the old cluster is stopped", keys)
 }
 
 // Import writes content to the cluster, which must be empty, and verifies it by reading it back.
@@ -50,7 +50,7 @@ func (c *Cluster) Import(ctx context.Context, content *Content) error {
 		func() error { return w.Apply(ctx, client.NewSequence().Replace(UnfinishedKey, client.Option{})) },
 	} {
 		if err := phase(); err != nil {
-			return fmt.Errorf("the import has not finished, with %d of %d keys stored: %w", w.Stored, content.Keys, err)
+			return fmt.Errorf("the import failed after storing %d of %d keys: %w", w.Stored, content.Keys, err)
 		}
 	}
 	return nil
@@ -81,7 +81,7 @@ func (c *Cluster) readBack(ctx context.Context, content *Content) error {
 		}
 	}
 	if sum.String() != content.SHA256 {
-		return errors.New("the data read back differs from the imported data: do not let other clients write until the import has finished")
+		return errors.New("the data read back differs from the imported data, possibly because another client wrote to the cluster. Next: stop all other clients and repeat the import")
 	}
 	return nil
 }

@@ -78,11 +78,11 @@ func TestCluster_ShowsAnImportThatHasNotFinished(t *testing.T) {
 	c, stop := run(t, oneNode(t))
 	defer stop()
 	content := manyKeys(t, "")
-	require.ErrorContains(t, c.Import(interrupted(t, &c.Progress), content), "with 1000 of 1025 keys stored")
-	require.ErrorContains(t, c.Import(t.Context(), content), "an import into it has not finished")
+	require.ErrorContains(t, c.Import(interrupted(t, &c.Progress), content), "after storing 1000 of 1025 keys")
+	require.ErrorContains(t, c.Import(t.Context(), content), "from an import that has not finished")
 
 	_, err := c.Client.DeletePrefix(t.Context(), "")
 	require.NoError(t, err)
 	c.Progress = func(string) { require.NoError(t, c.Client.Set(t.Context(), "of another client", nil)) }
-	require.ErrorContains(t, c.Import(t.Context(), content), "do not let other clients write")
+	require.ErrorContains(t, c.Import(t.Context(), content), "another client wrote to the cluster")
 }

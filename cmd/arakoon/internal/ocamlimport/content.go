@@ -20,8 +20,8 @@ type Content struct {
 	Store     ocaml.Store
 	StoreKeys int64
 	Log       ocaml.Replayed
-	Updates   int64 // number of updates executed, counting a sequence as one
-	Failed    int64 // number of updates that failed, as they did in the old cluster
+	Updates   int64 // number of updates executed, where a sequence counts as one
+	Failed    int64 // number of replayed updates that failed, for example on an assertion
 
 	Keys   int64
 	Bytes  int64       // total size of the keys and values
@@ -34,8 +34,9 @@ type Content struct {
 	state      *scratch
 	tx         transaction
 	newestFile string
-	// mayApplyTwice is set if the store is a dump and the next instance contains updates that are
-	// not idempotent. The dump may already include some of those updates.
+	// mayApplyTwice is true if the replay may have repeated a non-idempotent update. This can
+	// happen when the replay starts from a dump, which may already include part of the next
+	// instance.
 	mayApplyTwice bool
 }
 
@@ -63,7 +64,7 @@ func (c *Content) sum(ctx context.Context) error {
 	var buffer []byte
 	err := c.Entries(ctx, func(key string, value []byte) error {
 		if size := command.Size(command.Sequence{}) + command.Size(command.Set{Key: key, Value: value}); size > command.MaxUpdateBytes {
-			return fmt.Errorf("key %.40q and its value need an update of %d bytes, but the limit is %d: delete the key in the old cluster", key, size, command.MaxUpdateBytes)
+			return fmt.Errorf("key %.40q is too large to import with its value (%d bytes, limit %d). Next: delete the key in the old cluster", key, size, command.MaxUpdateBytes)
 		}
 		var digest tree.Digest
 		digest, buffer = tree.EntryDigest(buffer, key, value)

@@ -24,13 +24,13 @@ type transaction struct {
 	state     *scratch
 	functions command.Functions
 	cache     map[string]command.Option
-	wrote     bool // an update may have modified keys
-	nursery   bool // an update has modified the nursery configuration
+	wrote     bool // set if an update may have modified keys
+	nursery   bool // set if an update has modified the sharding (nursery) configuration
 }
 
 // errFailed reports an ordinary failure of an update, such as a failed assertion. The OCaml node
 // would have returned it to the client and continued.
-var errFailed = errors.New("the update fails")
+var errFailed = errors.New("update failed")
 
 // execute applies one update. It returns errFailed if the update fails normally. Any other error
 // aborts the import.
@@ -74,8 +74,9 @@ func (t *transaction) step(s *ocaml.Step, inSequence bool) error {
 	case ocaml.TagUserFunction:
 		return t.callFunction(key, s.Value, inSequence)
 	case ocaml.TagAdminSet, ocaml.TagSetInterval, ocaml.TagSetRouting, ocaml.TagSetRoutingDelta:
-		// Nursery updates are only noted for a warning. An interval restricts the requests that a
-		// master accepts, but does not affect their execution.
+		// Updates to the sharding (nursery) configuration are skipped, and only cause a warning.
+		// They restrict which requests a master accepts, but do not affect how updates are
+		// executed.
 		t.nursery = true
 	case ocaml.TagSequence, ocaml.TagSyncedSequence, ocaml.TagMasterSet, ocaml.TagNop:
 	}
@@ -107,13 +108,13 @@ func (t *transaction) hasExactly(prefix string, keys []string) bool {
 func (t *transaction) callFunction(name string, arg command.Option, inSequence bool) error {
 	function := t.functions[name]
 	if function == nil {
-		return fmt.Errorf("calls the user function %q, which is not linked into this binary", name)
+		return fmt.Errorf("user function %q is not linked into this binary", name)
 	}
 	err := t.run(function, arg)
 	var commandErr *command.Error
 	if err != nil && inSequence && !(errors.As(err, &commandErr) && commandErr.Code == command.CodeAssertionFailed) {
-		return fmt.Errorf("calls the user function %q in a sequence, where it fails (%v): this would crash an OCaml node, "+
-			"so either the old cluster stopped here, or the function differs from the original", name, err)
+		return fmt.Errorf("user function %q failed in a sequence (%v), which would have crashed an OCaml node. "+
+			"Either the old cluster stopped at this instance, or the function differs from the original", name, err)
 	}
 	return failUnless(err == nil)
 }

@@ -56,7 +56,7 @@ func (n *Nodes) CheckEmpty(context.Context) error {
 				return err
 			}
 			if k := slices.IndexFunc(files, func(f os.DirEntry) bool { return nodeFile.MatchString(f.Name()) }); k >= 0 {
-				return fmt.Errorf("node %s has %s, but an import requires empty directories: move the files away, or start the nodes if they are new and hold no keys",
+				return fmt.Errorf("an import requires empty directories, but node %s already has the data file %s. Next: move the data files elsewhere, or, if the cluster is new and has no keys, start it before importing",
 					c.Name, filepath.Join(dir, files[k].Name()))
 			}
 		}

@@ -27,7 +27,8 @@ type Options struct {
 
 	Functions command.Functions
 	Progress  Progress
-	memory    int // size of the scratch write buffer in bytes (default changesBytes)
+	// memory is the size of the in-memory write buffer in bytes, or 0 for the default.
+	memory int
 }
 
 // Progress is a callback that periodically receives a short progress message. It may be nil.
@@ -79,11 +80,11 @@ func (c *Content) readStore(ctx context.Context) (err error) {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.As(err, new(*ocaml.CorruptionError)):
-		return fmt.Errorf("%w. Use another store (head.db, a backup, another node's), or none if the log begins with instance 0", err)
+		return fmt.Errorf("%w. Next: use another store file (head.db, a backup, or the store of another node), or omit --store if the log begins with instance 0", err)
 	case err == nil && c.Store.IsDump && c.Store.Next > 0 && c.StoreKeys == 0:
 		return fmt.Errorf("%s has no keys: create the dump with -dump-values. If the store really is empty, pass --from %d instead", c.options.Store, c.Store.Next)
 	case err == nil && c.options.Last < c.Store.Next-1:
-		return fmt.Errorf("%s is already at instance %d, after --until %d: use an older store", c.options.Store, c.Store.Next-1, c.options.Last)
+		return fmt.Errorf("store %s is already at instance %d, which is later than --until %d: use an older store", c.options.Store, c.Store.Next-1, c.options.Last)
 	}
 	return err
 }
@@ -104,7 +105,7 @@ func (c *Content) readLog(ctx context.Context) error {
 	case errors.As(err, new(*ocaml.CorruptionError)):
 		return fmt.Errorf("%w. Use another node's files, or %s", err, salvageAdvice(c.Log.Last))
 	case err == nil && c.options.Last != ocaml.End && c.Log.Last < c.options.Last:
-		return fmt.Errorf("the log ends with instance %d, before --until %d", c.Log.Last, c.options.Last)
+		return fmt.Errorf("the log ends with instance %d, before the requested --until %d", c.Log.Last, c.options.Last)
 	}
 	return err
 }
@@ -121,8 +122,8 @@ func (c *Content) nearbyStores() (text string) {
 	return text
 }
 
-// salvageAdvice returns the end of an error message that explains how to import a log that is valid
-// up to the instance last.
+// salvageAdvice returns advice for an error message on how to import the valid part of a log. last
+// is the last valid instance.
 func salvageAdvice(last int64) string {
 	if last < 0 {
 		return "use a store, because the log has no valid entries before this position"
@@ -145,7 +146,7 @@ func (c *Content) apply(e *ocaml.Entry) error {
 		case errors.Is(err, errFailed):
 			c.Failed++
 		case err != nil:
-			return cmp.Or(c.state.err, fmt.Errorf("%v: instance %d %w. Link the function (docs/guides/user-functions.md), pass a later store, or %s",
+			return cmp.Or(c.state.err, fmt.Errorf("%v: cannot replay instance %d: %w. Next: link the original user function (docs/guides/user-functions.md), pass a newer store with --store, or %s",
 				e.Position, e.Instance, err, salvageAdvice(e.Instance-1)))
 		}
 	}

@@ -138,7 +138,7 @@ func TestReplay_ARealNode(t *testing.T) {
 	_, _, err = replayed(t, Options{Dirs: collapsed, Store: realData + "dump-without-values.txt"})
 	require.ErrorContains(t, err, "create the dump with -dump-values")
 	_, err = Replay(t.Context(), Options{Dirs: []string{realData + "arakoon_0"}, Last: ocaml.End})
-	require.ErrorContains(t, err, `000.tlx, offset 10, at 20331 of the unpacked block: instance 42 calls the user function "update_max"`)
+	require.ErrorContains(t, err, `000.tlx, offset 10, at 20331 of the unpacked block: cannot replay instance 42: user function "update_max"`)
 }
 
 func TestReplay_ByTheRulesOfTheOCamlArakoon(t *testing.T) {
@@ -167,7 +167,7 @@ func TestReplay_ByTheRulesOfTheOCamlArakoon(t *testing.T) {
 		require.Equal(t, test.want, got, name)
 	}
 	_, _, err := replayed(t, Options{Dirs: logOf(t, 0, set("a", "0"), sequence(call("write_and_fail", old.None)))})
-	require.ErrorContains(t, err, `instance 1 calls the user function "write_and_fail" in a sequence, where it fails (panic: boom)`)
+	require.ErrorContains(t, err, `instance 1: user function "write_and_fail" failed in a sequence (panic: boom)`)
 }
 
 // small.db is at instance 6, and has two updates of the next one.

@@ -32,8 +32,8 @@ type scratch struct {
 	// cleared holds deleted prefixes, which hide the matching keys in the file. No element is a
 	// prefix of another.
 	cleared btree.Set[string]
-	bytes   int // memory used by changes and cleared
-	limit   int // value of bytes above which the changes are written to the file
+	bytes   int // memory used by buffered changes and deleted prefixes
+	limit   int // buffer size in bytes above which the changes are written to the file
 	err     error
 }
 
@@ -60,7 +60,7 @@ func scratchError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("scratch file in %s: %w. Set TMPDIR to a directory with free space for twice the size of the data", os.TempDir(), err)
+	return fmt.Errorf("cannot use the scratch file in %s: %w. Set TMPDIR to a directory with free space for twice the size of the data", os.TempDir(), err)
 }
 
 func (s *scratch) fail(err error) { s.err = cmp.Or(s.err, scratchError(err)) }

@@ -15,7 +15,7 @@ func TestReplay_RefusesAnEntryThatNoClusterTakes(t *testing.T) {
 	require.NoError(t, err)
 	defer state.close()
 	state.put("k", command.Some(make([]byte, command.MaxUpdateBytes)))
-	require.ErrorContains(t, (&Content{state: state}).sum(t.Context()), `key "k" and its value need an update of`)
+	require.ErrorContains(t, (&Content{state: state}).sum(t.Context()), `key "k" is too large to import`)
 }
 
 func TestScratch_LeavesNoFile(t *testing.T) {

@@ -7,14 +7,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// checkSettings checks every membership and waiver under which an update above the base may have
-// been acknowledged. A change of voters is considered as soon as an examined node has accepted it,
-// because a majority elsewhere may have activated the change and continued without this datacentre.
+// checkSettings records a doubt if an update after Base may have been acknowledged without
+// datacentre dc. It checks every set of voters that may have been in effect, and every waiver (a
+// decision to commit without a datacentre).
+//
+// A change of voters counts as soon as an examined node has accepted it. A majority elsewhere may
+// have activated that change and continued without this datacentre.
 func (p *Proof) checkSettings(dc string, g *core.Genesis, above map[core.Instance]core.Entry) {
 	chosen := decoded(p.setting)
 	if m := chosen.Members; m.Change.From != 0 && p.Base >= m.Instance+core.Instance(g.Alpha) {
-		// The remaining instances before the epoch boundary can only hold no-ops, so the old voters
-		// no longer matter.
+		// The instances that remain before the new voters take over can only hold no-ops, so the
+		// old voters no longer matter.
 		chosen = afterChange(chosen)
 	}
 	p.checkVoters(dc, g, chosen.Members)
@@ -37,12 +40,12 @@ func decoded(setting []byte) core.Setting {
 	return s
 }
 
-// afterChange returns the setting that applies once the pending change of voters, if any, has taken
+// afterChange returns the cluster setting as it will be once any pending change of voters has taken
 // effect.
 func afterChange(s core.Setting) core.Setting { return s.InForce(s.Members.Change.From) }
 
-// checkVoters records a doubt if, under membership m, the available logs may lack an acknowledged
-// update.
+// checkVoters adds to p.Doubts if, with the voters of membership m, an acknowledged update may be
+// missing from the available logs.
 func (p *Proof) checkVoters(dc string, g *core.Genesis, m core.Membership) {
 	if len(m.Voters) == 0 {
 		m = g.Membership()
@@ -76,7 +79,7 @@ func (p *Proof) nodeNamed(name string) *openedNode {
 	return nil
 }
 
-// checkLog records a doubt unless the log of h contains every entry that voter v accepted. h is nil
+// checkLog adds to p.Doubts if the log of node h may lack an entry that voter v accepted. h is nil
 // if the log is not available.
 func (p *Proof) checkLog(g *core.Genesis, v *core.Member, h *openedNode) {
 	if h == nil {

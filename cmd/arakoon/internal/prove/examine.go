@@ -38,22 +38,24 @@ type Proof struct {
 	Rule core.Rule
 	// Base is the instance up to which every value is known to be chosen.
 	Base core.Instance
-	// Through is the last instance that the examined nodes accepted. Unless there are Doubts, no
-	// later instance was acknowledged. Undecided describes the instances after Base up to Through.
-	Through   core.Instance
+	// Through is the highest instance that any examined node accepted. If Doubts is empty, no later
+	// instance was acknowledged to a client.
+	Through core.Instance
+	// Undecided describes the instances that were accepted but are not known to be chosen.
 	Undecided []Accepted
 	Sources   []Source
 	// Doubts lists the reasons why an acknowledged update may be missing. It is empty if the proof
 	// is complete.
 	Doubts []string
-	// AtBase and AtThrough are the states after applying the instances Base and Through.
+	// AtBase is the state after the last instance known to be chosen. AtThrough is the state after
+	// the last accepted instance.
 	AtBase, AtThrough State
 
 	nodes   []*openedNode
 	setting []byte // the newest encoded core.Setting that is known to be chosen
 }
 
-// Accepted describes a value above the base, which was accepted but is not known to be chosen.
+// Accepted describes a value that was accepted but is not known to be chosen.
 type Accepted struct {
 	Instance core.Instance
 	Ballot   core.Ballot
@@ -82,7 +84,8 @@ func (p *Proof) Close() {
 	p.nodes = nil
 }
 
-// Complete reports whether AtThrough is proven to contain every acknowledged update.
+// Complete reports whether the reconstructed state (AtThrough) is proven to contain every
+// acknowledged update.
 func (p *Proof) Complete() bool { return len(p.Doubts) == 0 }
 
 func (p *Proof) doubt(format string, args ...any) {
@@ -145,7 +148,8 @@ func (p *Proof) open(o *Options, n *Node) {
 		Last: max(h.opened.Last, h.opened.Restored.Commit), Promised: h.opened.Restored.Promised})
 }
 
-// evaluate merges the logs of the opened nodes, rebuilds the state and checks for doubts.
+// evaluate merges the logs of the opened nodes, rebuilds the state, and checks whether any
+// acknowledged update may be missing.
 func (p *Proof) evaluate(o *Options) error {
 	genesis := findGenesis(p.nodes)
 	if genesis == nil {
@@ -241,7 +245,8 @@ func (h *openedNode) openLog(o *Options, n *Node) error {
 // random fills b from the system's random number generator, which cannot fail on Linux.
 func random(b []byte) { _, _ = rand.Read(b) }
 
-// findGenesis returns the genesis record of the first node that has one, or nil.
+// findGenesis returns the cluster's bootstrap (genesis) record from the first node that has one, or
+// nil if no node does.
 func findGenesis(holders []*openedNode) *core.Genesis {
 	for _, h := range holders {
 		if h.opened.Restored.Genesis != nil {
@@ -251,8 +256,8 @@ func findGenesis(holders []*openedNode) *core.Genesis {
 	return nil
 }
 
-// merge sets Base, Through and Undecided from the logs of the nodes. It returns the entry with the
-// highest ballot for each instance above the base.
+// merge combines the logs of the nodes and sets p.Base, p.Through and p.Undecided. For each
+// undecided instance, it returns the accepted entry with the highest ballot.
 func (p *Proof) merge(holders []*openedNode) map[core.Instance]core.Entry {
 	for _, h := range holders {
 		p.Base = max(p.Base, h.opened.Restored.Commit)
@@ -293,7 +298,7 @@ func checkStopped(dir string) error {
 	running, err := offline.Running(dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return fmt.Errorf("there is no directory %s", dir)
+		return fmt.Errorf("directory %s does not exist", dir)
 	case err != nil:
 		return err
 	case running:

@@ -53,11 +53,11 @@ func (s *State) Entries(fn func(key string, value []byte) error) error {
 // replayBytes limits the number of log bytes that are read into memory at a time.
 const replayBytes = 4 << 20
 
-// replay builds the states after Base and Through. It tries each node's store until it finds a
-// store from which the logs continue without a gap.
+// replay reconstructs p.AtBase and p.AtThrough by applying log entries to a store. It tries each
+// node's store until it finds one from which the logs continue without a gap.
 func (p *Proof) replay(above map[core.Instance]core.Entry) error {
-	// Try the node with the highest commit index first, because its own log should cover everything
-	// between its store and the base.
+	// Try the node with the highest commit index first, because its own log should contain every
+	// chosen entry that its store lacks.
 	order := slices.Clone(p.nodes)
 	slices.SortStableFunc(order, func(a, b *openedNode) int {
 		return int(min(max(int64(b.opened.Restored.Commit)-int64(a.opened.Restored.Commit), -1), 1))
@@ -69,13 +69,13 @@ func (p *Proof) replay(above map[core.Instance]core.Entry) error {
 			return nil
 		}
 		p.AtBase.release()
-		errs = append(errs, fmt.Errorf("from the store of %s: %w", h.name, err))
+		errs = append(errs, fmt.Errorf("replaying from the store of node %s: %w", h.name, err))
 	}
 	return fmt.Errorf("cannot rebuild the state: %w", errors.Join(errs...))
 }
 
-// replayFrom applies the entries after the store's checkpoint up to Through, and sets AtBase and
-// AtThrough.
+// replayFrom applies all accepted entries after the store's checkpoint, and records the resulting
+// states in p.AtBase and p.AtThrough.
 func (p *Proof) replayFrom(store *kvstore.Store, order []*openedNode, above map[core.Instance]core.Entry) error {
 	for next := store.Applied() + 1; next <= p.Base; next = store.Applied() + 1 {
 		entries, err := readChosen(order, next, p.Base)
@@ -113,8 +113,9 @@ func stateOf(store *kvstore.Store) (State, error) {
 	return State{Instance: v.Applied(), Keys: keys, Content: content, Chain: v.Chain(), view: v}, nil
 }
 
-// readChosen reads a batch of chosen entries, starting at the instance from, out of the first log
-// that contains them. An entry at or below a log's commit index holds the chosen value.
+// readChosen reads a batch of chosen entries that starts at the given instance. It uses the first
+// log that has committed them, because an entry at or below a log's commit index holds the chosen
+// value.
 func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry, error) {
 	var errs []error
 	for _, h := range order {
@@ -130,7 +131,7 @@ func readChosen(order []*openedNode, from, through core.Instance) ([]core.Entry,
 		if err == nil {
 			err = tlog.ErrNotHeld
 		}
-		errs = append(errs, fmt.Errorf("log of %s: %w", h.name, err))
+		errs = append(errs, fmt.Errorf("reading the log of node %s: %w", h.name, err))
 	}
 	return nil, fmt.Errorf("chosen instance %d is not in any available log: %w", from, errors.Join(errs...))
 }

@@ -70,7 +70,7 @@ var tlsOptions = []string{"tls_ca_cert", "tls_cert", "tls_key", "tls_service", "
 
 func checkNoTLS(f *config.File, cfg *config.Config) error {
 	if cfg.Node(FirstUser) != nil {
-		return fmt.Errorf("the node name %s conflicts with the name of the first user. Next: rename the node", FirstUser)
+		return fmt.Errorf("the node name %s is reserved for the initial client certificate. Next: rename the node", FirstUser)
 	}
 	for _, s := range f.Sections {
 		for _, e := range s.Entries {
@@ -95,7 +95,7 @@ func create(file string, o Options) (*authority.Authority, error) {
 		return nil, err
 	}
 	if strings.ContainsFunc(dir, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, fmt.Errorf("%q: a path in an INI file must be printable ASCII without spaces. Next: choose another --dir", dir)
+		return nil, fmt.Errorf("invalid directory %q: a path in an INI file must be printable ASCII without spaces. Next: choose another --dir", dir)
 	}
 	return authority.Create(dir, o.Expiry)
 }

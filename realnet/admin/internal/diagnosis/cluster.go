@@ -56,9 +56,9 @@ func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
 	return names
 }
 
-// master returns the report of the node that is serving as master. If no node reports that it is
-// serving, master falls back to the local node's master, provided that this node is still connected
-// as a peer and only its client port failed to respond. Otherwise it returns nil.
+// master returns the report of the node that is serving as master, or nil if there is none. A
+// master whose client port did not respond still counts, provided that the local node regards it as
+// the master and has a peer connection to it.
 func (c *Cluster) master() *Report {
 	i := slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Response != nil && r.Response.Serving })
 	if i < 0 {
@@ -85,7 +85,7 @@ func (c *Cluster) votes(r *Report) bool {
 	return m != nil && m.Votes && r.Response != nil && r.Response.Cluster != "" && (h == nil || !h.VoteLost && !h.Diverged && h.Hanging == "")
 }
 
-// lacksVote reports whether the node is a voter that responded and has lost its vote.
+// lacksVote reports whether the node is a voter that reported that it currently cannot vote.
 func (r *Report) lacksVote() bool {
 	return r.Voter && r.Health() != nil && r.Health().VoteLost
 }

@@ -47,8 +47,8 @@ func (c *Cluster) indispensable() string {
 	return ""
 }
 
-// aloneInDatacentre reports whether updates depend on a node under the locality rule, because it is
-// the only available voter in a datacentre that is not waived.
+// aloneInDatacentre reports whether the node is the only available voter in a datacentre that must
+// acknowledge every update. If such a node fails, updates stop.
 func (c *Cluster) aloneInDatacentre(r *Report) bool {
 	if c.membership().Rule != core.RuleLocality.String() || !c.votes(r) || slices.Contains(c.masterHealth().Waived, r.Datacentre) {
 		return false

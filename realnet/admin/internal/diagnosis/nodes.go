@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// eachHealth returns a check that applies the given function to the health of every node that
-// reported one. The function returns nil if it finds no problem.
+// eachHealth returns a check that calls about with the health report of each node, skipping nodes
+// that sent none. about returns nil if it finds no problem.
 func eachHealth(about func(name string, h *client.Health) *Finding) check {
 	return func(c *Cluster) (all []Finding) {
 		for _, r := range c.Nodes {
@@ -72,8 +72,9 @@ func withoutVote(name string, h *client.Health) *Finding {
 	return when(h.VoteLost, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
 }
 
-// waiting reports the reason why a node cannot participate fully, unless another check already
-// covers that reason.
+// waiting returns a warning if the node reports that it is waiting for something before it can
+// participate fully. It skips the causes that other checks report: a lost vote, a diverged state,
+// and datacentres that are blocking updates.
 func waiting(name string, h *client.Health) *Finding {
 	what, next := splitNext(h.Waiting)
 	return when(what != "" && !h.VoteLost && !h.Diverged && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)

@@ -31,8 +31,8 @@ type Origin int
 const (
 	File       Origin = iota // the configuration file, preferred because it may name a proxy
 	Log                      // the membership in the replicated log
-	Proven                   // announced by a process that knows this node's incarnation
-	Claimed                  // announced without proof, for example from an empty disk
+	Proven                   // announced by a process that proved it belongs to the cluster
+	Claimed                  // announced without proof, for example by a node with an empty disk
 	NumOrigins               // number of origins
 )
 
@@ -44,8 +44,10 @@ func (s Origin) String() string { return [...]string{"file", "log", "announcemen
 type Known struct {
 	File, Log []string
 	Member    bool
-	Voter     handshake.Fingerprint // zero if the peer is not a voter or its disk is unknown
-	Retired   []handshake.Fingerprint
+	// Voter identifies the disk with which the peer votes. It is zero if the peer is not a voter or
+	// its disk is unknown.
+	Voter   handshake.Fingerprint
+	Retired []handshake.Fingerprint
 }
 
 // Link is an outgoing connection to the peer.
@@ -68,13 +70,15 @@ type Table struct {
 	grace       time.Duration
 	callers     []*Caller
 	link        *Link
-	linkEndedAt time.Time       // time at which the last link closed
-	missed      map[string]bool // known addresses tried since linkEndedAt without finding the voter
+	linkEndedAt time.Time // time at which the last link closed
+	// missed holds the known addresses that were tried since the last link closed and did not lead
+	// to the voter.
+	missed map[string]bool
 }
 
-// New returns a Table with no link. A Claimed address is dialled only after the member has been
-// absent for the grace period. Otherwise any process could take over the link while the member is
-// restarting.
+// New returns a Table with no link. An address that was announced without proof is dialled only
+// after the member has been absent for the grace period. Otherwise any process could take over the
+// link while the member is restarting.
 func New(now time.Time, grace time.Duration) *Table {
 	return &Table{grace: grace, linkEndedAt: now, missed: map[string]bool{}}
 }
@@ -115,14 +119,15 @@ func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	}
 }
 
-// away reports whether the peer has been absent for at least the grace period. Connections to a
-// replaced disk do not count as presence.
+// away reports whether the peer has been absent for at least the grace period. A connection to a
+// process that still uses the peer's old, replaced disk does not count.
 func (t *Table) away(now time.Time) bool {
 	return !t.hasInboundVoter() && (t.link == nil || t.retired(t.link.Disk)) && now.Sub(t.linkEndedAt) >= t.grace
 }
 
-// hasInboundVoter reports whether there is a proven inbound connection that may be from the voter's
-// disk.
+// hasInboundVoter reports whether the voter appears to be connected to this node. This requires an
+// inbound connection that has proved that it belongs to the cluster, and whose disk may be the
+// voter's.
 func (t *Table) hasInboundVoter() bool {
 	return slices.ContainsFunc(t.callers, func(c *Caller) bool { return c.Proven && t.mayBeVoter(c.Disk) })
 }
@@ -162,8 +167,8 @@ func (t *Table) retired(disk handshake.Fingerprint) bool {
 }
 
 // missedAt reports whether all of the given addresses have been tried without finding the voter.
-// The address of the current link counts as tried, because the result matters only when that link
-// leads to a disk other than the voter's.
+// The address of the current link counts as tried, because missedAt is only relevant when that link
+// does not lead to the voter.
 func (t *Table) missedAt(lists ...[]string) bool {
 	return !slices.ContainsFunc(slices.Concat(lists...), func(a string) bool {
 		return !t.missed[a] && (t.link == nil || t.link.Dialled != a)
@@ -201,8 +206,9 @@ func (t *Table) better(a, b *Link) bool {
 	return t.rank(a) < t.rank(b)
 }
 
-// rank returns the preference of the disk that l leads to, where lower is better. The order is the
-// voter's disk, a new disk at the voter's address, any other disk, and a replaced disk.
+// rank returns the preference for link l, where lower is better. It depends on the disk of the
+// process at the other end. The voter's own disk is best, followed by a new disk at the voter's
+// address, then any other disk, and finally a disk that has been replaced.
 func (t *Table) rank(l *Link) int {
 	switch {
 	case t.mayBeVoter(l.Disk):
@@ -227,8 +233,8 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	return true
 }
 
-// Admit decides whether to accept an inbound connection. A second process that uses the peer's name
-// is refused, because responses would be sent to the first process, and the master would mistake
+// Admit decides whether to accept an inbound connection. It refuses a second process that uses the
+// peer's name, because responses would be sent to the first process. The master would also mistake
 // the second process's address or empty disk for the voter's.
 func (t *Table) Admit(c *Caller) handshake.Refusal {
 	switch l := t.link; {

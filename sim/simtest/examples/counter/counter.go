@@ -17,8 +17,8 @@ import (
 // Writer adds to a counter. It is not safe for concurrent use.
 type Writer struct {
 	client *client.Client
-	// sum is the key of the counter, and receipt is the key that stores the number of this writer's
-	// last addition.
+	// sum is the key that stores the counter. receipt is the key that stores the sequence number of
+	// this writer's last addition.
 	sum, receipt string
 	additions    int
 }

@@ -51,8 +51,8 @@ type Program struct {
 	Dir string
 	// Package is the main package. Empty means the arakoon command.
 	Package string
-	// Patches is a directory, relative to the root of the repository, of patches that
-	// cmd/internal/mutate applies to copies of the sources. Empty means no patches.
+	// Patches is an optional directory of patches to apply to a copy of the sources before building
+	// (see cmd/internal/mutate). The path is relative to the root of the repository.
 	Patches string
 	// Tags is a comma-separated list of build tags.
 	Tags string

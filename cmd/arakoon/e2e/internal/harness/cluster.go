@@ -23,8 +23,9 @@ const Timeout = time.Minute
 // up. It is not zero because the nodes are queried one after the other, under load.
 const MaxLag = 200
 
-// NewCluster writes the configuration of a cluster, but starts no node. The nodes are stopped when
-// the test ends. An empty opts.Dir means a new [Dir], and an empty opts.Binary means [Binary].
+// NewCluster writes the configuration of a cluster, but starts no node. Any nodes started later are
+// stopped when the test ends. opts.Dir defaults to a new temporary directory, and opts.Binary to a
+// build of the working tree.
 func NewCluster(t testing.TB, opts localcluster.Options) *localcluster.Cluster {
 	t.Helper()
 	if opts.Dir == "" {
@@ -98,13 +99,13 @@ func checkHealthy(ctx context.Context, c *localcluster.Cluster) error {
 	for _, page := range pages {
 		switch {
 		case page.Master == "":
-			return fmt.Errorf("%s has no master", page.Name)
+			return fmt.Errorf("node %s has no master", page.Name)
 		case page.Master != pages[0].Master:
-			return fmt.Errorf("%s follows %s, but %s follows %s", page.Name, page.Master, pages[0].Name, pages[0].Master)
+			return fmt.Errorf("nodes disagree on the master: %s follows %s, but %s follows %s", page.Name, page.Master, pages[0].Name, pages[0].Master)
 		case len(page.Connected) != len(pages)-1:
 			return fmt.Errorf("%s is not connected to all peers", page.Name)
 		case page.Applied+MaxLag < commit:
-			return fmt.Errorf("%s has applied %d of %d instances", page.Name, page.Applied, commit)
+			return fmt.Errorf("node %s is lagging: it has applied only %d of %d instances", page.Name, page.Applied, commit)
 		}
 	}
 	return nil

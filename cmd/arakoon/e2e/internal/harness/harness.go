@@ -53,7 +53,8 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Duration returns the value of -duration if that flag is set, and Size(full, short) otherwise.
+// Duration returns how long a test should run. It returns the value of -duration if that flag is
+// set. Otherwise it returns short under -short, and full in a normal run.
 func Duration(full, short time.Duration) time.Duration {
 	if *durationFlag > 0 {
 		return *durationFlag

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// clockTick is the unit of /proc/PID/stat on Linux.
+// clockTick is the unit of the CPU times in /proc/PID/stat on Linux.
 const clockTick = 10 * time.Millisecond
 
 // CPUTime returns the total CPU time that the processes have used so far. It returns 0 on

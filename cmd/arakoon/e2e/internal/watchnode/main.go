@@ -34,8 +34,8 @@ func main() {
 	cli.Main(command.Functions{"finish": finish})
 }
 
-// finish takes the argument "PREFIX ROUND". Below PREFIX, it deletes the key s/ROUND and sets the
-// key f to ROUND.
+// finish is a user function that marks the end of a test round. Its argument has the form "PREFIX
+// ROUND". It deletes the key "s/ROUND" and sets the key "f" to ROUND, both under PREFIX.
 func finish(tx command.Tx, arg command.Option) (command.Option, error) {
 	prefix, round, _ := strings.Cut(string(arg.Bytes), " ")
 	tx.Delete(prefix + "s/" + round)

@@ -178,7 +178,7 @@ func (c *Cluster) Start(ctx context.Context, i int) error {
 // Close kills all members.
 func (c *Cluster) Close() {
 	for i := range c.members {
-		_ = c.Kill(i) // A process may always signal its own children.
+		_ = c.Kill(i) // Kill cannot fail here, because a process may always signal its own children.
 	}
 }
 

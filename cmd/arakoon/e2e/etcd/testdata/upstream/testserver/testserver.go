@@ -15,8 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/control"
 )
 
-// NewTestConfig returns a configuration that RunEtcd ignores. The tests change only
-// WatchProgressNotifyInterval, and the store under test always uses one second for it.
+// NewTestConfig returns a placeholder configuration, which RunEtcd ignores. The upstream tests only
+// change WatchProgressNotifyInterval, which is fixed at one second in the server under test.
 func NewTestConfig(testing.TB) *embed.Config { return embed.NewConfig() }
 
 // RunEtcd returns a client of a new cluster with one member.
