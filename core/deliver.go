@@ -315,7 +315,8 @@ func (n *Node) sendAfterSync(to Seat, msg Message) {
 	n.effects.SendAfterSync = append(n.effects.SendAfterSync, n.envelope(to, msg))
 }
 
-// broadcast queues a message for all other voters, without waiting for an fsync.
+// broadcast queues a message for all other voters whose incarnation is known, without waiting for
+// an fsync.
 func (n *Node) broadcast(msg Message) {
 	for _, seat := range n.identity.otherVoters {
 		n.send(seat, msg)

@@ -330,11 +330,11 @@ func TestWaive_WaiversOfSeveralBallotsAllCount(t *testing.T) {
 
 func TestConfig_RefusesWhatCouldNotProveAnything(t *testing.T) {
 	for reason, seats := range map[string][]SeatConfig{
-		`node "n1" has none`:                  {{Name: "n0", Datacentre: "a"}, {Name: "n1"}},
-		`datacentre "b" has no full voter`:    {{Name: "n0", Datacentre: "a"}, {Name: "n1", Datacentre: "b", Witness: true}},
-		`has more than 60 bytes`:              {{Name: "n0", Datacentre: strings.Repeat("x", 61)}},
-		`no voter among the configured`:       {{Name: "n0", Datacentre: "a", Learner: true}},
-		`core: 16 voters, at most 15 allowed`: manySeats(16),
+		`node "n1" has none`:               {{Name: "n0", Datacentre: "a"}, {Name: "n1"}},
+		`datacentre "b" has no full voter`: {{Name: "n0", Datacentre: "a"}, {Name: "n1", Datacentre: "b", Witness: true}},
+		`has more than 60 bytes`:           {{Name: "n0", Datacentre: strings.Repeat("x", 61)}},
+		`no voter among the configured`:    {{Name: "n0", Datacentre: "a", Learner: true}},
+		`16 voters, the maximum is 15`:     manySeats(16),
 	} {
 		cfg := Config{ClusterID: "test", Seats: seats, Incarnation: Incarnation{1}, LeasePeriod: testLease, Rule: RuleLocality}
 		require.ErrorContains(t, cfg.Validate(), reason)

@@ -141,8 +141,9 @@ func (s Setting) WithVersion(i Instance, version byte) Setting {
 	return s
 }
 
-// with returns the setting that results from applying the value v, chosen at instance i. It returns
-// an error if v is not a valid waiver, version upgrade or membership.
+// with returns the cluster-wide settings after the control entry v, chosen at instance i, has been
+// applied. Such an entry changes the membership, raises the protocol version, or exempts a failed
+// datacentre from quorums (a waiver). It returns an error if v is not a valid control entry.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if v.Kind() == KindVersion {
 		if _, err := v.Updates(); err != nil {

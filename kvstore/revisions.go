@@ -100,7 +100,7 @@ func MVCCResultOf(result any) (mvcc.Result, error) {
 }
 
 // summaryOf returns the part of an MVCC result that is hashed for comparison with other nodes. The
-// rest of the result is determined by the state.
+// message of a refusal is not hashed. The rest of the result is determined by the state.
 func summaryOf(r *mvcc.Result) command.Result {
 	summary := command.Result{Count: int(r.Revision)}
 	switch {

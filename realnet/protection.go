@@ -157,8 +157,8 @@ const (
 	warnPlaintext        = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
 	warnPlaintextClients = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
 	warnTLSOptional      = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
-	warnNoUsers          = "the cluster has no users: anyone who connects can read, write and administer it. Next, with a client certificate: arakoon user add NAME"
-	warnNoUsersWithTLS   = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME"
+	warnNoUsers          = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
+	warnNoUsersWithTLS   = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
 )
 
 // unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""

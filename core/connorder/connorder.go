@@ -4,7 +4,7 @@
 //
 //   - Responses are sent in request order.
 //   - Consecutive updates may be in flight at the same time. A read waits for all earlier updates,
-//     and later requests wait for the read.
+//     and later updates wait for the read. Consecutive reads may start together.
 //   - No request is executed after a request whose response closes the connection, so the client
 //     can safely retry the remaining requests on another node. For this reason, requests also wait
 //     for an earlier update whose result might close the connection.

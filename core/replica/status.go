@@ -67,7 +67,7 @@ type Status struct {
 	// time a write fails because the disk is full until a log write succeeds or none is pending.
 	DiskLow, DiskFull bool
 	Verdict           core.Verdict
-	Diverged          uint64 // number of times this node's state has diverged
+	Diverged          uint64 // number of times since startup that this node's state was found to have diverged
 	Rebuilding        bool
 	Install           InstallStatus
 	Exports           int    // number of snapshots open for peers

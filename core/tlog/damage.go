@@ -91,7 +91,9 @@ func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
 	clear(d.trusted)
 }
 
-// addForgotten records a core.RecordForgotten and its position in the log.
+// addForgotten handles a log record at addr which states that this disk was restored from an older
+// copy. The node may have lost promises and entries after instance above, and must not vote again
+// under a member ID up to id.
 func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr address) {
 	d.forgotten.merge(forgotten{true, id, above})
 	d.forgottenAt = addr

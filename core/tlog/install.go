@@ -141,8 +141,8 @@ func (j *InstallJob) carryHoles(all []hole) error {
 // noByteLimit disables the size limit of a ReadJob.
 const noByteLimit = int(^uint(0) >> 1)
 
-// carryEntries copies the entries that r has located into the new segment. In place of an
-// unreadable entry, it writes a record that marks the entry as lost.
+// carryEntries reads the entries selected by r from the old segments and copies them to the new
+// segment. In place of an unreadable entry, it writes a record that marks the entry as lost.
 func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 	var recs []core.Record
 	bytes := 0

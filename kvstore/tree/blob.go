@@ -76,7 +76,7 @@ func verifyRun(b []byte, r blobRef) (run, error) {
 	}
 	got := run{next: getBlobRef(b[16:]), dataBytes: int(le.Uint32(b[36:])), restCRC: le.Uint32(b[40:])}
 	if pageCount(b) != r.pages || got.next.valid() != r.more {
-		return run{}, fmt.Errorf("%w: page %d (run): header with %d pages does not match the pointer to the run", ErrDamaged, r.page, pageCount(b))
+		return run{}, fmt.Errorf("%w: page %d (run): the header of a large value (%d pages) does not match the reference to it (%d pages)", ErrDamaged, r.page, pageCount(b), r.pages)
 	}
 	return got, nil
 }

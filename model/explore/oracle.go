@@ -19,8 +19,8 @@ type oracle struct {
 	scratch   *spec.State // reusable buffer
 }
 
-// anyClock is a time at which every grant and lease has expired. The explorer assumes that any wait
-// may have ended.
+// anyClock is a time later than the expiry of every lease. The explorer does not model clocks, so
+// it assumes that any timeout may already have elapsed.
 const anyClock = int64(core.Never)
 
 // newOracle returns an oracle whose state reflects the initial start of each node.

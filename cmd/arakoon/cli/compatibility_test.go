@@ -101,7 +101,7 @@ Each has one of three statuses:
 
 * **same**: Existing scripts work unchanged. The table names the test that verifies this.
 * **safer**: The feature is accepted, but behaves differently than in the OCaml Arakoon. The table gives the reason.
-* **refused**: The feature is not supported, and using it produces a message that explains why. An unsupported configuration option
+* **refused**: The feature is not supported, and using it produces an error. An unsupported configuration option
   causes only a warning, and the node still starts.
 
 Data files have the same names and locations as in the OCaml Arakoon but use different formats, so existing

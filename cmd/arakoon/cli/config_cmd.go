@@ -200,7 +200,7 @@ no effect, with line numbers and suggestions for misspelled names. The certifica
 on this machine are checked too, and with --node so are that node's directories.
 
 The exit code is 0 if the file is valid, 1 if a node would start with warnings, and
-otherwise the code with which the node would fail to start.`,
+otherwise the exit code that "arakoon server" would return for this file.`,
 		Example: `  arakoon config check
   arakoon config check new.ini --node arakoon_0`,
 		Args: cobra.MaximumNArgs(1),

@@ -65,7 +65,7 @@ func (a *app) findCluster() (*config.Config, error) {
 	}
 	path := a.configPath()
 	if path == "" {
-		return nil, &usageError{"no cluster specified: pass --config FILE, or --cluster ID with --endpoints NODE=HOST:PORT,...; to start a local node, run arakoon server"}
+		return nil, &usageError{"no cluster specified: pass --config FILE or set ARAKOON_CONFIG, or pass --cluster ID with --endpoints NODE=HOST:PORT,... (if you have no cluster yet, run arakoon server)"}
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.printConfigWarnings(warnings)

@@ -115,7 +115,7 @@ func (a *app) memberAddCommand() *cobra.Command {
 		Long: `Add nodes one at a time. Each node must have a section in --config, and must already
 be running with a configuration file that sets cluster_incarnation. A node joins as
 a learner, and becomes a voter once it has caught up and its digest matches. The Go
-client discovers new nodes automatically. Give all other clients the new
+client discovers new nodes automatically. Give OCaml Arakoon clients the new
 configuration file before you add a node.` + membershipChangeHelp,
 		Example: `  arakoon member add arakoon_3 arakoon_4
   arakoon member add --learner arakoon_5`,

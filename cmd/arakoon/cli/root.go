@@ -70,8 +70,28 @@ Run "arakoon -help" to list its options.`,
 	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())
 	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
 	requireSubcommands(root)
+	addUsageToArgumentErrors(root)
 	a.trackCommandStart(root)
 	return root
+}
+
+// addUsageToArgumentErrors makes c and its descendants report the correct usage when they receive
+// the wrong number of arguments. Cobra's own message gives only the expected count.
+func addUsageToArgumentErrors(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		addUsageToArgumentErrors(sub)
+	}
+	validate := c.Args
+	if validate == nil {
+		return
+	}
+	c.Args = func(cmd *cobra.Command, args []string) error {
+		err := validate(cmd, args)
+		if err != nil && strings.Contains(err.Error(), "arg(s)") {
+			return fmt.Errorf("wrong number of arguments (%d); usage: %s", len(args), cmd.UseLine())
+		}
+		return err
+	}
 }
 
 // requireSubcommands makes every command group below c return a usage error if its subcommand is

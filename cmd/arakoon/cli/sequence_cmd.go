@@ -30,8 +30,8 @@ func (a *app) sequenceCommand() *cobra.Command {
 		Use:   "sequence [FILE]",
 		Short: "Execute several updates atomically",
 		Long: `Execute the steps in FILE, or on standard input, as one atomic transaction. Write
-one step per line. Put arguments that contain spaces in double quotes. Inside quotes, the escapes
-\" \\ \n \t and \xNN are available.
+one step per line. Put arguments that contain spaces in double quotes.
+Inside quotes, the escapes \" \\ \n \t and \xNN are available.
 
   set KEY VALUE               replace KEY VALUE         assert KEY VALUE
   delete KEY                  remove KEY                assert-absent KEY

@@ -162,7 +162,7 @@ func (a *app) listCommand(parent, short string, print func([]client.User) error)
 					return err
 				}
 				if len(users) == 0 {
-					a.printWarnings([]string{"the cluster has no users, so every client that can connect has full access. Next: arakoon user add NAME"})
+					a.printWarnings([]string{"the cluster has no users, so every client that can connect has full access. Next: arakoon user add NAME, with the name in your own certificate"})
 				}
 				return print(users)
 			})

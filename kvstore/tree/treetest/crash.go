@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// maxExhaustiveOps is the maximum number of unsynced disk operations for which all power loss
-// outcomes are checked.
+// maxExhaustiveOps is the maximum number of unsynced disk operations for which every legal
+// combination of kept and lost operations is checked.
 const maxExhaustiveOps = 8
 
 // checkPowerLoss simulates power losses on copies of the disk and verifies that each copy recovers

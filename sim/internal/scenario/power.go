@@ -21,7 +21,8 @@ type blackout struct {
 	op   int
 	// victims is the set of nodes that lose power.
 	victims core.SeatSet
-	// image selects which of the possible disk images the triggering node finds when it restarts.
+	// image selects the state of the disk after the power loss. Each value stands for one
+	// combination of unsynced writes that were kept or lost.
 	image int
 	// late is true if the master restarts only after the other nodes have continued without it.
 	late bool

@@ -27,7 +27,7 @@ func Single(dir string, node Node) (path string, err error) {
 		return path, nil // other errors are reported when the file is read
 	}
 	if node.Name != "" {
-		return "", fmt.Errorf("no configuration file found at %s or %s for node %s. Next: pass --config FILE, or omit --node to create a new single node", SystemPath, path, node.Name)
+		return "", fmt.Errorf("no configuration file found at %s or %s for node %s. Next: pass --config FILE or set ARAKOON_CONFIG, or omit --node to create a new single node", SystemPath, path, node.Name)
 	}
 	if err := checkUnused(dir); err != nil {
 		return "", err

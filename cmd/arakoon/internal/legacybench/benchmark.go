@@ -86,7 +86,7 @@ func (o *Options) applyDefaults() (scenario []phase, err error) {
 	for name := range strings.FieldsSeq(strings.ReplaceAll(o.Scenario, ",", " ")) {
 		k := slices.IndexFunc(phases, func(p phase) bool { return p.name == name })
 		if k < 0 {
-			return nil, fmt.Errorf("unknown phase %q: arakoon -help lists the phases", name)
+			return nil, fmt.Errorf("unknown phase %q: run 'arakoon -help' for a list of phases", name)
 		}
 		scenario = append(scenario, phases[k])
 	}
