@@ -46,14 +46,14 @@ func TestConfig_WhatCannotRunIsRefusedByName(t *testing.T) {
 // A genesis that could not have been made is not acted on, whoever sends it.
 func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
 	for want, spoil := range map[string]func(*Genesis){ // every case stands alone
-		"no voters":     func(g *Genesis) { g.Voters = nil },
-		"no cluster":    func(g *Genesis) { g.Cluster = Incarnation{} },
-		"invalid alpha": func(g *Genesis) { g.Alpha = 0 },
-		"quorum rule 2": func(g *Genesis) { g.Rule = RuleLocality + 1 },
-		"index (64)":    func(g *Genesis) { g.Voters[1].Seat = MaxSeats },
-		"member 0":      func(g *Genesis) { g.Voters[1].Member = 0 },
-		"out of order":  func(g *Genesis) { g.Voters[1].Seat = g.Voters[0].Seat },
-		"65 voters":     func(g *Genesis) { g.Voters = make([]Voter, MaxSeats+1) },
+		"no voters":               func(g *Genesis) { g.Voters = nil },
+		"no cluster":              func(g *Genesis) { g.Cluster = Incarnation{} },
+		"invalid alpha":           func(g *Genesis) { g.Alpha = 0 },
+		"quorum rule 2":           func(g *Genesis) { g.Rule = RuleLocality + 1 },
+		"index (64)":              func(g *Genesis) { g.Voters[1].Seat = MaxSeats },
+		"member ID (0)":           func(g *Genesis) { g.Voters[1].Member = 0 },
+		"not strictly increasing": func(g *Genesis) { g.Voters[1].Seat = g.Voters[0].Seat },
+		"65 voters":               func(g *Genesis) { g.Voters = make([]Voter, MaxSeats+1) },
 	} {
 		g := sampleGenesis()
 		spoil(g)
@@ -85,15 +85,15 @@ func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 	for want, v := range map[string]Value{ // every case stands alone
 		"empty":   {},
 		"kind 99": {99},
-		"barrier entry has an invalid length of 2":   {KindBarrier, 0},
-		"freeze point of 1 bytes":                    {KindCheckpoint},
-		"waiver of":                                  append(Value{KindLocality}, make([]byte, MaxSettingBytes+1)...),
-		"batch of 3 bytes":                           {KindBatch, 1, 0, 0},
-		"2 updates cannot fit in 4":                  {KindBatch, 2, 0, 0, 0, 0, 0, 0, 0},
-		"update of 5 bytes, but only 1 bytes remain": {KindBatch, 1, 0, 0, 0, 5, 0, 0, 0, 'x'},
-		"truncated update":                           {KindBatch, 2, 0, 0, 0, 3, 0, 0, 0, 'x', 'y', 'z', 0},
-		"1 trailing bytes after the batch":           {KindBatch, 1, 0, 0, 0, 0, 0, 0, 0, 'x'},
-		"4294967295 updates cannot fit in 8 by":      {KindBatch, 255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0},
+		"barrier entry has an invalid length of 2":    {KindBarrier, 0},
+		"checkpoint entry has an invalid length of 1": {KindCheckpoint},
+		"waiver entry has an invalid length":          append(Value{KindLocality}, make([]byte, MaxSettingBytes+1)...),
+		"batch of 3 bytes":                            {KindBatch, 1, 0, 0},
+		"2 updates cannot fit in 4":                   {KindBatch, 2, 0, 0, 0, 0, 0, 0, 0},
+		"update of 5 bytes, but only 1 bytes remain":  {KindBatch, 1, 0, 0, 0, 5, 0, 0, 0, 'x'},
+		"truncated update":                            {KindBatch, 2, 0, 0, 0, 3, 0, 0, 0, 'x', 'y', 'z', 0},
+		"1 trailing bytes after the batch":            {KindBatch, 1, 0, 0, 0, 0, 0, 0, 0, 'x'},
+		"4294967295 updates cannot fit in 8 by":       {KindBatch, 255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0},
 	} {
 		_, err := v.Updates()
 		require.ErrorIs(t, err, errValue, want)
