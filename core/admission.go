@@ -138,11 +138,7 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	}
 	n.lease.seenMaster = from
 	n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
-	idle := n.proposer.role == RoleLearner && n.learner.fetchThrough <= n.learner.commit+1 && !n.learner.rebuilding
-	if idle && m.Commit > max(n.learner.commit, n.learner.peers[from].commit) {
-		n.fetchNow(from, m.Commit)
-	}
-	n.notePeerCommit(from, m.Commit)
+	n.fetchAnnounced(from, m.Commit)
 	n.onAgreedDigests(m.Digests)
 }
 

@@ -32,8 +32,8 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is the protocol version plus 3. From version 5 on, the message kinds that carry
-// the sender's user functions have them before the body, as a u16 length followed by the hashes.
+// The first byte is the protocol version plus 3. The message kinds that carry the sender's user
+// functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
@@ -41,7 +41,7 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
 	dst = appendUint64(dst, uint64(e.Epoch))
-	if e.Version >= functionsVersion && e.Msg.Kind().carriesFunctions() {
+	if e.Msg.Kind().carriesFunctions() {
 		dst = appendString(dst, string(e.Functions))
 	}
 	dst = appendMessage(dst, e.Msg)
@@ -67,14 +67,14 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Version = version
 	}
 	e.Epoch = d.instance()
-	if version >= functionsVersion && kind.carriesFunctions() {
+	if kind.carriesFunctions() {
 		e.Functions = FunctionSet(d.Text())
 	}
 	e.Msg = decodeMessage(&d, kind)
 	if m, ok := e.Msg.(*Identity); ok {
 		m.AckedBy = MemberID(d.U32())
 	}
-	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
+	if e.Msg == nil || version < kind.MinVersion() || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
 	return e, nil
@@ -138,6 +138,13 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendDigests(appendUint64(dst, uint64(m.Commit)), m.Digests)
 	case *SnapshotOffer, *SnapshotFetch, *SnapshotChunk:
 		return appendSnapshot(dst, msg)
+	case *Renew:
+		dst = appendUint64(appendBallot(dst, m.B), m.Round)
+		return appendUint64(appendUint64(dst, uint64(m.Period)), uint64(m.Commit))
+	case *Renewed:
+		return appendUint64(appendBallot(dst, m.B), m.Round)
+	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
+		return appendForwarding(dst, msg)
 	default:
 		panic(fmt.Sprintf("core: no encoding for %T", msg))
 	}
@@ -190,6 +197,12 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &ReportReply{Commit: d.instance(), Digests: d.digests()}
 	case KindSnapshotOffer, KindSnapshotFetch, KindSnapshotChunk:
 		return decodeSnapshot(d, kind)
+	case KindRenew:
+		return &Renew{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()), Commit: d.instance()}
+	case KindRenewed:
+		return &Renewed{B: d.ballot(), Round: d.U64()}
+	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:
+		return decodeForwarding(d, kind)
 	default:
 		return nil
 	}

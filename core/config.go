@@ -7,9 +7,15 @@ import (
 
 // Protocol defaults and limits.
 const (
+	// DefaultLease is the lease period of the OCaml Arakoon, and FastLease is the period that keeps
+	// a failover below one second.
 	DefaultLease = 10 * time.Second
-	MinLease     = 100 * time.Millisecond
-	MaxLease     = time.Hour
+	FastLease    = 750 * time.Millisecond
+	// DefaultDiskTimeout is the Config.DiskTimeout of a server. An update may have to wait for the
+	// sync that is running and then for its own, so this tolerates syncs of a little under 3 s.
+	DefaultDiskTimeout = 6 * time.Second
+	MinLease           = 100 * time.Millisecond
+	MaxLease           = time.Hour
 	// DefaultAlpha is the default limit on how many instances beyond its commit index a master may
 	// propose updates.
 	DefaultAlpha = 16
@@ -42,7 +48,13 @@ type Config struct {
 	// in the format of Incarnation.String. The node then never bootstraps a new cluster, even if
 	// all disks are empty.
 	ClusterIncarnation string
-	LeasePeriod        time.Duration
+	// LeasePeriod is the length of the lease that this node requests as master. It determines how
+	// soon a failed master is replaced. The nodes of a cluster may use different periods.
+	LeasePeriod time.Duration
+	// DiskTimeout is how long a sync or the transfer of a large message may take before the node
+	// treats it as a failure. A value below LeasePeriod, such as zero, selects LeasePeriod. Safety
+	// does not depend on it.
+	DiskTimeout time.Duration
 	// Alpha limits how many instances beyond its commit index a master may propose updates. It is
 	// used only if this node bootstraps the cluster. Zero selects DefaultAlpha.
 	Alpha uint32
@@ -80,6 +92,8 @@ type Config struct {
 	// contain at most MaxFunctions functions.
 	Functions FunctionSet
 }
+
+func (c *Config) diskTimeout() time.Duration { return max(c.DiskTimeout, c.LeasePeriod) }
 
 // Rule is a quorum rule. It determines which votes are required to choose an update.
 type Rule uint8

@@ -60,6 +60,10 @@ func (n *Node) dispatch(env *Envelope) {
 		if n.sameCluster(env) && n.addressedToThisDisk(env) {
 			n.relay(env)
 		}
+	case *Forward, *ReadIndex, *Query:
+		n.onForwardRequest(env)
+	case *ForwardReply, *ReadIndexReply, *QueryReply:
+		n.onForwardResponse(env)
 	default:
 		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)
@@ -164,6 +168,7 @@ var expects = map[MessageKind][]Role{
 	KindAccepted:       {RoleMaster},
 	KindChosen:         {RoleMaster},
 	KindHeartbeatReply: {RoleMaster},
+	KindRenewed:        {RoleMaster},
 }
 
 // fitsRoleAndBallot reports whether the message is relevant in this node's current role and has a
@@ -203,6 +208,10 @@ func ballotOf(msg Message) (b Ballot, mine bool) {
 		return m.B, false
 	case *Heartbeat:
 		return m.B, false
+	case *Renew:
+		return m.B, false
+	case *Renewed:
+		return m.B, true
 	case *Release:
 		return m.B, false
 	case *TimeoutNow:
@@ -259,6 +268,12 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	case *HeartbeatReply:
 		if m.B == n.proposer.ballot {
 			n.onHeartbeatReply(from, m)
+		}
+	case *Renew:
+		n.onRenew(from, m)
+	case *Renewed:
+		if m.B == n.proposer.ballot {
+			n.countGrant(from, m.Round)
 		}
 	case *Entries:
 		n.onEntries(from, m)

@@ -8,9 +8,8 @@ import "math"
 const MaxLeap = 1 << 32
 
 // MaxPeriods limits the lease period that a master may request, as a multiple of this node's
-// configured period. The limit is needed because a grant cannot be withdrawn. In addition, the
-// longest period ever granted determines how long the node refuses other candidates after every
-// restart.
+// Config.DiskTimeout, which is at least its own lease period. The limit is needed because a grant
+// cannot be withdrawn, not even by a restart.
 const MaxPeriods = 10
 
 // halfOfRounds is the absolute upper limit on the round of a ballot that is more than MaxLeap

@@ -58,11 +58,11 @@ type peer struct {
 const minFetchTimeout = 200 * time.Millisecond
 
 // adaptFetchTimeout derives the next fetch timeout from the latency of the response that just
-// arrived. The timeout is capped at one lease period, because the latency may include time spent
+// arrived. The timeout is capped at the disk timeout, because the latency may include time spent
 // waiting for failed peers.
 func (n *Node) adaptFetchTimeout() {
 	if l := &n.learner; l.fetchStartedAt != 0 {
-		l.fetchTimeout = min(2*n.now.Sub(l.fetchStartedAt), 4*max(l.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod)
+		l.fetchTimeout = min(2*n.now.Sub(l.fetchStartedAt), 4*max(l.fetchTimeout, minFetchTimeout), n.cfg.diskTimeout())
 		l.fetchStartedAt = 0
 	}
 }
@@ -92,14 +92,14 @@ func (n *Node) setCommit(i Instance) {
 }
 
 // withholdsEntries reports whether a peer has claimed a higher commit index but has not delivered
-// any of the requested entries for half a lease period. This happens if the network drops only
+// any of the requested entries for half the disk timeout. This happens if the network drops only
 // large messages, or if the peer cannot read its log.
 //
 // Such a peer must not prevent other nodes from leading. Ignoring it is safe, because the promises
 // of any election quorum cover all chosen values.
 func (n *Node) withholdsEntries(seat Seat) bool {
 	since := n.learner.peers[seat].waitingSince
-	return since != 0 && n.now >= since.Add(n.cfg.LeasePeriod/2)
+	return since != 0 && n.now >= since.Add(n.cfg.diskTimeout()/2)
 }
 
 // learnCommit advances a follower's commit index towards the index reported by the master of ballot
@@ -159,6 +159,16 @@ func (n *Node) fetchNow(from Seat, commit Instance) {
 	n.notePeerCommit(from, commit)
 }
 
+// fetchAnnounced handles the commit index that the master has announced to a node without a vote.
+// If the node is only polling, it fetches the new entries without waiting for its next poll.
+func (n *Node) fetchAnnounced(from Seat, commit Instance) {
+	idle := n.proposer.role == RoleLearner && n.learner.fetchThrough <= n.learner.commit+1 && !n.learner.rebuilding
+	if idle && commit > max(n.learner.commit, n.learner.peers[from].commit) {
+		n.fetchNow(from, commit)
+	}
+	n.notePeerCommit(from, commit)
+}
+
 // tickLearner retries with the next peer when a Fetch has timed out. It cycles through all voters
 // and all nodes with a newer membership. The peer that is known to be ahead may be unreachable, and
 // others may have the entries without having reported it.
@@ -199,7 +209,7 @@ func (n *Node) tickLearner() {
 	}
 	if n.learner.fetchThrough > n.learner.commit && n.proposer.role != RoleMaster {
 		// Double the timeout, because the response may be large and slow to arrive.
-		n.learner.fetchTimeout = min(2*max(n.learner.fetchTimeout, minFetchTimeout), n.cfg.LeasePeriod)
+		n.learner.fetchTimeout = min(2*max(n.learner.fetchTimeout, minFetchTimeout), n.cfg.diskTimeout())
 		n.fetch(n.nextSource())
 	}
 }

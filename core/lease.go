@@ -22,6 +22,8 @@ type lease struct {
 	// released is the highest ballot that its master gave up in a leadership transfer. No further
 	// lease is granted for it.
 	released Ballot
+	// masterPeriod is the lease period of the most recent heartbeat, or 0 if none has arrived.
+	masterPeriod time.Duration
 	// seenMaster is the master that most recently contacted this node while the node was unable to
 	// vote. It is valid until seenMasterUntil.
 	seenMaster      Seat
@@ -135,6 +137,9 @@ func (n *Node) heartbeat() {
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
 		Digests: n.digestReports()})
+	if version, _ := n.Version(); version >= ForwardVersion {
+		n.broadcast(&Renew{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod, Commit: n.learner.commit})
+	}
 	// Move the heartbeats to the front of the send queue. Otherwise they could wait behind a new
 	// master's re-proposed values, which can take most of a lease period to transmit.
 	if others > 0 {
@@ -169,7 +174,7 @@ func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 // onHeartbeat handles a lease request on an acceptor (spec: LeaseGrant). The response waits for an
 // fsync only if the promised ballot or the lease period is not yet durable.
 func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
-	if m.Period < MinLease || m.Period > min(MaxLease, MaxPeriods*n.cfg.LeasePeriod) {
+	if m.Period < MinLease || m.Period > min(MaxLease, MaxPeriods*n.cfg.diskTimeout()) {
 		n.countRefusal("lease period out of range")
 		return
 	}
@@ -181,6 +186,7 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 		return
 	}
 	afterSilence := n.now >= n.lease.grantEnd
+	n.lease.masterPeriod = m.Period
 	n.grantTo(m.B, m.Period)
 	n.trace(Event{Action: ActGrant, Ballot: m.B, Round: m.Round, From: from, Period: m.Period})
 	n.campaignAfter(n.lease.grantEnd, n.jitter())
@@ -197,6 +203,33 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.sendAfterSync(from, reply)
 }
 
+// onRenew extends a grant that a Heartbeat of the same ballot has made, if the grant is durable and
+// has not expired (spec: LeaseGrant). All other cases are left to the Heartbeat that accompanies
+// the Renew.
+func (n *Node) onRenew(from Seat, m *Renew) {
+	granted := n.lease.grant == m.B && n.acceptor.promised == m.B && n.now < n.lease.grantEnd
+	if !granted || m.Period != n.lease.masterPeriod || !n.votes() || !n.grantIsDurable(m.B, m.Period) {
+		return
+	}
+	n.grantTo(m.B, m.Period)
+	n.trace(Event{Action: ActGrant, Ballot: m.B, Round: m.Round, From: from, Period: m.Period})
+	n.campaignAfter(n.lease.grantEnd, n.jitter())
+	// Do not fetch the entries up to this commit index, because they are probably in transit.
+	n.learner.peers[from].commit = max(n.learner.peers[from].commit, m.Commit)
+	n.send(from, &Renewed{B: m.B, Round: m.Round})
+}
+
+// countGrant counts a voter's grant for the given heartbeat round, unless the round is too old.
+func (n *Node) countGrant(from Seat, round uint64) {
+	r := &n.lease.rounds[round%leaseRounds]
+	if r.round != round || round == 0 {
+		return
+	}
+	r.grants = r.grants.With(from)
+	n.proposer.progress[from].grantedAt = max(n.proposer.progress[from].grantedAt, r.sentAt)
+	n.extendLease()
+}
+
 // onHeartbeatReply counts a lease grant, updates the peer's progress, and retransmits the entries
 // that the peer lacks.
 func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
@@ -205,9 +238,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		return
 	}
 	if m.Granted {
-		r.grants = r.grants.With(from)
-		n.proposer.progress[from].grantedAt = max(n.proposer.progress[from].grantedAt, r.sentAt)
-		n.extendLease()
+		n.countGrant(from, m.Round)
 	}
 	n.onFollowerDigests(from, m.Digests)
 	if n.proposer.role != RoleMaster { // stepped down because the digests showed divergence

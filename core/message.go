@@ -33,6 +33,14 @@ const (
 	KindSnapshotChunk
 	KindReport
 	KindReportReply
+	KindRenew
+	KindRenewed
+	KindForward
+	KindForwardReply
+	KindReadIndex
+	KindReadIndexReply
+	KindQuery
+	KindQueryReply
 	kindEnd
 )
 
@@ -63,8 +71,8 @@ type (
 	// earlier processes on the same disk.
 	//
 	// From a sender that is not one of its voters, a node processes only Probe, Identity, Report,
-	// ReportReply, Fetch, Entries and the snapshot messages. The exception is a voter that has just
-	// been removed, which may still send Release and TimeoutNow.
+	// ReportReply, Fetch, Entries, and the snapshot and forwarding messages. The exception is a
+	// voter that has just been removed, which may still send Release and TimeoutNow.
 	Probe struct{ ProcessID uint64 }
 
 	// Identity describes the sender's cluster membership. Blank is set if the sender is available
@@ -193,6 +201,21 @@ type (
 		Digests     []Digest
 	}
 
+	// Renew repeats the lease request of the Heartbeat with the same Round in the urgent lane, so
+	// that the lease survives while the Heartbeat waits behind large messages. Commit only informs
+	// the recipient of how far behind it is.
+	Renew struct {
+		B      Ballot
+		Round  uint64
+		Period time.Duration
+		Commit Instance
+	}
+	// Renewed grants the lease that a Renew requested.
+	Renewed struct {
+		B     Ballot
+		Round uint64
+	}
+
 	// Fetch requests the chosen entries in the range [From, Through]. It may be sent to any node.
 	Fetch struct{ From, Through Instance }
 	// Entries is the response to a Fetch. It carries consecutive chosen entries and the sender's
@@ -319,6 +342,12 @@ func (*Heartbeat) Kind() MessageKind { return KindHeartbeat }
 
 // Kind implements Message.
 func (*HeartbeatReply) Kind() MessageKind { return KindHeartbeatReply }
+
+// Kind implements Message.
+func (*Renew) Kind() MessageKind { return KindRenew }
+
+// Kind implements Message.
+func (*Renewed) Kind() MessageKind { return KindRenewed }
 
 // Kind implements Message.
 func (*Fetch) Kind() MessageKind { return KindFetch }

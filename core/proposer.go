@@ -151,7 +151,7 @@ func (n *Node) becomeMaster() {
 	n.proposer.master = n.cfg.Self
 	n.proposer.first = n.learner.commit + 1
 	n.proposer.barrier = n.learner.commit + Instance(len(reported)) + 1
-	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot)})
+	n.proposer.backlog = append(reported, Entry{Value: n.barrierValue(reported)})
 	n.proposer.pace = pace{}
 	n.proposer.admissions = admissions{since: n.now, freezeAt: n.now, due: true}
 	n.proposer.progress = make([]progress, len(n.cfg.Seats))
@@ -249,6 +249,10 @@ func (n *Node) advanceCommit() {
 	for len(n.proposer.inFlight) > 0 && n.quorum().Met(n.proposer.inFlight[0].votes) {
 		n.proposer.pace.chosen(n.now.Sub(n.proposer.inFlight[0].proposedAt))
 		n.proposer.inFlight = append(n.proposer.inFlight[:0], n.proposer.inFlight[1:]...)
+		if n.acceptor.accepted[0].value.Kind() == KindForwarded {
+			// The origins of the updates cannot respond until they know that the batch is chosen.
+			n.proposer.commitNoticeAt = n.now
+		}
 		n.commitThrough(n.learner.commit + 1)
 		n.trace(Event{Action: ActCommit, Ballot: n.proposer.ballot, Instance: n.learner.commit})
 		moved = true

@@ -96,9 +96,9 @@ func (n *Node) onInstalled(in Installed) {
 	n.fetchMore(n.learner.source)
 }
 
-// relay passes a snapshot message to the host.
+// relay passes a snapshot or forwarding message to the host.
 func (n *Node) relay(env *Envelope) { n.effects.Relay = append(n.effects.Relay, *env) }
 
 // Address wraps msg in an Envelope from this node to the given peer. The host uses it to send
-// snapshot messages.
+// snapshot and forwarding messages.
 func (n *Node) Address(to Seat, msg Message) Envelope { return n.envelope(to, msg) }

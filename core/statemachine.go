@@ -38,7 +38,8 @@ type StateMachine interface {
 	Functions() []string
 	// Apply executes the value v of instance i, which must be Applied()+1. If wanted is true and v
 	// is a batch, it returns one result per update. Otherwise it does not compute results. The
-	// caller must pass each result to ReleaseResult.
+	// caller must pass each result to ReleaseResult. A batch for which Value.Fenced reports true is
+	// not executed and has no results.
 	//
 	// Apply must handle every possible value. An error means that the local state is unreadable or,
 	// for a *MissingFunctionError, that a user function is missing. In either case the node must
@@ -52,6 +53,9 @@ type StateMachine interface {
 	// Setting returns the encoded Setting that results from the applied control entries (see
 	// SettingAfter), or nil if none has changed the setting.
 	Setting() []byte
+	// Fence returns the fence after the last applied instance (see FenceAfter). It must not be
+	// called during Apply.
+	Fence() Ballot
 	// LeaderTasks returns the time-driven tasks that the master runs for this state machine. It
 	// always returns the same object.
 	LeaderTasks() LeaderTasks

@@ -33,8 +33,11 @@ func (n *Node) Last() Instance { return n.acceptor.last() }
 func (n *Node) InFlight() int { return len(n.proposer.inFlight) }
 
 // StallTimeout returns how long a master waits for its oldest proposal to be chosen before it steps
-// down. The timeout is one lease period, or longer after failed elections.
+// down. The timeout is Config.DiskTimeout, or longer after failed elections.
 func (n *Node) StallTimeout() time.Duration { return n.stallTimeout() }
+
+// DiskTimeout returns the effective value of Config.DiskTimeout.
+func (n *Node) DiskTimeout() time.Duration { return n.cfg.diskTimeout() }
 
 // Voter reports whether the membership lists this node, with its current disk, as a voter.
 func (n *Node) Voter() bool { return n.identity.member != 0 }
@@ -95,7 +98,11 @@ func (n *Node) ProgressUntil() Time {
 	if n.Master() == NoSeat || n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft())) {
 		return 0
 	}
-	return n.MasterUntil().Add(-3 * n.cfg.LeasePeriod / 5)
+	period := n.cfg.LeasePeriod
+	if n.proposer.role != RoleMaster && n.votes() {
+		period = n.lease.masterPeriod
+	}
+	return n.MasterUntil().Add(-3 * period / 5)
 }
 
 // LastKnown returns the last committed instance that the given node is known to hold, or 0 if that

@@ -167,9 +167,10 @@ func (n *Node) stallWake() Time {
 }
 
 // stallTimeout returns how long a master waits for its first lease and for its oldest proposal to
-// be chosen. The timeout is one lease period, and doubles after each failed election up to a limit.
+// be chosen. The timeout is Config.DiskTimeout, and doubles after each failed election up to a
+// limit.
 func (n *Node) stallTimeout() time.Duration {
-	return n.cfg.LeasePeriod << min(n.election.failedElections, maxTimeoutDoublings)
+	return n.cfg.diskTimeout() << min(n.election.failedElections, maxTimeoutDoublings)
 }
 
 func (n *Node) masterWake() Time {
@@ -195,7 +196,7 @@ type lag struct {
 	since  Time
 }
 
-// Timing of the master's step-down for lagging followers, in lease periods. A follower reports that
+// Timing of the master's step-down for lagging followers, in disk timeouts. A follower reports that
 // it lags after being stuck for lagsAfter. A master that has stepped down for this reason waits
 // between minLagBackoff and maxLagBackoff before doing so again. The wait doubles each time until
 // another master commits an entry, because a node that alone has the entries keeps being
@@ -217,11 +218,11 @@ func (n *Node) lags(commit Instance, afterSilence bool) bool {
 	return n.Lags() && (n.eligibleToLead() || n.Witness(n.cfg.Self))
 }
 
-// Lags reports whether this node has been unable to advance its commit index for two lease periods
+// Lags reports whether this node has been unable to advance its commit index for two disk timeouts
 // although a peer has reported a higher one.
 func (n *Node) Lags() bool {
 	l := &n.learner.lag
-	return l.since != 0 && n.now >= l.since.Add(lagsAfter*n.cfg.LeasePeriod) &&
+	return l.since != 0 && n.now >= l.since.Add(lagsAfter*n.cfg.diskTimeout()) &&
 		slices.ContainsFunc(n.learner.peers, func(p peer) bool { return p.commit > n.learner.commit })
 }
 
@@ -253,7 +254,7 @@ func (n *Node) stepDownForLagging() bool {
 		return false
 	}
 	backoff := &n.election.lagBackoff
-	backoff.wait = min(max(2*backoff.wait, minLagBackoff*n.cfg.LeasePeriod), maxLagBackoff*n.cfg.LeasePeriod)
+	backoff.wait = min(max(2*backoff.wait, minLagBackoff*n.cfg.diskTimeout()), maxLagBackoff*n.cfg.diskTimeout())
 	backoff.until = n.now.Add(backoff.wait)
 	n.stepDownAndBackOff()
 	return true

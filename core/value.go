@@ -22,7 +22,8 @@ const (
 	// KindBatch is a batch of client updates that was proposed at cluster version 1.
 	KindBatch byte = 1
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
-	// master's ballot: round u64, member u32.
+	// master's ballot: round u64, member u32. From cluster version 6 on, one more byte follows, and
+	// the barrier raises the fence (see FenceAfter).
 	KindBarrier byte = 2
 	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
 	// freeze point. The payload is a u64 serial number that only serves to distinguish these
@@ -45,6 +46,15 @@ const (
 	KindNoop byte = 8
 	// KindBatch5 is a batch that was proposed at cluster version 5 or higher.
 	KindBatch5 byte = 9
+	// KindForwarded is a batch that contains forwarded updates. It records the ballot in which it
+	// was first proposed and the origin of each such update (see forward.go).
+	KindForwarded byte = 10
+)
+
+// The sizes of a barrier without and with the byte that makes it raise the fence.
+const (
+	barrierBytes        = 13
+	fencingBarrierBytes = 14
 )
 
 var noop = Value{KindNoop}
@@ -68,13 +78,19 @@ func BatchBytes(updates, bytes int) int { return 5 + 4*updates + bytes }
 
 // EncodeBatch encodes updates as a Value of kind KindBatch.
 func EncodeBatch(updates [][]byte) Value {
-	bytes := 0
+	v := make([]byte, 0, BatchBytes(len(updates), totalBytes(updates)))
+	return appendUpdates(append(v, KindBatch), updates)
+}
+
+func totalBytes(updates [][]byte) (bytes int) {
 	for _, u := range updates {
 		bytes += len(u)
 	}
-	v := make([]byte, 5, BatchBytes(len(updates), bytes))
-	v[0] = KindBatch
-	binary.LittleEndian.PutUint32(v[1:], uint32(len(updates)))
+	return bytes
+}
+
+func appendUpdates(v []byte, updates [][]byte) []byte {
+	v = binary.LittleEndian.AppendUint32(v, uint32(len(updates)))
 	for _, u := range updates {
 		v = binary.LittleEndian.AppendUint32(v, uint32(len(u)))
 		v = append(v, u...)
@@ -85,7 +101,7 @@ func EncodeBatch(updates [][]byte) Value {
 // BarrierValue returns the barrier for ballot b. A new master must commit this control entry before
 // it serves reads or proposes new updates.
 func BarrierValue(b Ballot) Value {
-	v := make([]byte, 0, 13)
+	v := make([]byte, 0, barrierBytes)
 	v = append(v, KindBarrier)
 	v = binary.LittleEndian.AppendUint64(v, b.Round)
 	return binary.LittleEndian.AppendUint32(v, uint32(b.Member))
@@ -93,7 +109,8 @@ func BarrierValue(b Ballot) Value {
 
 // Barrier returns the ballot contained in a barrier entry. ok is false if v is not a valid barrier.
 func (v Value) Barrier() (b Ballot, ok bool) {
-	if v.Kind() != KindBarrier || len(v) != 13 {
+	fences := len(v) == fencingBarrierBytes && v[barrierBytes] == ForwardVersion
+	if v.Kind() != KindBarrier || len(v) != barrierBytes && !fences {
 		return b, false
 	}
 	return Ballot{Round: binary.LittleEndian.Uint64(v[1:]), Member: MemberID(binary.LittleEndian.Uint32(v[9:]))}, true
@@ -119,7 +136,7 @@ func (v Value) Kind() byte {
 
 // IsBatch reports whether v is a batch of client updates.
 func (v Value) IsBatch() bool {
-	return v.Kind() == KindBatch || v.Kind() == KindBatch2 || v.Kind() == KindBatch5
+	return v.Kind() == KindBatch || v.Kind() == KindBatch2 || v.Kind() == KindBatch5 || v.Kind() == KindForwarded
 }
 
 // ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
@@ -138,7 +155,7 @@ func (v Value) Updates() ([][]byte, error) {
 	}
 	switch v[0] {
 	case KindBarrier:
-		if len(v) != 13 {
+		if _, ok := v.Barrier(); !ok {
 			return nil, fmt.Errorf("%w: barrier entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
@@ -167,6 +184,8 @@ func (v Value) Updates() ([][]byte, error) {
 		return nil, nil
 	case KindBatch, KindBatch2, KindBatch5:
 		return batchUpdates(v[1:])
+	case KindForwarded:
+		return v.forwardedUpdates()
 	default:
 		return nil, fmt.Errorf("%w: unknown kind %d", errValue, v[0])
 	}

@@ -24,10 +24,12 @@ import "fmt"
 //	5  User functions: nodes advertise their functions, calls in a KindBatch5 are bounded,
 //	   and a node that lacks a called function stops. Optional features: the update that
 //	   enables one, MVCC updates, and a second tree in store files and snapshots.
+//	6  Forwarding: its messages, KindForwarded, barriers that raise the fence, and the fence in
+//	   store files and snapshots. Lanes, with Renew and Renewed.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.
-	Version byte = 5
+	Version byte = 6
 )
 
 // NewerError is returned when the cluster uses a protocol version that this binary does not
@@ -162,6 +164,8 @@ func (n *Node) bootstrapVersion(voters SeatSet) byte {
 // MinVersion returns the lowest protocol version that can read v.
 func (v Value) MinVersion() byte {
 	switch {
+	case v.Kind() == KindForwarded, v.Kind() == KindBarrier && len(v) == fencingBarrierBytes:
+		return ForwardVersion
 	case v.Kind() == KindBatch5:
 		return functionsVersion
 	case v.Kind() == KindBatch2:
@@ -196,6 +200,9 @@ func (r *Record) MinVersion() (version byte, since Instance) {
 func (e *Envelope) EncodableIn(version byte) bool {
 	if version >= Version {
 		return true
+	}
+	if version < e.Msg.Kind().MinVersion() {
+		return false
 	}
 	switch m := e.Msg.(type) {
 	case *Identity:

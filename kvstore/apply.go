@@ -12,9 +12,9 @@ import (
 // batch, and none for a control entry. Each result is a command.Result, an mvcc.Result, or a
 // *Pending whose value has not been read yet.
 //
-// A value that cannot be decoded changes no keys, but is still hashed into the apply chain. After
-// Apply returns an error, every later call returns the same error until Adopt or Reset replaces the
-// state.
+// A value that cannot be decoded or is fenced changes no keys, but is still hashed into the apply
+// chain. After Apply returns an error, every later call returns the same error until Adopt or Reset
+// replaces the state.
 func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
@@ -84,7 +84,8 @@ func (s *Store) freezeIfMemtableFull() {
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
 	s.txn.calls.beginInstance(v)
 	updates, err := v.Updates()
-	if !v.IsBatch() || err != nil {
+	if !v.IsBatch() || err != nil || v.Fenced(s.fence) {
+		s.fence = core.FenceAfter(s.fence, v)
 		s.chain.begin(i, 0)
 		s.chain.hashBytes(v)
 		s.chain.end()
@@ -192,7 +193,7 @@ func (s *Store) onFreezePoint() {
 // publish a new tree with the same content.
 func (s *Store) freeze(point bool) {
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
-		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting()}}
+		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence}}
 	s.txn.mutable.reset()
 	if s.mvcc != nil {
 		imm.mvcc = &immutableMemtable{memtable: s.mvcc.mutable.memtable}
@@ -251,6 +252,9 @@ func (s *Store) Setting() []byte {
 	}
 	return nil
 }
+
+// Fence implements core.StateMachine.
+func (s *Store) Fence() core.Ballot { return s.fence }
 
 // View implements core.StateMachine. The concrete type of the result is *View.
 func (s *Store) View() core.View {

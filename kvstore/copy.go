@@ -36,6 +36,7 @@ func (c Copy) Build(e core.Export) error {
 	m.meta.incarnation = c.Owner
 	if c.Owner.IsZero() {
 		m.policy = nil
+		m.meta.fence = core.Ballot{} // ballots mean nothing in another cluster
 	}
 	b, err := tree.Build(c.Disk, c.Path)
 	if err != nil {

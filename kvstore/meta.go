@@ -19,9 +19,12 @@ import (
 //	|   u8=1  |  u8  |   16 bytes  |  32   |   u64   |  u64  | len u16, bytes | count u8, (u64, 16 bytes)|
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //
-// Flag 1 marks a checkpoint at a freeze point, and flag 2 indicates that a setting is present. The
-// digests do not include the content digest of the checkpoint itself, which is computed from the
-// sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
+// Flag 1 marks a checkpoint at a freeze point, and flag 2 indicates that a setting is present.
+// Flag 4 indicates that the fence (round u64, member u32) follows the setting. It is set only from
+// cluster version 6 on, because older versions reject it.
+//
+// The digests do not include the content digest of the checkpoint itself, which is computed from
+// the sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
 // fits in the page.
 type meta struct {
 	// incarnation identifies the log directory that the store belongs to, or is zero if there is
@@ -31,9 +34,10 @@ type meta struct {
 	// nodes checkpoint.
 	atFreezePoint  bool
 	chain          Chain
-	entries        uint64 // entries written since the last cluster-wide checkpoint
-	bytes          uint64 // bytes written since the last cluster-wide checkpoint
-	setting        []byte // encoded core.Setting, or nil if there is none
+	entries        uint64      // entries written since the last cluster-wide checkpoint
+	bytes          uint64      // bytes written since the last cluster-wide checkpoint
+	setting        []byte      // encoded core.Setting, or nil if there is none
+	fence          core.Ballot // see core.FenceAfter
 	contentDigests []core.Digest
 }
 
@@ -45,6 +49,8 @@ const (
 	metaVersion     = 1
 	metaFreezePoint = 1
 	metaSetting     = 2
+	metaFence       = 4
+	metaFenceBytes  = 8 + 4
 	metaHeader      = 2 + 16 + 32 + 8 + 8
 	metaDigestBytes = 8 + 16
 )
@@ -61,10 +67,16 @@ func (m *meta) encode() []byte {
 	if m.setting != nil {
 		flags |= metaSetting
 	}
-	b := append(make([]byte, 0, metaHeader+3+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
+	if !m.fence.IsZero() {
+		flags |= metaFence
+	}
+	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
 	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
 	b = append(le.AppendUint16(b, uint16(len(m.setting))), m.setting...)
+	if !m.fence.IsZero() {
+		b = le.AppendUint32(le.AppendUint64(b, m.fence.Round), uint32(m.fence.Member))
+	}
 	fitting := (tree.MaxState - len(b) - 1) / metaDigestBytes
 	digests := m.contentDigests[max(0, len(m.contentDigests)-fitting):]
 	b = append(b, byte(len(digests)))
@@ -79,7 +91,7 @@ func decodeMeta(b []byte) (meta, error) {
 	if len(b) < metaHeader+3 {
 		return meta{}, fmt.Errorf("%w: too short (%d bytes)", errMeta, len(b))
 	}
-	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting) != 0 {
+	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence) != 0 {
 		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, b[0], b[1])
 	}
 	m := meta{atFreezePoint: b[1]&metaFreezePoint != 0, incarnation: core.Incarnation(b[2:18]), chain: Chain(b[18:50]),
@@ -92,8 +104,19 @@ func decodeMeta(b []byte) (meta, error) {
 	if b[1]&metaSetting != 0 {
 		m.setting = append(make([]byte, 0, size), rest[:size]...)
 	}
-	count := int(rest[size])
-	rest = rest[size+1:]
+	rest = rest[size:]
+	if b[1]&metaFence != 0 {
+		if len(rest) <= metaFenceBytes {
+			return meta{}, fmt.Errorf("%w: truncated fence", errMeta)
+		}
+		m.fence = core.Ballot{Round: le.Uint64(rest), Member: core.MemberID(le.Uint32(rest[8:]))}
+		if m.fence.IsZero() {
+			return meta{}, fmt.Errorf("%w: the fence is present but zero", errMeta)
+		}
+		rest = rest[metaFenceBytes:]
+	}
+	count := int(rest[0])
+	rest = rest[1:]
 	if count > keptContentDigests || len(rest) != count*metaDigestBytes {
 		return meta{}, fmt.Errorf("%w: invalid digest list (%d digests in %d bytes)", errMeta, count, len(rest))
 	}

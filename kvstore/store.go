@@ -104,6 +104,7 @@ type Store struct {
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
 	applied      core.Instance
+	fence        core.Ballot // see core.FenceAfter
 	chain        chainHasher
 	txn          txn
 	mvcc         *mvccSpace // nil until the MVCC store is enabled
@@ -208,6 +209,7 @@ func (s *Store) load(t *tree.Tree) error {
 	o.incarnation = m.incarnation
 	o.contentDigests = m.contentDigests
 	s.applied = t.Meta().Applied
+	s.fence = m.fence
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
@@ -282,6 +284,7 @@ func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
 		s.txn.mutable = newMutableMemtable(s.changes)
 		s.applied = 0
+		s.fence = core.Ballot{}
 		s.chain.value = Chain{}
 		s.counters = counters{}
 		s.applyErr = nil

@@ -146,6 +146,7 @@ func (j *journal) freezeNow() {
 }
 
 func (j *journal) Applied() core.Instance { return j.At }
+func (j *journal) Fence() core.Ballot     { return core.Ballot{} }
 func (j *journal) Setting() []byte        { return nil }
 func (j *journal) Full() bool             { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
 func (j *journal) Dirty() bool            { return j.dirty }

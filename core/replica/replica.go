@@ -241,14 +241,20 @@ func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource
 		r.onOutcome(now, o)
 	}
 	for _, env := range relay {
-		if _, asks := env.Msg.(*core.SnapshotFetch); asks {
-			r.onSnapshotFetch(env)
-		} else {
-			r.onSnapshotChunk(now, env)
-		}
+		r.onRelayed(now, env)
 	}
 	for _, src := range install {
 		r.onInstall(now, src)
+	}
+}
+
+// onRelayed handles a message that the Node has authenticated but does not process itself.
+func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
+	switch env.Msg.(type) {
+	case *core.SnapshotFetch:
+		r.onSnapshotFetch(env)
+	case *core.SnapshotChunk:
+		r.onSnapshotChunk(now, env)
 	}
 }
 

@@ -52,6 +52,12 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		return Earlier(x.promised(l, m.B, env), x.begins(l, m.B, m.First, m.First, env))
 	case *core.HeartbeatReply:
 		return x.granted(l, m, env)
+	case *core.Renewed:
+		return x.granted(l, &core.HeartbeatReply{B: m.B, Round: m.Round, Granted: true}, env)
+	case *core.Renew: // checked through the Heartbeat of the same round
+		return nil
+	case *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.ReadIndexReply, *core.Query, *core.QueryReply:
+		return nil
 	case *core.Identity:
 		return x.identity(l, m, env)
 	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:

@@ -95,4 +95,5 @@ func describeEntries(entries []core.Entry) string {
 // MessageNames holds the name of each message kind, indexed by core.MessageKind.
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
-	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply"}
+	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply"}
