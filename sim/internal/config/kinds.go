@@ -8,7 +8,7 @@ type KindGroup uint8
 const (
 	GroupAccepts    KindGroup = iota // Accept messages that carry values
 	GroupVotes                       // acknowledgements of entries
-	GroupHeartbeats                  // heartbeats and their replies
+	GroupHeartbeats                  // heartbeats, lease renewals and their replies
 	GroupElections                   // pre-vote and phase 1 messages
 	GroupCatchUp                     // transfers of entries and snapshots
 	GroupHandOvers                   // leadership transfer messages
@@ -30,11 +30,11 @@ var loseKinds = append([]string{noKind}, kindGroupNames[:]...)
 var GroupKinds = [...][]core.MessageKind{
 	GroupAccepts:    {core.KindAccept},
 	GroupVotes:      {core.KindAccepted, core.KindChosen},
-	GroupHeartbeats: {core.KindHeartbeat, core.KindHeartbeatReply},
+	GroupHeartbeats: {core.KindHeartbeat, core.KindHeartbeatReply, core.KindRenew, core.KindRenewed},
 	GroupElections:  {core.KindPreVote, core.KindPreVoteGranted, core.KindPrepare, core.KindPromise, core.KindBehind, core.KindNack},
 	GroupCatchUp:    {core.KindFetch, core.KindEntries, core.KindSnapshotOffer, core.KindSnapshotFetch, core.KindSnapshotChunk},
 	GroupHandOvers:  {core.KindRelease, core.KindTimeoutNow},
-	GroupLeases:     {core.KindHeartbeat, core.KindHeartbeatReply, core.KindRelease, core.KindTimeoutNow},
+	GroupLeases:     {core.KindHeartbeat, core.KindHeartbeatReply, core.KindRenew, core.KindRenewed, core.KindRelease, core.KindTimeoutNow},
 }
 
 // Has reports whether a message belongs to the group.

@@ -68,6 +68,8 @@ func ownBallot(msg core.Message) (core.Ballot, bool) {
 		return m.B, true
 	case *core.Heartbeat:
 		return m.B, true
+	case *core.Renew:
+		return m.B, true
 	case *core.Release:
 		return m.B, true
 	default: // a response, or a message without a ballot

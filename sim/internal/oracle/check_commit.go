@@ -36,6 +36,10 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Commit, "Heartbeat")
 	case *core.HeartbeatReply:
 		return c.claim(env.From, m.Commit, "HeartbeatReply")
+	case *core.Renew:
+		return c.claim(env.From, m.Commit, "Renew")
+	case *core.ReadIndexReply:
+		return c.claim(env.From, m.Commit, "ReadIndexReply")
 	case *core.Entries:
 		return c.entries(env.From, m)
 	case *core.TimeoutNow:
@@ -47,6 +51,8 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 	case *core.SnapshotOffer:
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
 	case *core.Probe, *core.Identity, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
+		return nil
+	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply:
 		return nil
 	default:
 		panic("sim: unknown message type in the commit-is-chosen check")

@@ -51,11 +51,15 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		x.asked[round{m.B, m.Round}] = m.Period
 		return Earlier(x.promised(l, m.B, env), x.begins(l, m.B, m.First, m.First, env))
 	case *core.HeartbeatReply:
-		return x.granted(l, m, env)
+		if !m.Granted {
+			return nil
+		}
+		return x.granted(l, round{m.B, m.Round}, env)
+	case *core.Renew:
+		x.asked[round{m.B, m.Round}] = m.Period
+		return x.promised(l, m.B, env)
 	case *core.Renewed:
-		return x.granted(l, &core.HeartbeatReply{B: m.B, Round: m.Round, Granted: true}, env)
-	case *core.Renew: // checked through the Heartbeat of the same round
-		return nil
+		return x.granted(l, round{m.B, m.Round}, env)
 	case *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.ReadIndexReply, *core.Query, *core.QueryReply:
 		return nil
 	case *core.Identity:
@@ -75,7 +79,7 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 // lost its promises must not send such a message.
 func votes(msg core.Message) bool {
 	switch m := msg.(type) {
-	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat:
+	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat, *core.Renew, *core.Renewed:
 		return true
 	case *core.HeartbeatReply:
 		return m.Granted
@@ -148,21 +152,18 @@ func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Enve
 	return nil
 }
 
-// granted checks a heartbeat reply that grants a lease. The sender's promise and the lease period
-// must be durable, because the sender needs both to honour the lease after a restart.
-func (x *DurableBeforeSend) granted(l *Ledger, m *core.HeartbeatReply, env *core.Envelope) *Violation {
-	if !m.Granted {
-		return nil
-	}
-	if v := x.promised(l, m.B, env); v != nil {
+// granted checks a message that grants the lease of round r. The sender's promise and the lease
+// period must be durable, because the sender needs both to honour the lease after a restart.
+func (x *DurableBeforeSend) granted(l *Ledger, r round, env *core.Envelope) *Violation {
+	if v := x.promised(l, r.ballot, env); v != nil {
 		return v
 	}
-	period, ok := x.asked[round{m.B, m.Round}]
+	period, ok := x.asked[r]
 	if !ok {
-		return Violated("durable-before-send", "n%d granted a lease that was never requested: %s", l.seat, Describe(m))
+		return Violated("durable-before-send", "n%d granted a lease that was never requested: %s", l.seat, Describe(env.Msg))
 	}
 	if l.Hard.LongestLease < period {
-		return Violated("durable-before-send", "n%d granted a lease of %v in %s, but its durable longest lease is only %v, so a restart would end the grant early", l.seat, period, Describe(m), l.Hard.LongestLease)
+		return Violated("durable-before-send", "n%d granted a lease of %v in %s, but its durable longest lease is only %v, so a restart would end the grant early", l.seat, period, Describe(env.Msg), l.Hard.LongestLease)
 	}
 	return nil
 }

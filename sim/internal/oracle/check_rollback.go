@@ -41,6 +41,8 @@ func beyond(held *core.Acknowledged, msg core.Message) bool {
 	case *core.Accepted:
 		b = m.B
 		through = m.Through
+	case *core.Renewed:
+		b = m.B
 	case *core.HeartbeatReply:
 		if m.Granted {
 			b = m.B

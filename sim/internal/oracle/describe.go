@@ -57,6 +57,30 @@ func Describe(msg core.Message) string {
 		return fmt.Sprintf("Report applied=%d void=%d marks=%d", m.Applied, m.VoidID, len(m.Digests))
 	case *core.ReportReply:
 		return fmt.Sprintf("ReportReply commit=%d", m.Commit)
+	case *core.Renew:
+		return fmt.Sprintf("Renew b=%v round=%d period=%v commit=%d", m.B, m.Round, m.Period, m.Commit)
+	case *core.Renewed:
+		return fmt.Sprintf("Renewed b=%v round=%d", m.B, m.Round)
+	default:
+		return describeForwarding(msg)
+	}
+}
+
+func describeForwarding(msg core.Message) string {
+	switch m := msg.(type) {
+	case *core.Forward:
+		return fmt.Sprintf("Forward b=%v origin=%x floor=%d first=%d poll=%d updates=%d", m.B, m.Origin, m.Floor, m.First, m.Poll,
+			len(m.Updates))
+	case *core.ForwardReply:
+		return fmt.Sprintf("ForwardReply b=%v origin=%x poll=%d first=%d statuses=%d", m.B, m.Origin, m.Poll, m.First, len(m.Statuses))
+	case *core.ReadIndex:
+		return fmt.Sprintf("ReadIndex origin=%x number=%d", m.Origin, m.Number)
+	case *core.ReadIndexReply:
+		return fmt.Sprintf("ReadIndexReply origin=%x number=%d commit=%d", m.Origin, m.Number, m.Commit)
+	case *core.Query:
+		return fmt.Sprintf("Query origin=%x items=%d", m.Origin, len(m.Items))
+	case *core.QueryReply:
+		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
 	default:
 		panic(fmt.Sprintf("sim: unknown message type %T", msg))
 	}

@@ -83,9 +83,7 @@ func runStall(s *sim.Stage) string {
 	s.Wait(5)
 	slow, good := s.Others(m)[0], s.Others(m)[1]
 	s.Net.Drop = func(from, to core.Seat, msg core.Message) bool {
-		_, ask := msg.(*core.Heartbeat)
-		_, answer := msg.(*core.HeartbeatReply)
-		return (ask || answer) && (from == good.Seat || to == good.Seat)
+		return config.GroupHeartbeats.Has(msg) && (from == good.Seat || to == good.Seat)
 	}
 	before := len(wr.Acked)
 	elections := s.Stats.Elections
@@ -271,7 +269,7 @@ func runOverwritten(s *sim.Stage) string {
 	unheard := true
 	s.Net.Drop = func(from, to core.Seat, msg core.Message) bool {
 		switch msg.(type) {
-		case *core.PreVote, *core.Prepare, *core.Accept, *core.Heartbeat:
+		case *core.PreVote, *core.Prepare, *core.Accept, *core.Heartbeat, *core.Renew:
 			return to == m.Seat || unheard && from == m.Seat
 		default:
 			return unheard && from == m.Seat

@@ -28,7 +28,7 @@ func (net *Network) recordResponse(env *core.Envelope) {
 		return
 	}
 	switch env.Msg.(type) {
-	case *core.PreVoteGranted, *core.Promise, *core.Behind, *core.Nack, *core.Accepted, *core.Chosen, *core.HeartbeatReply:
+	case *core.PreVoteGranted, *core.Promise, *core.Behind, *core.Nack, *core.Accepted, *core.Chosen, *core.HeartbeatReply, *core.Renewed:
 		a := &net.responses[env.To]
 		a.kept[a.next%keptResponses] = *env
 		a.next++

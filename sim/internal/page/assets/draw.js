@@ -11,7 +11,7 @@ const NUMBERED = 60; // decisions are drawn as numbered markers only if there ar
 const GROUPS = {
   election: ["PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "TimeoutNow", "Release"],
   accept: ["Accept", "Accepted", "Chosen"],
-  heartbeat: ["Heartbeat", "HeartbeatReply"],
+  heartbeat: ["Heartbeat", "HeartbeatReply", "Renew", "Renewed"],
   catchup: ["Fetch", "Entries"],
   snapshot: ["SnapshotOffer", "SnapshotFetch", "SnapshotChunk"],
   identity: ["Probe", "Identity"],
