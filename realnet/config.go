@@ -70,11 +70,15 @@ type Config struct {
 	HistoryAge   time.Duration
 	HistoryBytes int64
 
-	LeasePeriod      time.Duration // defaults to core.DefaultLease
-	BootstrapWithout []string      // voters not to wait for when bootstrapping
-	Rule             core.Rule     // quorum rule, used only when bootstrapping the cluster
-	Master           string        // if set, the only node that may become master
-	Preferred        []string      // nodes that take over leadership whenever they can
+	LeasePeriod time.Duration // defaults to core.DefaultLease
+	// DiskTimeout is how long a sync or the transfer of a large message may take before it is
+	// treated as a failure. It defaults to core.DefaultDiskTimeout, and is raised to LeasePeriod if
+	// it is shorter.
+	DiskTimeout      time.Duration
+	BootstrapWithout []string  // voters not to wait for when bootstrapping
+	Rule             core.Rule // quorum rule, used only when bootstrapping the cluster
+	Master           string    // if set, the only node that may become master
+	Preferred        []string  // nodes that take over leadership whenever they can
 	// StableFor is how long a preferred node must have been caught up before it takes over
 	// leadership. The default is two lease periods.
 	StableFor      time.Duration
@@ -163,6 +167,7 @@ func (c *Config) prepare() error {
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
+	c.DiskTimeout = max(cmp.Or(c.DiskTimeout, core.DefaultDiskTimeout), c.LeasePeriod)
 	orDefault64(&c.StoreCache, DefaultStoreCache)
 	if c.RetentionBytes < 0 {
 		c.RetentionBytes = replica.DefaultRetentionBytes
@@ -225,7 +230,7 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 // coreConfig returns the core.Config for this node.
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
-		Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly}
+		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

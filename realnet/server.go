@@ -192,7 +192,7 @@ func (s *Server) start(ls *listeners) {
 	if len(ls.etcd) > 0 {
 		about = append(about, "etcd", fmt.Sprint(addrsOf(ls.etcd)))
 	}
-	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod)...)
+	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod, "disk_timeout", s.cfg.DiskTimeout)...)
 	go s.watchFiles()
 	go s.watchProtection()
 	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})

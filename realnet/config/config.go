@@ -18,10 +18,11 @@ type Config struct {
 	// same cluster_id or bootstrap a new one.
 	ClusterIncarnation string
 	LeasePeriod        time.Duration
-	TLogMaxEntries     int    // maximum entries per log segment, or 0 for no limit
-	TLogMaxSize        int64  // maximum bytes per log segment, or 0 for the default
-	Nodes              []Node // nodes in the order of the cluster option, followed by any other learners
-	MaxValueBytes      int    // values of this length or more are refused (0 for the default)
+	DiskTimeout        time.Duration // 0 for the default
+	TLogMaxEntries     int           // maximum entries per log segment, or 0 for no limit
+	TLogMaxSize        int64         // maximum bytes per log segment, or 0 for the default
+	Nodes              []Node        // nodes in the order of the cluster option, followed by any other learners
+	MaxValueBytes      int           // values of this length or more are refused (0 for the default)
 
 	TLS TLS
 

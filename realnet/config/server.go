@@ -113,7 +113,12 @@ func (l *loader) maxValueBytes(global *Section) int {
 	return int(min(size, builtIn))
 }
 
-// timing reads the lease period. If both are set, lease_period_ms overrides lease_period.
+// minDiskTimeout is the lowest disk_timeout with which a node still accepts a master that uses
+// Arakoon's default lease period.
+const minDiskTimeout = core.DefaultLease / core.MaxPeriods
+
+// timing reads the lease period and the disk timeout. If both are set, lease_period_ms overrides
+// lease_period.
 func (l *loader) timing(cfg *Config, global *Section) {
 	if e, ok := global.Lookup("lease_period"); ok {
 		// Reject units such as "ms" or "m", which would otherwise be ignored so that the number is
@@ -129,6 +134,10 @@ func (l *loader) timing(cfg *Config, global *Section) {
 	high := core.MaxLease.Milliseconds()
 	if ms := l.int(global, "lease_period_ms", low, high); ms > 0 {
 		cfg.LeasePeriod = time.Duration(ms) * time.Millisecond
+	}
+	cfg.DiskTimeout = l.duration(global, "disk_timeout", minDiskTimeout, core.MaxLease)
+	if cfg.DiskTimeout != 0 && cfg.DiskTimeout < cfg.LeasePeriod {
+		l.warn(l.line(global, "disk_timeout"), "disk_timeout = %v: using %v, because it cannot be shorter than the lease period", cfg.DiskTimeout, cfg.LeasePeriod)
 	}
 }
 

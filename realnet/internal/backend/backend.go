@@ -56,6 +56,9 @@ type Config struct {
 	ClusterID   string
 	Name        string // name of this node
 	LeasePeriod time.Duration
+	// DiskTimeout is how long a sync or the transfer of a large message may take. It is at least
+	// LeasePeriod.
+	DiskTimeout time.Duration
 	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
 	// the default.
 	ProgressPeriod time.Duration
