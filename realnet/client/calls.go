@@ -247,10 +247,11 @@ func (c *Client) Apply(ctx context.Context, s *Sequence) error {
 // done.
 func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 	s := attemptLog{op: wire.OpWhoMaster}
-	for n := 0; ; n++ {
-		if err := c.backOff(ctx, n); err != nil {
-			return "", c.failCall(&s, ErrNoMaster, err)
-		}
+	if err := ctx.Err(); err != nil {
+		return "", c.failCall(&s, ErrNoMaster, err)
+	}
+	var election electionWait
+	for {
 		s.attempts++
 		round, err := c.finder.ask(ctx)
 		if err != nil {
@@ -261,6 +262,9 @@ func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 		}
 		for _, f := range round.failures {
 			s.recordFailure(f.Endpoint, f.Err)
+		}
+		if err := election.pause(ctx, c); err != nil {
+			return "", c.failCall(&s, ErrNoMaster, err)
 		}
 	}
 }

@@ -41,8 +41,13 @@ type Config struct {
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.
 	DialTimeout time.Duration
+	// ProbeDelay is how long a node may send no data while a request is pending before the Client
+	// checks whether the node is still the master. The request keeps waiting unless another node
+	// has become the master. ProbeDelay should be longer than the round-trip time to the nodes and
+	// shorter than half the lease period. If zero, DefaultProbeDelay is used.
+	ProbeDelay time.Duration
 	// StallTimeout is how long a node may send no data while a request is pending. When it expires,
-	// pending reads are retried, and new updates repeat master discovery. If zero,
+	// pending reads are retried, and new updates use another connection. If zero,
 	// DefaultStallTimeout is used.
 	StallTimeout time.Duration
 	// AnswerTimeout limits the wait for the response to an update, even if the context has a later
@@ -80,6 +85,7 @@ type Node struct {
 // Default values for the fields of [Config].
 const (
 	DefaultDialTimeout   = time.Second
+	DefaultProbeDelay    = 200 * time.Millisecond
 	DefaultStallTimeout  = 3 * time.Second
 	DefaultAnswerTimeout = 30 * time.Second
 	DefaultMembersPeriod = time.Second
@@ -119,6 +125,9 @@ func New(cfg Config) (*Client, error) {
 	}
 	if cfg.DialTimeout <= 0 {
 		cfg.DialTimeout = DefaultDialTimeout
+	}
+	if cfg.ProbeDelay <= 0 {
+		cfg.ProbeDelay = DefaultProbeDelay
 	}
 	if cfg.StallTimeout <= 0 {
 		cfg.StallTimeout = DefaultStallTimeout

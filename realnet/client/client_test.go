@@ -304,7 +304,7 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 			ctx := testContext(t)
 			if re.stall {
 				ctx = expiresWhen(t, func() bool {
-					stalled := cl.executed() > 0 && c.finder.known() == nil
+					stalled := cl.executed() > 0 && updatesRetired(c, "n0")
 					if stalled {
 						time.Sleep(300 * time.Millisecond) // time in which a faulty client would repeat the update
 					}
@@ -404,6 +404,14 @@ func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
 	require.ErrorIs(t, err, ErrStale)
 }
 
+// updatesRetired reports whether the first update connection to a node rejects new requests.
+func updatesRetired(c *Client, name string) bool {
+	n := c.directory.named(name)
+	n.updates.mu.Lock()
+	defer n.updates.mu.Unlock()
+	return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()
+}
+
 // A silent node keeps the update it has, gets no new ones, and its response still
 // counts when it comes.
 func TestUpdateAtASilentMasterStillGetsItsResponse(t *testing.T) {
@@ -422,12 +430,7 @@ func TestUpdateAtASilentMasterStillGetsItsResponse(t *testing.T) {
 	})
 	slow := make(chan error, 1)
 	go func() { slow <- c.Set(ctx, "slow", nil) }()
-	require.Eventually(t, func() bool { // until its connection is retired
-		n := c.directory.named("n0")
-		n.updates.mu.Lock()
-		defer n.updates.mu.Unlock()
-		return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()
-	}, nettest.Timeout, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return updatesRetired(c, "n0") }, nettest.Timeout, 10*time.Millisecond)
 	require.NoError(t, c.Set(ctx, "other", nil), "goes over a new connection")
 	close(release)
 	require.NoError(t, <-slow)

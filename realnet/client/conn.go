@@ -47,29 +47,31 @@ const unackedTimeout = 30 * time.Second
 
 // call is a request that is queued or in flight on a connection.
 type call struct {
-	op    wire.Op
-	frame []byte
-	done  chan struct{} // closed once reply, err and sent are final
+	op       wire.Op
+	frame    []byte
+	affinity affinity
+	done     chan struct{} // closed once reply, err and sent are final
 
 	reply wire.Reply
 	err   error // non-nil if no response was received
 	// sent is true if the request may have reached the node. An update may then have been executed
 	// even though no response arrived.
 	sent bool
-	// abandoned is set when the caller stops waiting for the response. It is guarded by conn.mu.
+	// abandoned is set when the caller stops waiting for the response. Neither a response nor the
+	// end of the connection completes the call afterwards. It is guarded by conn.mu.
 	abandoned bool
 }
 
 // conn is a pipelined connection to a node. Queued requests are written in batches, and the node
 // responds to them in order.
 type conn struct {
+	node         *node
 	nc           net.Conn
 	endpoint     string // node name and address, for error messages
 	stall        stallPolicy
 	stallTimeout time.Duration // maximum time without data while a request is pending
-	// onStall, if not nil, is called when stallTimeout expires.
-	onStall func()
-	pending atomic.Int32 // number of requests that have not received a response
+	watchdog     watchdog      // armed while a request awaits its response
+	pending      atomic.Int32  // number of requests that have not received a response
 
 	mu          sync.Mutex
 	queue       []*call // calls that have not been written yet
@@ -83,16 +85,19 @@ type conn struct {
 	done        chan struct{} // closed when the connection is closed
 }
 
-// newConn returns a conn that wraps nc. The caller must start readLoop and writeLoop.
-func newConn(nc net.Conn, endpoint string, stall stallPolicy, stallTimeout time.Duration) *conn {
-	return &conn{nc: nc, endpoint: endpoint, stall: stall, stallTimeout: stallTimeout,
+// newConn returns a conn that wraps nc, a connection to n. The caller must start readLoop and
+// writeLoop.
+func newConn(n *node, nc net.Conn, endpoint string, stall stallPolicy, stallTimeout time.Duration) *conn {
+	c := &conn{node: n, nc: nc, endpoint: endpoint, stall: stall, stallTimeout: stallTimeout,
 		wake: make(chan struct{}, 1), done: make(chan struct{})}
+	c.watchdog = watchdog{node: n, waiting: c.highestAffinity, abandon: c.abandonAll}
+	return c
 }
 
 // do sends a request and waits for its response. If no response is received, err is non-nil and
 // sent reports whether the request may have been executed.
-func (c *conn) do(ctx context.Context, op wire.Op, frame []byte) (reply wire.Reply, sent bool, err error) {
-	k := &call{op: op, frame: frame, done: make(chan struct{})}
+func (c *conn) do(ctx context.Context, op wire.Op, frame []byte, a affinity) (reply wire.Reply, sent bool, err error) {
+	k := &call{op: op, frame: frame, affinity: a, done: make(chan struct{})}
 	if err := c.enqueue(k); err != nil {
 		return reply, false, err
 	}
@@ -136,7 +141,7 @@ func (c *conn) abandon(k *call) bool {
 		return false
 	}
 	// A call that is in neither list has already been completed by deliver or end.
-	if slices.Contains(c.sent, k) {
+	if !k.abandoned && slices.Contains(c.sent, k) {
 		k.abandoned = true
 		c.waiting--
 	}
@@ -152,6 +157,47 @@ func (c *conn) abandon(k *call) bool {
 	default:
 		return true
 	}
+}
+
+// highestAffinity returns the highest affinity of the calls whose callers are still waiting.
+func (c *conn) highestAffinity() affinity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	highest := thisNode
+	for _, k := range slices.Concat(c.sent, c.queue) {
+		if !k.abandoned {
+			highest = max(highest, k.affinity)
+		}
+	}
+	return highest
+}
+
+// abandonAll fails the calls whose affinity is at least lowest with errAbandoned, and then drains
+// the connection.
+//
+// A call that has been passed to the writer remains marked as sent. The node may have executed it,
+// or may do so when it resumes, so retrying an update could execute it twice.
+func (c *conn) abandonAll(lowest affinity) {
+	c.mu.Lock()
+	c.queue = slices.DeleteFunc(c.queue, func(k *call) bool {
+		if k.affinity < lowest {
+			return false
+		}
+		c.pending.Add(-1)
+		k.err = errAbandoned
+		close(k.done)
+		return true
+	})
+	for _, k := range c.sent {
+		if k.affinity >= lowest && !k.abandoned {
+			k.abandoned = true
+			c.waiting--
+			k.err = errAbandoned
+			close(k.done)
+		}
+	}
+	c.mu.Unlock()
+	c.drain()
 }
 
 // drained reports whether the connection has stopped accepting requests and no caller is waiting
@@ -215,6 +261,7 @@ func (c *conn) moveQueueToSent(buf []byte) []byte {
 	}
 	if len(c.sent) == 0 && len(c.queue) > 0 {
 		c.setReadTimeout(c.stallTimeout)
+		c.watchdog.arm(c.node.client.cfg.ProbeDelay)
 	}
 	for i, k := range c.queue {
 		buf = append(buf, k.frame...)
@@ -237,8 +284,8 @@ func (c *conn) setReadTimeout(d time.Duration) {
 	_ = c.nc.SetReadDeadline(at) // any error is reported by Read
 }
 
-// Read implements io.Reader for the buffered reader in readLoop. It resets the deadline on every
-// call, so the stall timeout is measured from the last data received.
+// Read implements io.Reader for the buffered reader in readLoop. It resets the deadline and the
+// watchdog on every call, so silence is measured from the last data received.
 func (c *conn) Read(p []byte) (int, error) {
 	c.mu.Lock()
 	if c.writeFailed || len(c.sent) > 0 && c.err == nil {
@@ -246,8 +293,16 @@ func (c *conn) Read(p []byte) (int, error) {
 	} else {
 		c.setReadTimeout(0)
 	}
+	if len(c.sent) > 0 {
+		c.watchdog.arm(c.node.client.cfg.ProbeDelay)
+	}
 	c.mu.Unlock()
-	return c.nc.Read(p)
+	n, err := c.nc.Read(p)
+	if n > 0 {
+		c.watchdog.disarm()
+		c.node.clearSuspicion()
+	}
+	return n, err
 }
 
 // readLoop reads responses and delivers each to the oldest pending call, until the connection is
@@ -257,9 +312,6 @@ func (c *conn) readLoop() {
 	for {
 		if _, err := r.Peek(1); err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
-				if c.onStall != nil {
-					c.onStall()
-				}
 				if c.retire() {
 					continue
 				}
@@ -369,8 +421,12 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	}
 	c.sent[0] = nil
 	c.sent = c.sent[1:]
+	if len(c.sent) == 0 {
+		c.watchdog.disarm()
+	}
 	c.pending.Add(-1)
-	if !k.abandoned {
+	abandoned := k.abandoned
+	if !abandoned {
 		c.waiting--
 	}
 	first := !c.responded
@@ -382,14 +438,16 @@ func (c *conn) deliver(k *call, reply wire.Reply) bool {
 	idle := c.drained()
 	c.mu.Unlock()
 
-	k.reply = reply
 	refused := closes && refusesPipeline(reply.Err.Code, first)
-	if refused && reply.Err.Code == command.CodeGoingDown {
-		// The node sent this error before it read the request, so the request is safe to retry.
-		k.err = reply.Err
-		k.sent = false
+	if !abandoned {
+		k.reply = reply
+		if refused && reply.Err.Code == command.CodeGoingDown {
+			// The node sent this error before it read the request, so the request is safe to retry.
+			k.err = reply.Err
+			k.sent = false
+		}
+		close(k.done)
 	}
-	close(k.done)
 	switch {
 	case refused:
 		c.end(errRefused)
@@ -429,9 +487,13 @@ func (c *conn) end(err error) {
 	c.sent = nil
 	c.queue = nil
 	close(c.done)
+	c.watchdog.disarm()
 	c.mu.Unlock()
 	_ = c.nc.Close()
 	for _, k := range sent {
+		if k.abandoned {
+			continue
+		}
 		k.err = err
 		k.sent = err != errRefused && !isTLSMistake(err)
 		close(k.done)

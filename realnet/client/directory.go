@@ -55,7 +55,8 @@ func (d *directory) candidates() (all []*node, nonMembers map[*node]bool) {
 
 // readers returns the nodes to try for local reads and watches, in order of preference. The
 // configured nodes come first, including any witnesses. Next come the discovered voters other than
-// witnesses. Removed members come last, because their state may no longer be updated.
+// witnesses, and then the suspected nodes. Removed members come last, because their state may no
+// longer be updated.
 func (d *directory) readers() []*node {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,7 +70,15 @@ func (d *directory) readers() []*node {
 			others = append(others, n)
 		}
 	}
-	return slices.Concat(d.shuffled(chosen), d.shuffled(others), left)
+	var responsive, suspected []*node
+	for _, n := range slices.Concat(d.shuffled(chosen), d.shuffled(others)) {
+		if n.suspected.Load() {
+			suspected = append(suspected, n)
+		} else {
+			responsive = append(responsive, n)
+		}
+	}
+	return slices.Concat(responsive, suspected, left)
 }
 
 func (d *directory) shuffled(nodes []*node) []*node {
@@ -150,7 +159,7 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, r
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)
 	defer cancel()
-	reply, _, err := n.sendExclusive(ctx, wire.OpUserHook, membersRequest())
+	reply, _, err := n.sendExclusive(ctx, wire.OpUserHook, membersRequest(), thisNode)
 	if reply.Err != nil && reply.Err.Code != command.CodeMaxConnections && reply.Err.Code != command.CodeGoingDown {
 		n.skipMembersUntil.Store(new(time.Now().Add(membersRetryInterval)))
 	}

@@ -31,9 +31,13 @@
 //
 // Updates and consistent reads are sent to the master (the leader of the cluster). The Client finds
 // the master automatically and follows it when it changes. While there is no master, the Client
-// retries with exponential backoff until one is elected or the context is done. Give every call a
+// retries with increasing delays until one is elected or the context is done. Give every call a
 // deadline, because a call without one blocks for as long as the cluster is down. Once an update
 // has been sent, the wait for its response is also limited by [Config.AnswerTimeout].
+//
+// If the master is silent for [Config.ProbeDelay], the Client asks the nodes who the master is. It
+// keeps waiting for a master that is only slow, and leaves a frozen or partitioned master as soon as
+// another node has taken over.
 //
 // # Retries and unknown outcomes
 //
@@ -99,6 +103,7 @@
 //	features.go           optional cluster features
 //	retry.go              request routing and retries
 //	master.go             master discovery
+//	watchdog.go           leaving a silent node once another one is the master
 //	members.go, health.go membership and health reports
 //	directory.go          the set of known nodes, updated from the membership
 //	pool.go               the connection pools of a node

@@ -45,6 +45,9 @@ type fake struct {
 	// members is what it tells of them; nil: it is an old server.
 	members *Membership
 	asked   int // for them
+	// frozen makes the node stop responding without closing its connections. unreachable also
+	// makes attempts to connect to it hang.
+	frozen, unreachable bool
 }
 
 // reaction is what a node does with a request. Zero: what a good one does.
@@ -84,8 +87,15 @@ func newPipedCluster(t *testing.T, names ...string) *cluster {
 	return c
 }
 
-func (c *cluster) dialPipe(_ context.Context, _, address string) (net.Conn, error) {
+func (c *cluster) dialPipe(ctx context.Context, _, address string) (net.Conn, error) {
 	f := c.nodes[slices.IndexFunc(c.nodes, func(f *fake) bool { return f.address() == address })]
+	f.mu.Lock()
+	unreachable := f.unreachable
+	f.mu.Unlock()
+	if unreachable {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	near, far := net.Pipe()
 	f.wg.Go(func() { f.serve(far) })
 	return near, nil
@@ -203,7 +213,12 @@ func (f *fake) serve(nc net.Conn) {
 func (f *fake) handle(nc net.Conn, r wire.Request) bool {
 	f.mu.Lock()
 	hook := f.hook
+	frozen := f.frozen || f.unreachable
 	f.mu.Unlock()
+	if frozen {
+		<-f.gone
+		return false
+	}
 	var re reaction
 	if hook != nil && r.Op != wire.OpUserHook {
 		re = hook(r)
@@ -420,7 +435,7 @@ func shortStall(cfg *Config) { cfg.StallTimeout = 200 * time.Millisecond }
 
 // client returns a Client of the cluster. By default its timeouts do not expire during a test.
 func (c *cluster) client(change ...func(*Config)) *Client {
-	cfg := Config{Cluster: "ricky", DialTimeout: time.Hour, StallTimeout: time.Hour}
+	cfg := Config{Cluster: "ricky", DialTimeout: time.Hour, ProbeDelay: time.Hour, StallTimeout: time.Hour}
 	if c.piped {
 		cfg.Dial = c.dialPipe
 	}

@@ -35,6 +35,9 @@ type node struct {
 	updates    pool
 
 	removed atomic.Bool // the node has been removed from the cluster
+	// suspected is set when a watchdog of the node expires, and cleared when the node sends data on
+	// any connection. New requests avoid a suspected node.
+	suspected atomic.Bool
 	// skipMembersUntil is the time before which no membership requests are sent to the node. It is
 	// set when the node rejects such a request, typically because it runs an old version.
 	skipMembersUntil atomic.Pointer[time.Time]
@@ -46,6 +49,7 @@ type node struct {
 	lastGoodAddress string  // tried first when dialing
 	idle            []*conn // up to maxIdle unused connections for exclusive requests
 	conns           []*conn // all open connections, both pooled and exclusive
+	probing         *probe  // the WHO_MASTER request in flight, or nil
 }
 
 func newNode(c *Client, name string, configured []string) *node {
@@ -53,6 +57,12 @@ func newNode(c *Client, name string, configured []string) *node {
 	n.reads = pool{node: n, stall: stallCloses}
 	n.updates = pool{node: n, stall: stallRetires}
 	return n
+}
+
+func (n *node) clearSuspicion() {
+	if n.suspected.Load() { // avoid a write to shared memory for every response
+		n.suspected.Store(false)
+	}
 }
 
 // learnAddresses replaces the node's discovered addresses with learned. The configured addresses
@@ -100,7 +110,7 @@ type dialing struct {
 // get returns the connection with the fewest pending requests, dialing first if the pool is empty.
 // If every connection has at least growThreshold pending requests, it also opens another one in the
 // background.
-func (p *pool) get(ctx context.Context) (*conn, error) {
+func (p *pool) get(ctx context.Context, a affinity) (*conn, error) {
 	for {
 		best, dial := p.pick()
 		if best != nil {
@@ -109,14 +119,21 @@ func (p *pool) get(ctx context.Context) (*conn, error) {
 		if dial == nil {
 			return nil, ErrClosed
 		}
-		select {
-		case <-dial.done:
-			if dial.err != nil {
-				return nil, dial.err
-			}
-		case <-ctx.Done():
-			return nil, fmt.Errorf("connecting: %w", ctx.Err())
+		if err := p.await(ctx, dial, a); err != nil {
+			return nil, err
 		}
+	}
+}
+
+// await waits for dial on behalf of a request of affinity a.
+func (p *pool) await(ctx context.Context, dial *dialing, a affinity) error {
+	ctx, stop := p.node.guardDial(ctx, a)
+	defer stop()
+	select {
+	case <-dial.done:
+		return dial.err
+	case <-ctx.Done():
+		return fmt.Errorf("connecting: %w", context.Cause(ctx))
 	}
 }
 
@@ -140,7 +157,7 @@ func (p *pool) pick() (*conn, *dialing) {
 func (p *pool) open() {
 	d := &dialing{done: make(chan struct{})}
 	started := p.node.client.spawn(func() {
-		c, err := p.node.connect(p.node.client.ctx, p.stall, p.node.client.cfg.StallTimeout)
+		c, err := p.node.connect(p.node.client.ctx, thisNode, p.stall, p.node.client.cfg.StallTimeout)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if err == nil {
@@ -157,12 +174,12 @@ func (p *pool) open() {
 
 // sendExclusive sends a request on a connection that is not shared with other requests. The boolean
 // result reports whether the request may have been executed.
-func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wire.Reply, bool, error) {
-	c, err := n.getIdle(ctx)
+func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte, a affinity) (wire.Reply, bool, error) {
+	c, err := n.getIdle(ctx, a)
 	if err != nil {
 		return wire.Reply{}, false, err
 	}
-	reply, sent, err := c.do(ctx, op, frame)
+	reply, sent, err := c.do(ctx, op, frame, a)
 	n.putIdle(c, err)
 	return reply, sent, err
 }
@@ -170,16 +187,16 @@ func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte) (wir
 // resendSlowRead retries a stalled read on a new, dedicated connection. The stall timeout doubles
 // with each attempt that has stalled.
 func (n *node) resendSlowRead(ctx context.Context, r *request) (wire.Reply, string, error) {
-	c, err := n.connect(ctx, stallCloses, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
+	c, err := n.connect(ctx, r.affinity, stallCloses, n.client.cfg.StallTimeout<<min(r.stalls, maxStallDoublings))
 	if err != nil {
 		return wire.Reply{}, n.name, err
 	}
 	defer c.end(errRetired)
-	reply, _, err := c.do(ctx, r.op, r.frame)
+	reply, _, err := c.do(ctx, r.op, r.frame, r.affinity)
 	return reply, c.endpoint, err
 }
 
-func (n *node) getIdle(ctx context.Context) (*conn, error) {
+func (n *node) getIdle(ctx context.Context, a affinity) (*conn, error) {
 	n.mu.Lock()
 	for len(n.idle) > 0 {
 		c := n.idle[len(n.idle)-1]
@@ -190,7 +207,7 @@ func (n *node) getIdle(ctx context.Context) (*conn, error) {
 		}
 	}
 	n.mu.Unlock()
-	return n.connect(ctx, stallRetires, n.client.cfg.StallTimeout)
+	return n.connect(ctx, a, stallRetires, n.client.cfg.StallTimeout)
 }
 
 // putIdle keeps c for reuse by a later exclusive request. It closes c instead if the last request
@@ -207,18 +224,14 @@ func (n *node) putIdle(c *conn, err error) {
 	}
 }
 
-// connect opens a new connection to the node and starts its reader and writer goroutines.
-func (n *node) connect(ctx context.Context, stall stallPolicy, stallTimeout time.Duration) (*conn, error) {
-	nc, address, err := n.dial(ctx)
+// connect opens a new connection to the node for a request of affinity a, and starts its reader and
+// writer goroutines.
+func (n *node) connect(ctx context.Context, a affinity, stall stallPolicy, stallTimeout time.Duration) (*conn, error) {
+	nc, address, err := n.dial(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(nc, n.name+" ("+address+")", stall, stallTimeout)
-	if stall == stallRetires {
-		// Repeat master discovery after a stall, because the other nodes may have elected a new
-		// master.
-		c.onStall = func() { n.client.finder.forget(n) }
-	}
+	c := newConn(n, nc, n.name+" ("+address+")", stall, stallTimeout)
 	if err := n.startLoops(c, address); err != nil {
 		c.end(err)
 		return nil, err
@@ -227,8 +240,10 @@ func (n *node) connect(ctx context.Context, stall stallPolicy, stallTimeout time
 }
 
 // dial tries each of the node's addresses until one succeeds, starting with the address that worked
-// last.
-func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error) {
+// last. It gives up early if another node should serve a request of affinity a.
+func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address string, err error) {
+	ctx, stop := n.guardDial(ctx, a)
+	defer stop()
 	n.mu.Lock()
 	addresses := n.addresses
 	good := max(slices.Index(n.addresses, n.lastGoodAddress), 0)
@@ -237,6 +252,9 @@ func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error
 		address = addresses[(good+i)%len(addresses)]
 		if nc, err = n.dialOne(ctx, address); err == nil {
 			break
+		}
+		if context.Cause(ctx) == errAbandoned {
+			return nil, address, errAbandoned
 		}
 	}
 	return nc, address, err

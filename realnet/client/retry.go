@@ -24,7 +24,24 @@ func (c *Client) backOff(ctx context.Context, n int) error {
 	if n == 0 {
 		return ctx.Err()
 	}
-	d := min(minBackoff<<min(n-1, 10), maxBackoff)
+	return c.sleep(ctx, min(minBackoff<<min(n-1, 10), maxBackoff))
+}
+
+// electionWait paces the discovery rounds of one call while the cluster has no master. The delay is
+// a sixteenth of the time waited so far, within the limits of the backoff. A delay that doubled
+// would add up to the length of the election again before the call found the new master.
+type electionWait struct{ began time.Time }
+
+// pause sleeps after a round that found no master. It returns the same errors as backOff.
+func (w *electionWait) pause(ctx context.Context, c *Client) error {
+	if w.began.IsZero() {
+		w.began = time.Now()
+	}
+	return c.sleep(ctx, min(max(time.Since(w.began)/16, minBackoff), maxBackoff))
+}
+
+// sleep waits for d with ±50% jitter, or until ctx is done or the Client is closed.
+func (c *Client) sleep(ctx context.Context, d time.Duration) error {
 	d = d/2 + time.Duration(c.random.Int64N(int64(d)))
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -62,6 +79,7 @@ type request struct {
 	// exclusive is true if the request needs a connection of its own, because it may be slow or its
 	// failure may close the connection.
 	exclusive bool
+	affinity  affinity
 	stalls    int // number of attempts that hit the stall timeout
 }
 
@@ -107,7 +125,7 @@ func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint
 // appropriate.
 func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
 	if r.exclusive {
-		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame)
+		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame, r.affinity)
 		return reply, n.name, sent, err
 	}
 	if r.stalls > 0 && !r.update {
@@ -118,11 +136,11 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoi
 	if r.update {
 		p = &n.updates
 	}
-	conn, err := p.get(ctx)
+	conn, err := p.get(ctx, r.affinity)
 	if err != nil {
 		return reply, n.name, false, err
 	}
-	reply, sent, err = conn.do(ctx, r.op, r.frame)
+	reply, sent, err = conn.do(ctx, r.op, r.frame, r.affinity)
 	return reply, conn.endpoint, sent, err
 }
 
@@ -139,20 +157,28 @@ func (r *request) countStall(err error) {
 func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	why := ErrNoMaster // the error to report if ctx expires
+	// DROP_MASTER completes only after another node has taken over. Abandoning and retrying it at
+	// that point would depose the new master as well.
+	if r.op != wire.OpDropMaster {
+		r.affinity = masterNode
+	}
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n/2); err != nil { // halve the count so that the first retry is not delayed
 			return wire.Reply{}, c.failCall(&s, why, err)
 		}
 		m, err := c.master(ctx, &s)
+		for election := (electionWait{}); m == nil && err == nil; {
+			why = ErrNoMaster
+			err = election.pause(ctx, c)
+			if err == nil {
+				m, err = c.master(ctx, &s)
+			}
+		}
 		if errors.Is(err, ErrTLS) {
 			return wire.Reply{}, err
 		}
 		if err != nil {
 			return wire.Reply{}, c.failCall(&s, why, err)
-		}
-		if m == nil {
-			why = ErrNoMaster
-			continue
 		}
 		s.attempts++
 		reply, endpoint, sent, err := r.send(ctx, m)
@@ -236,6 +262,7 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 // instead of trying them again.
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
+	r.affinity = anyNode
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n); err != nil {
 			return wire.Reply{}, c.failCall(&s, ErrUnavailable, err)
@@ -253,13 +280,18 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 				return reply, nil
 			case err == nil && reply.Err.Code == command.CodeInconsistentRead:
 				stale = s.refused(endpoint, reply.Err)
-			case err == nil && !mayRetry(reply.Err.Code, false):
+			case err == nil && !mayRetry(reply.Err.Code, false) && !fromWitness(reply.Err):
 				return reply, s.refused(endpoint, reply.Err)
 			case err == nil:
 				s.recordFailure(endpoint, reply.Err)
 			default:
 				s.recordFailure(endpoint, err)
 				r.countStall(err)
+				if errors.Is(err, context.DeadlineExceeded) {
+					// Otherwise reads with short deadlines would keep waiting for a node that is
+					// replaying its log.
+					c.avoidForLocalReads(nd)
+				}
 			}
 			if ctx.Err() != nil {
 				break
@@ -274,11 +306,26 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	}
 }
 
+// fromWitness reports whether e is the response of a witness to a read.
+func fromWitness(e *command.Error) bool {
+	return e.Code == command.CodeNotSupported && e.Message == wire.MsgOnWitness
+}
+
+// avoidForLocalReads makes the next local read start with another node than n, if there is one.
+func (c *Client) avoidForLocalReads(n *node) {
+	for _, other := range c.directory.readers() {
+		if other != n {
+			c.localReadNode.CompareAndSwap(n, other)
+			return
+		}
+	}
+}
+
 // localNodes yields the candidate nodes for a read that does not require the master, in order of
 // preference.
 func (c *Client) localNodes(yield func(*node) bool) {
 	first := c.localReadNode.Load()
-	if first == nil || first.removed.Load() {
+	if first == nil || first.removed.Load() || first.suspected.Load() {
 		c.localReadNode.CompareAndSwap(first, c.directory.readers()[0])
 		first = c.localReadNode.Load()
 	}

@@ -72,7 +72,7 @@ func TestWhoMasterBreaksNoRead(t *testing.T) {
 func TestAbandonAfterTheResponse(t *testing.T) {
 	a, b := net.Pipe()
 	defer b.Close()
-	c := newConn(a, "n0", stallRetires, time.Hour)
+	c := newConn(newPipedCluster(t, "n0").client().directory.named("n0"), a, "n0", stallRetires, time.Hour)
 	late, waits := &call{done: make(chan struct{})}, &call{done: make(chan struct{})}
 	require.NoError(t, c.enqueue(late))
 	require.NoError(t, c.enqueue(waits))
@@ -87,7 +87,7 @@ func TestAbandonAfterTheResponse(t *testing.T) {
 func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
-		c := newConn(a, "n0", stallRetires, time.Hour)
+		c := newConn(newPipedCluster(t, "n0").client().directory.named("n0"), a, "n0", stallRetires, time.Hour)
 		go c.writeLoop(nil)
 		got := 0
 		go func() { // 1 MiB a second
@@ -101,7 +101,7 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 		}()
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
-		_, _, err := c.do(ctx, wire.OpSet, make([]byte, 64<<20))
+		_, _, err := c.do(ctx, wire.OpSet, make([]byte, 64<<20), thisNode)
 		require.True(t, errors.Is(err, context.DeadlineExceeded))
 		c.end(errRetired)
 		_ = b.Close()
@@ -213,7 +213,7 @@ func TestUpdateWithoutDeadlineEnds(t *testing.T) {
 func TestSilentMasterIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
-		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
+		c := nodes.client(func(cfg *Config) { cfg.ProbeDelay, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
 		ctx := testContext(t)
 		require.NoError(t, c.Set(ctx, "a", []byte("1")))
 		nodes.nodes[0].setHook(func(wire.Request) reaction { return reaction{stall: true} })

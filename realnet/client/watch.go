@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -206,14 +207,14 @@ func (w *watchState) fatalError() error {
 // follow runs the watch on node n until it fails, and returns the reason. served reports whether
 // the node sent at least one successful response.
 func (w *watchState) follow(ctx context.Context, n *node) (served bool, err error) {
-	nc, _, err := n.dial(ctx)
+	nc, _, err := n.dial(ctx, anyNode)
 	if err != nil {
 		return false, err
 	}
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	cfg := &w.client.cfg
-	in := &timeoutReader{nc, cfg.StallTimeout << min(w.rounds, maxWatchTimeoutDoublings)}
+	in := newTimeoutReader(n, nc, cfg.StallTimeout<<min(w.rounds, maxWatchTimeoutDoublings))
 	// Errors from setting the deadline and from the write are ignored, because they also make the
 	// read below fail.
 	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout))
@@ -229,7 +230,10 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 			w.rounds = 0
 			w.client.directory.startPolling(n)
 		}
-		in.timeout = time.Duration(reply.Count)*time.Millisecond + cfg.DialTimeout
+		// The node sends a message at least twice per lease period.
+		leasePeriod := time.Duration(reply.Count) * time.Millisecond
+		in.probeDelay = leasePeriod/2 + cfg.ProbeDelay
+		in.timeout = leasePeriod + cfg.DialTimeout
 		if err := w.deliver(ctx, reply.Bytes); err != nil {
 			return true, err
 		}
@@ -273,15 +277,36 @@ func (w *watchState) explain(failure *command.Error, err error, served bool) err
 	}
 }
 
-// timeoutReader applies a timeout to each Read on a connection. The time that the caller spends
-// processing a batch therefore does not count towards the timeout.
+// timeoutReader applies a timeout and a watchdog to each Read on a connection. The time that the
+// caller spends processing a batch therefore does not count as silence.
 type timeoutReader struct {
-	nc      net.Conn
-	timeout time.Duration
+	nc         net.Conn
+	timeout    time.Duration
+	probeDelay time.Duration
+	watchdog   *watchdog
+	abandoned  atomic.Bool // the watchdog has closed nc
+}
+
+func newTimeoutReader(n *node, nc net.Conn, timeout time.Duration) *timeoutReader {
+	r := &timeoutReader{nc: nc, timeout: timeout, probeDelay: n.client.cfg.ProbeDelay}
+	r.watchdog = n.newWatchdog(anyNode, func() {
+		r.abandoned.Store(true)
+		_ = nc.Close()
+	})
+	return r
 }
 
 // Read implements io.Reader.
 func (r *timeoutReader) Read(p []byte) (int, error) {
 	_ = r.nc.SetReadDeadline(time.Now().Add(r.timeout)) // any error is reported by Read
-	return r.nc.Read(p)
+	r.watchdog.arm(r.probeDelay)
+	n, err := r.nc.Read(p)
+	r.watchdog.disarm()
+	if n > 0 {
+		r.watchdog.node.clearSuspicion()
+	}
+	if err != nil && r.abandoned.Load() {
+		return n, errAbandoned
+	}
+	return n, err
 }

@@ -33,6 +33,7 @@ func scriptedWatches(t *testing.T, responses ...[]byte) (*Client, chan string) {
 		_, _ = io.Copy(io.Discard, nc)
 	}
 	c, err := New(Config{Cluster: "ricky", Nodes: []Node{{"n0", []string{"n0:1"}}}, FixedNodes: true, DialTimeout: 10 * time.Millisecond, StallTimeout: time.Minute,
+		ProbeDelay: time.Hour,
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			near, far := net.Pipe()
 			go serve(far)

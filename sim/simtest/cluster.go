@@ -200,6 +200,7 @@ func (c *Cluster) addClientHost() *clientHost {
 func (c *Cluster) configOf(k *clientHost) client.Config {
 	cfg := client.Config{Cluster: oracle.ClusterID, Rand: rand.NewPCG(c.seed, uint64(k.number)),
 		DialTimeout: client.DefaultDialTimeout + 101, StallTimeout: client.DefaultStallTimeout + 1009,
+		ProbeDelay:    client.DefaultProbeDelay + 2012,
 		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, k, address) }}
 	for _, n := range c.nodes {
