@@ -183,6 +183,13 @@ func (v Value) splitForwarded() (b Ballot, runs, batch []byte, ok bool) {
 	return b, runs, d.Rest, !d.Failed
 }
 
+// ProposedIn returns the ballot in which a KindForwarded value was first proposed. ok is false for
+// any other value.
+func (v Value) ProposedIn() (b Ballot, ok bool) {
+	b, _, _, ok = v.splitForwarded()
+	return b, ok
+}
+
 // Runs returns the forwarded updates in a KindForwarded value, and nil for any other value. The
 // caller must check the positions against the number of updates.
 func (v Value) Runs() []ForwardedRun {
@@ -224,7 +231,7 @@ func FenceAfter(fence Ballot, v Value) Ballot {
 // Fenced reports whether v is a KindForwarded batch from a ballot below the fence. A state machine
 // must not execute any update of such a batch. See FenceAfter.
 func (v Value) Fenced(fence Ballot) bool {
-	b, _, _, ok := v.splitForwarded()
+	b, ok := v.ProposedIn()
 	return ok && b.Less(fence)
 }
 

@@ -202,8 +202,16 @@ func (p *printer) updates(v core.Value) {
 	}
 }
 
-// describeValue returns a description of a membership change or no-op, and "" for any other value.
+// describeValue returns a description of a membership change, a no-op, a barrier that raises the
+// fence or a forwarded batch, and "" for any other value. It cannot report whether a forwarded batch
+// was executed, because the barrier that fences it may have been collapsed.
 func describeValue(v core.Value) string {
+	if fence := core.FenceAfter(core.Ballot{}, v); !fence.IsZero() {
+		return fmt.Sprintf(" barrier: raises the fence to %v", fence)
+	}
+	if b, ok := v.ProposedIn(); ok {
+		return fmt.Sprintf(" forwarded: skipped if the fence is above %v", b)
+	}
 	if _, m, err := v.Members(); err == nil {
 		return fmt.Sprintf(" members: %v", m)
 	}

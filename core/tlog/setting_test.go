@@ -191,6 +191,17 @@ func TestDump_NamesMembersAndNoops(t *testing.T) {
 	require.Regexp(t, `i=1 .* members: .*n1.*\n.*i=2 .* no-op\n`, out.String())
 }
 
+func TestDump_ShowsTheBallotsOfFencesAndForwardedBatches(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	barrier := core.FencingBarrierValue(core.Ballot{Round: 8, Member: 2})
+	batch := core.ForwardedValue(core.Ballot{Round: 7, Member: 1}, nil, [][]byte{[]byte("update")})
+	appendSync(t, l, 1, promised(9, 0), accepted(1, 9, string(barrier)), accepted(2, 9, string(batch)))
+	var out strings.Builder
+	require.NoError(t, DumpWithUpdates(&out, d, "log", func(update []byte) string { return string(update) }))
+	require.Regexp(t, `i=1 .* raises the fence to 8.2\n.*i=2 .* skipped if the fence is above 7.1\n +update\n`, out.String())
+}
+
 func TestDump_DescribesUpdates(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -96,21 +97,43 @@ func (a *app) runArakoonLog(call *arakoonInvocation) error {
 	}
 	defer d.Close()
 	name := filepath.Base(call.args[0])
-	w := bufio.NewWriter(a.stdout)
-	err = tlog.ReadFile(d, ".", name, func(e core.Entry) (err error) {
-		if call.action == "--dump-tlog" {
-			_, err = fmt.Fprintf(w, "%d:%s\n", e.Instance, entryText(e.Value, call.dumpValues))
-		}
-		return err
-	})
-	switch err = errors.Join(err, w.Flush()); {
-	case err != nil, call.action == "--dump-tlog":
+	if call.action == "--dump-tlog" {
+		w := bufio.NewWriter(a.stdout)
+		err = dumpLogFile(w, d, name, call.dumpValues)
+		return errors.Join(err, w.Flush())
+	}
+	switch err = tlog.ReadFile(d, ".", name, func(core.Entry) error { return nil }); {
+	case err != nil:
 		return err
 	case call.action == "--strip-tlog":
 		return errors.New("no marker found, not truncating")
 	}
 	fmt.Fprintln(a.stderr, "nothing was changed: a node truncates a torn write at startup and needs no close marker")
 	return nil
+}
+
+// dumpLogFile implements --dump-tlog. A batch that is fenced by a barrier in the same file is never
+// executed, so it is shown as a no-op.
+func dumpLogFile(w io.Writer, d disk.Disk, name string, values bool) error {
+	// Find the barriers first, because a later record of the same instance can replace a barrier.
+	// The second pass reports any read error, after it has printed the readable entries.
+	fences := map[core.Instance]core.Ballot{}
+	_ = tlog.ReadFile(d, ".", name, func(e core.Entry) error {
+		delete(fences, e.Instance)
+		if fence := core.FenceAfter(core.Ballot{}, e.Value); !fence.IsZero() {
+			fences[e.Instance] = fence
+		}
+		return nil
+	})
+	return tlog.ReadFile(d, ".", name, func(e core.Entry) error {
+		for i, fence := range fences {
+			if i < e.Instance && e.Value.Fenced(fence) {
+				e.Value = core.Value{core.KindNoop}
+			}
+		}
+		_, err := fmt.Fprintf(w, "%d:%s\n", e.Instance, entryText(e.Value, values))
+		return err
+	})
 }
 
 // entryText formats the value of a log entry as the OCaml Arakoon does. Entries that contain no

@@ -52,7 +52,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"--benchmark -max_n -key_size -value_size -tx_size -n_clients -scenario --dump-store -dump-values --inspect-store " +
 			"--collapse-local", same,
 			"TestManaged_ToolsOnTheFilesOfAStoppedNode"},
-		{"--dump-tlog", same, "TestManaged_ToolsOnTheFilesOfAStoppedNode. Entries without an update are printed as `NOP`"},
+		{"--dump-tlog", same, "TestManaged_ToolsOnTheFilesOfAStoppedNode. Entries without an update, and forwarded batches that an earlier entry of the file has fenced, are printed as `NOP`"},
 		{"--collapse-remote --verify-db", same, "TestManaged_Maintenance"},
 		{"--backup-db --optimize-db --defrag-db --copy-db-to-head", same,
 			"TestManaged_Maintenance. A master accepts the request if it is the only node with data"},

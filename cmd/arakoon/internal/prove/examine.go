@@ -59,7 +59,7 @@ type Proof struct {
 type Accepted struct {
 	Instance core.Instance
 	Ballot   core.Ballot
-	Updates  int      // number of client updates, or 0 for a control entry
+	Updates  int      // number of client updates, or 0 for a control entry or a fenced batch
 	Nodes    []string // nodes that accepted the value in Ballot
 }
 

@@ -125,6 +125,32 @@ func TestState_EntriesListsEveryEntry(t *testing.T) {
 	require.Equal(t, map[string]string{"": "v"}, contents(t, &st))
 }
 
+func TestExamine_DoesNotCountTheUpdatesOfAFencedBatch(t *testing.T) {
+	s := newSite(t, core.RuleLocality)
+	old := core.Ballot{Round: 1, Member: 1}
+	current := core.Ballot{Round: 2, Member: 1}
+	forwarded := func(b core.Ballot, key string) core.Value {
+		return core.ForwardedValue(b, nil, [][]byte{command.Encode(command.Set{Key: key, Value: []byte("v")})})
+	}
+	s.accept("a", 0, nil)
+	s.open("a", func(l *tlog.Log) {
+		var records []core.Record
+		for k, v := range []core.Value{core.FencingBarrierValue(current), forwarded(old, "fenced"), forwarded(current, "executed")} {
+			records = append(records, core.Record{Kind: core.RecordAccepted, Instance: core.Instance(k + 1), Ballot: current, Bytes: v})
+		}
+		l.Append(records, core.HardState{Promised: current}, 1)
+		j := l.NextSync()
+		j.Run()
+		_, err := l.FinishSync(j)
+		require.NoError(t, err)
+	})
+	p := s.proof("east")
+	require.Len(t, p.Undecided, 3)
+	require.Zero(t, p.Undecided[1].Updates)
+	require.Equal(t, 1, p.Undecided[2].Updates)
+	require.Equal(t, map[string]string{"executed": "v"}, contents(t, &p.AtThrough))
+}
+
 // Per instance the highest ballot counts, whichever node holds it: a later ballot
 // never replaces a chosen value, an earlier one may be an attempt that failed.
 func TestExamine_TakesTheHighestBallot(t *testing.T) {

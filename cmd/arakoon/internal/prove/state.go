@@ -94,6 +94,9 @@ func (p *Proof) replayFrom(store *kvstore.Store, order []*openedNode, above map[
 		return err
 	}
 	for i := p.Base + 1; i <= p.Through; i++ {
+		if above[i].Value.Fenced(store.Fence()) {
+			p.Undecided[i-p.Base-1].Updates = 0
+		}
 		if _, err := store.Apply(i, above[i].Value, false); err != nil {
 			return err
 		}
