@@ -17,12 +17,16 @@ import (
 const (
 	// previousVersionCommit is the last commit with protocol version core.Version-1. A change that
 	// raises core.Version must set it to the commit before that change.
-	previousVersionCommit = "899b0121"
+	previousVersionCommit = "bf408179"
 
 	// firstReleaseCommit is release 0.1.0. A rolling upgrade from that release to the working tree
 	// must keep working, so do not advance this commit.
 	firstReleaseCommit  = "bf408179"
 	firstReleaseVersion = 5
+
+	// beforeFirstReleaseCommit is the last commit with the protocol version before that of release
+	// 0.1.0.
+	beforeFirstReleaseCommit = "899b0121"
 
 	// nextVersionPatches turns the working tree into a build with protocol version core.Version+1,
 	// which adds and uses a message, a log record and a batch format. The documentation of
@@ -48,6 +52,28 @@ func TestRollingUpgradeKeepsClusterAvailable(t *testing.T) {
 		release := build{"release 0.1.0", harness.BinaryAt(t, firstReleaseCommit), firstReleaseVersion}
 		s := startUpgradeScenario(t, release)
 		s.upgrade(t, release, current)
+		s.finishUpgrade(t)
+		s.verifyFiles(t)
+	})
+	t.Run("from-release-0.1.0-before-its-version-took-effect", func(t *testing.T) {
+		// One node never runs release 0.1.0, so the cluster keeps the older version. The working
+		// tree cannot connect to that node, so all nodes are restarted at once.
+		older := build{"the version before release 0.1.0", harness.BinaryAt(t, beforeFirstReleaseCommit), firstReleaseVersion - 1}
+		release := build{"release 0.1.0", harness.BinaryAt(t, firstReleaseCommit), firstReleaseVersion}
+		s := startUpgradeScenario(t, older)
+		names := s.cluster.Names()
+		s.install(t, release, names[:2]...)
+		s.waitVersion(t, older.version)
+		s.round(t, "restart all nodes with "+current.name, func() {
+			for _, name := range names {
+				require.NoError(t, s.cluster.Stop(name))
+			}
+			for _, name := range names {
+				s.cluster.Use(name, current.binary)
+				require.NoError(t, s.cluster.Start(name))
+			}
+		})
+		s.waitVersion(t, current.version)
 		s.finishUpgrade(t)
 		s.verifyFiles(t)
 	})
