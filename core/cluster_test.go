@@ -75,7 +75,7 @@ func newClusterOf(t *testing.T, rule Rule, seats []SeatConfig) *cluster {
 		cut: func(Seat, Seat, Message) bool { return false }, commits: func(*host, Instance, Value) {}}
 	for k := range seats {
 		h := &host{cfg: Config{ClusterID: "test", Seats: seats, Self: Seat(k), LeasePeriod: 2 * time.Second,
-			Alpha: DefaultAlpha, Seed: uint64(k) + 7, ProcessID: 1, Rule: rule, MaxVersion: OldestVersion}}
+			Alpha: DefaultAlpha, Seed: uint64(k) + 7, ProcessID: 1, Rule: rule}}
 		h.cfg.Incarnation[0], h.cfg.NewCluster[0] = byte(k+1), byte(k+100)
 		c.hosts = append(c.hosts, h)
 		c.start(h)
@@ -213,7 +213,7 @@ func (c *cluster) send(from *host, env Envelope) {
 			return
 		}
 	}
-	if !env.EncodableIn(env.Version) {
+	if !env.EncodableIn(max(env.Version, OldestVersion)) {
 		return
 	}
 	decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))

@@ -30,13 +30,28 @@ func samples() []Message {
 		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7}, &SnapshotOffer{8, 9},
 		&SnapshotFetch{8, false, []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
 			Manifest: []byte("m"), Bytes: []byte("entries")},
-		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}}}
+		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
+		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3},
+		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")}},
+		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},
+		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},
+		&ReadIndex{1, 2}, &ReadIndexReply{1, 2, 3},
+		&Query{1, []QueryItem{{2, []byte("query")}, {3, []byte("q")}}}, &QueryReply{1, []QueryItem{{2, []byte("result")}}}}
+}
+
+// inFirstVersion wraps msg in an envelope of the lowest protocol version that can carry it.
+func inFirstVersion(msg Message) Envelope {
+	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg}
+	if version := msg.Kind().MinVersion(); version > OldestVersion {
+		env.Version = version
+	}
+	return env
 }
 
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	seen := map[MessageKind]bool{}
 	for _, msg := range samples() {
-		env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg}
+		env := inFirstVersion(msg)
 		enc := AppendEnvelope(nil, &env)
 		got, err := DecodeEnvelope(enc)
 		require.NoError(t, err)
@@ -54,6 +69,31 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	}
 }
 
+func TestEnvelope_ThePreviousVersionHasNoRenewalsOrForwarding(t *testing.T) {
+	for _, msg := range samples() {
+		env := Envelope{Version: ForwardVersion - 1, Msg: msg}
+		known := msg.Kind() <= KindReportReply
+		require.Equal(t, known, env.EncodableIn(env.Version), "%T", msg)
+		_, err := DecodeEnvelope(AppendEnvelope(nil, &env))
+		require.Equal(t, known, err == nil, "%T: %v", msg, err)
+	}
+}
+
+func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {
+	for _, excess := range []int{0, 1} {
+		for k, msg := range []Message{
+			&Forward{Updates: make([][]byte, MaxForwarded+excess)},
+			&ForwardReply{Statuses: make([]byte, MaxForwarded+excess)},
+			&Query{Items: make([]QueryItem, MaxQueries+excess)},
+			&QueryReply{Items: []QueryItem{{Bytes: make([]byte, MaxQueryBytes+excess)}}},
+		} {
+			env := inFirstVersion(msg)
+			_, err := DecodeEnvelope(AppendEnvelope(nil, &env))
+			require.Equal(t, excess == 0, err == nil, "message %d with an excess of %d: %v", k, excess, err)
+		}
+	}
+}
+
 func TestValue_BatchesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		updates := rapid.SliceOf(rapid.SliceOf(rapid.Byte())).Draw(t, "updates")
@@ -68,7 +108,8 @@ func TestValue_BatchesRoundTrip(t *testing.T) {
 
 func FuzzEnvelope(f *testing.F) {
 	for _, msg := range samples() {
-		f.Add(AppendEnvelope(nil, &Envelope{From: 1, To: 0, Msg: msg}))
+		env := inFirstVersion(msg)
+		f.Add(AppendEnvelope(nil, &env))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		env, err := DecodeEnvelope(b)
@@ -84,8 +125,14 @@ func FuzzEnvelope(f *testing.F) {
 func FuzzValue(f *testing.F) {
 	f.Add([]byte(EncodeBatch([][]byte{[]byte("a")})))
 	f.Add([]byte(BarrierValue(Ballot{1, 2})))
+	f.Add([]byte(FencingBarrierValue(Ballot{1, 2})))
+	f.Add([]byte(ForwardedValue(Ballot{1, 2}, []ForwardedRun{{Origin: 3, First: 4, Index: 1, Count: 1}}, [][]byte{[]byte("a"), {}})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		updates, err := Value(b).Updates()
+		runs := Value(b).Runs()
+		if ballot, ok := Value(b).ProposedIn(); ok && err == nil {
+			require.Equal(t, b, []byte(ForwardedValue(ballot, runs, updates)))
+		}
 		if err == nil && b[0] == KindBatch {
 			require.Equal(t, b, []byte(EncodeBatch(updates)))
 		}

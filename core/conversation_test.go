@@ -113,7 +113,7 @@ func golden(t *testing.T, name, got string) {
 	}
 	want, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, string(want), got, "go test ./core -run Conversations -rewrite, then read the diff")
+	require.Equal(t, string(want), got, "go test ./core -run Conversation -rewrite, then read the diff")
 }
 
 // quietly runs f without recording its messages in the transcript.
@@ -185,6 +185,10 @@ func describe(msg Message) string {
 			s += fmt.Sprintf(", %v", describeDigest(mark))
 		}
 		return s
+	case *Renew:
+		return fmt.Sprintf("renew %v round %d for %v, commit %d", m.B, m.Round, m.Period, m.Commit)
+	case *Renewed:
+		return fmt.Sprintf("renewed %v round %d", m.B, m.Round)
 	case *Release:
 		return fmt.Sprintf("release %v", m.B)
 	case *TimeoutNow:

@@ -364,6 +364,7 @@ func (n *Node) codeTimers(c *coder) {
 	word(c, &n.election.failedElections)
 	word(c, &n.learner.fetchStartedAt)
 	word(c, &n.learner.fetchTimeout)
+	word(c, &n.lease.masterPeriod)
 	for k := range n.lease.rounds {
 		r := &n.lease.rounds[k]
 		word(c, &r.round)

@@ -15,6 +15,13 @@ func (c *cluster) restartWithVersion(k int, version byte) {
 	c.restart(k)
 }
 
+// atOldestVersion returns a cluster of three nodes that run the binary of the previous version.
+func atOldestVersion(t *testing.T) *cluster {
+	c := newCluster(t, 3)
+	c.change(func(cfg *Config) { cfg.MaxVersion = OldestVersion })
+	return c
+}
+
 // atVersion2 is a cluster whose log is of the version in which members can't change.
 func atVersion2(t *testing.T, list string) *cluster {
 	c := newClusterOf(t, RuleMajority, seatsOf(list))
@@ -34,7 +41,7 @@ func (c *cluster) versions() (all []byte) {
 }
 
 func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
-	c := newCluster(t, 3)
+	c := atOldestVersion(t)
 	c.propose(c.elect(), "a")
 	for k := range c.hosts {
 		c.run(10 * time.Second)
@@ -61,7 +68,7 @@ func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
 
 // Two nodes go forward and back again, as long as one has stayed.
 func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
-	c := newCluster(t, 3)
+	c := atOldestVersion(t)
 	for _, v := range []byte{Version, OldestVersion} {
 		for k := range 2 {
 			c.restartWithVersion(k, v)
@@ -86,14 +93,15 @@ func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) 
 		v, since := m.node.Version()
 		require.Equal(t, old, v == OldestVersion)
 		require.Zero(t, since, "no entry brought it")
-		require.Equal(t, map[bool]byte{true: KindBatch2, false: KindBatch5}[old], m.node.Batch([][]byte{nil}).Kind())
+		require.Equal(t, v, max(OldestVersion, Value(c.chosen[1]).MinVersion()), "the version that the first barrier needs")
+		require.Equal(t, KindBatch5, m.node.Batch([][]byte{nil}).Kind())
 	}
 }
 
 // The seat of a wiped disk counts, though that has no vote any more; one that is silent
 // may come back with the older binary.
 func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
-	c := newCluster(t, 3)
+	c := atOldestVersion(t)
 	c.elect()
 	for k := range 2 {
 		c.restartWithVersion(k, Version)
@@ -111,7 +119,7 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 func TestNewerError_SaysWhatToDo(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster has used protocol version 6 since instance 7, but this binary supports at most version 5: start the newer binary again")
+	require.EqualError(t, err, "this cluster has used protocol version 7 since instance 7, but this binary supports at most version 6: start the newer binary again")
 }
 
 // What a version has no words for is not said in it.
@@ -126,4 +134,12 @@ func TestEnvelope_EncodableIn(t *testing.T) {
 	}
 	require.False(t, (&Envelope{Msg: &Accept{Values: []Value{{KindBatch5, 0, 0, 0, 0}}}}).EncodableIn(functionsVersion-1))
 	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).EncodableIn(OldestVersion))
+}
+
+func TestEnvelope_ThePreviousVersionCannotCarryForwardedBatchesOrFences(t *testing.T) {
+	for _, v := range []Value{FencingBarrierValue(b1), ForwardedValue(b1, nil, nil), BarrierValue(b1)} {
+		e := Envelope{Msg: &Accept{Values: []Value{v}}}
+		require.True(t, e.EncodableIn(ForwardVersion))
+		require.Equal(t, len(v) == barrierBytes, e.EncodableIn(ForwardVersion-1), "value %x", []byte(v))
+	}
 }

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,6 +17,9 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 	copy(m.chain[:], rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "chain"))
 	if rapid.Bool().Draw(t, "setting there") {
 		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptContentDigests*metaDigestBytes).Draw(t, "setting")
+	}
+	if rapid.Bool().Draw(t, "has a fence") {
+		m.fence = core.Ballot{Round: rapid.Uint64().Draw(t, "round"), Member: core.MemberID(rapid.Uint32().Draw(t, "member"))}
 	}
 	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
 		mark := core.Digest{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.DigestContent}
@@ -41,7 +45,7 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, man, back)
 	})
-	largest := meta{setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
+	largest := meta{fence: core.Ballot{Round: 1, Member: 1}, setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
 	largest.contentDigests[keptContentDigests-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
 	back, err := decodeManifest((&manifest{meta: largest}).encode())
@@ -57,10 +61,20 @@ func TestMeta_FormatIsFixed(t *testing.T) {
 	zeros := func(n int) string { return string(make([]byte, n)) }
 	require.Equal(t, "\x01\x03\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set\x01\x03"+zeros(7)+"\xcc"+zeros(15),
 		string(m.encode()))
+
+	m.fence = core.Ballot{Round: 4, Member: 5}
+	fence := "\x04" + zeros(7) + "\x05" + zeros(3)
+	encoded := string(m.encode())
+	require.Equal(t, "\x01\x07\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set"+fence+"\x01\x03"+zeros(7)+"\xcc"+zeros(15),
+		encoded)
+	_, err := decodeMeta([]byte(strings.Replace(encoded, fence, zeros(len(fence)), 1)))
+	require.ErrorIs(t, err, errMeta, "a zero fence is never written")
 }
 
 func FuzzDecodeMeta(f *testing.F) {
 	m := meta{setting: []byte("x"), contentDigests: make([]core.Digest, 2)}
+	f.Add(m.encode())
+	m.fence = core.Ballot{Round: 1, Member: 2}
 	f.Add(m.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -100,7 +101,7 @@ var refusals = []struct {
 		id.minVersion, id.minVersionSince = core.Version+1, 7
 		require.NoError(t, writeID(d, "log", id))
 		write(t, d, "log/ID", newer(bytesOf(t, d, "log/ID"), 0, pageBytes))
-	}, ErrNewer, []string{"T105", "protocol version 6 since instance 7", "start the newer binary again"}},
+	}, ErrNewer, []string{"T105", fmt.Sprintf("protocol version %d since instance 7", core.Version+1), "start the newer binary again"}},
 	{"newer segment", func(t *testing.T, d *simdisk.Mem) {
 		write(t, d, "log/001.tlog", newer(bytesOf(t, d, "log/001.tlog"), 0, pageBytes))
 	}, ErrNewer, []string{"T102", "log/001.tlog"}},

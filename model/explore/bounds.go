@@ -167,7 +167,7 @@ func (b *Bounds) mayCrash(crashes *[maxNodes]uint8, seat int) bool {
 // lost, which the protocol must tolerate in any case.
 func (b *Bounds) carries(kind core.MessageKind) bool {
 	switch kind {
-	case core.KindHeartbeat, core.KindHeartbeatReply:
+	case core.KindHeartbeat, core.KindHeartbeatReply, core.KindRenew, core.KindRenewed:
 		return b.Rounds > 0
 	case core.KindNack, core.KindProbe, core.KindIdentity, core.KindReportReply:
 		return b.Hints > 0

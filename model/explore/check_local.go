@@ -51,6 +51,9 @@ func (r *host) checkDurable(msg core.Message) {
 			r.durablyPromised("a grant", m.B)
 			r.notePromised(m.B)
 		}
+	case *core.Renewed:
+		r.durablyPromised("a grant", m.B)
+		r.notePromised(m.B)
 	default: // other messages report no durable state
 	}
 }

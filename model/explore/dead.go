@@ -81,6 +81,8 @@ func (e *Explorer) outdated(m *nodeState, msg core.Message, known core.Instance)
 		return less(x.B, disk.Promised)
 	case *core.Heartbeat:
 		return less(x.B, disk.Promised)
+	case *core.Renew:
+		return less(x.B, disk.Promised)
 	case *core.Promise:
 		return passed(x.B) && !m.summary.in(core.RoleCandidate, x.B)
 	case *core.Behind:

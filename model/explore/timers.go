@@ -62,6 +62,7 @@ const (
 	wordFailedElections
 	wordFetchStarted
 	wordFetchTimeout
+	wordMasterPeriod
 	wordRounds
 	wordsPerRound = 3
 	leaseRounds   = 8
@@ -86,7 +87,8 @@ const (
 )
 
 // timerPolicies specifies how each timer is normalized. Lease grants and leases are always treated
-// as expired, so the explorer does not check them (see the package comment).
+// as expired, so the explorer does not check them (see the package comment). A Renew therefore never
+// finds a grant to extend.
 var timerPolicies = [wordAdmitSince]timerPolicy{
 	wordProbe: policyNever, wordNotice: policyKeep, wordCarriedUntil: policyLater, wordBump: policyLater, wordFetch: policyKeep,
 	wordCampaign: policyLater, wordAbstain: policyExpired, wordRetry: policyLater, wordElectionDeadline: policyLater, wordReadySince: policyNever,

@@ -1,0 +1,170 @@
+package core
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	forwardedRequests  = []Message{&Forward{}, &ReadIndex{}, &Query{}}
+	forwardedResponses = []Message{&ForwardReply{}, &ReadIndexReply{}, &QueryReply{}}
+)
+
+func TestForwarding_IsRelayedOnlyForThisClusterAndDisk(t *testing.T) {
+	s := newSoloAt(t, ForwardVersion, Restored{})
+	for _, m := range slices.Concat(forwardedRequests, forwardedResponses) {
+		env := s.from(1, m)
+		require.Equal(t, []Envelope{env}, s.step(Deliver{env}).Relay, "%T", m)
+		env.ToInc = Incarnation{}
+		require.Empty(t, s.step(Deliver{env}).Relay, "%T for any disk", m)
+		env = s.from(1, m)
+		env.Cluster = Incarnation{66}
+		require.Empty(t, s.step(Deliver{env}).Relay, "%T from another cluster", m)
+	}
+}
+
+// requireRelayed checks whether the master relays each kind of request from the given node and disk.
+func (c *cluster) requireRelayed(want bool, name string, disk Incarnation) {
+	c.t.Helper()
+	m := c.elect()
+	for _, msg := range forwardedRequests {
+		env := Envelope{From: m.node.SeatOf(name), To: m.cfg.Self, Cluster: m.node.identity.genesis.Cluster,
+			FromInc: disk, ToInc: m.cfg.Incarnation, Epoch: m.node.members.Epoch, Msg: msg}
+		require.Equal(c.t, want, len(m.node.Step(c.now, Deliver{env}).Relay) == 1, "%T", msg)
+	}
+}
+
+func TestForwarding_ARemovedVoterIsRefused(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	h := c.followers()[0]
+	c.requireRelayed(true, h.name(), h.cfg.Incarnation)
+	c.must(MemberOpRemove, h.name(), "")
+	c.requireRelayed(false, h.name(), h.cfg.Incarnation)
+	c.requireRelayed(false, h.name(), Incarnation{66})
+}
+
+func TestForwarding_ALearnerIsServedUntilItIsRemoved(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	h := c.boot("d", "a b c d")
+	c.must(MemberOpAddLearner, "d", "")
+	c.run(testLease)
+	c.requireRelayed(true, "d", h.cfg.Incarnation)
+	c.must(MemberOpRemove, "d", "")
+	c.requireRelayed(false, "d", h.cfg.Incarnation)
+}
+
+func TestForwarding_AReplacedDiskIsRefused(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	h := c.followers()[0]
+	old := h.cfg.Incarnation
+	c.newDisk(h)
+	c.votesAs(h, 4)
+	c.requireRelayed(true, h.name(), h.cfg.Incarnation)
+	c.requireRelayed(false, h.name(), old)
+}
+
+func TestReadIndexReply_MakesOnlyANodeWithoutAVoteFetch(t *testing.T) {
+	learner := newSoloLearner(t)
+	require.Equal(t, &Fetch{From: 1, Through: 9}, sent[*Fetch](learner.hear(1, &ReadIndexReply{Commit: 9}).Send))
+	voter := newSoloAt(t, ForwardVersion, Restored{})
+	require.Nil(t, sent[*Fetch](voter.hear(1, &ReadIndexReply{Commit: 9}).Send))
+}
+
+func TestCommit_IsAnnouncedAtOnceIfAFollowersClientWaitsForIt(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		value     Value
+		read      bool
+		announced bool
+	}{
+		{"an ordinary batch", val("x"), false, false},
+		{"a forwarded batch", ForwardedValue(b1, nil, [][]byte{[]byte("x")}), false, true},
+		{"an ordinary batch and a read", val("x"), true, true},
+	} {
+		s := newSoloAt(t, ForwardVersion, Restored{}).lead()
+		s.synced()
+		s.hear(1, &Accepted{B: s.n.Ballot(), Through: 1})
+		s.step(Applied{Through: 1})
+		s.step(Propose{RequestID: 1, Value: c.value})
+		s.synced()
+		all := messages(s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2}).Send)
+		if c.read {
+			all = append(all, messages(s.hear(1, &ReadIndex{}).Send)...)
+		}
+		all = append(all, messages(s.step(Tick{}).Send)...)
+		announced := slices.ContainsFunc(all, func(m Message) bool {
+			notice, ok := m.(*Accept)
+			return ok && notice.Commit == 2
+		})
+		require.Equal(t, c.announced, announced, c.name)
+	}
+}
+
+func TestBarrier_FencesOnceTheVersionIsCommittedOrRecovered(t *testing.T) {
+	raise := VersionValue(ForwardVersion)
+	for _, c := range []struct {
+		name      string
+		version   byte
+		committed Value
+		recovered []Entry
+		fences    bool
+	}{
+		{name: "the previous version", version: ForwardVersion - 1, committed: val("x"), recovered: []Entry{{2, b1, val("y")}}},
+		{name: "bootstrapped with the version", version: ForwardVersion, committed: val("x"), fences: true},
+		{name: "committed", version: ForwardVersion - 1, committed: raise, fences: true},
+		{name: "recovered", version: ForwardVersion - 1, committed: val("x"), recovered: []Entry{{2, b1, raise}, {3, b1, val("y")}}, fences: true},
+	} {
+		s := newSoloAt(t, c.version, Restored{})
+		s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{c.committed}})
+		s.hear(1, &Accept{B: b1, First: 1, Commit: 1, From: 2})
+		s.synced()
+		s.step(Applied{Through: 1})
+		s.lead(c.recovered...)
+		want := BarrierValue(s.n.Ballot())
+		if c.fences {
+			want = FencingBarrierValue(s.n.Ballot())
+		}
+		proposed := s.n.acceptor.suffix(2)
+		require.Len(t, proposed, len(c.recovered)+1, c.name)
+		require.Equal(t, want, proposed[len(c.recovered)].Value, c.name)
+	}
+}
+
+func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
+	require.Equal(t, b3, FenceAfter(b2, FencingBarrierValue(b3)))
+	for _, v := range []Value{
+		FencingBarrierValue(b1), BarrierValue(b3), append(BarrierValue(b3), 0), append(FencingBarrierValue(b3), 0),
+		ForwardedValue(b3, nil, nil), nil,
+	} {
+		require.Equal(t, b2, FenceAfter(b2, v), "value %x", []byte(v))
+	}
+}
+
+func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
+	require.True(t, ForwardedValue(b1, nil, nil).Fenced(b2))
+	for _, v := range []Value{ForwardedValue(b2, nil, nil), ForwardedValue(b3, nil, nil), val("x"), FencingBarrierValue(b1), nil} {
+		require.False(t, v.Fenced(b2), "value %x", []byte(v))
+	}
+}
+
+func TestForwardedValue_RoundTripsAndRejectsAnyOtherLength(t *testing.T) {
+	runs := []ForwardedRun{{Origin: 7, First: 100, Index: 0, Count: 1}, {Origin: 8, First: 5, Index: 1, Count: 2}}
+	updates := [][]byte{[]byte("a"), []byte("bc"), []byte("def")}
+	v := ForwardedValue(b1, runs, updates)
+	require.Len(t, v, ForwardedBytes(len(runs))+BatchBytes(len(updates), 6))
+	require.True(t, v.IsBatch())
+	require.Equal(t, runs, v.Runs())
+	got, err := v.Updates()
+	require.NoError(t, err)
+	require.Equal(t, updates, got)
+
+	for cut := range v {
+		_, err := v[:cut].Updates()
+		require.ErrorIs(t, err, errValue, "cut at %d", cut)
+		require.Equal(t, cut > ForwardedBytes(len(runs)), v[:cut].Runs() != nil, "cut at %d", cut)
+	}
+	_, err = append(v, 0).Updates()
+	require.ErrorIs(t, err, errValue)
+}
