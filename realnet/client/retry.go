@@ -157,11 +157,7 @@ func (r *request) countStall(err error) {
 func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	why := ErrNoMaster // the error to report if ctx expires
-	// DROP_MASTER completes only after another node has taken over. Abandoning and retrying it at
-	// that point would depose the new master as well.
-	if r.op != wire.OpDropMaster {
-		r.affinity = masterNode
-	}
+	r.affinity = masterNode
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n/2); err != nil { // halve the count so that the first retry is not delayed
 			return wire.Reply{}, c.failCall(&s, why, err)

@@ -65,17 +65,6 @@ func isolate(f *fake) {
 	f.hook = func(r wire.Request) reaction { return reaction{stall: r.Op != wire.OpWhoMaster} }
 }
 
-// sleepOn returns a hook that delays the requests with the given op, and counts them.
-func sleepOn(d time.Duration, count *atomic.Int32, op wire.Op) func(wire.Request) reaction {
-	return func(r wire.Request) reaction {
-		if r.Op == op {
-			count.Add(1)
-			time.Sleep(d)
-		}
-		return reaction{}
-	}
-}
-
 func TestCallsLeaveASilentMasterOnceAnotherServes(t *testing.T) {
 	faults := map[string]func(*fake){"frozen": freeze, "partitioned": partition, "isolated": isolate}
 	for name, fault := range faults { // any order: each is on its own
@@ -86,6 +75,7 @@ func TestCallsLeaveASilentMasterOnceAnotherServes(t *testing.T) {
 					// After StallTimeout, reads poll at longer intervals.
 					slack := max(promptly, after/8)
 					var calls sync.WaitGroup
+					defer calls.Wait()
 					const callers = 10
 					for range callers {
 						calls.Go(func() {
@@ -223,13 +213,19 @@ func TestResponsiveMasterIsNotProbed(t *testing.T) {
 	})
 }
 
-func TestDropMasterIsNotRepeatedOnTheSuccessor(t *testing.T) {
+func TestDropMasterKeepsWaitingForItsNode(t *testing.T) {
 	failoverTest(t, func(t *testing.T, nodes *cluster, c *Client) {
 		var drops atomic.Int32
 		for _, f := range nodes.nodes {
-			f.setHook(sleepOn(2*time.Second, &drops, wire.OpDropMaster))
+			f.setHook(func(r wire.Request) reaction {
+				if r.Op == wire.OpDropMaster {
+					drops.Add(1)
+					time.Sleep(2 * time.Second)
+				}
+				return reaction{}
+			})
 		}
-		nodes.failOver(failoverTime, func(*fake) {})
+		time.AfterFunc(failoverTime, func() { nodes.set(func() { nodes.master = "n1" }) })
 		require.NoError(t, c.DropMaster(t.Context(), ""))
 		require.EqualValues(t, 1, drops.Load())
 	})
