@@ -71,6 +71,7 @@ var memberCases = []Case{
 	voteCase("a promise", &core.Promise{B: Ballot(2, 1)}),
 	voteCase("a vote", &core.Accepted{B: Ballot(2, 1)}),
 	voteCase("a grant", &core.HeartbeatReply{B: Ballot(2, 1), Granted: true}),
+	voteCase("a renewed grant", &core.Renewed{B: Ballot(2, 1)}),
 	{Flaw: "a second change is made from one that is not in force", Run: func(flawed bool) *Violation {
 		c := change(nil)
 		c.entry.Instance, c.entry.Change = 2, core.Change{From: firstNew + 1, Removed: "n2"}
