@@ -9,5 +9,9 @@
 //
 //	Begin, AppendEnvelope…, End ──> connection ──> Reader.Next ──> Envelopes
 //
-// Read frame.go first, which defines the format, and then reader.go.
+// A [Queue] builds the frames for a connection that all lanes share (see [core.Lane]). It cuts
+// large frames into fragments, so that an urgent message can overtake them. The Reader joins the
+// fragments again.
+//
+// Read frame.go and fragment.go first, which define the format, and then queue.go and reader.go.
 package frame

@@ -195,10 +195,9 @@ func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
 	short, long, third := frameTo(core.Incarnation{1}, 0), frameTo(core.Incarnation{2}, 1<<20), frameTo(core.Incarnation{3}, 5)
 	r := NewReader(iotest.OneByteReader(bytes.NewReader(slices.Concat(short, long, third))), MaxBody)
 	for i, f := range [][]byte{short, long, third} {
-		size, to, err := r.Addressee()
+		next, err := r.Peek()
 		require.NoError(t, err)
-		require.Equal(t, len(f)-HeaderSize, size)
-		require.Equal(t, core.Incarnation{byte(i + 1)}, to)
+		require.Equal(t, Preview{Size: len(f) - HeaderSize, To: core.Incarnation{byte(i + 1)}}, next)
 		if i < 2 {
 			require.NoError(t, r.Discard(MaxBody, nil))
 		}

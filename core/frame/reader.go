@@ -2,6 +2,7 @@ package frame
 
 import (
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -14,9 +15,10 @@ type Reader struct {
 	limit int
 	buf   []byte // buf[r:w] holds the bytes that are buffered but not yet consumed
 	r, w  int
+	parts assembly
 }
 
-const readSize = 64 << 10 // size of the read buffer, in bytes
+const readSize = FragmentSize // size of the read buffer in bytes, which must hold a whole fragment
 
 // NewReader returns a Reader that reads from src and rejects frames whose body exceeds limit bytes.
 func NewReader(src io.Reader, limit int) *Reader {
@@ -28,10 +30,11 @@ func (f *Reader) Reset(src io.Reader) {
 	f.src = src
 	f.r = 0
 	f.w = 0
+	f.parts = assembly{}
 }
 
 // Buffered reports whether Next can return without reading from the stream, because the buffer
-// contains a complete frame or an invalid header.
+// contains a complete frame, a complete fragment or an invalid header.
 func (f *Reader) Buffered() bool {
 	if f.w-f.r < HeaderSize {
 		return false
@@ -40,32 +43,56 @@ func (f *Reader) Buffered() bool {
 	return err != nil || f.w-f.r >= HeaderSize+n
 }
 
-// Addressee peeks at the next frame without consuming it. It returns the size of the frame's body
-// and the incarnation to which its first message is addressed. It blocks until the start of the
-// frame has arrived.
-func (f *Reader) Addressee() (size int, to core.Incarnation, err error) {
-	if err := f.await(HeaderSize); err != nil {
-		return 0, to, err
-	}
-	if size, err = Size(f.buf[f.r:], f.limit); err != nil {
-		return 0, to, err
-	}
-	// The envelope follows the frame's version byte and the 4-byte message size. Its first 52 bytes
-	// include the recipient's incarnation.
-	const before, envelope = 1 + 4, 52
-	front := HeaderSize + min(size, before+envelope)
-	if err := f.await(front); err != nil {
-		return 0, to, MidFrame(err)
-	}
-	if front > HeaderSize+before {
-		to = core.AddresseeOf(f.buf[f.r+HeaderSize+before : f.r+front])
-	}
-	return size, to, nil
+// Preview describes a frame or fragment that has not been consumed yet.
+type Preview struct {
+	Size     int // size of the body in bytes
+	Fragment bool
+	// To is the incarnation to which the first message is addressed. It is zero for a fragment
+	// other than the first of its frame.
+	To core.Incarnation
 }
 
-// Discard skips the next frame without allocating memory for it. It calls the function proceed
-// periodically, approximately once per interval bytes. If proceed returns false, Discard stops and
-// returns io.ErrUnexpectedEOF.
+// Peek describes the next frame or fragment without consuming it. It blocks until the start of the
+// frame has arrived.
+func (f *Reader) Peek() (Preview, error) {
+	size, err := f.awaitStart()
+	if err != nil {
+		return Preview{}, err
+	}
+	p := Preview{Size: size, Fragment: f.buf[f.r+HeaderSize]&fragmentFlag != 0}
+	// The envelope follows the 4-byte message size. Its first 52 bytes include the recipient's
+	// incarnation.
+	const messageSize, envelope = 4, 52
+	before := 1 + messageSize
+	if p.Fragment {
+		before = fragmentFields + messageSize
+	}
+	front := min(size, before+envelope)
+	if err := f.await(HeaderSize + front); err != nil {
+		return Preview{}, err
+	}
+	body := f.buf[f.r+HeaderSize:][:front]
+	if front > before && (!p.Fragment || startsFrame(body)) {
+		p.To = core.AddresseeOf(body[before:])
+	}
+	return p, nil
+}
+
+// awaitStart waits for the header and the version byte of the next frame, and returns the size of
+// its body.
+func (f *Reader) awaitStart() (size int, err error) {
+	if err := f.await(HeaderSize); err != nil {
+		return 0, err
+	}
+	if size, err = Size(f.buf[f.r:], f.limit); err != nil {
+		return 0, err
+	}
+	return size, f.await(HeaderSize + 1)
+}
+
+// Discard skips the next frame or fragment without allocating memory for it. It calls the function
+// proceed periodically, approximately once per interval bytes. If proceed returns false, Discard
+// stops and returns io.ErrUnexpectedEOF.
 func (f *Reader) Discard(interval int, proceed func() bool) error {
 	if err := f.await(HeaderSize); err != nil {
 		return err
@@ -109,16 +136,23 @@ func (f *Reader) await(n int) error {
 // messages. The result is newly allocated, because a Replica retains the decoded values. Next
 // returns io.EOF if the stream ends between frames, and io.ErrUnexpectedEOF if it ends within a
 // frame.
+//
+// A call consumes only one fragment, and returns no messages unless that fragment completes its
+// frame. A caller therefore never holds an urgent message while it waits for the rest of a large
+// one.
 func (f *Reader) Next(version byte) ([]byte, error) {
-	if err := f.await(HeaderSize); err != nil {
-		return nil, err
-	}
-	var header [HeaderSize]byte
-	f.r += copy(header[:], f.buf[f.r:f.w])
-	n, err := Size(header[:], f.limit)
+	n, err := f.awaitStart()
 	if err != nil {
 		return nil, err
 	}
+	if HasLanes(version) && f.buf[f.r+HeaderSize] == version|fragmentFlag {
+		return f.nextFragment(n, version)
+	}
+	if n > FragmentSize {
+		f.parts.shrinkTo(f.limit - n)
+	}
+	var header [HeaderSize]byte
+	f.r += copy(header[:], f.buf[f.r:f.w])
 	body, err := f.body(n)
 	if err != nil {
 		return nil, err
@@ -126,11 +160,39 @@ func (f *Reader) Next(version byte) ([]byte, error) {
 	return Open(header[:], body, version)
 }
 
-// body reads a frame body of n bytes into a new slice. The slice grows as data arrives, so that a
-// peer cannot force a large allocation merely by sending a large length.
+// nextFragment consumes a fragment whose body has n bytes.
+func (f *Reader) nextFragment(n int, version byte) ([]byte, error) {
+	size := HeaderSize + n
+	if size > FragmentSize {
+		return nil, fmt.Errorf("%w: a fragment of %d bytes exceeds the limit of %d", ErrLength, size, FragmentSize)
+	}
+	if err := f.await(size); err != nil {
+		return nil, err
+	}
+	whole := f.buf[f.r : f.r+size]
+	f.r += size
+	b, err := Open(whole[:HeaderSize], whole[HeaderSize:], version|fragmentFlag)
+	if err != nil {
+		return nil, err
+	}
+	part, err := decodeFragment(b, f.limit)
+	if err != nil {
+		return nil, err
+	}
+	return f.parts.add(part, f.limit)
+}
+
+// nextCapacity returns the size to which a full buffer of have bytes grows on its way to total
+// bytes. Buffers grow as data arrives, so that a peer cannot force a large allocation merely by
+// sending a large length.
+func nextCapacity(have, total int) int {
+	const first = 1 << 20
+	return min(total, max(first, 2*have))
+}
+
+// body reads a frame body of n bytes into a new slice.
 func (f *Reader) body(n int) ([]byte, error) {
-	const step = 1 << 20
-	body := make([]byte, min(n, max(step, f.w-f.r)))
+	body := make([]byte, nextCapacity(0, n))
 	have := copy(body, f.buf[f.r:f.w])
 	f.r += have
 	for {
@@ -141,7 +203,7 @@ func (f *Reader) body(n int) ([]byte, error) {
 		if have == n {
 			return body, nil
 		}
-		grown := make([]byte, min(n, 2*have))
+		grown := make([]byte, nextCapacity(have, n))
 		copy(grown, body)
 		body = grown
 	}

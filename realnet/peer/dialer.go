@@ -42,11 +42,22 @@ func (p *Peer) dialLoop(source route.Origin) {
 			p.backOff(source, reconnectCap)
 			continue
 		}
-		p.tryAddress(source, addrs[attempt%len(addrs)])
+		err := p.tryAddress(source, addrs[attempt%len(addrs)])
 		attempt++
-		p.backOff(source, wait)
+		p.backOff(source, min(wait, p.t.cfg.backOffCap(source, err)))
 		wait = min(2*wait, reconnectCap)
 	}
+}
+
+// backOffCap returns the maximum backoff after a dial that returned err. Only failures to connect
+// are retried often. A refused handshake costs the peer work, a failed lookup loads the DNS server,
+// and an address that was announced without proof may belong to any machine.
+func (c *Config) backOffCap(source route.Origin, err error) time.Duration {
+	op, ok := errors.AsType[*net.OpError](err)
+	if ok && op.Op == "dial" && source != route.Claimed {
+		return c.unreachableCap()
+	}
+	return reconnectCap
 }
 
 // candidates returns the addresses from source that should be dialled now. Some peers, such as
@@ -61,8 +72,9 @@ func (p *Peer) candidates(source route.Origin) []string {
 	return p.routes.Candidates(source, time.Now())
 }
 
-// tryAddress dials addr and keeps the connection unless a better one exists.
-func (p *Peer) tryAddress(source route.Origin, addr string) {
+// tryAddress dials addr and keeps the connection unless a better one exists. It returns the error
+// of a failed dial, which it has already recorded.
+func (p *Peer) tryAddress(source route.Origin, addr string) error {
 	l, err := p.dial(addr)
 	switch {
 	case err != nil:
@@ -74,6 +86,7 @@ func (p *Peer) tryAddress(source route.Origin, addr string) {
 	default:
 		_ = l.conn.Close()
 	}
+	return err
 }
 
 // causeOf returns the warning category for a dial error. Refusals and TLS errors have their own
@@ -203,7 +216,7 @@ func (p *Peer) dial(addr string) (*link, error) {
 		return nil, err
 	}
 	defer closeOnDone(p.ctx, conn)()
-	setSocketOptions(conn)
+	p.t.setSocketOptions(conn)
 	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	l := &link{Link: route.Link{Dialled: addr}, conn: conn}
 	h := handshake.Hello{Oldest: p.t.version.oldest(), Newest: core.Version, Cluster: p.t.cfg.ClusterID, From: p.t.cfg.Name, To: p.name}

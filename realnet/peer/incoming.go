@@ -70,15 +70,15 @@ func (in *incoming) overlaps(younger *incoming) bool {
 // subject to strict rate and size limits. It returns when the next frame starts with a message
 // addressed to this node's incarnation, a random ID that outsiders do not know.
 func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
-	for n := 0; ; n++ {
-		size, to, err := fr.Addressee()
-		if err != nil || to == t.incarnation {
+	for frames := 0; ; {
+		next, err := fr.Peek()
+		if err != nil || next.To == t.incarnation {
 			return err
 		}
 		if !t.waitTurn(in) {
 			return net.ErrClosed
 		}
-		if size > unprovenFrame {
+		if next.Fragment || next.Size > unprovenFrame {
 			err = fr.Discard(unprovenPiece, func() bool { return t.waitTurn(in) })
 		} else {
 			err = t.deliverFirst(in, fr)
@@ -86,7 +86,11 @@ func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 		if err != nil {
 			return err
 		}
-		if n >= unprovenBurst && !t.sleep(unprovenPause) {
+		if next.Fragment {
+			continue // like the pieces of an oversized frame, fragments only wait for their turn
+		}
+		frames++
+		if frames > unprovenBurst && !t.sleep(unprovenPause) {
 			return net.ErrClosed
 		}
 	}

@@ -85,7 +85,7 @@ func (t *Transport) forget(in *incoming) {
 // receive performs the handshake on an incoming connection and then reads frames until the
 // connection fails.
 func (t *Transport) receive(in *incoming) {
-	setSocketOptions(in.conn)
+	t.setSocketOptions(in.conn)
 	if why := t.acceptHandshake(in); why != nil {
 		t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
 		return
@@ -311,7 +311,9 @@ func (t *Transport) nextFrame(envs []core.Envelope, fr *frame.Reader, in *incomi
 	if err != nil {
 		return nil, 0, err
 	}
-	t.stats.framesIn.Add(1)
+	if b != nil { // otherwise more fragments of the frame will follow
+		t.stats.framesIn.Add(1)
+	}
 	envs, err = frame.Envelopes(envs, b, in.peer.seat, t.self)
 	return envs, frame.HeaderSize + 1 + len(b), err
 }

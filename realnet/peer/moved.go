@@ -28,7 +28,7 @@ func (p *Peer) serveWatched(l *link) error {
 }
 
 // watchAddresses closes a link when the IP address of either end is no longer valid, and returns
-// the reason. It returns nil if ctx is done first. TCP would need peerUserTimeout to detect the
+// the reason. It returns nil if ctx is done first. TCP would need the user timeout to detect the
 // failure, which is long enough for a master to lose its lease.
 func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 	for {

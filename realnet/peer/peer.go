@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -63,22 +64,19 @@ type Peer struct {
 type sendQueue struct {
 	// header is the address template for probe messages. It is a copy of the most recent envelope
 	// that specified the peer's incarnation (disk ID), with Msg set to nil.
-	header        core.Envelope
-	version       byte            // protocol version negotiated for conn
-	conn          net.Conn        // nil while disconnected, in which case messages are dropped
-	raw           syscall.RawConn // used for non-blocking writes to conn, nil with TLS
-	buf           []byte          // encoded frames waiting to be written
-	frameStart    int             // offset in buf of the unfinished frame, or -1 if none
-	frameMessages int             // number of messages in the unfinished frame
-	spare         []byte          // previously written buffer, kept for reuse
-	writing       bool            // true while the writer is writing dequeued frames
-	signalled     bool            // the writer has been woken but has not dequeued yet
+	header  core.Envelope
+	version byte            // protocol version negotiated for conn
+	conn    net.Conn        // nil while disconnected, in which case messages are dropped
+	raw     syscall.RawConn // used for non-blocking writes to conn, nil with TLS
+	queue   *frame.Queue    // nil while disconnected
+	// unsent holds bytes that have left the queue but have not been written. They must be written
+	// first, because they may be the rest of a frame.
+	unsent  []byte
+	writing bool // true while the writer goroutine owns unsent
 }
 
-const keepPeerBuffer = 1 << 20 // capacity in bytes of the largest buffer kept for reuse
-
 func newPeer(t *Transport, name string, seat core.Seat) *Peer {
-	p := &Peer{t: t, name: name, seat: seat, sendQueue: sendQueue{frameStart: -1}, loggedSource: route.NumOrigins,
+	p := &Peer{t: t, name: name, seat: seat, loggedSource: route.NumOrigins,
 		warnings: guard.NewWarnings(t.log.With("peer", name)), duplicateCause: guard.Cause("two processes claim to be " + name),
 		routes: route.New(time.Now(), t.cfg.LeasePeriod), callers: map[*incoming]struct{}{}, wake: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -88,8 +86,8 @@ func newPeer(t *Transport, name string, seat core.Seat) *Peer {
 	return p
 }
 
-// enqueue encodes a message into the current frame. If there is no connection or the queue is full,
-// the message is dropped, because it would be stale by the time it could be delivered.
+// enqueue encodes a message into the queue of its lane. If there is no connection or that queue is
+// full, the message is dropped, because it would be stale by the time it could be delivered.
 func (p *Peer) enqueue(e *core.Envelope) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,8 +97,6 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	}
 	if p.conn == nil {
 		p.unsentAt = time.Now()
-	}
-	if p.conn == nil || len(p.buf) > p.t.cfg.Limits.PeerQueue {
 		p.t.stats.dropped.Add(1)
 		return
 	}
@@ -111,28 +107,20 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	}
 	encodable := e.EncodableIn(p.version)
 	if !encodable {
-		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "peer", p.name, "speaks", p.version)
+		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "speaks", p.version)
 	}
 	if !allowed || !encodable {
 		p.t.stats.dropped.Add(1)
 		return
 	}
-	if p.frameStart < 0 {
-		p.frameStart = len(p.buf)
-		p.buf = frame.Begin(p.buf, p.version)
+	err := p.queue.Add(e)
+	if err == nil {
+		p.t.stats.messagesOut.Add(1)
+		return
 	}
-	at := len(p.buf)
-	p.buf = frame.AppendEnvelope(p.buf, e)
-	p.frameMessages++
-	size := len(p.buf) - p.frameStart
-	if size-frame.HeaderSize > frame.MaxBody {
-		p.buf = p.buf[:at]
-		p.frameMessages--
-		p.t.stats.dropped.Add(1)
-		p.warnings.Warn("dropped a message to a peer because it exceeds the maximum frame size", "bytes", size)
-	}
-	if size > frame.SoftLimit {
-		p.endFrame()
+	p.t.stats.dropped.Add(1)
+	if errors.Is(err, frame.ErrTooLarge) {
+		p.warnings.Warn("dropped a message to a peer because it exceeds the maximum frame size", "kind", e.Msg.Kind(), "limit", frame.MaxBody)
 	}
 }
 
@@ -151,31 +139,25 @@ func (p *Peer) sendProbe() {
 	}
 }
 
-// endFrame completes the current frame. The caller must hold mu.
-func (p *Peer) endFrame() {
-	if p.frameStart >= 0 && p.frameMessages == 0 {
-		p.buf = p.buf[:p.frameStart]
-	} else if p.frameStart >= 0 {
-		frame.End(p.buf, p.frameStart)
-		p.t.stats.framesOut.Add(1)
-		p.t.stats.messagesOut.Add(uint64(p.frameMessages))
-	}
-	p.frameStart = -1
-	p.frameMessages = 0
-}
-
-// flush completes the current frame and writes as much as the socket accepts without blocking,
+// flush completes the current frames and writes as much as the socket accepts without blocking,
 // which saves a goroutine switch for every vote. Any remaining data is left to the writer
 // goroutine.
 func (p *Peer) flush() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.endFrame()
-	if !p.writing && p.raw != nil && len(p.buf) > 0 && len(p.buf) <= directWrite {
+	if p.conn == nil {
+		return
+	}
+	p.t.stats.framesOut.Add(uint64(p.queue.Flush()))
+	if p.writing {
+		return // the writer goroutine dequeues again after its current write
+	}
+	if p.raw != nil && len(p.unsent) == 0 && p.queue.Len() <= directWrite {
+		p.unsent = p.queue.Next(p.unsent)
 		p.writeNow()
 	}
-	if len(p.buf) > 0 {
-		p.signal()
+	if len(p.unsent) > 0 || p.queue.Len() > 0 {
+		p.wakeWriter()
 	}
 }
 
@@ -183,26 +165,26 @@ func (p *Peer) flush() {
 // would block the event loop for too long.
 const directWrite = 64 << 10
 
-// writeNow writes as much of the buffer as the socket accepts without blocking. The caller must
+// writeNow writes as much of p.unsent as the socket accepts without blocking. The caller must
 // hold mu, and no other write may be in progress. Errors are ignored because the writer goroutine
 // will encounter them too.
 func (p *Peer) writeNow() {
 	n := 0
 	_ = p.raw.Write(func(fd uintptr) bool { // fails only if the connection is closed
-		n, _ = syscall.Write(int(fd), p.buf) // fails if the socket is closed or its buffer is full
+		n, _ = syscall.Write(int(fd), p.unsent) // fails if the socket is closed or its buffer is full
 		return true
 	})
 	if n > 0 {
 		p.t.stats.bytesOut.Add(uint64(n))
-		p.buf = p.buf[:copy(p.buf, p.buf[n:])]
+		p.unsent = p.unsent[:copy(p.unsent, p.unsent[n:])]
 	}
 }
 
-// signal wakes the writer goroutine. The caller must hold mu.
-func (p *Peer) signal() {
-	if !p.signalled {
-		p.signalled = true
-		p.wake <- struct{}{}
+// wakeWriter wakes the writer goroutine.
+func (p *Peer) wakeWriter() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
 	}
 }
 
@@ -218,7 +200,6 @@ func (p *Peer) serve(conn net.Conn, version byte) error {
 			err = fmt.Errorf("%w: unexpected data from the peer on a send-only connection", frame.ErrMessage)
 		}
 		broken <- err
-		p.wakeWriter()
 	})
 	defer closeOnDone(p.ctx, conn)()
 	p.attach(conn, version)
@@ -236,15 +217,12 @@ func (p *Peer) write(conn net.Conn, broken <-chan error) error {
 		case err := <-broken:
 			return describeEOF(err)
 		}
-		b := p.dequeue()
-		if len(b) == 0 {
-			continue
+		for b := p.dequeue(); len(b) > 0; b = p.dequeue() {
+			if _, err := conn.Write(b); err != nil {
+				return describeEOF(err)
+			}
+			p.t.stats.bytesOut.Add(uint64(len(b)))
 		}
-		if _, err := conn.Write(b); err != nil {
-			return describeEOF(err)
-		}
-		p.t.stats.bytesOut.Add(uint64(len(b)))
-		p.written(b)
 	}
 }
 
@@ -262,7 +240,12 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 	defer p.mu.Unlock()
 	p.conn = conn
 	p.version = version
-	p.writing = false
+	p.queue = frame.NewQueue(version, p.t.cfg.Limits.PeerQueue)
+	if frame.HasLanes(version) {
+		// An urgent message cannot overtake the bytes in the kernel's buffer, which would otherwise
+		// grow to several MiB.
+		guard.BoundUnsent(conn)
+	}
 	if tc, ok := conn.(*net.TCPConn); ok { // avoid guard.Socket, which would bypass TLS encryption
 		p.raw, _ = tc.SyscallConn() // on error, all writes go through the writer goroutine
 	}
@@ -275,39 +258,20 @@ func (p *Peer) detach() {
 	p.conn = nil
 	p.raw = nil
 	p.detachedAt = time.Now()
-	p.buf = nil
-	p.frameStart = -1
-	p.frameMessages = 0
+	p.queue = nil
+	p.unsent = nil
+	p.writing = false
 }
 
-// dequeue removes and returns the queued frames. It returns nil while a frame is unfinished,
-// because flush will complete that frame and wake the writer again.
+// dequeue returns the bytes that the writer goroutine must write next, which remain valid until the
+// next call. If the result is empty, the writer must wait to be woken.
 func (p *Peer) dequeue() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.signalled = false
-	if p.frameStart >= 0 {
-		return nil
+	if p.writing {
+		p.unsent = p.unsent[:0]
 	}
-	b := p.buf
-	p.buf = p.spare[:0]
-	p.spare = nil
-	p.writing = len(b) > 0
-	return b
-}
-
-// written marks the current write as complete and keeps its buffer for reuse.
-func (p *Peer) written(b []byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.writing = false
-	if cap(b) <= keepPeerBuffer {
-		p.spare = b[:0]
-	}
-}
-
-func (p *Peer) wakeWriter() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.signal()
+	p.unsent = p.queue.Next(p.unsent)
+	p.writing = len(p.unsent) > 0
+	return p.unsent
 }

@@ -21,11 +21,23 @@ const (
 	handshakeTimeout = 5 * time.Second       // timeout for the handshake on an outgoing connection
 	reconnectFirst   = 20 * time.Millisecond // initial reconnect backoff, doubled after each attempt
 	reconnectCap     = time.Second           // maximum reconnect backoff
-	peerUserTimeout  = 10 * time.Second      // how long sent data may remain unacknowledged
 	peerKeepIdle     = 5 * time.Second       // idle time before the first keep-alive probe
 	peerKeepInterval = 2 * time.Second
 	peerKeepCount    = 3
 )
+
+// userTimeout returns how long sent data may remain unacknowledged before the connection is
+// replaced. TCP doubles its retransmission interval during a partition, so a connection that is
+// kept for longer also stays silent for longer after the partition has ended.
+func (c *Config) userTimeout() time.Duration {
+	return min(max(4*c.LeasePeriod, 3*time.Second), 10*time.Second)
+}
+
+// unreachableCap returns the maximum reconnect backoff for a peer that does not accept connections.
+// It is at most one heartbeat interval.
+func (c *Config) unreachableCap() time.Duration {
+	return min(max(c.LeasePeriod/5, reconnectFirst), reconnectCap)
+}
 
 // Transport exchanges messages between this node and its peers. For each peer, it sends on a
 // connection that this node dialled and receives on a connection that the peer dialled.
@@ -125,12 +137,12 @@ func (t *Transport) Close() {
 
 // setSocketOptions enables TCP keep-alive and the user timeout, so that dead peers are detected. Go
 // already sets TCP_NODELAY by default.
-func setSocketOptions(c net.Conn) {
+func (t *Transport) setSocketOptions(c net.Conn) {
 	tc := guard.Socket(c)
 	if tc == nil {
 		return
 	}
 	_ = tc.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true,
 		Idle: peerKeepIdle, Interval: peerKeepInterval, Count: peerKeepCount})
-	guard.SetUserTimeout(tc, peerUserTimeout)
+	guard.SetUserTimeout(tc, t.cfg.userTimeout())
 }

@@ -179,7 +179,7 @@ func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
 	require.NotZero(t, es[0].stats.dropped.Load(), "%d messages of 256 KiB fitted into 1 MiB", sent)
 	p := es[0].Peer("n1")
 	p.mu.Lock()
-	queued := len(p.buf)
+	queued := p.queue.Len()
 	p.mu.Unlock()
 	require.LessOrEqual(t, queued, 2<<20, "the queue is bounded")
 	close(gate)
@@ -201,7 +201,7 @@ func TestTransport_AFullSocketLosesAndMixesNothing(t *testing.T) {
 	}
 	p := es[0].Peer("n1")
 	p.mu.Lock()
-	waits := p.writing || len(p.buf) > 0
+	waits := p.writing || p.queue.Len() > 0
 	p.mu.Unlock()
 	require.True(t, waits, "the sockets hold it all")
 	close(gate)
