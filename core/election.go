@@ -20,6 +20,7 @@ type election struct {
 	// retryBackoff is the maximum delay before resending a Prepare that was rejected because
 	// another node's lease had not expired. It doubles with every retry.
 	retryBackoff time.Duration
+	startedAt    Time // when this node became a candidate
 	deadline     Time // when to abandon the campaign
 	// failedElections counts the ballots in which this node timed out as candidate, or gave up as
 	// master before committing its first new entry. It is reset when the commit index advances.
@@ -210,11 +211,24 @@ func (n *Node) startCandidacy() {
 		n.election.readiness.failedBallots++
 	}
 	n.election.from = n.learner.commit + 1
-	n.election.deadline = n.now.Add(n.cfg.LeasePeriod/2<<min(n.election.failedElections, maxTimeoutDoublings) + n.jitter())
+	// Allow for this node's sync and then a voter's, until countOwnPromise has measured the first.
+	slowDisks := 2 * (n.cfg.diskTimeout() - n.cfg.LeasePeriod)
+	n.election.startedAt = n.now
+	n.election.deadline = n.now.Add(n.promiseTimeout() + slowDisks + n.jitter())
 	n.trace(Event{Action: ActStart, Ballot: b, Instance: n.election.from})
 	n.election.retryBackoff = n.cfg.LeasePeriod / 100
 	n.election.retryAt = n.now.Add(n.election.retryInterval)
 	n.sendPrepare()
+}
+
+// promiseTimeout returns how long a candidate with a fast disk waits for promises. The timeout
+// doubles after each failed election, and eventually covers voters whose disks are slow.
+func (n *Node) promiseTimeout() time.Duration {
+	timeout := n.cfg.LeasePeriod / 2
+	for k := 0; k < n.election.failedElections && (k < maxTimeoutDoublings || timeout < n.cfg.diskTimeout()); k++ {
+		timeout *= 2
+	}
+	return timeout
 }
 
 func (n *Node) sendPrepare() {
@@ -234,9 +248,11 @@ func (n *Node) resendPrepare() {
 }
 
 // countOwnPromise counts this node's own promise towards the election quorum once the promise is
-// durable.
+// durable. The voters' syncs are expected to take at most twice as long as this node's did.
 func (n *Node) countOwnPromise() {
 	if n.log.durable.promised == n.proposer.ballot {
+		wait := n.promiseTimeout() + 2*n.now.Sub(n.election.startedAt) + n.cfg.LeasePeriod/8
+		n.election.deadline = min(n.election.deadline, n.now.Add(wait))
 		n.addPromise(n.cfg.Self, n.acceptor.suffix(n.election.from))
 	}
 }

@@ -1,6 +1,9 @@
 package core
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // This file implements leadership transfer, in which a master lets another node take over without
 // waiting for the lease to expire (Release in tla/TLogLease.tla).
@@ -116,8 +119,14 @@ func (n *Node) whyNotSuccessor(to Seat) string {
 	}
 }
 
+// HandOverTimeout returns how long a leadership transfer may pause updates before it is abandoned.
+// The proposals in flight must be chosen within that time.
+func (n *Node) HandOverTimeout() time.Duration {
+	return max(n.cfg.LeasePeriod/2, n.cfg.diskTimeout()/4)
+}
+
 func (n *Node) beginHandOver(to Seat, id RequestID) {
-	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.cfg.LeasePeriod / 2), heartbeatAt: n.now}
+	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.HandOverTimeout()), heartbeatAt: n.now}
 }
 
 // tickHandOver drives an active leadership transfer. The master resigns as soon as all its

@@ -150,9 +150,10 @@ type LeaderTasks interface {
 	// size. The batch may be lost, or may be chosen under a later master. Each call does a bounded
 	// amount of work, so the batch may be empty.
 	Updates(now Time) [][]byte
-	// Query handles a query from the host. If ready is false, the query is retried after each call
-	// to Observe.
-	Query(now Time, query any) (result any, ready bool)
+	// Query handles a query from any node, and must tolerate malformed input. The query and the
+	// result are at most MaxQueryBytes long. If ready is false, the query is retried after each call
+	// to Observe. A query may be repeated and its result may be discarded, so it must be idempotent.
+	Query(now Time, query []byte) (result []byte, ready bool)
 }
 
 // MaxLeaderTaskBytes is the maximum size of a batch returned by LeaderTasks.Updates.

@@ -42,6 +42,11 @@ func (n *Node) DiskTimeout() time.Duration { return n.cfg.diskTimeout() }
 // Voter reports whether the membership lists this node, with its current disk, as a voter.
 func (n *Node) Voter() bool { return n.identity.member != 0 }
 
+// IsVoter reports whether the membership lists the given node, with the given disk, as a voter.
+func (n *Node) IsVoter(seat Seat, disk Incarnation) bool {
+	return n.fromVoter(&Envelope{From: seat, FromInc: disk})
+}
+
 // Cluster returns the cluster's incarnation, or zero if this node has not joined a cluster.
 func (n *Node) Cluster() Incarnation {
 	if n.identity.genesis == nil {

@@ -139,6 +139,9 @@ func (n *Node) raiseVersion() {
 			all = min(all, p.protocol.version)
 		case p.voter != nil && !p.voter.Incarnation.IsZero():
 			return
+		case p.protocol.version != 0 && n.now <= p.protocol.seenAt.Add(n.cfg.diskTimeout()):
+			// A learner with a longer lease period reports less often.
+			all = min(all, p.protocol.version)
 		}
 	}
 	if all > current {

@@ -258,7 +258,7 @@ func (s *Store) Fence() core.Ballot { return s.fence }
 
 // View implements core.StateMachine. The concrete type of the result is *View.
 func (s *Store) View() core.View {
-	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), failedReads: &s.failedReads}
+	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), fingerprints: &s.fingerprints, failedReads: &s.failedReads}
 	if s.mvcc != nil {
 		v.mvcc = s.mvcc.mutable.publish()
 	}

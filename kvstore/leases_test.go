@@ -31,16 +31,16 @@ func (c *testCluster) revise(request mvcc.Request) mvcc.Result {
 	return r
 }
 
-func (n *testNode) ask(question any) (tag any) {
+func (n *testNode) ask(question lessor.Query) (tag any) {
 	tag = new(int)
-	n.QueryLeader(question, tag)
+	n.QueryLeader(question.Encode(), tag)
 	return tag
 }
 
-func (c *testCluster) consult(question any) lessor.LeaseStatus {
+func (c *testCluster) consult(question lessor.Query) lessor.LeaseStatus {
 	a := c.await(c.master().ask(question))
 	require.NoError(c.t, a.Err)
-	return a.Result.(lessor.LeaseStatus)
+	return lessor.DecodeStatus(a.Result.([]byte))
 }
 
 // counters are those of the node that has applied most.
@@ -77,32 +77,32 @@ func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 5})
 	c.revise(mvcc.Put{Key: "k", Lease: 1})
-	require.True(t, c.consult(lessor.KeepAlive{ID: 1}).Lease.Renewed)
+	require.True(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Lease.Renewed)
 	applied := c.master().store.Applied()
 	for range 4 {
 		c.pass(4 * time.Second)
-		require.Less(t, c.consult(lessor.TimeToLive{ID: 1}).Remaining, time.Second)
-		require.Equal(t, 5*time.Second, c.consult(lessor.KeepAlive{ID: 1}).Remaining)
+		require.Less(t, c.consult(lessor.Query{ID: 1}).Remaining, time.Second)
+		require.Equal(t, 5*time.Second, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Remaining)
 	}
 	require.Equal(t, applied, c.master().store.Applied(), "only the first keep-alive enters the log")
 	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.15)
 	require.Zero(t, c.counters().Keys)
-	require.Equal(t, lessor.LeaseStatus{Revision: 3}, c.consult(lessor.KeepAlive{ID: 1}))
+	require.Equal(t, lessor.LeaseStatus{Revision: 3}, c.consult(lessor.Query{ID: 1, KeepAlive: true}))
 	for _, n := range c.nodes {
 		if n != c.master() {
-			require.ErrorIs(t, c.await(n.ask(lessor.KeepAlive{ID: 1})).Err, replica.ErrNotMaster)
+			require.NoError(t, c.await(n.ask(lessor.Query{ID: 1, KeepAlive: true})).Err, "a follower forwards the query")
 		}
 	}
 	c.revise(mvcc.Grant{ID: 2, TTL: mvcc.MaxTTL})
-	require.Equal(t, mvcc.MaxTTL*time.Second, c.consult(lessor.KeepAlive{ID: 2}).Remaining)
+	require.Equal(t, mvcc.MaxTTL*time.Second, c.consult(lessor.Query{ID: 2, KeepAlive: true}).Remaining)
 }
 
 func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 10})
-	c.consult(lessor.KeepAlive{ID: 1})
+	c.consult(lessor.Query{ID: 1, KeepAlive: true})
 	c.pass(8 * time.Second)
-	c.consult(lessor.KeepAlive{ID: 1})
+	c.consult(lessor.Query{ID: 1, KeepAlive: true})
 	c.changeMaster()
 	require.InDelta(t, 10.3, c.lastsFor(c.now).Seconds(), 0.2)
 
@@ -128,26 +128,26 @@ func TestLease_NeverRenewedIsNotShortenedByANewMaster(t *testing.T) {
 	c.until("a Tick", func() bool { return c.counters().Clock == 1 })
 	used := c.now.Sub(granted)
 	c.changeMaster()
-	require.GreaterOrEqual(t, c.consult(lessor.TimeToLive{ID: 2}).Remaining, 5*time.Second-used)
+	require.GreaterOrEqual(t, c.consult(lessor.Query{ID: 2}).Remaining, 5*time.Second-used)
 }
 
 func TestLease_AKeepAliveWaitsForTheExpireThatIsInFlight(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
-	c.consult(lessor.KeepAlive{ID: 1})
+	c.consult(lessor.Query{ID: 1, KeepAlive: true})
 	m := c.master()
 	last := m.Reads().Freshness().Last
 	c.until("an Expire", func() bool { return m.Reads().Freshness().Last > last })
-	require.False(t, c.consult(lessor.KeepAlive{ID: 1}).Found)
+	require.False(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found)
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
-	require.True(t, c.consult(lessor.KeepAlive{ID: 1}).Found, "the same ID is another lease")
+	require.True(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found, "the same ID is another lease")
 }
 
 // The others have accepted an Expire when its master is cut off. The next one knows so only at its barrier.
 func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
-	c.consult(lessor.KeepAlive{ID: 1})
+	c.consult(lessor.Query{ID: 1, KeepAlive: true})
 	clear(c.responses)
 	old := c.master()
 	last := old.Reads().Freshness().Last
@@ -155,13 +155,13 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	old.cutOff = true
 	c.until("the end of the lease", func() bool {
 		for _, n := range c.nodes {
-			n.ask(lessor.KeepAlive{ID: 1})
+			n.ask(lessor.Query{ID: 1, KeepAlive: true})
 		}
 		return c.counters().Leases == 0
 	})
 	for _, a := range c.responses {
-		status, _ := a.Result.(lessor.LeaseStatus)
-		require.False(t, status.Found)
+		result, _ := a.Result.([]byte)
+		require.False(t, lessor.DecodeStatus(result).Found)
 	}
 }
 
@@ -223,7 +223,7 @@ func (h *holder) act(c *testCluster, rng *rand.Rand, id int64) {
 	}
 	h.sentAt, h.nextAt = c.now, c.now.Add(holderTTL-time.Second+time.Duration(rng.IntN(1300))*time.Millisecond)
 	if h.serial != 0 {
-		h.tag = n.ask(lessor.KeepAlive{ID: id})
+		h.tag = n.ask(lessor.Query{ID: id, KeepAlive: true})
 		return
 	}
 	h.tag = new(int)
@@ -249,8 +249,10 @@ func (h *holder) check(c *testCluster, id int64, run string) {
 
 func (h *holder) hear(a replica.Response) {
 	switch r := a.Result.(type) {
-	case lessor.LeaseStatus:
-		h.serial, h.promised = r.Lease.Serial, h.sentAt.Add(r.Remaining)
+	case []byte:
+		status := lessor.DecodeStatus(r)
+		h.serial = status.Lease.Serial
+		h.promised = h.sentAt.Add(status.Remaining)
 		h.renewals++
 	case mvcc.Result:
 		if r.Refusal == 0 {

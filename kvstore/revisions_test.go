@@ -96,8 +96,8 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	s.lessor.Observe(1)
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
-		status, _ := s.lessor.Query(1, lessor.TimeToLive{ID: int64(i + 1)})
-		require.Equal(t, m.leases[i], status.(lessor.LeaseStatus).Lease)
+		status, _ := s.lessor.Query(1, lessor.Query{ID: int64(i + 1), Policy: s.fingerprints.of(s.Policy())}.Encode())
+		require.Equal(t, m.leases[i], lessor.DecodeStatus(status).Lease)
 	}
 	require.NoError(t, r.Err())
 	return m

@@ -100,6 +100,7 @@ type Store struct {
 	changes       *changefeed.Recorder
 	lessor        *lessor.Lessor
 	functionNames []string
+	fingerprints  fingerprintCache
 
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
@@ -158,7 +159,8 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes), lessor: lessor.New(opts.Revisions)}
+	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes)}
+	s.lessor = lessor.New(opts.Revisions, func() uint64 { return s.fingerprints.of(s.Policy()) })
 	s.txn.calls.functions = opts.Functions
 	s.functionNames = opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)

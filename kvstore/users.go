@@ -1,7 +1,10 @@
 package kvstore
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
+	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -18,6 +21,32 @@ func (s *Store) Policy() *auth.Policy { return s.policy.Load() }
 // Query, QueryWithin and QueryInMemory enforce the policy. The methods that read keys directly do
 // not.
 func (v *View) Policy() *auth.Policy { return v.policy }
+
+// PolicyFingerprint returns a hash of the view's policy that is the same on all nodes, or 0 if
+// there are no users. See lessor.Query.
+func (v *View) PolicyFingerprint() uint64 { return v.fingerprints.of(v.policy) }
+
+// fingerprintCache remembers the fingerprint of the most recently used policy. It is safe for
+// concurrent use.
+type fingerprintCache struct{ last atomic.Pointer[fingerprint] }
+
+type fingerprint struct {
+	policy *auth.Policy
+	sum    uint64
+}
+
+func (c *fingerprintCache) of(policy *auth.Policy) uint64 {
+	if policy.Open() {
+		return 0
+	}
+	f := c.last.Load()
+	if f == nil || f.policy != policy {
+		sum := sha256.Sum256(policy.Encode())
+		f = &fingerprint{policy: policy, sum: binary.LittleEndian.Uint64(sum[:]) | 1}
+		c.last.Store(f)
+	}
+	return f.sum
+}
 
 // executeAs executes u if the policy allows caller to do so. Authorization happens here, in log
 // order, so that an update cannot take effect after the role that it needs has been revoked.

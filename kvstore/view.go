@@ -17,14 +17,15 @@ import (
 //
 // A read that encounters a corrupt page returns an error instead of silently omitting data.
 type View struct {
-	memtable    *memtable
-	mvcc        *memtable // memtable of the MVCC store, or nil if it is disabled
-	base        *base
-	applied     core.Instance
-	chain       Chain
-	policy      *auth.Policy
-	refs        atomic.Int64
-	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
+	memtable     *memtable
+	mvcc         *memtable // memtable of the MVCC store, or nil if it is disabled
+	base         *base
+	applied      core.Instance
+	chain        Chain
+	policy       *auth.Policy
+	fingerprints *fingerprintCache
+	refs         atomic.Int64
+	failedReads  *atomic.Uint64 // counter of failed reads, shared with the Store
 }
 
 // Retain implements core.View.

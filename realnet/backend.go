@@ -64,7 +64,7 @@ func (s *Server) singleton() bool {
 
 // LocalView returns the newest snapshot of this node's state machine and the last instance applied
 // in it. If no snapshot is published, it requests one from the event loop. It returns nil if the
-// state is not readable, or if the server is overloaded or stopping. The caller must release the
+// state is not readable or still being replayed, or if the server is overloaded or stopping. The caller must release the
 // view.
 func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	if view, at, ok := s.Reads().Local(); ok {
@@ -72,7 +72,14 @@ func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 	}
 	got := make(chan replica.Response, 1)
 	tag := func(a replica.Response) { got <- a }
-	if s.mail.putTask(func(r *replica.Replica, _ core.Time) { r.ReadLocal(tag) }) != nil {
+	read := func(r *replica.Replica, _ core.Time) {
+		if r.Replaying() { // the status must remain available during a long replay
+			tag(replica.Response{Err: replica.ErrNoView})
+			return
+		}
+		r.ReadLocal(tag)
+	}
+	if s.mail.putTask(read) != nil {
 		return nil, 0
 	}
 	select {

@@ -29,6 +29,12 @@ var (
 	// ErrNotMaster is returned if this node is not the master. The request was not executed and can
 	// be sent to another node.
 	ErrNotMaster = errors.New("not the master")
+	// ErrNoMaster is returned if a request that any node can serve has timed out while no master
+	// was known. The request was not executed.
+	ErrNoMaster = errors.New("no master was elected in time")
+	// ErrRejected is returned if this node considered a forwarded update valid but the master did
+	// not. The update was not executed.
+	ErrRejected = errors.New("the master rejected the update. Next: check that all nodes have the same size limits")
 	// ErrOutcomeUnknown is returned if an update was proposed but this node cannot report its
 	// result. The update may or may not take effect.
 	ErrOutcomeUnknown = errors.New("leadership was lost while the update was in flight: its outcome is unknown")
@@ -50,9 +56,9 @@ var (
 	ErrNoView = errors.New("this node cannot serve reads because it has no valid state")
 )
 
-// Response reports the outcome of a request. Unless Err is set, responses to Submit and QueryLeader
-// contain a Result, and responses to Read and ReadLocal contain a View, which the receiver must
-// release. Responses to admin requests report only Err and Progress.
+// Response reports the outcome of a request. Unless Err is set, responses to Submit, Forward and
+// QueryLeader contain a Result. Responses to Read, ReadAnywhere and ReadLocal contain a View, which
+// the receiver must release. Responses to admin requests report only Err and Progress.
 type Response struct {
 	Tag    any // the tag passed with the request
 	Result Result
@@ -60,8 +66,8 @@ type Response struct {
 	// Progress is set in the intermediate responses to a long-running request. It is nil in the
 	// final response.
 	Progress *Progress
-	// Instance is the instance in which the update was applied. For a read or a QueryLeader
-	// request, it is the last applied instance that the response reflects.
+	// Instance is the instance in which the update was applied. For a read, it is the last
+	// applied instance that the view includes.
 	Instance core.Instance
 	Err      error
 }

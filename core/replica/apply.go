@@ -16,7 +16,8 @@ const applyBytes = 4 << 20
 type applier struct {
 	commit  core.Instance // last instance that may be applied
 	applied core.Instance
-	busy    bool // true while entries are being read or applied
+	fence   core.Ballot // fence of the state machine after the applied instance
+	busy    bool        // true while entries are being read or applied
 
 	// view is the state machine snapshot that readers currently use, or nil if there is none. The
 	// applier holds a reference to it for as long as it is published.
@@ -52,7 +53,7 @@ type appliedInstance struct {
 	results  []Result
 }
 
-// releaseResults releases results that will not be delivered to any client.
+// releaseResults releases the results that have not been delivered to a client.
 func (e *appliedInstance) releaseResults() {
 	for _, result := range e.results {
 		core.ReleaseResult(result)
@@ -63,7 +64,8 @@ func (e *appliedInstance) releaseResults() {
 type applyJob struct {
 	sm      StateMachine
 	entries []core.Entry
-	wanted  []bool // wanted[i] is true if clients await the results of entries[i]
+	wanted  []bool                // wanted[i] is true if clients await the results of entries[i]
+	runs    [][]core.ForwardedRun // runs[i] lists the updates in entries[i] that this node forwarded
 	// view is a snapshot of the state after the last entry. It is created only if makeView is true.
 	view     View
 	makeView bool
@@ -107,10 +109,12 @@ func (r *Replica) finishApplyRead(now core.Time, read *tlog.ReadJob) {
 }
 
 func (r *Replica) startApplyJob(entries []core.Entry) {
-	j := &applyJob{sm: r.sm, entries: entries, wanted: make([]bool, len(entries)),
-		done: make([]appliedInstance, 0, len(entries)), makeView: r.applier.viewJobsLeft > 0 && r.readable()}
+	j := &applyJob{sm: r.sm, entries: entries, wanted: make([]bool, len(entries)), runs: make([][]core.ForwardedRun, len(entries)),
+		done: make([]appliedInstance, 0, len(entries)), makeView: r.applier.viewJobsLeft > 0 && r.readable() && !r.Replaying()}
 	for k := range entries {
-		j.wanted[k] = r.proposals.byInstance[entries[k].Instance] != nil
+		prop := r.proposals.byInstance[entries[k].Instance]
+		j.runs[k] = r.ownRuns(entries[k].Value)
+		j.wanted[k] = prop != nil && len(prop.clients) > 0 || len(j.runs[k]) > 0
 	}
 	if j.makeView {
 		r.applier.viewJobsLeft--
@@ -161,8 +165,11 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	r.step(now, core.Applied{Through: r.applier.applied})
 	r.noteApplied(now)
 	for k := range j.done {
+		r.respondToForwarded(&j.done[k], j.runs[k])
 		r.respondToProposal(&j.done[k])
+		j.done[k].releaseResults()
 	}
+	r.requeueFenced()
 }
 
 // applyFailure returns the error with which the node stops after failing to apply instance i.
@@ -173,7 +180,8 @@ func applyFailure(i core.Instance, err error) error {
 	return fmt.Errorf("stopping because the store could not be read while applying instance %d: %w", i, err)
 }
 
-// respondToProposal responds to the clients whose updates were proposed in the given instance.
+// respondToProposal responds to the clients whose updates were proposed in the given instance, and
+// removes their results from e.
 //
 // If the chosen entry has a different ballot than the proposal, the clients receive
 // ErrOutcomeUnknown even if the values are identical. A client of another master may have sent the
@@ -182,16 +190,15 @@ func applyFailure(i core.Instance, err error) error {
 func (r *Replica) respondToProposal(e *appliedInstance) {
 	prop := r.proposals.byInstance[e.instance]
 	if prop == nil {
-		e.releaseResults()
 		return
 	}
 	r.proposals.remove(prop.RequestID)
 	if e.results == nil || prop.Ballot != e.ballot {
-		e.releaseResults()
 		r.failProposal(prop, ErrOutcomeUnknown)
 		return
 	}
-	for k, tag := range prop.tags {
-		r.respond(Response{Tag: tag, Result: e.results[k], Instance: e.instance})
+	for _, c := range prop.clients {
+		r.respond(Response{Tag: c.tag, Result: e.results[c.index], Instance: e.instance})
+		e.results[c.index] = nil
 	}
 }

@@ -117,6 +117,7 @@ func (c *checkpointer) endCooldown(now core.Time) {
 func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
+	r.applier.fence = r.sm.Fence()
 	r.leaderTasks.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {

@@ -34,6 +34,13 @@
 //
 // A follower holds each Accepted message in afterSync until the acknowledged entries are durable.
 //
+// # Requests to any node
+//
+// Submit and Read work only on the master, as Arakoon's protocol requires. Forward, ReadAnywhere and
+// QueryLeader work on every node and wait during a change of master. They send batches of updates,
+// read index requests and queries to the master over the peer transport. A forwarded update runs
+// exactly once. The comment at the top of forward.go explains why.
+//
 // # Checkpoints and the log
 //
 // The state machine makes its state immutable at freeze points, which are the same on all nodes. A
@@ -72,6 +79,11 @@
 //	apply.go        applying chosen entries and responding to clients
 //	readview.go     lease-based reads on other goroutines
 //	read.go         reads that must wait, and publishing views
+//	forward.go      updates from any node: the origin's side
+//	forward_master.go  the master's side of those updates
+//	readindex.go    linearizable reads on any node
+//	query.go        queries for the master from any node, such as lease keep-alives
+//	replay.go       holding reads back after a restart
 //	freshness.go    tracking whether the published state is current, for watchers
 //	leadertasks.go  timer-driven work of the master, such as expiring client leases
 //	open.go         Config, recovery and Close
@@ -84,6 +96,7 @@
 //	install.go      receiving and installing snapshots
 //	diverged.go     replacing a state machine whose digest differs from its peers'
 //	handover.go     leadership transfer
+//	diskhealth.go   transferring leadership away from a slow or hung disk
 //	stop.go         shutdown, graceful or after an error
 //	admin.go        admin requests: membership, checkpoint, collapse
 //	status.go       status reporting

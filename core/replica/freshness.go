@@ -63,15 +63,28 @@ func (f *freshness) observe(n *core.Node, applied core.Instance) {
 	}
 }
 
-// publishFreshness publishes the current Freshness. The published deadline includes a grace period
-// of half a lease period, which is usually enough for an election. Watchers on followers therefore
-// do not have to reconnect when the master fails.
+// electionGrace returns how long a node without a master waits before it considers itself cut off.
+// This is usually enough for an election, so watchers on followers do not have to reconnect when
+// the master fails.
+func (r *Replica) electionGrace() time.Duration {
+	return max(r.cfg.Core.LeasePeriod/2, r.node.DiskTimeout()/3)
+}
+
+// freshUntil returns the time at which this node's state becomes stale, or 0 if the state is not
+// readable or has never been current.
+func (r *Replica) freshUntil() core.Time {
+	until := r.freshness.until
+	if until == 0 || !r.readable() {
+		return 0
+	}
+	return max(until, until.Add(r.electionGrace()))
+}
+
+// publishFreshness publishes the current Freshness.
 func (r *Replica) publishFreshness() {
 	r.freshness.observe(r.node, r.applier.applied)
 	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Mismatches: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
-	if until := r.freshness.until; until > 0 && r.readable() {
-		f.Until = max(until, until.Add(f.LeasePeriod/2))
-	}
+	f.Until = r.freshUntil()
 	if old := r.reads.freshness.Load(); old == nil || *old != f {
 		r.reads.freshness.Store(new(f))
 	}

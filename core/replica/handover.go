@@ -52,7 +52,7 @@ type drop struct {
 // is not the master, DropMaster succeeds without doing anything.
 //
 // The Response is delivered when the next master is serving, so that the caller's next request
-// finds a master, or at the latest one lease period after this node stepped down.
+// finds a master, or at the latest one disk timeout after this node stepped down.
 func (r *Replica) DropMaster(now core.Time, tag any) {
 	if r.node.Role() != core.RoleMaster {
 		r.respond(Response{Tag: tag})
@@ -62,7 +62,7 @@ func (r *Replica) DropMaster(now core.Time, tag any) {
 		if err != nil {
 			r.step(now, core.DropMaster{})
 		}
-		r.admin.drops = append(r.admin.drops, drop{tag, r.node.Commit(), now.Add(r.cfg.Core.LeasePeriod)})
+		r.admin.drops = append(r.admin.drops, drop{tag, r.node.Commit(), now.Add(r.node.DiskTimeout())})
 	}})
 }
 
@@ -79,7 +79,7 @@ func (r *Replica) completeDrops(now core.Time) {
 }
 
 // handOverTimeout returns how long a leadership transfer is retried.
-func (r *Replica) handOverTimeout() time.Duration { return r.cfg.Core.LeasePeriod / 2 }
+func (r *Replica) handOverTimeout() time.Duration { return r.node.HandOverTimeout() }
 
 func (r *Replica) tryHandOver(now core.Time, h *handOver) {
 	r.step(now, core.HandOver{To: h.to, RequestID: r.registerRequest(h), Temporary: h.temporary})
@@ -96,33 +96,10 @@ func (r *Replica) onHandOverOutcome(now core.Time, h *handOver, err error) {
 	r.admin.handOvers = append(r.admin.handOvers, h)
 }
 
-// handOverIfCongested attempts a leadership transfer once the master's log writes have been
-// backlogged for a full lease period, because another node may have a faster disk.
-func (r *Replica) handOverIfCongested(now core.Time) {
-	switch {
-	case !r.congested() || r.node.Role() != core.RoleMaster:
-		r.congestedSince = core.Never
-	case r.congestedSince == core.Never:
-		r.congestedSince = now
-	case now >= r.congestionDue():
-		r.congestedSince = core.Never
-		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
-	}
-}
-
-// congestionDue returns the time at which a congested master should transfer leadership, or
-// core.Never.
-func (r *Replica) congestionDue() core.Time {
-	if r.congestedSince == core.Never {
-		return core.Never
-	}
-	return r.congestedSince.Add(r.cfg.Core.LeasePeriod)
-}
-
 // tickHandOvers starts the leadership transfer attempts that are due and completes DropMaster
 // requests.
 func (r *Replica) tickHandOvers(now core.Time) {
-	r.handOverIfCongested(now)
+	r.handOverIfDiskFails(now)
 	due := slices.Clone(r.admin.handOvers)
 	r.admin.handOvers = slices.DeleteFunc(r.admin.handOvers, func(h *handOver) bool { return now >= h.retryAt })
 	for _, h := range due {
@@ -135,7 +112,7 @@ func (r *Replica) tickHandOvers(now core.Time) {
 
 // handOversDue returns the time at which tickHandOvers must run next, or core.Never.
 func (r *Replica) handOversDue() core.Time {
-	wake := r.congestionDue()
+	wake := r.diskHandOverDue()
 	for _, h := range r.admin.handOvers {
 		wake = min(wake, h.retryAt)
 	}

@@ -16,7 +16,7 @@ import (
 // each unnecessary retry would queue another copy. Once all peers have timed out, each peer gets
 // one additional attempt, which doubles the total time allowed for it.
 const (
-	// chunkWait is the initial timeout of a chunk request. A fifth of the lease period is used
+	// chunkWait is the initial timeout of a chunk request. A fifth of the disk timeout is used
 	// instead if that is shorter.
 	chunkWait = time.Second
 	// minChunkTries is the number of times that a chunk is requested before another peer is tried.
@@ -124,7 +124,7 @@ func (r *Replica) requestChunk(now core.Time) {
 	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
 }
 
-func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.cfg.Core.LeasePeriod/5) }
+func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.node.DiskTimeout()/5) }
 
 // chunkTries returns the maximum number of times that a chunk is requested from one source.
 func (r *Replica) chunkTries() int {
@@ -352,6 +352,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	clear(r.maintenance.fed) // stop retaining the log for lagging peers
 	r.applier.applied = through
 	r.failCovered(through)
+	r.failSent()
 	r.checkpointer.immutable = 0
 	r.checkpointer.written = true
 	r.checkpointer.mayHaveWork = true

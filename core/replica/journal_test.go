@@ -38,6 +38,7 @@ type journal struct {
 
 // kept is what a checkpoint holds.
 type kept struct {
+	Fenced  core.Ballot
 	At      core.Instance
 	Updates []string
 	From    bool // by a snapshot
@@ -117,6 +118,10 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 	}
 	j.At, j.dirty = i, true
 	updates, _ := v.Updates()
+	if v.Fenced(j.Fenced) {
+		updates = nil
+	}
+	j.Fenced = core.FenceAfter(j.Fenced, v)
 	var results []any
 	for _, u := range updates {
 		j.Updates = append(j.Updates, string(u))
@@ -139,14 +144,14 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 func (j *journal) freezeNow() {
 	j.since, j.dirty = 0, false
 	if j.frozen == nil {
-		j.frozen = &kept{At: j.At, Updates: slices.Clone(j.Updates), Owner: j.owner, Serial: j.Serial + 1}
+		j.frozen = &kept{At: j.At, Fenced: j.Fenced, Updates: slices.Clone(j.Updates), Owner: j.owner, Serial: j.Serial + 1}
 		j.Serial++
 		j.active = 0
 	}
 }
 
 func (j *journal) Applied() core.Instance { return j.At }
-func (j *journal) Fence() core.Ballot     { return core.Ballot{} }
+func (j *journal) Fence() core.Ballot     { return j.Fenced }
 func (j *journal) Setting() []byte        { return nil }
 func (j *journal) Full() bool             { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
 func (j *journal) Dirty() bool            { return j.dirty }
@@ -274,7 +279,7 @@ func (j *journal) Export() core.Export {
 
 func (e *journalExport) Instance() core.Instance { return e.k.At }
 func (e *journalExport) Manifest() []byte {
-	b, _ := json.Marshal(kept{At: e.k.At, Serial: len(e.k.Updates)})
+	b, _ := json.Marshal(kept{At: e.k.At, Fenced: e.k.Fenced, Serial: len(e.k.Updates)})
 	return b
 }
 func (e *journalExport) Close() {}
@@ -321,7 +326,7 @@ func (i *journalImport) Finish() error {
 		return fmt.Errorf("%w: %d updates, the manifest says %d", core.ErrSnapshot, len(i.got), i.want.Serial)
 	}
 	i.j.imported = true
-	return i.j.write(kept{At: i.want.At, Updates: i.got, From: true, Owner: i.j.owner, Serial: i.j.Serial + 1})
+	return i.j.write(kept{At: i.want.At, Fenced: i.want.Fenced, Updates: i.got, From: true, Owner: i.j.owner, Serial: i.j.Serial + 1})
 }
 
 func (i *journalImport) Abort() {}
@@ -346,8 +351,8 @@ func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 
 type noLeaderTasks struct{}
 
-func (noLeaderTasks) Observe(core.Time)                {}
-func (noLeaderTasks) Lead(core.Time, core.Ballot)      {}
-func (noLeaderTasks) Due() core.Time                   { return core.Never }
-func (noLeaderTasks) Updates(core.Time) [][]byte       { return nil }
-func (noLeaderTasks) Query(core.Time, any) (any, bool) { return nil, true }
+func (noLeaderTasks) Observe(core.Time)                              {}
+func (noLeaderTasks) Lead(core.Time, core.Ballot)                    {}
+func (noLeaderTasks) Due() core.Time                                 { return core.Never }
+func (noLeaderTasks) Updates(core.Time) [][]byte                     { return nil }
+func (noLeaderTasks) Query(_ core.Time, query []byte) ([]byte, bool) { return query, true }

@@ -1,44 +1,19 @@
 package replica
 
-import (
-	"slices"
-
-	"github.com/openvstorage/arakoon-go/core"
-)
+import "github.com/openvstorage/arakoon-go/core"
 
 // leaderTasks drives the timer-based work that the master performs for its state machine, such as
 // expiring client leases. See core.LeaderTasks.
 type leaderTasks struct {
 	core.LeaderTasks
-	leading    bool           // true if this node held the read lease at the last check
-	ballot     core.Ballot    // ballot in which the read lease was last acquired
-	proposalID core.RequestID // ID of the last proposal made by the state machine's timers
-	queries    []leaderQuery  // pending queries, oldest first
+	leading    bool             // true if this node held the read lease at the last check
+	ballot     core.Ballot      // ballot in which the read lease was last acquired
+	proposalID core.RequestID   // ID of the last proposal made by the state machine's timers
+	queries    []receivedQuery  // pending queries from all nodes, oldest first
+	held       map[queryID]bool // the IDs of the pending queries
 	// asked is the number of queries at the front of the queue that have already been evaluated
 	// against the current state.
 	asked int
-}
-
-// leaderQuery is a pending QueryLeader request. It waits until the node holds the read lease, or
-// until an update that it depends on has been applied.
-type leaderQuery struct {
-	query, tag any
-	since      core.Time // arrival time, or 0 until the next Flush sets it
-}
-
-// QueryLeader submits a query that only the master's state machine can answer (see
-// core.LeaderTasks). The master evaluates the query while it holds the read lease and returns the
-// result in Response.Result. After ErrNotMaster, ErrBusy or ErrNoView, the query can safely be
-// retried on any node. A read-only node responds with ErrReadOnly.
-func (r *Replica) QueryLeader(query, tag any) {
-	switch {
-	case r.cfg.ReadOnly:
-		r.respond(Response{Tag: tag, Err: ErrReadOnly})
-	case len(r.leaderTasks.queries) >= r.cfg.Limits.Reads:
-		r.respond(Response{Tag: tag, Err: ErrBusy})
-	default:
-		r.leaderTasks.queries = append(r.leaderTasks.queries, leaderQuery{query: query, tag: tag})
-	}
 }
 
 // observeApplied notifies the leader tasks of newly applied entries. It must not be called while an
@@ -104,7 +79,7 @@ func (r *Replica) proposeAlternately(now core.Time) {
 	r.propose(now)
 }
 
-// tickLeaderTasks evaluates pending QueryLeader requests and then proposes the state machine's
+// tickLeaderTasks evaluates the pending queries and then proposes the state machine's
 // timer-driven updates that are due.
 func (r *Replica) tickLeaderTasks(now core.Time) {
 	r.checkLeadership(now)
@@ -112,47 +87,4 @@ func (r *Replica) tickLeaderTasks(now core.Time) {
 		r.serveQueries(now)
 	}
 	r.proposeLeaderTasks(now)
-}
-
-func (r *Replica) serveQueries(now core.Time) {
-	d := &r.leaderTasks
-	for k := len(d.queries) - 1; k >= 0 && d.queries[k].since == 0; k-- {
-		d.queries[k].since = now
-	}
-	switch {
-	case !r.node.AcceptsRequests():
-		r.failQueries(ErrNotMaster)
-	case !r.readable():
-		r.failQueries(ErrNoView)
-	case d.leading:
-		waiting := slices.DeleteFunc(d.queries[d.asked:], func(q leaderQuery) bool {
-			result, ready := d.Query(now, q.query)
-			if ready {
-				r.respond(Response{Tag: q.tag, Result: result, Instance: r.applier.applied})
-			}
-			return ready
-		})
-		d.asked += len(waiting)
-		d.queries = d.queries[:d.asked]
-	}
-	if now >= r.queriesDue() {
-		r.failQueries(ErrBusy)
-	}
-}
-
-// queriesDue returns the time at which the pending queries time out, or core.Never if there are
-// none. As with linearizable reads, all queries share the deadline of the oldest one.
-func (r *Replica) queriesDue() core.Time {
-	if len(r.leaderTasks.queries) == 0 {
-		return core.Never
-	}
-	return r.leaderTasks.queries[0].since.Add(readTimeoutLeases * r.cfg.Core.LeasePeriod)
-}
-
-func (r *Replica) failQueries(err error) {
-	for _, q := range r.leaderTasks.queries {
-		r.respond(Response{Tag: q.tag, Err: err})
-	}
-	r.leaderTasks.queries = nil
-	r.leaderTasks.asked = 0
 }

@@ -31,10 +31,10 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	fill(t, MaxWaitingReads, &r.leaseReads)
+	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.leaseReads))
 	r.Read("read")
 	require.ErrorIs(t, b.responseTo(m, "read"), ErrBusy)
-	fill(t, MaxWaitingReads, &r.localReads)
+	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.localReads))
 	r.ReadLocal("local")
 	require.ErrorIs(t, b.responseTo(m, "local"), ErrBusy)
 	fill(t, MaxQueuedUpdates, &r.queue.requests)
@@ -103,15 +103,17 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.leaseReads = append(r.leaseReads, "first")
+	r.leaseReads = append(r.leaseReads, waitingRead{tag: "first"})
 	r.failLateReads(b.now)
 	due := b.now.Add(2 * r.cfg.Core.LeasePeriod)
 	require.LessOrEqual(t, r.nextWake(), due)
-	r.leaseReads = append(r.leaseReads, "second")
+	r.leaseReads = append(r.leaseReads, waitingRead{tag: "second"})
 	r.failLateReads(due.Add(-1))
 	require.Empty(t, r.output.Responses)
 	r.failLateReads(due)
 	require.ErrorIs(t, b.responseTo(m, "first"), ErrBusy)
+	require.Len(t, r.leaseReads, 1, "each read has its own deadline")
+	r.failLateReads(r.readsDue())
 	require.ErrorIs(t, b.responseTo(m, "second"), ErrBusy)
 	require.Equal(t, core.Never, r.readsDue())
 }
@@ -122,9 +124,10 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.leaseReads, r.localReads = append(r.leaseReads, "waits"), append(r.localReads, "waits too")
+	r.Read("waits")
+	r.ReadLocal("waits too")
 	r.verdict = core.VerdictUnverified
-	r.failReads()
+	r.serveReads(b.now)
 	r.Read("read")
 	r.ReadLocal("local")
 	for _, tag := range []any{"waits", "waits too", "read", "local"} {
@@ -215,9 +218,10 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 		}
 		next := 0
 		for _, want := range c.want {
-			fl, _ := r.nextProposal(r.queue.batch(core.MaxBatchBytes))
-			require.Len(t, fl.tags, want)
-			require.Equal(t, next, fl.tags[0], "in order")
+			count, bytes := r.queue.batch(core.MaxBatchBytes)
+			fl, _ := r.nextProposal(count, bytes, nil)
+			require.Len(t, fl.clients, want)
+			require.Equal(t, next, fl.clients[0].tag, "in order")
 			next += want
 		}
 		require.Empty(t, r.queue.requests)

@@ -66,7 +66,7 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 		// that a peer that has stopped fetching cannot block the removal. Do not do this at other
 		// times, because it could remove segments that a peer still needs and that no operator
 		// asked to remove.
-		hold = min(hold, r.cfg.Core.LeasePeriod/2)
+		hold = min(hold, r.node.DiskTimeout()/2)
 	}
 	for _, f := range r.maintenance.fed {
 		if f.from != 0 && now < f.sentAt.Add(hold) {

@@ -65,6 +65,7 @@ const (
 // limit fails with ErrBusy. While the Log limit is exceeded, the node proposes no updates and drops
 // entries from its peers.
 type Limits struct {
+	// Updates and Bytes apply to the master's queue, and separately to the updates from Forward.
 	Updates int // number of queued updates (default MaxQueuedUpdates)
 	Bytes   int // total size of queued updates (default MaxQueuedBytes)
 	Reads   int // number of waiting reads of each kind (default MaxWaitingReads)
@@ -179,16 +180,18 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.proposals.init()
 	r.leaderTasks.LeaderTasks = sm.LeaderTasks()
 	r.leaderTasks.observeApplied(now)
-	r.applier = applier{commit: node.Commit(), applied: sm.Applied()}
+	r.applier = applier{commit: node.Commit(), applied: sm.Applied(), fence: sm.Fence()}
 	r.checkpointer.init(sm, now)
 	r.updatePeers()
 	r.maintenance.dueAt = now
 	r.space.checkAt = now
 	r.installer.retryAt = core.Never
-	r.congestedSince = core.Never
-	r.leaseReadsSince = core.Never
+	r.diskHealth.init()
+	r.forwarder.polled = core.NoSeat
+	r.leaderTasks.held = map[queryID]bool{}
 	r.admin.byID = map[core.RequestID]any{}
-	r.replay = replay{from: sm.Applied(), through: node.Commit()}
+	r.replay = replay{from: sm.Applied(), through: node.Commit(), last: node.Last(), blank: node.Cluster().IsZero(),
+		graceUntil: now.Add(r.electionGrace())}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {
 		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
 		r.rebuild(now)
@@ -196,9 +199,6 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.publish()
 	return r, nil
 }
-
-// replay is the range (from, through] of instances that must be reapplied after startup.
-type replay struct{ from, through core.Instance }
 
 // Recovery returns human-readable notes on the findings and repairs made while opening the log. The
 // host should log them.

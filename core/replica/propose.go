@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Request is a client update passed to Submit. Update holds the encoded update and must not be
-// modified afterwards.
+// Request is a client update passed to Submit or Forward. Update holds the encoded update and must
+// not be modified afterwards.
 type Request struct {
 	Update []byte
 	Err    error // validation error that Admit returned for Update, or nil
@@ -18,6 +18,10 @@ type Request struct {
 	Functions    []string // names of the user functions that Update calls
 
 	queuedAt core.Time // arrival time, or 0 until the next Flush sets it
+	// session and sequence identify a forwarded update in the master's queue. Such an update has no
+	// Tag, because its origin responds to the client.
+	session  *session
+	sequence uint64
 }
 
 // Admit validates an update. It is safe for concurrent use and should not be called on the
@@ -55,8 +59,14 @@ func (q *queue) stamp(now core.Time) {
 // proposal is a proposed batch of updates whose clients are waiting for responses.
 type proposal struct {
 	core.Proposed
-	tags       []any     // request tags, in batch order
+	clients    []client  // requests from Submit, in batch order
 	proposedAt core.Time // time at which the batch was first proposed
+}
+
+// client is a request from Submit, and the position of its update in a batch.
+type client struct {
+	tag   any
+	index int
 }
 
 // proposals indexes the pending proposals by request ID and by instance.
@@ -101,35 +111,38 @@ func (ps *proposals) oldest() *proposal {
 	return nil
 }
 
-// Submit queues a client update for replication. A later Flush returns its Response.
+// Submit queues a client update for replication. A later Flush returns its Response. Only the
+// master accepts the update. Successive updates are executed in order.
 func (r *Replica) Submit(req Request) {
+	if err := r.enqueue(req); err != nil {
+		r.respond(Response{Tag: req.Tag, Err: err})
+	}
+}
+
+// enqueue adds an update to the master's queue, or returns the reason why it is refused.
+func (r *Replica) enqueue(req Request) error {
 	if r.cfg.ReadOnly {
-		r.respond(Response{Tag: req.Tag, Err: ErrReadOnly})
-		return
+		return ErrReadOnly
 	}
 	if !r.node.AcceptsRequests() {
-		r.respond(Response{Tag: req.Tag, Err: ErrNotMaster})
-		return
+		return ErrNotMaster
 	}
 	if req.Err != nil {
-		r.respond(Response{Tag: req.Tag, Err: req.Err})
-		return
+		return req.Err
 	}
 	if version, _ := r.node.Version(); version < req.NeedsVersion {
-		r.respond(Response{Tag: req.Tag, Err: ErrOldVersion})
-		return
+		return ErrOldVersion
 	}
 	if err := r.checkCalls(req.Functions); err != nil {
-		r.respond(Response{Tag: req.Tag, Err: err})
-		return
+		return err
 	}
 	if r.space.low && r.sm.Grows(req.Update) {
-		r.respond(Response{Tag: req.Tag, Err: ErrDiskFull})
-		return
+		return ErrDiskFull
 	}
 	if !r.queue.push(req, &r.cfg.Limits) {
-		r.respond(Response{Tag: req.Tag, Err: ErrBusy})
+		return ErrBusy
 	}
+	return nil
 }
 
 // checkCalls returns an error if an update that calls the given user functions must not be proposed
@@ -152,15 +165,23 @@ func (r *Replica) checkCalls(functions []string) error {
 func (r *Replica) propose(now core.Time) {
 	for len(r.queue.requests) > 0 && r.mayPropose() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
-		if !r.node.Fits(core.BatchBytes(k, bytes)) {
+		size := core.BatchBytes(k, bytes)
+		runs := forwardedRuns(r.queue.requests[:k])
+		if len(runs) > 0 {
+			size += core.ForwardedBytes(len(runs))
+		}
+		if !r.node.Fits(size) {
 			return
 		}
-		prop, value := r.nextProposal(k, bytes)
+		prop, value := r.nextProposal(k, bytes, runs)
 		prop.proposedAt = now
 		r.proposals.byID[prop.RequestID] = prop
 		r.counts.batches++
-		r.counts.updates += uint64(len(prop.tags))
+		r.counts.updates += uint64(k)
 		r.step(now, core.Propose{RequestID: prop.RequestID, Value: value})
+		if len(runs) > 0 {
+			r.sessions.lastBatch = max(r.sessions.lastBatch, prop.Instance)
+		}
 	}
 }
 
@@ -168,8 +189,8 @@ func (r *Replica) propose(now core.Time) {
 // batch.
 func (r *Replica) mayPropose() bool { return r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() }
 
-// failLateQueue fails all queued updates with ErrBusy once the oldest has waited for a lease
-// period, so that their clients can retry. Newer updates fail too, because they must not overtake
+// failLateQueue fails all queued updates with ErrBusy once the oldest has waited for the disk
+// timeout, so that their clients can retry. Newer updates fail too, because they must not overtake
 // the oldest one.
 func (r *Replica) failLateQueue(now core.Time) {
 	r.queue.stamp(now)
@@ -184,10 +205,10 @@ func (r *Replica) queueDue() core.Time {
 	if len(r.queue.requests) == 0 {
 		return core.Never
 	}
-	return r.queue.requests[0].queuedAt.Add(r.cfg.Core.LeasePeriod)
+	return r.queue.requests[0].queuedAt.Add(r.node.DiskTimeout())
 }
 
-// failLateProposals fails proposals that are older than one and a half lease periods with
+// failLateProposals fails proposals that are older than one and a half disk timeouts with
 // ErrOutcomeUnknown. Such a proposal is usually chosen but not yet applied, for example because a
 // new master with full memory is slowly applying a backlog. The timeout saves clients from waiting
 // for the entire backlog.
@@ -214,13 +235,17 @@ func (r *Replica) proposalsDue() core.Time {
 	if prop == nil {
 		return core.Never
 	}
-	return prop.proposedAt.Add(r.cfg.Core.LeasePeriod * 3 / 2)
+	return prop.proposedAt.Add(r.node.DiskTimeout() * 3 / 2)
 }
 
 // failQueue fails all queued updates with err. None of them has been proposed.
 func (r *Replica) failQueue(err error) {
-	for _, req := range r.queue.requests {
-		r.respond(Response{Tag: req.Tag, Err: err})
+	for k := range r.queue.requests {
+		if req := &r.queue.requests[k]; req.session != nil {
+			r.setStatus(req, err)
+		} else {
+			r.respond(Response{Tag: req.Tag, Err: err})
+		}
 	}
 	clear(r.queue.requests)
 	r.queue.requests = r.queue.requests[:0]
@@ -241,19 +266,28 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 }
 
 // nextProposal removes the first k updates from the queue and encodes them as one value.
-func (r *Replica) nextProposal(k, bytes int) (*proposal, core.Value) {
+func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposal, core.Value) {
 	updates := make([][]byte, k)
-	tags := make([]any, k)
+	var clients []client
+	if len(runs) == 0 {
+		clients = make([]client, 0, k)
+	}
 	for j, req := range r.queue.requests[:k] {
 		updates[j] = req.Update
-		tags[j] = req.Tag
+		if req.session == nil {
+			clients = append(clients, client{tag: req.Tag, index: j})
+		}
 	}
 	r.queue.bytes -= bytes
 	left := copy(r.queue.requests, r.queue.requests[k:])
 	clear(r.queue.requests[left:])
 	r.queue.requests = r.queue.requests[:left]
 	r.proposals.lastID++
-	return &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, tags: tags}, r.node.Batch(updates)
+	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients}
+	if len(runs) > 0 {
+		return prop, core.ForwardedValue(r.sessions.ballot, runs, updates)
+	}
+	return prop, r.node.Batch(updates)
 }
 
 // failUnlessAccepting fails all queued updates and linearizable reads with ErrNotMaster if the node
@@ -264,7 +298,7 @@ func (r *Replica) failUnlessAccepting() {
 		return
 	}
 	r.failQueue(ErrNotMaster)
-	r.failLeaseReads(ErrNotMaster)
+	r.failAllReads(&r.leaseReads, ErrNotMaster)
 }
 
 // failProposal fails every request in a proposal with err. It does nothing if prop is nil.
@@ -272,8 +306,8 @@ func (r *Replica) failProposal(prop *proposal, err error) {
 	if prop == nil {
 		return
 	}
-	for _, tag := range prop.tags {
-		r.respond(Response{Tag: tag, Err: err})
+	for _, c := range prop.clients {
+		r.respond(Response{Tag: c.tag, Err: err})
 	}
 }
 

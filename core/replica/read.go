@@ -1,6 +1,35 @@
 package replica
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// waitingRead is a read that is waiting for a view.
+type waitingRead struct {
+	tag   any
+	since core.Time     // arrival time, or 0 until the next Flush sets it
+	index core.Instance // instance that the view must include
+	// number is the lowest number of a read index request whose response the read may use. It is
+	// set only for ReadAnywhere.
+	number uint64
+}
+
+// waitingReads is a queue of reads, oldest first.
+type waitingReads []waitingRead
+
+// stamp sets the arrival time of the reads that arrived since the last Flush.
+func (w waitingReads) stamp(now core.Time) {
+	for k := len(w) - 1; k >= 0 && w[k].since == 0; k-- {
+		w[k].since = now
+	}
+}
+
+// readQueues returns the queues of all kinds of waiting reads.
+func (r *Replica) readQueues() [4]*waitingReads {
+	return [...]*waitingReads{&r.localReads, &r.leaseReads, &r.indexReads.asking, &r.indexReads.applying}
+}
 
 // Read queues a linearizable read that ReadView.Serve could not serve. The Response contains a view
 // once the node holds the lease, or else ErrNotMaster, ErrNoView or ErrBusy.
@@ -13,13 +42,13 @@ func (r *Replica) Read(tag any) {
 	case len(r.leaseReads) >= r.cfg.Limits.Reads:
 		r.respond(Response{Tag: tag, Err: ErrBusy})
 	default:
-		r.leaseReads = append(r.leaseReads, tag)
+		r.leaseReads = append(r.leaseReads, waitingRead{tag: tag, index: r.acknowledgedElsewhere()})
 	}
 }
 
 // ReadLocal queues a possibly stale read that ReadView.Local could not serve. The node does not
 // have to be the master. The Response contains the node's newest view, or else ErrNoView or
-// ErrBusy.
+// ErrBusy. After a restart, the read waits for as long as Replaying reports true.
 func (r *Replica) ReadLocal(tag any) {
 	if !r.readable() {
 		r.respond(Response{Tag: tag, Err: ErrNoView})
@@ -29,33 +58,37 @@ func (r *Replica) ReadLocal(tag any) {
 		r.respond(Response{Tag: tag, Err: ErrBusy})
 		return
 	}
-	r.localReads = append(r.localReads, tag)
+	r.localReads = append(r.localReads, waitingRead{tag: tag})
 }
 
 // serveReads responds to the waiting reads with the published view. Checking the lease at time now
 // is safe, because the clock was read after the reads arrived and no newer view exists.
 func (r *Replica) serveReads(now core.Time) {
 	if !r.readable() {
-		r.failReads()
+		for _, reads := range r.readQueues() {
+			r.failAllReads(reads, ErrNoView)
+		}
 		return
 	}
 	view := r.applier.currentView()
 	if view == nil {
 		return // a view will be created when the running apply job finishes
 	}
-	r.localReads = r.respondWithView(r.localReads, view)
+	r.respondWithView(&r.localReads, view)
+	r.respondWithView(&r.indexReads.applying, view)
 	if r.reads.Leased(func() core.Time { return now }) {
-		r.leaseReads = r.respondWithView(r.leaseReads, view)
+		r.respondWithView(&r.leaseReads, view)
 	}
 }
 
-func (r *Replica) respondWithView(tags []any, view View) []any {
-	for _, tag := range tags {
+// respondWithView responds to the reads for which the view is recent enough.
+func (r *Replica) respondWithView(reads *waitingReads, view View) {
+	served := 0
+	for ; served < len(*reads) && (*reads)[served].index <= r.applier.applied; served++ {
 		view.Retain() // cannot fail because the applier holds a reference
-		r.respond(Response{Tag: tag, View: view, Instance: r.applier.applied})
+		r.respond(Response{Tag: (*reads)[served].tag, View: view, Instance: r.applier.applied})
 	}
-	clear(tags)
-	return tags[:0]
+	*reads = slices.Delete(*reads, 0, served)
 }
 
 // readable reports whether this node's state may be exposed to readers. A witness applies its log
@@ -68,11 +101,10 @@ func (r *Replica) readable() bool {
 
 // publish updates the readState that is visible to readers, if it has changed.
 func (r *Replica) publish() {
-	end := r.node.LeaseEnd()
-	p := r.reads.state.Load()
-	view := r.applier.currentView()
-	if p == nil || p.applied != r.applier.applied || p.leaseEnd != end || p.view != view {
-		r.reads.publish(view, r.applier.applied, end)
+	a := &r.applier
+	next := readState{view: a.currentView(), applied: a.applied, leaseEnd: r.node.LeaseEnd(), behind: a.applied < r.acknowledgedElsewhere()}
+	if p := r.reads.state.Load(); p == nil || *p != next {
+		r.reads.state.Store(new(next))
 	}
 }
 
@@ -96,8 +128,8 @@ func (r *Replica) ensureView() {
 		r.reads.wanted.Store(false)
 		a.viewJobsLeft = viewJobsPerRead
 	}
-	wanted := a.viewJobsLeft == viewJobsPerRead || len(r.leaseReads)+len(r.localReads) > 0
-	if wanted && !a.busy && r.readable() && a.currentView() == nil {
+	wanted := a.viewJobsLeft == viewJobsPerRead || len(r.leaseReads)+len(r.localReads)+len(r.indexReads.applying) > 0
+	if wanted && !a.busy && r.readable() && !r.Replaying() && a.currentView() == nil {
 		r.publishView(r.sm.View(), a.applied)
 	}
 }
@@ -111,47 +143,39 @@ func (r *Replica) renewView() {
 	}
 }
 
-// readTimeoutLeases is the timeout of a linearizable read, in lease periods. It is long enough for
-// an election, but a new master may need longer to apply a backlog when its memory is full.
-const readTimeoutLeases = 2
-
-// failLateReads fails all waiting linearizable reads with ErrBusy once the oldest has timed out.
-// The reads share one deadline because a single view would serve all of them.
+// failLateReads fails the reads that have waited for longer than the request timeout.
 func (r *Replica) failLateReads(now core.Time) {
-	switch {
-	case len(r.leaseReads) == 0:
-		r.leaseReadsSince = core.Never
-	case r.leaseReadsSince == core.Never:
-		r.leaseReadsSince = now
-	case now >= r.readsDue():
-		r.leaseReadsSince = core.Never
-		r.failLeaseReads(ErrBusy)
+	for _, reads := range r.readQueues() {
+		reads.stamp(now)
 	}
+	if now < r.readsDue() {
+		return
+	}
+	arrivedBy := now.Add(-r.requestTimeout())
+	r.failReads(&r.leaseReads, arrivedBy, ErrBusy)
+	r.failReads(&r.localReads, arrivedBy, ErrNoView)
+	r.failReads(&r.indexReads.asking, arrivedBy, r.timeoutError(now))
+	r.failReads(&r.indexReads.applying, arrivedBy, ErrNoView)
 }
 
-// readsDue returns the time at which the waiting linearizable reads time out, or core.Never.
+// readsDue returns the time at which the oldest waiting read times out, or core.Never.
 func (r *Replica) readsDue() core.Time {
-	if r.leaseReadsSince == core.Never {
-		return core.Never
+	due := core.Never
+	for _, reads := range r.readQueues() {
+		if len(*reads) > 0 {
+			due = min(due, (*reads)[0].since.Add(r.requestTimeout()))
+		}
 	}
-	return r.leaseReadsSince.Add(readTimeoutLeases * r.cfg.Core.LeasePeriod)
+	return due
 }
 
-// failLeaseReads fails all waiting linearizable reads with err.
-func (r *Replica) failLeaseReads(err error) {
-	for _, tag := range r.leaseReads {
-		r.respond(Response{Tag: tag, Err: err})
+// failReads fails the reads that arrived by the given time.
+func (r *Replica) failReads(reads *waitingReads, arrivedBy core.Time, err error) {
+	failed := 0
+	for ; failed < len(*reads) && (*reads)[failed].since <= arrivedBy; failed++ {
+		r.respond(Response{Tag: (*reads)[failed].tag, Err: err})
 	}
-	clear(r.leaseReads)
-	r.leaseReads = r.leaseReads[:0]
+	*reads = slices.Delete(*reads, 0, failed)
 }
 
-// failReads fails all waiting reads with ErrNoView.
-func (r *Replica) failReads() {
-	for _, tag := range r.localReads {
-		r.respond(Response{Tag: tag, Err: ErrNoView})
-	}
-	clear(r.localReads)
-	r.localReads = r.localReads[:0]
-	r.failLeaseReads(ErrNoView)
-}
+func (r *Replica) failAllReads(reads *waitingReads, err error) { r.failReads(reads, core.Never, err) }

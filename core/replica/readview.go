@@ -26,10 +26,8 @@ type readState struct {
 	view     View // state after the last applied instance, or nil if not created
 	applied  core.Instance
 	leaseEnd core.Time // reads from view are linearizable until this time
-}
-
-func (r *ReadView) publish(view View, applied core.Instance, leaseEnd core.Time) {
-	r.state.Store(&readState{view: view, applied: applied, leaseEnd: leaseEnd})
+	// behind is true if another node may have acknowledged an update that view lacks.
+	behind bool
 }
 
 // load returns the current readState after acquiring a reference to its view, or nil if there is no
@@ -52,8 +50,8 @@ func (r *ReadView) load() *readState {
 
 // Serve returns a view for a linearizable read and the last instance that the view includes. The
 // read remains linearizable even if the response is sent after the lease has expired. The caller
-// must release the view. If the node holds no lease or has no view, Serve returns false and the
-// caller should use Replica.Read.
+// must release the view. If the node holds no lease or has no current view, Serve returns false and
+// the caller should use Replica.Read.
 //
 // Serve loads the state before it reads the clock. In the opposite order, a process that was paused
 // between the two steps could serve a stale view. For the same reason, clock must return the
@@ -63,11 +61,24 @@ func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	if p == nil {
 		return nil, 0, false
 	}
-	if clock() >= p.leaseEnd {
+	if p.behind || clock() >= p.leaseEnd {
 		p.view.Release()
 		return nil, 0, false
 	}
 	return p.view, p.applied, true
+}
+
+// ServeCommitted is like Serve, but the view also includes every update that a reader on another
+// node may have seen. It is the fast path of Replica.ReadAnywhere, which the caller should use if
+// ServeCommitted returns false.
+func (r *ReadView) ServeCommitted(clock func() core.Time) (View, core.Instance, bool) {
+	index, leased := r.ReadIndex(clock)
+	view, applied, ok := r.Local()
+	if ok && (!leased || applied < index) {
+		view.Release()
+		return nil, 0, false
+	}
+	return view, applied, ok
 }
 
 // Leased reports whether this node currently holds the lease required for linearizable reads.

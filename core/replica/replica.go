@@ -14,7 +14,7 @@ import (
 //
 // Both the production server and the simulator drive a Replica with this loop:
 //
-//	for each pending input: r.Deliver | r.Submit | r.Read | r.ReadLocal | r.QueryLeader | r.Finish | r.HandOver …
+//	for each pending input: r.Deliver | r.Submit | r.Forward | r.Read | r.ReadAnywhere | r.Finish …
 //	then:                   out := r.Flush(now), and handle the fields of out in order
 //
 // The host must read the clock for each now argument after the corresponding inputs have arrived.
@@ -26,14 +26,16 @@ type Replica struct {
 	sm    StateMachine
 	reads ReadView
 
-	queue      queue     // updates waiting for a free slot in the pipeline
-	proposals  proposals // proposed updates awaiting a response
-	leaseReads []any     // tags of linearizable reads waiting for a lease and a view
-	localReads []any     // tags of possibly stale reads waiting for a view
+	queue      queue        // updates waiting for a free slot in the pipeline
+	proposals  proposals    // proposed updates awaiting a response
+	leaseReads waitingReads // linearizable reads waiting for a lease and a view
+	localReads waitingReads // possibly stale reads waiting for a view
 
-	// leaseReadsSince is the arrival time of the oldest waiting linearizable read, or core.Never if
-	// no such read is waiting.
-	leaseReadsSince core.Time
+	// These fields hold the requests that any node can serve with the help of the master.
+	forwarder  forwarder
+	sessions   sessions
+	indexReads indexReads
+	queries    queries
 
 	applier      applier
 	freshness    freshness
@@ -75,10 +77,7 @@ type Replica struct {
 	// That batch proves to recovery that the previous one was synced.
 	syncMarkerAt core.Time
 
-	// congestedSince is the time at which the backlog of unwritten log data exceeded its limit. It
-	// is core.Never unless this node is the master and is over the limit. It is reset after each
-	// attempt to transfer leadership because of the backlog.
-	congestedSince core.Time
+	diskHealth diskHealth
 
 	// output accumulates the result of the next Flush, and spareOutput is the result of the
 	// previous one. Flush swaps them to reuse their memory.
@@ -89,7 +88,7 @@ type Replica struct {
 	counts              counters
 }
 
-type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts uint64 }
+type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts, resent uint64 }
 
 // Reads returns the ReadView, which is safe for concurrent use.
 func (r *Replica) Reads() *ReadView { return &r.reads }
@@ -119,7 +118,10 @@ func (r *Replica) BootstrapWithout(now core.Time, names []string) {
 }
 
 // Finish processes the result of a job whose Run method has returned.
-func (r *Replica) Finish(now core.Time, j *Job) { j.finish(now) }
+func (r *Replica) Finish(now core.Time, j *Job) {
+	r.diskHealth.noteFinished(j.Kind)
+	j.finish(now)
+}
 
 // Flush processes expired timers and the inputs received since the last Flush, and returns the
 // actions that the host must perform. The Output is valid until the next call to Flush.
@@ -127,20 +129,27 @@ func (r *Replica) Flush(now core.Time) *Output {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
+	r.endOldSessions()
+	r.tickForwarder(now)
 	r.proposeAlternately(now)
 	r.failLateQueue(now)
 	r.failLateProposals(now)
 	r.proposeFreeze(now)
 	r.tick(now)
+	r.tickQueries(now)
 	r.tickLeaderTasks(now)
 	r.failUnlessAccepting() // must follow every step that can end leadership
-	r.ensureView()
+	r.tickSessions(now)
+	r.tickReadIndex(now)
 	r.publishFreshness()
+	r.tickReplay(now)
+	r.ensureView()
 	r.serveReads(now)
 	r.failLateReads(now)
 	r.startJobs(now)
+	r.noteStarted(now)
 	r.check()
-	r.output.Wake = r.nextWake()
+	r.output.Wake = min(r.nextWake(), r.forwardingDue(now))
 	r.output.Version, r.output.Since = r.node.Version()
 	r.queue.refusing = false // accept updates again, because this Output delivers the refusals
 	out := r.output
@@ -173,7 +182,7 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	wake = min(wake, r.leaderTasksDue(), r.queriesDue())
+	wake = min(wake, r.leaderTasksDue(), r.replayDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -184,6 +193,12 @@ func (r *Replica) nextWake() core.Time {
 	default:
 		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.maintenanceDue())
 	}
+}
+
+// forwardingDue returns the time at which Flush must run again for the requests that this node
+// forwards. It returns now if the end of this Flush has made more work possible.
+func (r *Replica) forwardingDue(now core.Time) core.Time {
+	return max(now, min(r.forwarderDue(now), r.askDue(), r.queriesDue()))
 }
 
 func (o *Output) reset() {
@@ -233,7 +248,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	}
 }
 
-// handleRareEffects handles the Node's snapshot requests, snapshot messages and admin request
+// handleRareEffects handles the Node's snapshot requests, relayed messages and admin request
 // outcomes. These may call step recursively, which reuses the memory of the slices, so the caller
 // must pass copies.
 func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
@@ -250,7 +265,19 @@ func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource
 
 // onRelayed handles a message that the Node has authenticated but does not process itself.
 func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
-	switch env.Msg.(type) {
+	switch m := env.Msg.(type) {
+	case *core.Forward:
+		r.onForward(now, originOf(&env, m.Origin), m)
+	case *core.ForwardReply:
+		r.onForwardReply(now, env.From, m)
+	case *core.ReadIndex:
+		r.onReadIndex(originOf(&env, m.Origin), m)
+	case *core.ReadIndexReply:
+		r.onReadIndexReply(m)
+	case *core.Query:
+		r.onQuery(now, originOf(&env, m.Origin), m)
+	case *core.QueryReply:
+		r.onQueryReply(m)
 	case *core.SnapshotFetch:
 		r.onSnapshotFetch(env)
 	case *core.SnapshotChunk:
@@ -344,6 +371,7 @@ func (r *Replica) check() {
 		assertf("number of running log reads for peers is out of range: %d", n)
 	}
 	r.installer.check()
+	r.forwarder.check()
 }
 
 func assertf(format string, args ...any) {

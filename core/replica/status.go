@@ -29,8 +29,12 @@ type Status struct {
 	Last            core.Instance // last accepted instance
 	InFlight        int
 	Queued          int
-	LeaseLeft       time.Duration
-	StallTimeout    time.Duration // how long the master waits for an update to be chosen
+	// Forwarding is the number of unfinished updates from Forward, and ForwardingBytes is their
+	// total size. Resent counts the updates that were forwarded again after a change of master.
+	Forwarding, ForwardingBytes int
+	Resent                      uint64
+	LeaseLeft                   time.Duration
+	StallTimeout                time.Duration // how long the master waits for an update to be chosen
 	// LagBackoff is the time left until this master may again step down because of lagging
 	// followers. It is 0 if this node is not the master.
 	LagBackoff time.Duration
@@ -112,6 +116,9 @@ func (r *Replica) Status(now core.Time) Status {
 		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+	s.Forwarding = r.forwarder.count
+	s.ForwardingBytes = r.forwarder.bytes
+	s.Resent = r.counts.resent
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
 		s.Master = r.node.NameOf(m)

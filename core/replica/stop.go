@@ -65,7 +65,7 @@ func (r *Replica) stopWithError(now core.Time, why error) {
 // heartbeat.
 func (r *Replica) handOverForStop(now core.Time) {
 	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, _ error) {
-		r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod / 2)
+		r.stopping.successorDeadline = now.Add(r.handOverTimeout())
 	}})
 }
 

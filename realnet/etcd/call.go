@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
@@ -11,6 +12,8 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
 const (
@@ -30,12 +33,18 @@ const (
 type caller struct {
 	conn      *conn
 	user      string
-	forwarded bool // set if another node forwarded the call, so it must not be forwarded again
+	forwarded bool // set if the call arrived over the link, so it must not use the link again
 }
 
 type callerKey struct{}
 
 func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*caller) }
+
+// callTimeout returns the maximum duration of a call. It exceeds the Replica's own timeout, whose
+// error is more specific.
+func (s *Server) callTimeout() time.Duration {
+	return replica.RequestTimeout(s.cfg.DiskTimeout) + time.Second
+}
 
 // requiresMaster reports whether the client set etcd's require-leader metadata, which asks the
 // server to fail instead of waiting for an election.

@@ -17,9 +17,9 @@ import (
 // Errors that have no equivalent in etcd.
 var (
 	// errOutcomeUnknown means that an update may or may not have been executed. Its status code
-	// must be one that clients do not retry automatically, because a retry could execute the update
-	// twice. Some clients retry UNAVAILABLE, which etcd returns in this case, and etcd's Go client
-	// retries DEADLINE_EXCEEDED and CANCELLED.
+	// should be one that clients do not retry automatically, because a retry could execute the
+	// update twice. Some clients retry UNAVAILABLE, which etcd returns in this case, and etcd's Go
+	// client retries DEADLINE_EXCEEDED and CANCELLED. The npm package etcd3 retries UNKNOWN too.
 	//
 	// The message must not change. A node recognizes this error in a forwarded response by its code
 	// and message, and the two nodes may run different versions.
@@ -51,6 +51,8 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // atMaster retries, so clients rarely see this
+	{replica.ErrNoMaster, rpctypes.ErrGRPCNoLeader},
+	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+replica.ErrRejected.Error())},
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
 	{replica.ErrOldVersion, errFeatureOff},
@@ -95,13 +97,13 @@ func mailboxError(err error) error {
 	if errors.Is(err, replica.ErrBusy) {
 		return err
 	}
-	return replica.ErrNotMaster // the event loop has stopped
+	return rpctypes.ErrGRPCStopped
 }
 
 // readError converts an unknown-outcome error to etcd's timeout error, so that the client retries
 // on another node. It must be used only for requests that are safe to repeat.
 func readError(err error) error {
-	if errors.Is(statusOf(err), errOutcomeUnknown) {
+	if err != nil && errors.Is(statusOf(err), errOutcomeUnknown) {
 		return rpctypes.ErrGRPCTimeout
 	}
 	return err

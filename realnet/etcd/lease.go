@@ -28,7 +28,7 @@ func (s *Server) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.L
 
 // minTTL returns the minimum lease TTL in seconds. Clients renew a lease after a third of its TTL
 // and consider it lost after the full TTL, so the remaining two thirds must be longer than an
-// election.
+// election. The default lease period gives 2 s, which is also etcd's minimum.
 func (s *Server) minTTL() int64 { return int64(math.Ceil(2 * s.cfg.LeasePeriod.Seconds())) }
 
 // LeaseRevoke revokes a lease and deletes its keys.
@@ -72,18 +72,19 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 // keepAlive renews a lease on the master. The caller must be authorized to use the lease, because
 // otherwise any user could keep another user's lock alive indefinitely.
 func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	st, err := s.consult(ctx, lessor.KeepAlive{ID: r.ID}, mvcc.Grant{ID: r.ID})
+	st, err := s.consult(ctx, lessor.Query{ID: r.ID, KeepAlive: true}, mvcc.Grant{ID: r.ID})
 	return &pb.LeaseKeepAliveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: st.Lease.TTL}, err
 }
 
 // LeaseTimeToLive returns the remaining lifetime of a lease in whole seconds, or -1 if the lease
 // does not exist.
 func (s *Server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	return atMaster(ctx, s, pb.Lease_LeaseTimeToLive_FullMethodName, r, s.timeToLive)
+	response, err := atMaster(ctx, s, pb.Lease_LeaseTimeToLive_FullMethodName, r, s.timeToLive)
+	return response, readError(err)
 }
 
 func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	st, err := s.consult(ctx, lessor.TimeToLive{ID: r.ID}, mvcc.GetLease{ID: r.ID})
+	st, err := s.consult(ctx, lessor.Query{ID: r.ID}, mvcc.GetLease{ID: r.ID})
 	var keys mvcc.Result
 	if st.Found && r.Keys {
 		keys, err = s.query(ctx, mvcc.GetLease{ID: r.ID, Keys: true}, false)
@@ -95,13 +96,26 @@ func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, err
 }
 
-// consult sends a lease query to the local lessor, after checking that the caller is authorized to
-// execute request. It fails if this node is not the master.
-func (s *Server) consult(ctx context.Context, question any, request mvcc.Request) (lessor.LeaseStatus, error) {
-	if err := s.authorize(ctx, request); err != nil {
+// consult sends a lease query to the master's lessor, after checking that the caller is authorized
+// to execute request. If the master's users and roles differ from those that this node has used,
+// consult checks again with a linearizable read.
+func (s *Server) consult(ctx context.Context, q lessor.Query, request mvcc.Request) (status lessor.LeaseStatus, err error) {
+	q.Policy, err = s.authorize(ctx, request, false)
+	for err == nil {
+		status, err = s.queryLessor(ctx, q)
+		if !status.Rejected {
+			break
+		}
+		q.Policy, err = s.authorizeInView(ctx, request, false)
+	}
+	return status, err
+}
+
+func (s *Server) queryLessor(ctx context.Context, q lessor.Query) (lessor.LeaseStatus, error) {
+	encoded := q.Encode()
+	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.QueryLeader(encoded, tag) })
+	if err != nil {
 		return lessor.LeaseStatus{}, err
 	}
-	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.QueryLeader(question, tag) })
-	st, _ := a.Result.(lessor.LeaseStatus) // zero if err is non-nil
-	return st, err
+	return lessor.DecodeStatus(a.Result.([]byte)), nil
 }

@@ -48,11 +48,7 @@ type Server struct {
 	connections atomic.Int64 // number of open connections
 
 	applied applied
-	// forwardedIndex is the highest applied instance that the master has reported in a response to
-	// a forwarded request. It covers all updates that this node has forwarded and acknowledged.
-	forwardedIndex atomic.Uint64
-	readIndexes    readIndexes
-	hub            hub
+	hub     hub
 
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name

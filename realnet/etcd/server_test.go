@@ -92,6 +92,7 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	_, err = pb.NewLeaseClient(c.dial(follower, "mallory")).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 60})
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 	require.Equal(t, codes.PermissionDenied, c.forwardPut(c.dial(master, "alice"), "root"), "a user's forwarding stream acts for another")
+	require.Equal(t, codes.FailedPrecondition, c.forwardPut(c.dial(master, "root"), "root"), "the link still works after the upgrade")
 
 	c.leasesAreThoseOfTheirKeys(alice, c.dial(master, "root"))
 

@@ -82,31 +82,41 @@ func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool
 
 // authorize checks the caller's permissions before a request is proposed, so that unauthorized
 // clients cannot fill the disks with log entries. It first checks the local view, which may be
-// stale, and confirms a denial with a linearizable read.
-func (s *Server) authorize(ctx context.Context, request mvcc.Request) (denial error) {
-	if s.node.Policy().Open() {
-		return nil
+// stale, and confirms a denial with a linearizable read. If current is true, it uses only the
+// linearizable read.
+//
+// If the request is allowed, authorize returns the fingerprint of the policy that allows it.
+func (s *Server) authorize(ctx context.Context, request mvcc.Request, current bool) (policy uint64, err error) {
+	if s.node.Policy().Open() && !s.node.PolicyPending() {
+		return 0, nil
 	}
-	for _, serializable := range []bool{true, false} {
-		view, err := s.view(ctx, serializable)
-		if err != nil {
-			return err
-		}
-		denial = cmp.Or(view.CheckMVCC(callerOf(ctx).user, request), view.CheckLeases(callerOf(ctx).user, request))
-		view.Release()
-		if denial == nil {
-			break
-		}
+	policy, err = s.authorizeInView(ctx, request, !current)
+	if err != nil && !current {
+		return s.authorizeInView(ctx, request, false)
 	}
-	return denial
+	return policy, err
 }
 
-// update proposes a request on behalf of the caller and waits for its result.
+func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, serializable bool) (policy uint64, err error) {
+	view, err := s.view(ctx, serializable)
+	if err != nil {
+		return 0, err
+	}
+	defer view.Release()
+	user := callerOf(ctx).user
+	return view.PolicyFingerprint(), cmp.Or(view.CheckMVCC(user, request), view.CheckLeases(user, request))
+}
+
+// update executes a request on behalf of the caller and waits for its result. The caller's name is
+// part of the update, and every node checks its permissions again when it applies the update.
 func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
 	if err := mvcc.Check(request); err != nil {
 		return mvcc.Result{}, err
 	}
-	if err := s.authorize(ctx, request); err != nil {
+	// The right to use a lease is not checked again when the update is applied, so that check must
+	// see all keys that have been attached to the lease.
+	usesLeases := len(mvcc.LeasesUsed(request)) > 0
+	if _, err := s.authorize(ctx, request, usesLeases); err != nil {
 		return mvcc.Result{}, err
 	}
 	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
@@ -117,7 +127,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		proposal.Tag = tag
-		r.Submit(proposal)
+		r.Forward(proposal)
 	})
 	if err != nil {
 		return mvcc.Result{}, err

@@ -10,7 +10,7 @@
 //	                              v
 //	owner:      leases by deadline, ages of revisions -> Due, Updates -> log
 //	                              ^
-//	            Replica.QueryLeader(KeepAlive or TimeToLive) -> Query -> LeaseStatus
+//	            Replica.QueryLeader on any node -> Query -> LeaseStatus
 //
 // Every node tracks the leases, but only a master that holds its read lease handles keep-alives and
 // proposes updates.
@@ -43,5 +43,6 @@
 //
 // # Reading order
 //
-// lessor.go (the methods called by the state machine and the Replica), leases.go, compaction.go.
+// lessor.go (the methods called by the state machine and the Replica), query.go, leases.go,
+// compaction.go.
 package lessor

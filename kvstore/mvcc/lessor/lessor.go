@@ -11,30 +11,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Query types for Replica.QueryLeader. The response to each is a LeaseStatus. The caller is
-// responsible for authorization.
-type (
-	// KeepAlive resets a lease to its full TTL.
-	KeepAlive struct{ ID int64 }
-	// TimeToLive requests the remaining lifetime of a lease.
-	TimeToLive struct{ ID int64 }
-)
-
-// LeaseStatus is the master's response to a KeepAlive or TimeToLive query.
-type LeaseStatus struct {
-	// Found is false if the lease has ended or was never granted. In that case, only Revision is
-	// set.
-	Found     bool
-	Lease     mvcc.Lease
-	Remaining time.Duration // minimum remaining lifetime, measured from when the query was sent
-	Revision  int64         // current revision of the key space
-}
-
 // Lessor expires leases and compacts history on behalf of the master. It implements
 // core.LeaderTasks. NoteLease and NoteState must be called by the goroutine that applies updates.
 // All other methods must be called by the goroutine that owns the state machine.
 type Lessor struct {
-	notes notes
+	notes  notes
+	policy func() uint64
 
 	ballot     core.Ballot
 	counters   mvcc.Counters
@@ -51,9 +33,10 @@ type notes struct {
 	sizeTarget int64
 }
 
-// New returns a Lessor for an empty key space.
-func New(r Retention) *Lessor {
-	return &Lessor{leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
+// New returns a Lessor for an empty key space. policy returns the fingerprint of the current users
+// and roles (see Query.Policy).
+func New(r Retention, policy func() uint64) *Lessor {
+	return &Lessor{policy: policy, leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
 }
 
 // NoteLease records that a lease was written. A zero Serial means that the lease was deleted.
@@ -144,25 +127,6 @@ func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
 		updates = append(updates, command.Encode(command.MVCCUpdate{Request: mvcc.Encode(r), Ballot: BallotBytes(le.ballot)}))
 	}
 	return updates
-}
-
-// Query implements core.LeaderTasks. It panics if the query is neither a KeepAlive nor a
-// TimeToLive.
-func (le *Lessor) Query(now core.Time, query any) (result any, ready bool) {
-	q, keeps := query.(KeepAlive)
-	if !keeps {
-		q.ID = query.(TimeToLive).ID
-	}
-	status := LeaseStatus{Revision: le.counters.Revision}
-	if l, found := le.leases.find(q.ID); found {
-		if keeps && !le.leases.keepAlive(now, l) {
-			return nil, false
-		}
-		status.Found = true
-		status.Lease = l.Lease
-		status.Remaining = l.remaining(now)
-	}
-	return status, true
 }
 
 // BallotBytes encodes b for the Ballot field of command.MVCCUpdate. The encodings sort in ballot

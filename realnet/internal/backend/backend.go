@@ -87,6 +87,8 @@ type Node interface {
 	Clock() core.Time
 	// Status returns the most recently published status, which may be a few milliseconds old.
 	Status() replica.Status
+	// Version returns the cluster's protocol version according to Status.
+	Version() byte
 	// StoreStats returns the most recently published statistics of the store.
 	StoreStats() *kvstore.Stats
 	// Policy returns the users and roles as of the last applied instance.

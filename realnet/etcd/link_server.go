@@ -153,6 +153,8 @@ func (s *Server) serveForwarded(ctx context.Context, trusted bool, r forwardMess
 		return nil, status.Errorf(codes.Unimplemented, "arakoon: the version running on the master does not support method %.64q", r.method)
 	case !trusted && r.method != readIndexMethod && r.text != own.user:
 		return nil, rpctypes.ErrGRPCPermissionDenied
+	case !s.usesLink(): // the sender retries, and stops using the link once it has caught up
+		return nil, rpctypes.ErrGRPCNotLeader
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, callerKey{}, &caller{conn: own.conn, user: r.text, forwarded: true}), s.callTimeout())
 	defer cancel()

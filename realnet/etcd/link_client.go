@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -54,33 +55,34 @@ func (s *Server) forwarderTo(node string) *forwarder {
 	return f
 }
 
-// exchange sends a request and waits for the response. It returns replica.ErrNotMaster only if the
-// request was certainly not executed, and errOutcomeUnknown if the request was sent but no response
-// arrived.
-func (f *forwarder) exchange(ctx context.Context, method string, request, response proto.Message) error {
+// exchange sends a request and waits for the response. It returns the instance that the master had
+// applied when it responded. The error is replica.ErrNotMaster only if the request was certainly
+// not executed, and errOutcomeUnknown if the request was sent but no response arrived.
+func (f *forwarder) exchange(ctx context.Context, method string, request, response proto.Message) (core.Instance, error) {
 	id, responses := f.register()
 	defer f.unregister(id)
 	message, err := forwardMessage{id: id, method: method, text: callerOf(ctx).user}.encode(request)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	select {
 	case f.outbox <- message:
 	case <-f.ctx.Done():
-		return replica.ErrNotMaster
+		return 0, replica.ErrNotMaster
 	case <-ctx.Done():
-		return replica.ErrNotMaster
+		return 0, replica.ErrNotMaster
 	}
 	select {
 	case a := <-responses:
-		return f.decodeResponse(a, response)
+		return core.Instance(a.instance), f.decodeResponse(a, response)
 	case <-f.ctx.Done():
 	case <-ctx.Done():
 	}
 	if len(responses) > 0 {
-		return f.decodeResponse(<-responses, response)
+		a := <-responses
+		return core.Instance(a.instance), f.decodeResponse(a, response)
 	}
-	return errOutcomeUnknown
+	return 0, errOutcomeUnknown
 }
 
 // decodeResponse unmarshals the body of a into response, or returns the error that a contains.
@@ -151,7 +153,6 @@ func (f *forwarder) runStream(client *grpc.ClientConn) error {
 		if err != nil {
 			return err
 		}
-		f.server.raiseForwardedIndex(a.instance)
 		if responses := f.unregister(a.id); responses != nil {
 			responses <- a
 		}
@@ -206,16 +207,9 @@ func (f *forwarder) dial(ctx context.Context, _ string) (nc net.Conn, err error)
 		nc, err = cfg.Dialer.Dial(try, f.node, address)
 		cancel()
 		if err == nil {
-			guard.SetUserTimeout(nc, 2*cfg.LeasePeriod)
+			guard.SetUserTimeout(nc, 2*cfg.DiskTimeout)
 			return nc, nil
 		}
 	}
 	return nil, cmp.Or(err, errNoPort)
-}
-
-// raiseForwardedIndex atomically sets s.forwardedIndex to instance, unless it is already higher.
-func (s *Server) raiseForwardedIndex(instance uint64) {
-	for old := s.forwardedIndex.Load(); old < instance && !s.forwardedIndex.CompareAndSwap(old, instance); {
-		old = s.forwardedIndex.Load()
-	}
 }

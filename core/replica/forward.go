@@ -1,0 +1,441 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file implements the origin's side of forwarding. The origin is the process to which the
+// client is connected. forward_master.go implements the master's side. An origin that is itself the
+// master takes the same path without the network, so its clients also survive a change of master.
+//
+//	           send to the master of ballot b           the origin applies the batch
+//	waiting ------------------------------------> sent ------------------------------> result
+//	   ^                                           |  \
+//	   +------- the origin's fence passes b -------+   +-- the master refuses ---> not executed
+//
+// Three rules make an update run at most once:
+//
+//   - An update is forwarded for one ballot at a time, under a new sequence number. It may be
+//     retransmitted, but the master of that ballot proposes each sequence number at most once.
+//   - The batch records that ballot. Every node skips the batch if the barrier of a higher ballot
+//     precedes it in the log (see core.FenceAfter).
+//   - The origin forwards the update for another ballot only after it has applied such a barrier
+//     without having seen the update. The first copy can then never be executed.
+//
+// No result travels over the network. The origin executes the batch like every other node and keeps
+// the results of its own updates. A response therefore cannot be lost with the master, and a read
+// on the same node observes every update that the node has acknowledged.
+
+// maxForwardedBytes limits the total size of the updates that an origin has sent and not yet
+// applied. A single update may exceed the limit.
+const maxForwardedBytes = 16 << 20
+
+// maxForwardMessageBytes is the approximate size limit of one Forward message.
+const maxForwardMessageBytes = 1 << 20
+
+// forwarder holds the updates that this node has received through Forward.
+type forwarder struct {
+	waiting []*forwarded // updates that no master can execute yet, oldest first
+	// sent[k] is the update with sequence number floor+k, or nil if that update is finished.
+	// sent[0] is never nil. The ballots of the updates never decrease.
+	sent  []*forwarded
+	floor uint64
+
+	count, bytes int // number and total size of all unfinished updates
+	sentBytes    int
+	// oldest is a lower bound on the arrival times of the unfinished updates. It is valid only
+	// while count is positive.
+	oldest core.Time
+
+	// ballot is the highest ballot in which a master has responded, and master is its owner.
+	ballot core.Ballot
+	master core.Seat
+
+	polls  uint64    // number of the most recent poll
+	polled core.Seat // recipient of the most recent poll
+	pollAt core.Time // earliest time of the next poll to the same recipient
+}
+
+// forwarded is an unfinished update on its origin.
+type forwarded struct {
+	update []byte
+	tag    any
+	since  core.Time   // arrival time, or 0 until the next Flush sets it
+	ballot core.Ballot // ballot for which the update was sent
+	sentAt core.Time
+	polls  uint64 // number of polls that preceded the most recent transmission
+}
+
+// Forward executes a client update on behalf of any node, whether or not that node is the master. A
+// later Flush returns the Response. If the master changes, the update is delayed but still runs
+// exactly once. Concurrent updates may be executed in any order.
+//
+// ErrOutcomeUnknown is returned only if the update was sent to a master and then RequestTimeout
+// passed, this node installed a snapshot, or its state was found to differ from that of its peers.
+// Every other error means that the update was not executed.
+//
+// Forward is the same as Submit if the update calls user functions, or if the cluster's version is
+// below core.ForwardVersion.
+func (r *Replica) Forward(req Request) {
+	if !r.forwards() || len(req.Functions) > 0 {
+		r.Submit(req)
+		return
+	}
+	if err := r.checkForwarded(&req); err != nil {
+		r.respond(Response{Tag: req.Tag, Err: err})
+		return
+	}
+	f := &r.forwarder
+	if f.count == 0 {
+		f.oldest = core.Never
+	}
+	f.waiting = append(f.waiting, &forwarded{update: req.Update, tag: req.Tag})
+	f.count++
+	f.bytes += len(req.Update)
+}
+
+func (r *Replica) checkForwarded(req *Request) error {
+	f := &r.forwarder
+	version, _ := r.node.Version()
+	switch {
+	case r.cfg.ReadOnly:
+		return ErrReadOnly
+	case req.Err != nil:
+		return req.Err
+	case version < req.NeedsVersion:
+		return ErrOldVersion
+	case f.count >= r.cfg.Limits.Updates || f.bytes+len(req.Update) > r.cfg.Limits.Bytes:
+		return ErrBusy
+	default:
+		return nil
+	}
+}
+
+// forwards reports whether all nodes understand forwarded requests.
+func (r *Replica) forwards() bool {
+	version, _ := r.node.Version()
+	return version >= core.ForwardVersion
+}
+
+// RequestTimeout returns how long a request may wait in a Replica that has the given disk timeout.
+// This covers an election even if the disks are slow.
+func RequestTimeout(diskTimeout time.Duration) time.Duration { return 2 * diskTimeout }
+
+func (r *Replica) requestTimeout() time.Duration { return RequestTimeout(r.node.DiskTimeout()) }
+
+// retryInterval returns how long an origin waits for the master before it assumes that a message
+// was lost.
+func (r *Replica) retryInterval() time.Duration { return r.cfg.Core.LeasePeriod / 5 }
+
+// destination returns the node to which requests should be forwarded, or core.NoSeat if there is
+// none. A new master queues requests even before it holds the lease.
+func (r *Replica) destination() core.Seat {
+	switch {
+	case r.Leads():
+		return r.cfg.Core.Self
+	case r.forwards():
+		return r.node.Master()
+	default:
+		return core.NoSeat
+	}
+}
+
+// sendRequest sends a forwarded request to the master, which may be this node.
+func (r *Replica) sendRequest(now core.Time, master core.Seat, m core.Message) {
+	r.sendOrLoopBack(now, r.node.Address(master, m))
+}
+
+func (r *Replica) sendOrLoopBack(now core.Time, env core.Envelope) {
+	if env.To == r.cfg.Core.Self {
+		r.onRelayed(now, env)
+		return
+	}
+	r.output.Send = append(r.output.Send, env)
+}
+
+// tickForwarder fails the updates that cannot finish and sends the others to the master.
+func (r *Replica) tickForwarder(now core.Time) {
+	f := &r.forwarder
+	if f.count == 0 {
+		return
+	}
+	for k := len(f.waiting) - 1; k >= 0 && f.waiting[k].since == 0; k-- {
+		f.waiting[k].since = now
+		f.oldest = min(f.oldest, now)
+	}
+	if now >= f.oldest.Add(r.requestTimeout()) {
+		r.failLateForwarded(now)
+	}
+	if !r.readable() {
+		r.failWaiting(ErrNoView, func(*forwarded) bool { return true })
+	}
+	if r.Leads() {
+		f.noteMaster(r.cfg.Core.Self, r.node.Ballot())
+	}
+	for r.maySend(now) {
+		r.sendWaiting(now)
+	}
+	if now >= r.pollDue() {
+		r.poll(now)
+	}
+}
+
+// forwarderDue returns the time at which tickForwarder must run next, or core.Never.
+func (r *Replica) forwarderDue(now core.Time) core.Time {
+	f := &r.forwarder
+	switch {
+	case f.count == 0:
+		return core.Never
+	case len(f.waiting) > 0 && (!r.readable() || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
+		return now
+	default:
+		return min(f.oldest.Add(r.requestTimeout()), max(now, r.pollDue()))
+	}
+}
+
+func (f *forwarder) noteMaster(seat core.Seat, b core.Ballot) {
+	if f.ballot.Less(b) {
+		f.ballot = b
+		f.master = seat
+	}
+}
+
+// knowsBallot reports whether the origin knows a ballot of the current master that is not fenced.
+func (r *Replica) knowsBallot() bool {
+	f := &r.forwarder
+	return !f.ballot.IsZero() && f.master == r.destination() && !f.ballot.Less(r.applier.fence)
+}
+
+// maySend reports whether the first waiting update can be sent now.
+//
+// A follower holds its updates while it is far behind. It would not learn their results for a long
+// time, and would never learn them if it caught up from a snapshot.
+func (r *Replica) maySend(now core.Time) bool {
+	f := &r.forwarder
+	if len(f.waiting) == 0 || !r.knowsBallot() || !f.hasCapacityFor(f.waiting[0]) {
+		return false
+	}
+	return r.Leads() || r.installer.phase == installIdle && now < r.freshUntil()
+}
+
+func (f *forwarder) hasCapacityFor(u *forwarded) bool {
+	return len(f.sent) == 0 || len(f.sent) < core.MaxForwarded && f.sentBytes+len(u.update) <= maxForwardedBytes
+}
+
+// sendWaiting numbers as many waiting updates as the limits allow, and sends them.
+func (r *Replica) sendWaiting(now core.Time) {
+	f := &r.forwarder
+	first := len(f.sent)
+	taken := 0
+	for ; taken < len(f.waiting) && f.hasCapacityFor(f.waiting[taken]); taken++ {
+		u := f.waiting[taken]
+		u.ballot = f.ballot
+		f.sent = append(f.sent, u)
+		f.sentBytes += len(u.update)
+	}
+	f.waiting = slices.Delete(f.waiting, 0, taken)
+	r.transmit(now, f.floor+uint64(first), f.sent[first:])
+}
+
+// transmit sends updates that have the same ballot and consecutive sequence numbers, starting at
+// first.
+func (r *Replica) transmit(now core.Time, first uint64, updates []*forwarded) {
+	f := &r.forwarder
+	for len(updates) > 0 {
+		m := &core.Forward{B: updates[0].ballot, Origin: r.cfg.Core.ProcessID, Floor: f.floor, First: first}
+		for bytes := 0; len(updates) > 0 && bytes < maxForwardMessageBytes; updates = updates[1:] {
+			u := updates[0]
+			u.sentAt = now
+			u.polls = f.polls
+			m.Updates = append(m.Updates, u.update)
+			bytes += len(u.update)
+		}
+		first += uint64(len(m.Updates))
+		r.sendRequest(now, f.master, m)
+	}
+}
+
+// pollDue returns the time at which to poll the master, or core.Never. A poll discovers the
+// master's ballot, and the updates and refusals that the network has lost. The updates themselves
+// are not repeated on a timer, because they may be large and still in transit.
+func (r *Replica) pollDue() core.Time {
+	f := &r.forwarder
+	master := r.destination()
+	switch {
+	case f.count == 0 || master == core.NoSeat:
+		return core.Never
+	case !r.knowsBallot() && master != f.polled:
+		return 0
+	case !r.knowsBallot():
+		return f.pollAt
+	case len(f.sent) > 0:
+		return max(f.pollAt, f.sent[0].sentAt.Add(r.retryInterval()))
+	default:
+		return core.Never
+	}
+}
+
+func (r *Replica) poll(now core.Time) {
+	f := &r.forwarder
+	f.polls++
+	f.polled = r.destination()
+	f.pollAt = now.Add(r.retryInterval())
+	next := f.floor + uint64(len(f.sent))
+	r.sendRequest(now, f.polled, &core.Forward{B: f.ballot, Origin: r.cfg.Core.ProcessID, Floor: f.floor, First: next, Poll: f.polls})
+}
+
+// onForwardReply fails the updates that the master has refused, and repeats those that had not
+// arrived before the poll.
+func (r *Replica) onForwardReply(now core.Time, from core.Seat, m *core.ForwardReply) {
+	f := &r.forwarder
+	if m.Origin != r.cfg.Core.ProcessID {
+		return
+	}
+	f.noteMaster(from, m.B)
+	for k, status := range m.Statuses {
+		sequence := m.First + uint64(k)
+		u := f.find(sequence)
+		switch status := forwardStatus(status); {
+		case u == nil || u.ballot != m.B || status == statusAccepted:
+		case status != statusMissing:
+			r.finishSent(sequence, Response{Err: status.err()})
+		case u.polls < m.Poll && u.ballot == f.ballot:
+			r.transmit(now, sequence, []*forwarded{u})
+		}
+	}
+}
+
+// find returns the unfinished update with the given sequence number, or nil.
+func (f *forwarder) find(sequence uint64) *forwarded {
+	if sequence < f.floor || sequence-f.floor >= uint64(len(f.sent)) {
+		return nil
+	}
+	return f.sent[sequence-f.floor]
+}
+
+// takeSent removes and returns the update with the given sequence number, which must exist.
+func (f *forwarder) takeSent(sequence uint64) *forwarded {
+	u := f.sent[sequence-f.floor]
+	f.sent[sequence-f.floor] = nil
+	f.sentBytes -= len(u.update)
+	for len(f.sent) > 0 && f.sent[0] == nil {
+		f.sent = f.sent[1:]
+		f.floor++
+	}
+	return u
+}
+
+func (r *Replica) finishSent(sequence uint64, a Response) {
+	r.finishForwarded(r.forwarder.takeSent(sequence), a)
+}
+
+func (r *Replica) finishForwarded(u *forwarded, a Response) {
+	r.forwarder.count--
+	r.forwarder.bytes -= len(u.update)
+	a.Tag = u.tag
+	r.respond(a)
+}
+
+// ownRuns returns the updates in v that this process has forwarded.
+func (r *Replica) ownRuns(v core.Value) []core.ForwardedRun {
+	if len(r.forwarder.sent) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(v.Runs(), func(run core.ForwardedRun) bool { return run.Origin != r.cfg.Core.ProcessID })
+}
+
+// respondToForwarded responds to this node's clients whose updates the instance has executed, and
+// removes their results from e. A fenced batch has no results.
+func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRun) {
+	for _, run := range runs {
+		for k := range min(run.Count, len(e.results)-run.Index) {
+			sequence := run.First + uint64(k)
+			switch {
+			case r.forwarder.find(sequence) == nil: // the update has timed out
+			case r.verdict != core.VerdictNone:
+				r.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
+			default:
+				r.finishSent(sequence, Response{Result: e.results[run.Index+k], Instance: e.instance})
+				e.results[run.Index+k] = nil
+			}
+		}
+	}
+}
+
+// requeueFenced makes the updates wait again that were sent for a ballot below the fence. It must
+// be called only after respondToForwarded has seen every applied instance. An update that is still
+// unfinished has then not been executed, and the fence ensures that this copy never will be.
+func (r *Replica) requeueFenced() {
+	f := &r.forwarder
+	var fenced []*forwarded
+	for len(f.sent) > 0 && f.sent[0].ballot.Less(r.applier.fence) {
+		fenced = append(fenced, f.takeSent(f.floor))
+	}
+	if len(fenced) > 0 {
+		f.waiting = append(fenced, f.waiting...)
+		f.pollAt = 0
+		r.counts.resent += uint64(len(fenced))
+	}
+}
+
+// failSent fails all updates that have been sent. It is called when a snapshot is installed,
+// because this node cannot tell whether the skipped instances have executed them.
+func (r *Replica) failSent() {
+	for f := &r.forwarder; len(f.sent) > 0; {
+		r.finishSent(f.floor, Response{Err: ErrOutcomeUnknown})
+	}
+}
+
+// failLateForwarded fails the updates that have timed out, and finds the oldest of the others.
+func (r *Replica) failLateForwarded(now core.Time) {
+	f := &r.forwarder
+	f.oldest = core.Never
+	late := func(u *forwarded) bool {
+		if now >= u.since.Add(r.requestTimeout()) {
+			return true
+		}
+		f.oldest = min(f.oldest, u.since)
+		return false
+	}
+	end := f.floor + uint64(len(f.sent))
+	for sequence := f.floor; sequence < end; sequence++ {
+		if u := f.find(sequence); u != nil && late(u) {
+			r.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
+		}
+	}
+	r.failWaiting(r.timeoutError(now), late)
+}
+
+// timeoutError returns the error for a request that has timed out without having been executed.
+func (r *Replica) timeoutError(now core.Time) error {
+	switch {
+	case r.destination() == core.NoSeat:
+		return ErrNoMaster
+	case now >= r.freshUntil():
+		return ErrNoView
+	default:
+		return ErrBusy
+	}
+}
+
+func (r *Replica) failWaiting(err error, fails func(*forwarded) bool) {
+	r.forwarder.waiting = slices.DeleteFunc(r.forwarder.waiting, func(u *forwarded) bool {
+		if !fails(u) {
+			return false
+		}
+		r.finishForwarded(u, Response{Err: err})
+		return true
+	})
+}
+
+func (f *forwarder) check() {
+	if f.count < len(f.waiting) || f.count > len(f.waiting)+len(f.sent) || f.count == 0 && (f.bytes != 0 || f.sentBytes != 0) {
+		assertf("inconsistent forwarder: %d updates of %d bytes, %d waiting, %d sent with %d bytes", f.count, f.bytes, len(f.waiting), len(f.sent), f.sentBytes)
+	}
+	if len(f.sent) > core.MaxForwarded {
+		assertf("%d sequence numbers are in flight", len(f.sent))
+	}
+}

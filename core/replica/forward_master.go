@@ -1,0 +1,254 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file implements the master's side of forwarded updates. See forward.go for the protocol.
+
+// forwardStatus is the state of one forwarded update on the master. Its values are part of the wire
+// format. Every status after statusAccepted is a final refusal.
+type forwardStatus byte
+
+const (
+	statusMissing  forwardStatus = iota // not received, or dropped without having been proposed
+	statusAccepted                      // queued or proposed
+	statusBusy
+	statusDiskFull
+	statusReadOnly
+	statusInvalid
+)
+
+func statusOf(err error) forwardStatus {
+	switch {
+	case err == nil:
+		return statusAccepted
+	case errors.Is(err, ErrNotMaster): // the origin sends the update again
+		return statusMissing
+	case errors.Is(err, ErrBusy):
+		return statusBusy
+	case errors.Is(err, ErrDiskFull):
+		return statusDiskFull
+	case errors.Is(err, ErrReadOnly):
+		return statusReadOnly
+	default:
+		return statusInvalid
+	}
+}
+
+func (s forwardStatus) err() error {
+	switch s {
+	case statusBusy:
+		return ErrBusy
+	case statusDiskFull:
+		return ErrDiskFull
+	case statusReadOnly:
+		return ErrReadOnly
+	default:
+		return ErrRejected
+	}
+}
+
+// maxSessions limits the number of processes that may forward updates during one ballot. A session
+// cannot be evicted, because a delayed copy of one of its updates would then be proposed again. A
+// master that reaches the limit steps down instead, which fences all sessions.
+const maxSessions = 1024
+
+// sessions holds the master's knowledge of the updates that were forwarded for its ballot. It is
+// kept only in memory, because a ballot ends with the process that owns it.
+type sessions struct {
+	ballot   core.Ballot // zero unless this node is the master
+	byOrigin map[uint64]*session
+	refusing []*session // sessions with a refusal that has not been reported yet
+	// nonVoters lists the sessions of nodes that receive no Accept messages and may be waiting for
+	// a batch to be chosen.
+	nonVoters []*session
+	announced core.Instance // commit index that was last announced to nonVoters
+	// lastBatch is the instance of the newest KindForwarded batch that this node has proposed.
+	lastBatch core.Instance
+}
+
+// session records which updates of one origin the master has seen.
+type session struct {
+	origin   origin
+	ballot   core.Ballot
+	floor    uint64 // the origin has finished all lower sequence numbers
+	statuses []byte // statuses[k] is the forwardStatus of sequence number floor+k
+}
+
+// origin is the address of a process that has forwarded a request.
+type origin struct {
+	seat    core.Seat
+	disk    core.Incarnation
+	process uint64
+}
+
+func originOf(env *core.Envelope, process uint64) origin {
+	return origin{seat: env.From, disk: env.FromInc, process: process}
+}
+
+// sendResponse sends a message to an origin, which may be this node.
+func (r *Replica) sendResponse(now core.Time, to origin, m core.Message) {
+	env := r.node.Address(to.seat, m)
+	env.ToInc = to.disk
+	r.sendOrLoopBack(now, env)
+}
+
+// endOldSessions discards the sessions of a ballot that this node has left, together with their
+// queued updates. The origins forward those updates again once the ballot is fenced.
+func (r *Replica) endOldSessions() {
+	var ballot core.Ballot
+	if r.Leads() {
+		ballot = r.node.Ballot()
+	}
+	if ballot == r.sessions.ballot {
+		return
+	}
+	r.sessions = sessions{ballot: ballot, byOrigin: map[uint64]*session{}}
+	r.queue.requests = slices.DeleteFunc(r.queue.requests, func(req Request) bool {
+		if req.session != nil {
+			r.queue.bytes -= len(req.Update)
+		}
+		return req.session != nil
+	})
+}
+
+// onForward queues the updates that the master has not seen yet, or responds to a poll.
+func (r *Replica) onForward(now core.Time, from origin, m *core.Forward) {
+	r.endOldSessions()
+	if !r.Leads() {
+		return
+	}
+	if m.B != r.sessions.ballot {
+		r.sendResponse(now, from, &core.ForwardReply{B: r.sessions.ballot, Origin: from.process})
+		return
+	}
+	s := r.sessions.find(from)
+	if s == nil {
+		r.step(now, core.DropMaster{})
+		return
+	}
+	s.raiseFloor(m.Floor)
+	for k, update := range m.Updates {
+		// This check is the only protection against a retransmitted or duplicated message. The
+		// fence does not apply, because both copies would have the current ballot.
+		if sequence := m.First + uint64(k); s.extendTo(sequence) && s.status(sequence) == statusMissing {
+			req := Request{Update: update, session: s, sequence: sequence}
+			r.setStatus(&req, r.enqueueForwarded(req))
+		}
+	}
+	if m.Poll != 0 {
+		s.extendTo(m.First - 1)
+		r.reportStatuses(now, s, m.Poll)
+	}
+	if !slices.Contains(r.sessions.nonVoters, s) && !r.node.IsVoter(from.seat, from.disk) {
+		r.sessions.nonVoters = append(r.sessions.nonVoters, s)
+	}
+}
+
+// enqueueForwarded validates an update from another node again, because that node's limits may
+// differ, and queues the update.
+func (r *Replica) enqueueForwarded(req Request) error {
+	if req.session.origin.seat != r.cfg.Core.Self {
+		req.Err = r.sm.Admit(req.Update)
+	}
+	return r.enqueue(req)
+}
+
+// find returns the session of an origin, creating it if necessary. It returns nil if there are too
+// many sessions.
+func (t *sessions) find(from origin) *session {
+	s := t.byOrigin[from.process]
+	if s == nil && len(t.byOrigin) < maxSessions {
+		s = &session{origin: from, ballot: t.ballot}
+		t.byOrigin[from.process] = s
+	}
+	return s
+}
+
+func (s *session) raiseFloor(floor uint64) {
+	if floor > s.floor {
+		s.statuses = s.statuses[min(floor-s.floor, uint64(len(s.statuses))):]
+		s.floor = floor
+	}
+}
+
+// extendTo ensures that the session has a status for the given sequence number. It returns false if
+// that number is finished or too far ahead.
+func (s *session) extendTo(sequence uint64) bool {
+	if sequence < s.floor || sequence-s.floor >= core.MaxForwarded {
+		return false
+	}
+	for uint64(len(s.statuses)) <= sequence-s.floor {
+		s.statuses = append(s.statuses, byte(statusMissing))
+	}
+	return true
+}
+
+func (s *session) status(sequence uint64) forwardStatus {
+	return forwardStatus(s.statuses[sequence-s.floor])
+}
+
+// setStatus records that a forwarded update was queued, if err is nil, or else why it will not be
+// proposed.
+func (r *Replica) setStatus(req *Request, err error) {
+	s := req.session
+	if !s.extendTo(req.sequence) {
+		return // the origin has given up on the update
+	}
+	status := statusOf(err)
+	s.statuses[req.sequence-s.floor] = byte(status)
+	if status > statusAccepted && !slices.Contains(r.sessions.refusing, s) {
+		r.sessions.refusing = append(r.sessions.refusing, s)
+	}
+}
+
+func (r *Replica) reportStatuses(now core.Time, s *session, poll uint64) {
+	r.sendResponse(now, s.origin, &core.ForwardReply{B: s.ballot, Origin: s.origin.process, Poll: poll, First: s.floor, Statuses: slices.Clone(s.statuses)})
+}
+
+// tickSessions reports new refusals to the origins, and new commit indexes to the origins that have
+// no vote.
+func (r *Replica) tickSessions(now core.Time) {
+	t := &r.sessions
+	for _, s := range t.refusing {
+		r.reportStatuses(now, s, 0)
+	}
+	t.refusing = nil
+	commit := r.node.Commit()
+	if commit == t.announced {
+		return
+	}
+	t.announced = commit
+	for _, s := range t.nonVoters {
+		r.sendResponse(now, s.origin, &core.ReadIndexReply{Origin: s.origin.process, Commit: commit})
+	}
+	if len(r.queue.requests) == 0 && commit >= t.lastBatch {
+		t.nonVoters = nil
+	}
+}
+
+// acknowledgedElsewhere returns the last instance whose updates another node may have acknowledged
+// to a client. A follower can apply a forwarded update before the master does. The master must
+// apply this instance before it serves a read or a query, or it would miss that update.
+func (r *Replica) acknowledgedElsewhere() core.Instance {
+	return min(r.sessions.lastBatch, r.node.Commit())
+}
+
+// forwardedRuns describes the forwarded updates among the requests of a batch.
+func forwardedRuns(batch []Request) (runs []core.ForwardedRun) {
+	for k := range batch {
+		req := &batch[k]
+		switch {
+		case req.session == nil:
+		case k > 0 && batch[k-1].session == req.session && batch[k-1].sequence+1 == req.sequence:
+			runs[len(runs)-1].Count++
+		default:
+			runs = append(runs, core.ForwardedRun{Origin: req.session.origin.process, First: req.sequence, Index: k, Count: 1})
+		}
+	}
+	return runs
+}

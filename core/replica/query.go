@@ -1,0 +1,211 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file forwards queries for the master's core.LeaderTasks, such as lease keep-alives. Queries
+// are idempotent, so the origin simply repeats them until a master responds.
+
+// queries holds the queries that this node has received through QueryLeader.
+type queries struct {
+	pending    []query // in ascending order of number
+	lastNumber uint64
+	sent       int       // number of pending queries, at the front, that master has been sent
+	master     core.Seat // recipient of the most recent Query
+	retryAt    core.Time // time at which to repeat the sent queries
+}
+
+type query struct {
+	core.QueryItem
+	tag      any
+	since    core.Time // arrival time, or 0 until the next Flush sets it
+	answered bool
+}
+
+// QueryLeader submits a query that only the master's state machine can answer (see
+// core.LeaderTasks). The node does not have to be the master, and the query survives a change of
+// master. The query must be at most core.MaxQueryBytes long, and may be evaluated more than once.
+//
+// The master evaluates the query while it holds the lease, in a state that includes every
+// acknowledged update. Response.Result is the resulting []byte. The errors are ErrNoMaster,
+// ErrNoView, ErrBusy and ErrReadOnly. While the cluster's version is below core.ForwardVersion, a
+// node other than the master responds with ErrNotMaster.
+func (r *Replica) QueryLeader(encoded []byte, tag any) {
+	q := &r.queries
+	switch {
+	case len(encoded) > core.MaxQueryBytes:
+		assertf("query of %d bytes", len(encoded))
+	case r.cfg.ReadOnly:
+		r.respond(Response{Tag: tag, Err: ErrReadOnly})
+	case len(q.pending) >= r.cfg.Limits.Reads:
+		r.respond(Response{Tag: tag, Err: ErrBusy})
+	default:
+		q.lastNumber++
+		q.pending = append(q.pending, query{QueryItem: core.QueryItem{Number: q.lastNumber, Bytes: encoded}, tag: tag})
+	}
+}
+
+// tickQueries fails the queries that cannot be answered and sends the others to the master.
+func (r *Replica) tickQueries(now core.Time) {
+	q := &r.queries
+	if len(q.pending) == 0 {
+		return
+	}
+	for k := len(q.pending) - 1; k >= 0 && q.pending[k].since == 0; k-- {
+		q.pending[k].since = now
+	}
+	if err := r.whyNoQueries(); err != nil {
+		r.failQueries(core.Never, err)
+	}
+	r.failQueries(now.Add(-r.requestTimeout()), r.timeoutError(now))
+	if now < r.sendQueriesDue() {
+		return
+	}
+	if master := r.destination(); q.sent == 0 || master != q.master || now >= q.retryAt {
+		q.sent = 0
+		q.master = master
+		q.retryAt = now.Add(r.retryInterval())
+	}
+	m := &core.Query{Origin: r.cfg.Core.ProcessID}
+	for ; q.sent < min(len(q.pending), core.MaxQueries); q.sent++ {
+		m.Items = append(m.Items, q.pending[q.sent].QueryItem)
+	}
+	r.sendRequest(now, q.master, m)
+}
+
+// whyNoQueries returns an error if queries should fail instead of waiting.
+func (r *Replica) whyNoQueries() error {
+	switch {
+	case !r.forwards() && !r.node.AcceptsRequests():
+		return ErrNotMaster
+	case r.Leads() && !r.readable():
+		return ErrNoView
+	default:
+		return nil
+	}
+}
+
+func (r *Replica) sendQueriesDue() core.Time {
+	q := &r.queries
+	master := r.destination()
+	switch {
+	case len(q.pending) == 0 || master == core.NoSeat:
+		return core.Never
+	case q.sent < min(len(q.pending), core.MaxQueries) || master != q.master:
+		return 0
+	default:
+		return q.retryAt
+	}
+}
+
+// queriesDue returns the time at which tickQueries must run next, or core.Never.
+func (r *Replica) queriesDue() core.Time {
+	switch {
+	case len(r.queries.pending) == 0:
+		return core.Never
+	case r.whyNoQueries() != nil:
+		return 0
+	default:
+		return min(r.sendQueriesDue(), r.queries.pending[0].since.Add(r.requestTimeout()))
+	}
+}
+
+// failQueries fails the queries that arrived by the given time.
+func (r *Replica) failQueries(arrivedBy core.Time, err error) {
+	q := &r.queries
+	failed := 0
+	for ; failed < len(q.pending) && q.pending[failed].since <= arrivedBy; failed++ {
+		r.respond(Response{Tag: q.pending[failed].tag, Err: err})
+	}
+	q.pending = slices.Delete(q.pending, 0, failed)
+	q.sent = max(0, q.sent-failed)
+}
+
+func (r *Replica) onQueryReply(m *core.QueryReply) {
+	q := &r.queries
+	if m.Origin != r.cfg.Core.ProcessID {
+		return
+	}
+	sent := q.pending[:q.sent]
+	for _, item := range m.Items {
+		k, found := slices.BinarySearchFunc(sent, item.Number, func(p query, number uint64) int { return cmp.Compare(p.Number, number) })
+		if found && !sent[k].answered {
+			sent[k].answered = true
+			q.sent--
+			r.respond(Response{Tag: sent[k].tag, Result: item.Bytes})
+		}
+	}
+	q.pending = slices.DeleteFunc(q.pending, func(p query) bool { return p.answered })
+}
+
+// receivedQuery is a query on the master. It waits until the node holds the lease, and until the
+// updates that it depends on have been applied.
+type receivedQuery struct {
+	queryID
+	bytes []byte
+	index core.Instance // instance that must be applied before the result is valid
+	since core.Time
+}
+
+type queryID struct {
+	from   origin
+	number uint64
+}
+
+// onQuery queues the queries that the master does not hold already. Queries that exceed the limit
+// are dropped, and their origin repeats them.
+func (r *Replica) onQuery(now core.Time, from origin, m *core.Query) {
+	d := &r.leaderTasks
+	for _, item := range m.Items {
+		id := queryID{from: from, number: item.Number}
+		if !d.held[id] && len(d.queries) < r.cfg.Limits.Reads {
+			d.held[id] = true
+			d.queries = append(d.queries, receivedQuery{queryID: id, bytes: item.Bytes, index: r.acknowledgedElsewhere(), since: now})
+		}
+	}
+}
+
+// serveQueries evaluates the queries that the master has not yet evaluated in its current state.
+//
+// A query is evaluated even if its result cannot be used yet. A keep-alive thus extends its lease
+// while the master is behind with applying.
+func (r *Replica) serveQueries(now core.Time) {
+	d := &r.leaderTasks
+	if !r.Leads() || now >= d.queries[0].since.Add(r.requestTimeout()) {
+		d.queries = nil
+		d.asked = 0
+		clear(d.held)
+	}
+	if !d.leading {
+		return
+	}
+	var to origin
+	var items []core.QueryItem
+	waiting := slices.DeleteFunc(d.queries[d.asked:], func(q receivedQuery) bool {
+		result, ready := d.Query(now, q.bytes)
+		if !ready || r.applier.applied < q.index {
+			return false
+		}
+		if q.from != to || len(items) == core.MaxQueries {
+			r.sendQueryResults(now, to, items)
+			to = q.from
+			items = nil
+		}
+		items = append(items, core.QueryItem{Number: q.number, Bytes: result})
+		delete(d.held, q.queryID)
+		return true
+	})
+	r.sendQueryResults(now, to, items)
+	d.asked += len(waiting)
+	d.queries = d.queries[:d.asked]
+}
+
+func (r *Replica) sendQueryResults(now core.Time, to origin, items []core.QueryItem) {
+	if len(items) > 0 {
+		r.sendResponse(now, to, &core.QueryReply{Origin: to.process, Items: items})
+	}
+}

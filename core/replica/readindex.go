@@ -1,0 +1,116 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file implements linearizable reads on any node. The node obtains the master's commit index
+// (the read index), waits until it has applied that instance, and then reads its own state. See
+// Ongaro, "Consensus: Bridging Theory and Practice", section 6.4.
+
+// indexReads holds the reads that this node has received through ReadAnywhere, and the read index
+// requests that it has received as master.
+type indexReads struct {
+	asking   waitingReads // reads that have no read index yet, oldest first
+	applying waitingReads // reads that wait for their read index to be applied, oldest first
+
+	asked    uint64    // number of the most recent request
+	answered uint64    // highest number of a request that has received a response
+	master   core.Seat // recipient of the most recent request
+	retryAt  core.Time // time at which the most recent request is considered lost
+
+	requests []indexRequest // the newest unanswered request of each peer
+}
+
+type indexRequest struct {
+	from   origin
+	number uint64
+}
+
+// ReadAnywhere queues a linearizable read that ReadView.ServeCommitted could not serve. The node
+// does not have to be the master, and the read survives a change of master. The Response contains a
+// view, or else ErrNoMaster, ErrNoView or ErrBusy. While the cluster's version is below
+// core.ForwardVersion, a node other than the master responds with ErrNotMaster.
+//
+// The view may include an update from Submit that the master has not applied yet, and that a later
+// Read on the master would miss. Keys that are written with Submit must therefore be read either
+// with Read or with ReadAnywhere, but not with both.
+func (r *Replica) ReadAnywhere(tag any) {
+	x := &r.indexReads
+	if len(x.asking)+len(x.applying) >= r.cfg.Limits.Reads {
+		r.respond(Response{Tag: tag, Err: ErrBusy})
+		return
+	}
+	// The read needs a request that is sent after its arrival. It must not join a request that is
+	// already in flight, because the master may have determined that index before it acknowledged
+	// an update that precedes the read.
+	x.asking = append(x.asking, waitingRead{tag: tag, number: x.asked + 1})
+}
+
+// tickReadIndex requests a read index for the waiting reads and, on the master, responds to such
+// requests.
+func (r *Replica) tickReadIndex(now core.Time) {
+	x := &r.indexReads
+	x.asking.stamp(now)
+	if now >= r.askDue() {
+		x.asked++
+		x.master = r.destination()
+		x.retryAt = now.Add(r.retryInterval())
+		r.sendRequest(now, x.master, &core.ReadIndex{Origin: r.cfg.Core.ProcessID, Number: x.asked})
+	}
+	r.serveReadIndexes(now)
+	if !r.forwards() && !r.node.AcceptsRequests() {
+		r.failAllReads(&x.asking, ErrNotMaster)
+	}
+}
+
+// askDue returns the time at which to send the next read index request, or core.Never. Only one
+// request is in flight at a time, so all reads that arrive in the meantime share the next one.
+func (r *Replica) askDue() core.Time {
+	x := &r.indexReads
+	master := r.destination()
+	switch {
+	case len(x.asking) == 0 || master == core.NoSeat:
+		return core.Never
+	case x.answered == x.asked || master != x.master:
+		return 0
+	default:
+		return x.retryAt
+	}
+}
+
+func (r *Replica) onReadIndex(from origin, m *core.ReadIndex) {
+	x := &r.indexReads
+	x.requests = slices.DeleteFunc(x.requests, func(q indexRequest) bool { return q.from.seat == from.seat })
+	x.requests = append(x.requests, indexRequest{from: from, number: m.Number})
+}
+
+// serveReadIndexes responds to the read index requests once this node holds the lease. The clock
+// was read after the requests arrived, so no other master can have chosen anything by then.
+func (r *Replica) serveReadIndexes(now core.Time) {
+	x := &r.indexReads
+	if now < r.node.LeaseEnd() {
+		for _, q := range x.requests {
+			r.sendResponse(now, q.from, &core.ReadIndexReply{Origin: q.from.process, Number: q.number, Commit: r.node.Commit()})
+		}
+	}
+	if now < r.node.LeaseEnd() || !r.Leads() {
+		x.requests = x.requests[:0]
+	}
+}
+
+func (r *Replica) onReadIndexReply(m *core.ReadIndexReply) {
+	x := &r.indexReads
+	if m.Origin != r.cfg.Core.ProcessID || m.Number > x.asked {
+		return
+	}
+	x.answered = max(x.answered, m.Number)
+	covered := 0
+	for ; covered < len(x.asking) && x.asking[covered].number <= m.Number; covered++ {
+		x.asking[covered].index = m.Commit
+	}
+	x.applying = append(x.applying, x.asking[:covered]...)
+	x.asking = slices.Delete(x.asking, 0, covered)
+}

@@ -1,0 +1,95 @@
+package lessor
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Query asks the master for the state of a lease, through Replica.QueryLeader.
+type Query struct {
+	ID        int64
+	KeepAlive bool // whether to reset the lease to its full TTL first
+	// Policy is the fingerprint of the users and roles under which the client's node has authorized
+	// the query, or 0 if there are no users. The master executes the query only if its own policy
+	// is the same. Otherwise a removed user could keep a lock alive through a lagging node.
+	Policy uint64
+}
+
+// LeaseStatus is the master's response to a Query.
+type LeaseStatus struct {
+	// Rejected is true if the query had no effect, because it was malformed or its Policy was not
+	// the master's. No other field is then set.
+	Rejected bool
+	// Found is false if the lease has ended or was never granted. In that case, only Revision is
+	// set.
+	Found     bool
+	Lease     mvcc.Lease
+	Remaining time.Duration // minimum remaining lifetime, measured from when the query was sent
+	Revision  int64         // current revision of the key space
+}
+
+// Encode returns the wire form of q.
+func (q Query) Encode() []byte {
+	return appendNumbers(nil, q.ID, numberOf(q.KeepAlive), int64(q.Policy))
+}
+
+func decodeQuery(b []byte) (q Query, ok bool) {
+	r := le.Reader{Rest: b}
+	q = Query{ID: int64(r.U64()), KeepAlive: r.U64() != 0, Policy: r.U64()}
+	return q, r.Done()
+}
+
+// encode returns the wire form of s, which is empty for a rejected query.
+func (s LeaseStatus) encode() []byte {
+	l := &s.Lease
+	return appendNumbers(nil, numberOf(s.Found), int64(s.Remaining), s.Revision,
+		l.ID, l.Serial, l.TTL, l.GrantedAt, numberOf(l.Renewed), l.Keys, l.Bytes)
+}
+
+// DecodeStatus decodes the result of a Query. A malformed result counts as a rejection.
+func DecodeStatus(b []byte) LeaseStatus {
+	r := le.Reader{Rest: b}
+	next := func() int64 { return int64(r.U64()) }
+	s := LeaseStatus{Found: next() != 0, Remaining: time.Duration(next()), Revision: next()}
+	s.Lease = mvcc.Lease{ID: next(), Serial: next(), TTL: next(), GrantedAt: next(), Renewed: next() != 0, Keys: next(), Bytes: next()}
+	if !r.Done() {
+		return LeaseStatus{Rejected: true}
+	}
+	return s
+}
+
+func appendNumbers(dst []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(n))
+	}
+	return dst
+}
+
+func numberOf(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Query implements core.LeaderTasks. It takes an encoded Query and returns an encoded LeaseStatus.
+func (le *Lessor) Query(now core.Time, encoded []byte) (result []byte, ready bool) {
+	q, ok := decodeQuery(encoded)
+	if !ok || q.Policy != le.policy() {
+		return nil, true
+	}
+	status := LeaseStatus{Revision: le.counters.Revision}
+	if l, found := le.leases.find(q.ID); found {
+		if q.KeepAlive && !le.leases.keepAlive(now, l) {
+			return nil, false
+		}
+		status.Found = true
+		status.Lease = l.Lease
+		status.Remaining = l.remaining(now)
+	}
+	return status.encode(), true
+}
