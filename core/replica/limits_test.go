@@ -234,7 +234,7 @@ func TestReplica_AProposedUpdateGetsAResponseInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	require.Equal(t, core.Never, r.proposalsDue())
 	r.proposals.lastID = 2
-	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{RequestID: 2}, tags: []any{"a"}, proposedAt: 100}
+	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{RequestID: 2}, clients: []client{{tag: "a"}}, proposedAt: 100}
 	due := core.Time(100).Add(r.cfg.Core.LeasePeriod * 3 / 2)
 	r.failLateProposals(due - 1)
 	require.Equal(t, due, r.proposalsDue())
@@ -249,7 +249,7 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	proposed := core.Proposed{RequestID: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
 	for _, round := range []uint64{4, 5} {
-		r.proposals.byID[1] = &proposal{tags: []any{"a"}}
+		r.proposals.byID[1] = &proposal{clients: []client{{tag: "a"}}}
 		r.proposals.assignInstance(proposed)
 		r.respondToProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
 		got := r.output.Responses[len(r.output.Responses)-1]
