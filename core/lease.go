@@ -12,7 +12,7 @@ type lease struct {
 	// The following fields hold the acceptor's state.
 	grant         Ballot        // ballot of the most recent grant
 	grantEnd      Time          // expiry time of the grant
-	longestPeriod time.Duration // longest period ever granted, persisted in the hard state
+	longestPeriod time.Duration // period of the most recent ballot's grants, persisted in the hard state
 	// quarantineEnd is the end of the restart quarantine, during which a lease granted before the
 	// restart may still be valid.
 	quarantineEnd Time
@@ -63,7 +63,7 @@ func margin(period time.Duration) time.Duration {
 // Lease grants are not persisted, so a grant made before the restart may still be in effect.
 // Without the quarantine, this node could help to elect a new master while the old one still serves
 // reads. Any such grant was made in a ballot no higher than the durable promise, and for no longer
-// than the longest period recorded on disk.
+// than the period recorded on disk. The quarantine ends early when this node grants a new lease.
 func (l *lease) startQuarantine(now Time, r Restored) {
 	l.longestPeriod = r.LongestLease
 	l.heartbeatAt = Never
@@ -152,21 +152,35 @@ func (n *Node) heartbeat() {
 // grantTo grants a lease to the owner of ballot b for the given period plus the drift margin,
 // starting now. The caller must not send the grant until grantIsDurable reports true, because the
 // node could otherwise restart and fail to honour it.
+//
+// The first grant in a ballot replaces the previous grant, the restart quarantine and the stored
+// period, even if they are longer. The lease request proves that b was elected, and no ballot is
+// elected while the master of a lower ballot can still serve reads. A grant that this node made in b
+// before a restart is covered too, because a master uses one period for its whole ballot.
+//
+// b must be the promised ballot. If the period were lowered for a delayed request of a lower ballot,
+// or to this node's configured period, a restart could end the quarantine while the master still
+// serves reads (TLA+ models LSMUT_lowerstale and LSMUT_lowerown).
 func (n *Node) grantTo(b Ballot, period time.Duration) {
-	if period > n.lease.longestPeriod {
-		n.lease.longestPeriod = period
+	longest := period
+	end := n.now.Add(period + margin(period))
+	if b == n.lease.grant { // within a ballot, no request can shorten an earlier grant
+		longest = max(longest, n.lease.longestPeriod)
+		end = max(end, n.lease.grantEnd)
+	}
+	if longest != n.lease.longestPeriod {
+		n.lease.longestPeriod = longest
 		n.saveHardState()
 	}
-	end := n.now.Add(period + margin(period))
-	if b.Member == n.lease.grant.Member {
-		end = max(end, n.lease.grantEnd) // never shorten an existing grant to the same node
-	}
+	n.lease.quarantineEnd = 0
 	n.lease.grant = b
 	n.lease.grantEnd = end
 }
 
 // grantIsDurable reports whether the hard state on disk is recent enough that, after a restart,
-// this node would still honour a lease granted in ballot b for the given period.
+// this node would still honour a lease granted in ballot b for the given period. A pending write
+// cannot invalidate the result, because grantTo never stores less than the period of ballot b until
+// a higher ballot has been elected.
 func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
 }

@@ -28,10 +28,18 @@ func TestGrantAndQuarantine_LastForThePeriodAndTwiceTheDrift(t *testing.T) {
 		{"a grant", Restored{}, func(s *solo) {
 			s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
 		}, RefusedGrant},
-		{"a shorter grant of the same owner changes nothing", Restored{}, func(s *solo) {
+		{"a shorter grant in the same ballot changes nothing", Restored{}, func(s *solo) {
 			s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
 			s.now -= 1000 // both at once
-			s.hear(1, &Heartbeat{B: b3, Round: 2, Period: testLease / 2, First: 1})
+			s.hear(1, &Heartbeat{B: b1, Round: 2, Period: testLease / 2, First: 1})
+			require.Equal(t, testLease, s.eff.State.LongestLease)
+		}, RefusedGrant},
+		{"a grant replaces a longer one in the same owner's lower ballot", Restored{}, func(s *solo) {
+			s.hear(1, &Heartbeat{B: b1, Round: 1, Period: 5 * testLease, First: 1})
+			s.hear(1, &Heartbeat{B: b3, Round: 1, Period: testLease, First: 1})
+		}, RefusedGrant},
+		{"a grant replaces a longer quarantine", Restored{HardState: HardState{Promised: b1, LongestLease: 5 * testLease}}, func(s *solo) {
+			s.hear(1, &Heartbeat{B: b3, Round: 1, Period: testLease, First: 1})
 		}, RefusedGrant},
 		{"a restart", Restored{HardState: HardState{Promised: b1, LongestLease: testLease}}, func(*solo) {}, RefusedQuarantine},
 	} {
@@ -46,6 +54,44 @@ func TestGrantAndQuarantine_LastForThePeriodAndTwiceTheDrift(t *testing.T) {
 func TestQuarantine_NoneForANodeThatNeverGranted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	require.Zero(t, s.mayAsk())
+}
+
+func TestStoredPeriod_FollowsTheFirstGrantOfEachBallot(t *testing.T) {
+	const long = 5 * testLease
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: long}})
+	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: long, First: 1})
+	require.False(t, s.eff.Save, "the master still uses the long period")
+
+	s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease, First: 1})
+	require.True(t, s.eff.Save)
+	require.Equal(t, HardState{Promised: b2, LongestLease: testLease}, s.eff.State)
+
+	// The long period is still on disk, but the pending write is about to replace it.
+	s.hear(1, &Heartbeat{B: b3, Round: 1, Period: long, First: 1})
+	require.Equal(t, HardState{Promised: b3, LongestLease: long}, s.eff.State)
+	require.Nil(t, sent[*HeartbeatReply](s.eff.Send))
+	s.synced()
+
+	s.hear(2, &Heartbeat{B: b2, Round: 2, Period: testLease, First: 1})
+	require.Equal(t, long, s.eff.State.LongestLease, "a delayed heartbeat of a lower ballot")
+}
+
+func TestStoredPeriod_IsLoweredInABallotThatWasAlreadyPromised(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: 5 * testLease}})
+	s.hear(1, &Prepare{B: b3, From: 1})
+	require.Equal(t, HardState{Promised: b3, LongestLease: 5 * testLease}, s.eff.State)
+	s.synced()
+	s.hear(1, &Heartbeat{B: b3, Round: 1, Period: testLease, First: 1})
+	require.True(t, s.eff.Save)
+	require.Equal(t, testLease, s.eff.State.LongestLease)
+	require.NotNil(t, sent[*HeartbeatReply](s.eff.Send), "the longer period on disk covers the grant")
+}
+
+func TestStoredPeriod_IsLoweredByANewMaster(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{LongestLease: 2 * testLease}})
+	s.now = s.now.Add(2 * testLease)
+	s.lead()
+	require.Equal(t, testLease, s.eff.State.LongestLease)
 }
 
 // A grant rests on the promise that the disk would tell a restarted node of, not

@@ -9,9 +9,10 @@ type HardState struct {
 	// Commit is the commit index. Every entry that this node holds up to Commit has the chosen
 	// value. It is safe for the stored index to lag behind the real one.
 	Commit Instance
-	// LongestLease is the longest lease period that this node has ever granted, excluding the
-	// margin for clock drift, or 0 if it has never granted a lease. After a restart, it determines
-	// how long the node assumes that an earlier grant may still be valid.
+	// LongestLease is the longest period of any lease that this node has granted and that may still
+	// be in use, excluding the margin for clock drift. It is 0 if the node has never granted a
+	// lease. After a restart, it determines how long the node assumes that an earlier grant may
+	// still be valid. It decreases when the node grants a shorter period in a higher ballot.
 	LongestLease time.Duration
 }
 

@@ -13,8 +13,8 @@ type Event struct {
 	From      Seat     // peer involved in the action, if any
 	Round     uint64   // heartbeat round, for lease actions
 	Quorum    SeatSet  // voters whose promises elected the master, for ActMaster
-	// Period is the lease period. For ActRestart, it is the longest period that the node has ever
-	// granted.
+	// Period is the lease period. For ActRestart, it is the recovered
+	// HardState.LongestLease.
 	Period time.Duration
 	// Promised, Commit and Role are the node's state after the action.
 	Promised Ballot

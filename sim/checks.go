@@ -211,6 +211,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		n.Ledger.SyncReported = true
 	case core.ActMaster:
 		n.IsMaster = true
+		c.Ghost.NoteElected(e.Ballot)
 		c.Members.BecameMaster(n.Seat, e.Commit)
 		w.Net.ReplayStaleResponses(n.Seat)
 		w.Stats.Elections++

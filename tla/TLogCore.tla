@@ -25,7 +25,7 @@ Can(x) == x \in Moves
 VARIABLES
   hand,   \* the batch in flight on each node, which the next sync makes durable
   gout,   \* lease grant responses that are waiting for the fsync
-  lng,    \* whether the node has ever granted a lease (the code stores the longest period)
+  lng,    \* whether the node has ever granted a lease (the code stores the lease period)
   dlng,   \* durable copy of lng
   rnds,   \* the master's open lease rounds: {<<ballot, round, remaining time>>}
   rel,    \* ballots that their owners have released

@@ -21,7 +21,7 @@ import (
 //	    36     4  CRC of the previous batch's header
 //	    40    12  promised ballot: round u64, member u32
 //	    52     8  commit index, covering only entries in this or earlier batches
-//	    60     8  longest lease ever granted, in nanoseconds
+//	    60     8  longest lease that may be in use, in nanoseconds
 //	    68     8  total length of the record bodies
 //	    76     1  n, the number of records, at most 128
 //	    77     1  m, the number of records in the previous batch

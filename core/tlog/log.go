@@ -181,7 +181,7 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	if pos <= l.queue.last {
 		assertf("append position %d is not greater than the previous position %d", pos, l.queue.last)
 	}
-	if state.Promised.Less(l.state.Promised) || state.Commit < l.state.Commit || state.LongestLease < l.state.LongestLease {
+	if state.Promised.Less(l.state.Promised) || state.Commit < l.state.Commit {
 		assertf("append %d moves the hard state backwards from %+v to %+v", pos, l.state, state)
 	}
 	l.state = state

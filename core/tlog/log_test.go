@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -429,5 +430,19 @@ func TestReadContinuesIntoQueuedEntries(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got, when)
 		l.NextSync()
+	}
+}
+
+func TestOpenRecoversTheLatestLeasePeriod(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	for k, period := range []time.Duration{10 * time.Second, time.Second, 5 * time.Second} {
+		state := promised(uint64(k+1), 0)
+		state.LongestLease = period
+		appendSync(t, l, 1, state)
+		require.NoError(t, l.Close())
+		var opened *Opened
+		l, opened = mustOpen(t, d, options())
+		require.Equal(t, state, opened.Restored.HardState)
 	}
 }

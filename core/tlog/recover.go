@@ -94,13 +94,13 @@ func (r *recovery) extendRange(from, through core.Instance) {
 	}
 }
 
-// applyState applies the hard state from an intact header. The promised ballot and the longest
-// lease never decrease.
+// applyState applies the hard state from an intact header. The promised ballot never decreases.
+// The lease period can, so the last header determines it.
 func (r *recovery) applyState(s core.HardState) {
 	if r.state.Promised.Less(s.Promised) {
 		r.state.Promised = s.Promised
 	}
-	r.state.LongestLease = max(r.state.LongestLease, s.LongestLease)
+	r.state.LongestLease = s.LongestLease
 	r.state.Commit = s.Commit
 }
 

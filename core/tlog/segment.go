@@ -36,7 +36,7 @@ import (
 //	    93     8  base instance: lower entries in this and earlier segments are obsolete
 //	   101    12  promised ballot
 //	   113     8  commit index
-//	   121     8  longest lease ever granted, in nanoseconds
+//	   121     8  longest lease that may be in use, in nanoseconds
 //	   129     8  initial voters known to have adopted the genesis (core.SeatSet)
 //	   137     4  CRC of the header of batch a-1
 //	   141     4  length of the genesis, or 0 if there is none yet

@@ -158,7 +158,7 @@ func syncEffect(s *State, a *Args) {
 
 func (n *node) durable(w *write) {
 	n.dpro = max(n.dpro, w.pro)
-	n.dlongest = max(n.dlongest, w.longest)
+	n.dlongest = w.longest
 	if w.i != 0 {
 		n.dlog.set(w.i, w.e)
 	}

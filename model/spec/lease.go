@@ -55,7 +55,8 @@ func requestEffect(s *State, a *Args) {
 
 // grants makes node a.N grant round r of ballot b. The grant takes effect immediately, but the
 // acknowledgement is sent only after the promise of b and the lease period are durable. Otherwise
-// the node could restart without knowing whose lease to honour, or for how long.
+// the node could restart without knowing whose lease to honour, or for how long. The grant replaces
+// the previous grant and the stored period, even if they are longer (see tla/TLogLease.tla).
 func (s *State) grants(a *Args, b Ballot, r uint64) {
 	n := &s.nodes[a.N]
 	n.grant = b
@@ -65,7 +66,7 @@ func (s *State) grants(a *Args, b Ballot, r uint64) {
 		s.ack(a.N, b, r)
 		return
 	}
-	if a.Period > n.longest {
+	if a.Period != n.longest {
 		n.longest = a.Period
 		s.pend(a, write{})
 	}

@@ -23,7 +23,7 @@ func (s *State) survivingWrites(a *Args) int {
 				break
 			}
 			disk.dpro = max(disk.dpro, w.pro)
-			disk.dlongest = max(disk.dlongest, w.longest)
+			disk.dlongest = w.longest
 		}
 	}
 }

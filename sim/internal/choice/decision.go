@@ -100,6 +100,7 @@ const (
 	DecideInject                                     // whether a fault from Options.Rates affects a message
 	DecideMidChange                                  // which fault is injected at a step of a membership change
 	DecideUsers                                      // whether a client operation manages users
+	DecideLeasePeriod                                // whether a node restarts with the other lease period
 	DecisionEnd
 )
 
@@ -110,7 +111,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
-	"rot-head", "build", "inject", "mid-change", "users"}
+	"rot-head", "build", "inject", "mid-change", "users", "lease-period"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

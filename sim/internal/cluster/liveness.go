@@ -90,7 +90,7 @@ func (l *Liveness) observeExcluded() {
 	for _, n := range l.W.Nodes {
 		if n.Excluded && n.leads() {
 			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, n.Period())
+			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, max(n.Period(), n.Config().Core.DiskTimeout))
 			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
 		}
 	}
@@ -98,9 +98,9 @@ func (l *Liveness) observeExcluded() {
 
 // Obstructs reports whether a permanently faulty master may delay recovery beyond the usual bound.
 // That is the case if its links lose messages, or if failed elections have increased its stall
-// timeout to more than a lease period (see core/DESIGN.md, item 18).
-func Obstructs(lossy bool, stallTimeout, period time.Duration) bool {
-	return lossy || stallTimeout > period
+// timeout to more than its disk timeout (see core/DESIGN.md, item 18).
+func Obstructs(lossy bool, stallTimeout, diskTimeout time.Duration) bool {
+	return lossy || stallTimeout > diskTimeout
 }
 
 // applyLag returns the difference between the highest and the lowest applied index among the

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -31,6 +30,7 @@ type Node struct {
 	imageCheckState
 	processCheckState
 	functions
+	periodState
 	Disk               *simdisk.Mem
 	Clk                Clock
 	Ledger             *oracle.Ledger
@@ -150,6 +150,7 @@ func (n *Node) Start() {
 		w.Script.Starts(n)
 	}
 	n.drawVersion()
+	n.drawPeriod()
 	n.updateConfigFile()
 	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()
@@ -385,9 +386,6 @@ func (n *Node) pauseAfterIteration() {
 		n.Pause(w.Now + w.Durations.Fault[c])
 	}
 }
-
-// Period returns the lease period in the node's configuration file.
-func (n *Node) Period() time.Duration { return n.W.Opts.PeriodOf(n.Seat) }
 
 // handleInput passes one input to the replica, with a clock reading taken after the input arrived.
 func (n *Node) handleInput(in *Input) {

@@ -128,6 +128,7 @@ const (
 	FaultSwitchOff
 	FaultReadmitted
 	FaultMidChange
+	FaultLeasePeriod
 	faultEnd
 )
 
@@ -272,6 +273,8 @@ var classes = [faultEnd]FaultClass{
 	FaultOldVersion:       {Name: "older", Family: familyOperator, Description: "a process runs the previous version", Purpose: "the cluster runs mixed versions, and some nodes are downgraded"},
 	FaultMidChange: {Name: "mid-change", Family: familyCrash, Description: "a fault hits a node as it proposes a membership change, learns of it, or crosses its boundary",
 		Purpose: "a change is interrupted with nodes in both configurations", PPM: []int{0, 50_000, 200_000}},
+	FaultLeasePeriod: {Name: "lease-period", Family: familyOperator, Description: "a node restarts with a much longer lease period, or returns to the short one",
+		Purpose: "grants and quarantines of one period overlap with elections of the other", PPM: []int{0, 0, 0, 0, 0, 0, 0, 400_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
 		Purpose: "a response and the next request are handled in one event loop iteration", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

@@ -209,6 +209,20 @@ var FocusedPresets = []preset{
 		o.Vacuum = choice.Pick(s, 0, 1)
 		o.Chunk = choice.Pick(s, 0, 4_000)
 	}},
+	// Nodes restart often and move between a short and a long lease period.
+	{"bare periods", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRestart, choice.Pick(s, FaultPower, FaultRestartGrantors), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.Rates[FaultLeasePeriod] = choice.Pick(s, 200_000, 500_000)
+		o.Fault = choice.Pick(s, 100_000, 300_000)
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 40
+		o.Ops = 10
+		o.Keys = 1
+		o.Sync = choice.Pick(s, "fast", "disk")
+		o.Replay = choice.Pick(s, 0, 100_000)
+		o.ClockError = 19_000
+		o.AdverseClocks = true
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -82,12 +82,19 @@ func (o *Options) ApplyRoles(c *core.Config) {
 	c.Delta = uint32(o.Delta)
 }
 
-// PeriodOf returns the lease period that node s is configured with.
+// PeriodOf returns the lease period that node s is initially configured with.
 func (o *Options) PeriodOf(s core.Seat) time.Duration {
 	if !o.UnevenLeases {
 		return o.Lease
 	}
 	return o.Lease * []time.Duration{2, 1, 4}[int(s)%3] / 2
+}
+
+// LongPeriod returns the lease period to which the lease-period fault moves a node. Its ratio to
+// the shortest period is about that of core.DefaultLease to core.FastLease.
+func (o *Options) LongPeriod() time.Duration {
+	shortest := min(o.PeriodOf(0), o.PeriodOf(1))
+	return min(13*shortest, core.MaxLease)
 }
 
 // Validate returns an error if package core would reject the configuration of any node. Options
@@ -141,6 +148,10 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
 	c.ChunkBytes = o.Chunk
 	c.Core.FlightBytes = o.Flight
+	if o.Rates[FaultLeasePeriod] > 0 {
+		// This is the shortest timeout with which a node accepts the long lease period.
+		c.Core.DiskTimeout = o.LongPeriod() / core.MaxPeriods
+	}
 	// A large store needs larger chunks. Otherwise a snapshot transfer would exceed the deadline of
 	// the liveness check.
 	if o.Chunk > 0 && o.Bulk > 100 {

@@ -27,6 +27,7 @@ func SpecOptions(seed uint64) Options {
 	o.DiskCorruption = 0
 	o.Bulk = 0
 	o.UnevenLeases = false
+	o.Rates[FaultLeasePeriod] = 0
 	o.Drift = false
 	o.ReadPause = 0
 	// Pipelined requests would be batched into one instance, which makes the trace less

@@ -65,11 +65,17 @@ var promiseCases = []Case{
 		l := TestLedgers(g)[0]
 		return FirstOf(l.Add(&Batch{Hard: Promise(Ballot(2, 1))}, g), l.Add(&Batch{Hard: Promise(Pick(flawed, Ballot(1, 3), Ballot(2, 1)))}, g))
 	}},
-	{Flaw: "the longest lease goes back", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		l := TestLedgers(g)[0]
-		return FirstOf(l.Add(&Batch{Hard: core.HardState{LongestLease: 2}}, g),
-			l.Add(&Batch{Hard: core.HardState{LongestLease: Pick(flawed, core.HardState{}.LongestLease, 2)}}, g))
+	{Flaw: "the lease period is lowered before a higher ballot is elected", Run: func(flawed bool) *Violation {
+		x, ledgers, g := audit()
+		long := core.HardState{Promised: Ballot(1, 1), LongestLease: 2}
+		g.NoteElected(Ballot(1, 1))
+		granted := FirstOf(ledgers[0].Add(&Batch{Hard: long}, g), ledgers[1].Add(&Batch{Hard: long}, g),
+			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: 2})),
+			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true})))
+		if !flawed {
+			g.NoteElected(Ballot(2, 3))
+		}
+		return FirstOf(granted, ledgers[1].Add(&Batch{Hard: core.HardState{Promised: Ballot(2, 3), LongestLease: 1}}, g))
 	}},
 	{Flaw: "an entry is accepted below the durable promise", Run: func(flawed bool) *Violation {
 		g := ThreeVoters()

@@ -162,7 +162,8 @@ func (x *DurableBeforeSend) granted(l *Ledger, r round, env *core.Envelope) *Vio
 	if !ok {
 		return Violated("durable-before-send", "n%d granted a lease that was never requested: %s", l.seat, Describe(env.Msg))
 	}
-	if l.Hard.LongestLease < period {
+	l.noteGrant(r.ballot, period)
+	if l.forgetsGrant(l.Hard.LongestLease) {
 		return Violated("durable-before-send", "n%d granted a lease of %v in %s, but its durable longest lease is only %v, so a restart would end the grant early", l.seat, period, Describe(env.Msg), l.Hard.LongestLease)
 	}
 	return nil

@@ -30,6 +30,7 @@ type Ghost struct {
 	lastID   core.MemberID     // highest member ID assigned so far
 	// ballots maps each ballot to the first instance of the configuration in which it is used.
 	ballots map[core.Ballot]core.Instance
+	elected core.Ballot // highest ballot in which a master was elected
 }
 
 // Slot holds the durable votes for one instance and the chosen value, if any.

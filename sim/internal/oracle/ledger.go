@@ -26,9 +26,10 @@ type Ledger struct {
 	// been durable in this log.
 	Accepted    [][]Held
 	Last        core.Instance
-	Damaged     bool // whether durable data was corrupted or rolled back
-	RolledBack  bool // whether the disk was replaced by an older image
-	lostPromise bool // whether the corruption erased a promise or the longest lease period
+	Damaged     bool  // whether durable data was corrupted or rolled back
+	RolledBack  bool  // whether the disk was replaced by an older image
+	lostPromise bool  // whether the corruption erased a promise or the period of a lease in use
+	granted     grant // lease grant with the highest ballot that the node has sent
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
 	// have any ballot, because a node with a corrupt log does not vote.
 	relearned map[core.Instance]Held
@@ -128,17 +129,18 @@ func (l *Ledger) relearn(records []core.Record, g *Ghost) {
 	}
 }
 
-// keepPromise returns s with its promise and longest lease period raised to at least their previous
-// durable values. If corruption had lowered either value, keepPromise sets l.lostPromise. Any later
-// vote by the node is then a violation.
+// keepPromise returns s with its previous durable promise and lease period restored, if corruption
+// has lowered the promise or erased the period of a lease in use. In that case, keepPromise sets
+// l.lostPromise. Any later vote by the node is then a violation.
 func (l *Ledger) keepPromise(s core.HardState) core.HardState {
-	if s.Promised.Less(l.Hard.Promised) || s.LongestLease < l.Hard.LongestLease {
-		l.lostPromise = true
-	}
 	if s.Promised.Less(l.Hard.Promised) {
+		l.lostPromise = true
 		s.Promised = l.Hard.Promised
 	}
-	s.LongestLease = max(s.LongestLease, l.Hard.LongestLease)
+	if l.forgetsGrant(s.LongestLease) {
+		l.lostPromise = true
+		s.LongestLease = l.Hard.LongestLease
+	}
 	return s
 }
 

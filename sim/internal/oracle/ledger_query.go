@@ -102,9 +102,10 @@ func (l *Ledger) CheckRecovery(r *core.Restored, g *Ghost) *Violation {
 }
 
 // CheckPowerLossRecovery verifies that the state recovered from a simulated power loss includes at
-// least the durable state in the ledger.
+// least the durable state in the ledger. The lease period may be shorter, because a batch that
+// lowers it can survive before it is synced.
 func (l *Ledger) CheckPowerLossRecovery(r *core.Restored) *Violation {
-	if r.Promised.Less(l.Hard.Promised) || r.LongestLease < l.Hard.LongestLease || r.Commit < l.Hard.Commit {
+	if r.Promised.Less(l.Hard.Promised) || l.forgetsGrant(r.LongestLease) || r.Commit < l.Hard.Commit {
 		return Violated("exact-recovery", "after a power loss now, n%d would recover promise %v, longest lease %v and commit index %d, but the durable values are %v, %v and %d", l.seat,
 			r.Promised, r.LongestLease, r.Commit, l.Hard.Promised, l.Hard.LongestLease, l.Hard.Commit)
 	}

@@ -118,6 +118,7 @@ var phrases = []phrase{
 	{kind: choice.DecideStaleResponse, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
 		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.StaleResponseDelays(o.Lease) }))},
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
+	{kind: choice.DecideLeasePeriod, text: "the {N} process of {A} starts with the other lease period"},
 	{kind: choice.DecideOldVersion, text: "the {N} process of {A} is of the build before"},
 	{kind: choice.DecideSlowJob, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SlowJobDelays(o.Lease) }))},
 	{kind: choice.DecideSyncTarget, text: "the {N} sync of {A} that goes wrong is of {C}", choice: words("", "the-store", "its-meta-page", "its-meta-page-again")},

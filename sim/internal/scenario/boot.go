@@ -183,3 +183,40 @@ func runUneven(s *sim.Stage) string {
 	s.Converge()
 	return fmt.Sprintf("longest=%v new_master_after=%s", long.Period(), cluster.FormatTime(took))
 }
+
+// runMoveLease restarts the nodes one by one with the long lease period, and then again with the
+// short one. Finally, it restarts a follower and partitions the master. The follower's vote is
+// needed for the election, so its quarantine must last only for the short period.
+func runMoveLease(s *sim.Stage) string {
+	if s.Boot() == nil {
+		return ""
+	}
+	longTenths := 10 * int64(s.Opts.LongPeriod()/s.Opts.Lease)
+	writer := s.Writer(1, 0)
+	writer.PollsPerLease = 2
+	for _, long := range []bool{true, false} {
+		// The master restarts first, so that it then follows a master with the other period.
+		first := s.Master(3 * longTenths)
+		if first == nil {
+			return ""
+		}
+		for _, n := range append([]*cluster.Node{first}, s.Others(first)...) {
+			n.WantsLongPeriod = long
+			s.Restart(n)
+			s.Wait(2 * longTenths)
+			s.Master(3 * longTenths)
+		}
+	}
+	master := s.Master(3 * longTenths)
+	if master == nil {
+		return ""
+	}
+	s.Restart(s.Others(master)[0])
+	s.CutOff(master)
+	cutAt := s.Now
+	s.Until("another master", 20, func() bool { n := s.Serving(); return n != nil && n != master })
+	took := s.Now - cutAt
+	writer.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("long=%v acknowledged=%d new_master_after=%s", s.Opts.LongPeriod(), len(writer.Acked), cluster.FormatTime(took))
+}

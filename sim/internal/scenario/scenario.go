@@ -52,6 +52,8 @@ func protocolScenarios() []Scenario {
 			script: runLostAtBoot},
 		{Name: "uneven-leases", About: "leases do not overlap when nodes are configured with different lease periods", Bug: "grant-own-period", script: runUneven,
 			opts: func(o *config.Options) { o.UnevenLeases = true }},
+		{Name: "move-lease", About: "a cluster moves node by node to a long lease period and back: a restart then delays a failover only by the short period",
+			Bug: "period-lowered-early", script: runMoveLease, opts: func(o *config.Options) { o.Rates[config.FaultLeasePeriod] = 1 }},
 	}
 }
 

@@ -33,6 +33,7 @@ var (
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "", "the master obtains a lease with a single grant instead of a quorum")
 	BugGrantsIgnored          = bug("grants-ignored", "seed 2", "spec-step", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "", "an acceptor grants a lease for its own configured period instead of the master's")
+	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 1", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
 	BugReadWithoutLease       = bug("read-without-lease", "schedule", "spec-step,one-lease-holder", "the master keeps serving consistent reads after its lease has expired")
 	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "a reader checks the lease against a clock reading taken before it was suspended")
