@@ -1,6 +1,6 @@
-// Package docs provides the program's version number, which is taken from the newest heading in
-// CHANGELOG.md. This ensures that every version has release notes, and that the number is available
-// regardless of how the binary is built.
+// Package docs provides the program's version number, which is taken from the newest release heading
+// in CHANGELOG.md. This ensures that every version has release notes, and that the number is
+// available regardless of how the binary is built.
 package docs
 
 import (
@@ -11,9 +11,11 @@ import (
 //go:embed CHANGELOG.md
 var changelog string
 
-// Version returns the program's version number, for example "0.1.0".
+// Version returns the program's version number, for example "0.1.0". The heading "Unreleased" is
+// skipped.
 func Version() string {
-	_, newest, _ := strings.Cut(changelog, "\n## ")
+	released := strings.Replace(changelog, "\n## Unreleased\n", "\n", 1)
+	_, newest, _ := strings.Cut(released, "\n## ")
 	heading, _, _ := strings.Cut(newest, "\n")
 	return strings.TrimSpace(heading)
 }

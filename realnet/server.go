@@ -235,7 +235,7 @@ func (s *Server) startServices(ls *listeners) {
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
-		LeasePeriod: c.LeasePeriod, Dialer: s.protection.clientDialer(),
+		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(),
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
 	s.loop.flushed = s.native.Published
 	s.native.Start()

@@ -46,7 +46,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The master of {{ $labels.cluster }} has changed {{ $value | printf "%.0f" }} times in 15 minutes'
-          description: 'Common causes are slow disks, packet loss and a short lease_period. Next: run arakoon node status --watch.'
+          description: 'Common causes are slow disks, packet loss, and machines that pause for most of a lease period. Next: run arakoon node status --watch. See "Lease period" in docs/operations/deployment.md.'
 
       # Lag is measured in time instead of instances, because nodes are scraped at different moments.
       - alert: ArakoonFollowerLags

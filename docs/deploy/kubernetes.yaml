@@ -48,6 +48,7 @@ data:
     [global]
     cluster = arakoon-0, arakoon-1, arakoon-2
     cluster_id = arakoon
+    lease_period_ms = 750
     tls_ca_cert = /etc/arakoon-tls/ca.crt
     tls_service = true
     tls_service_validate_peer = true
@@ -155,7 +156,7 @@ spec:
             failureThreshold: 3
           # The memory covers store_cache (512 MiB), 640 MiB of overhead, and some headroom. With
           # less memory, a node shrinks its cache. There is no CPU limit, because throttling the
-          # master would delay every client.
+          # master would delay every client, and could make it lose its lease.
           resources:
             requests: {cpu: 500m, memory: 1536Mi}
             limits: {memory: 1536Mi}

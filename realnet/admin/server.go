@@ -36,6 +36,7 @@ type Config struct {
 	ReadOnly           bool
 	LiveWithin         time.Duration // /livez fails if the event loop stalls for longer than this
 	LeasePeriod        time.Duration
+	DiskTimeout        time.Duration
 	Dialer             certs.Dialer // used to connect to the client ports of other nodes
 	Limits             guard.Limits // resource limits, with defaults already filled in
 	Rules              Rules

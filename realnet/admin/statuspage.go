@@ -35,6 +35,10 @@ type StatusPage struct {
 	LeaseLeftMS int64  `json:"lease_left_ms"`
 	Waiting     string `json:"waiting,omitempty"` // why the node cannot participate fully, if applicable
 	Voter       bool   `json:"voter"`
+	// LeasePeriodMS and DiskTimeoutMS are this node's settings, with defaults applied. The cluster
+	// uses the lease period of its current master.
+	LeasePeriodMS int64 `json:"lease_period_ms"`
+	DiskTimeoutMS int64 `json:"disk_timeout_ms"`
 	// Vote is the string "votes" if this node can vote, and otherwise the reason why it cannot.
 	Vote        string `json:"vote"`
 	VotesLeft   int    `json:"votes_left"`   // number of voters that are reachable and able to vote

@@ -2,6 +2,7 @@ package config
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -98,6 +99,11 @@ func (c *Config) Node(name string) *Node {
 		}
 	}
 	return nil
+}
+
+// servesEtcd reports whether any node has an etcd port.
+func (c *Config) servesEtcd() bool {
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.EtcdPort != 0 })
 }
 
 // AdminHost returns the address on which the admin port listens, which defaults to 127.0.0.1.

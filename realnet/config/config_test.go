@@ -66,13 +66,45 @@ func TestLoadReadsAServersFile(t *testing.T) {
 	require.Nil(t, cfg.Node("x"))
 }
 
-func TestLeaseInMilliseconds(t *testing.T) {
-	cfg, _, err := load(t, global+"lease_period = 10\nlease_period_ms = 500\n"+node("a", 4000)+node("b", 4020))
+func TestLeasePeriodDefaultsToFastOnlyWithAnEtcdPort(t *testing.T) {
+	native := node("a", 4000) + node("b", 4020)
+	etcd := node("a", 4000, "etcd_port = 2379") + node("b", 4020, "etcd_port = 2380")
+	for _, row := range []struct {
+		name, text string
+		want       time.Duration
+	}{
+		{"Arakoon's default", native, 10 * time.Second},
+		{"milliseconds", "lease_period_ms = 500\n" + native, 500 * time.Millisecond},
+		{"etcd ports", etcd, 750 * time.Millisecond},
+		{"etcd port on a learner only", native + node("l", 4040, "learner = true", "etcd_port = 2379"), 750 * time.Millisecond},
+		{"etcd ports and seconds", "lease_period = 10\n" + etcd, 10 * time.Second},
+		{"etcd ports and milliseconds", "lease_period_ms = 1500\n" + etcd, 1500 * time.Millisecond},
+	} {
+		cfg, _, err := load(t, global+row.text)
+		require.NoError(t, err, row.name)
+		require.Equal(t, row.want, cfg.LeasePeriod, row.name)
+	}
+}
+
+func TestOverriddenLeasePeriodCausesAWarning(t *testing.T) {
+	cfg, warnings, err := load(t, global+"lease_period = 10\nlease_period_ms = 500\n"+node("a", 4000)+node("b", 4020))
 	require.NoError(t, err)
 	require.Equal(t, 500*time.Millisecond, cfg.LeasePeriod)
-	cfg, _, err = load(t, global+node("a", 4000)+node("b", 4020))
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0].Text, "lease_period = 10 has no effect")
+}
+
+func TestDiskTimeoutBelowTheLeasePeriodCausesAWarning(t *testing.T) {
+	nodes := node("a", 4000) + node("b", 4020)
+	cfg, warnings, err := load(t, global+"lease_period = 1\ndisk_timeout = 3s\n"+nodes)
 	require.NoError(t, err)
-	require.Equal(t, 10*time.Second, cfg.LeasePeriod, "Arakoon's default")
+	require.Empty(t, warnings)
+	require.Equal(t, 3*time.Second, cfg.DiskTimeout)
+
+	_, warnings, err = load(t, global+"disk_timeout = 3s\n"+nodes)
+	require.NoError(t, err)
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0].Text, "disk_timeout = 3s: using 10s")
 }
 
 func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
@@ -112,6 +144,7 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 		{"lease", global + "lease_period = 0\n" + a + b, "lease_period = 0: must be between 1 and 3600", ExitConfig},
 		{"lease with a unit", global + "lease_period = 500ms\n" + a + b, "lease_period = 500ms: must be a number of seconds", ExitConfig},
 		{"comment after a list", strings.Replace(global, "a, b", "a, b # mine", 1) + a + b, `cluster: "#" is parsed as a list element, not as a comment; put the comment on a line of its own`, ExitSyntax},
+		{"disk timeout", global + "disk_timeout = 500ms\n" + a + b, "disk_timeout = 500ms: must be between 1s and 1h", ExitConfig},
 		{"lease in ms", global + "lease_period_ms = 7\n" + a + b, "lease_period_ms = 7: must be between 100 and 3600000", ExitConfig},
 		{"unknown master", global + "master = z\n" + a + b, "'z' needs to have a config section [z]", ExitConfig},
 		{"two kinds of masters", global + "master = a\npreferred_masters = a\n" + a + b, "'master' and 'preferred_masters' are incompatible", ExitConfig},

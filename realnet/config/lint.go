@@ -34,7 +34,7 @@ func (l *loader) lint(cfg *Config) {
 // etcd_port, it also warns about potential masters without one, because etcd calls could not be
 // forwarded to them.
 func (l *loader) lintEtcdPorts(cfg *Config) {
-	some := slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return n.EtcdPort != 0 })
+	some := cfg.servesEtcd()
 	for _, n := range cfg.Nodes {
 		switch line := l.line(l.file.Section(n.Name), "etcd_port"); {
 		case n.EtcdPort != 0 && (n.Witness || cfg.ReadOnly):

@@ -20,7 +20,6 @@ func (l *loader) serverConfig() (*Config, error) {
 	if l.err != nil {
 		return nil, l.err
 	}
-	l.timing(cfg, global)
 	cfg.TLogMaxEntries = int(l.int(global, "tlog_max_entries", 1, 1<<31-1))
 	cfg.TLogMaxSize = l.int(global, "tlog_max_size", 1, 1<<40)
 	cfg.MaxValueBytes = l.maxValueBytes(global)
@@ -28,6 +27,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	for i := range cfg.Nodes {
 		l.node(&cfg.Nodes[i], global)
 	}
+	l.timing(cfg, global)
 	l.checkGlobal(cfg, global)
 	l.tls(cfg, global)
 	l.roles(cfg, global)
@@ -118,8 +118,13 @@ func (l *loader) maxValueBytes(global *Section) int {
 const minDiskTimeout = core.DefaultLease / core.MaxPeriods
 
 // timing reads the lease period and the disk timeout. If both are set, lease_period_ms overrides
-// lease_period.
+// lease_period. The nodes must have been read, because the default period depends on them.
 func (l *loader) timing(cfg *Config, global *Section) {
+	// Clients of etcd expect a failover of about a second. A file of the OCaml Arakoon has no
+	// etcd_port, and keeps the period that it has always had.
+	if cfg.servesEtcd() {
+		cfg.LeasePeriod = core.FastLease
+	}
 	if e, ok := global.Lookup("lease_period"); ok {
 		// Reject units such as "ms" or "m", which would otherwise be ignored so that the number is
 		// read as seconds.
@@ -127,13 +132,17 @@ func (l *loader) timing(cfg *Config, global *Section) {
 			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": must be a number of seconds without a unit", "write seconds, or lease_period_ms = … for milliseconds")
 		}
 	}
-	if s := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second)); s > 0 {
-		cfg.LeasePeriod = time.Duration(s) * time.Second
+	seconds := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second))
+	if seconds > 0 {
+		cfg.LeasePeriod = time.Duration(seconds) * time.Second
 	}
 	low := core.MinLease.Milliseconds()
 	high := core.MaxLease.Milliseconds()
 	if ms := l.int(global, "lease_period_ms", low, high); ms > 0 {
 		cfg.LeasePeriod = time.Duration(ms) * time.Millisecond
+		if seconds > 0 && seconds*1000 != ms {
+			l.warn(l.line(global, "lease_period"), "lease_period = %d has no effect, because lease_period_ms = %d overrides it", seconds, ms)
+		}
 	}
 	cfg.DiskTimeout = l.duration(global, "disk_timeout", minDiskTimeout, core.MaxLease)
 	if cfg.DiskTimeout != 0 && cfg.DiskTimeout < cfg.LeasePeriod {

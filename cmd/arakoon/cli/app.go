@@ -41,8 +41,8 @@ const (
 	envKey       = "ARAKOON_TLS_KEY"
 )
 
-// defaultTimeout is the default of --timeout. It is long enough for an election with the default
-// lease period.
+// defaultTimeout is the default of --timeout. It is long enough for an election with Arakoon's
+// lease period of 10 s.
 const defaultTimeout = 30 * time.Second
 
 // flags holds the global flags, which all commands accept.

@@ -101,7 +101,7 @@ func (a *app) catchUpOnly(call *arakoonInvocation, o *nodeOptions) error {
 	}
 	o.onlyPeer = call.sourceNode
 	o.task = func(ctx context.Context, s *realnet.Server) error {
-		if err := awaitApplied(ctx, s, target, 3*cfg.LeasePeriod+10*time.Second); err != nil {
+		if err := awaitApplied(ctx, s, target, 3*s.Status().StallTimeout+10*time.Second); err != nil {
 			return catchUpError(fmt.Errorf("%w. Next: check that this node is a cluster member or is listed in the source node's configuration file", err))
 		}
 		return nil

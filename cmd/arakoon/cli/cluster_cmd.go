@@ -155,8 +155,8 @@ file differs from the actual membership.
 The DIGEST column is a checksum of a node's data, and AT is the instance (log index)
 at which it was computed. Nodes with the same AT must have the same DIGEST. The
 digest is omitted above 100,000 keys or 64 MiB, because computing it would be slow.
-The lines after the table show when the certificates expire and who can access the
-cluster. Exit with status 5 if no master is serving.`,
+The lines after the table show when the certificates expire, who can access the
+cluster, and the lease period. Exit with status 5 if no master is serving.`,
 		Example: `  arakoon status
   arakoon status --output json`,
 		Args: cobra.NoArgs,
@@ -166,7 +166,7 @@ cluster. Exit with status 5 if no master is serving.`,
 				if err != nil {
 					return err
 				}
-				return a.printStatus(nodeStatuses(ctx, c, cfg, nodes, false), s.Protections())
+				return a.printStatus(nodeStatuses(ctx, c, cfg, nodes, false), s)
 			})
 		},
 	}
@@ -242,7 +242,7 @@ func clientPortStatus(ctx context.Context, c *client.Client, name string) nodeSt
 	return s
 }
 
-func (a *app) printStatus(all []nodeStatus, protections []members.Protection) error {
+func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 	err := error(&silentError{fmt.Errorf("no node is serving as master: %w", client.ErrNoMaster)})
 	if !slices.ContainsFunc(all, func(s nodeStatus) bool { return exitCode(s.err) != exitDenied }) {
 		// Every node denied access, so report that error instead of claiming that there is no
@@ -274,14 +274,34 @@ func (a *app) printStatus(all []nodeStatus, protections []members.Protection) er
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
-	return errors.Join(t.end(), a.printSecurity(protections), a.printIncarnation(all), err)
+	settings := append(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods())...)
+	return errors.Join(t.end(), a.printSettings(settings), a.printIncarnation(all), err)
 }
 
-// printSecurity prints the TLS and access control status of the nodes. In plain output it writes to
-// standard error, so that standard output contains only the rows.
-func (a *app) printSecurity(all []members.Protection) error {
+// leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It
+// returns no lines if no node has reported a period.
+func leasePeriodLines(nodes map[time.Duration][]string) []string {
+	periods := slices.DeleteFunc(slices.Sorted(maps.Keys(nodes)), func(period time.Duration) bool { return period == 0 })
+	if len(periods) == 0 {
+		return nil
+	}
+	if len(nodes) == 1 {
+		return []string{fmt.Sprintf("lease period: %v", periods[0])}
+	}
+	var groups []string
+	for _, period := range periods {
+		groups = append(groups, fmt.Sprintf("%v on %s", period, strings.Join(nodes[period], ", ")))
+	}
+	if older := nodes[0]; len(older) > 0 {
+		groups = append(groups, "not reported by "+strings.Join(older, ", "))
+	}
+	return []string{"lease period: " + strings.Join(groups, "; ") + " (the master's period applies)"}
+}
+
+// printSettings prints the lines that follow the status table. In plain output it writes to standard
+// error, so that standard output contains only the rows.
+func (a *app) printSettings(lines []string) error {
 	w := a.stdout
-	lines := securityLines(all)
 	if a.flags.output != outputTable {
 		w = a.stderr
 	}

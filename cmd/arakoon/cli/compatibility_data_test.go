@@ -8,7 +8,9 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"global.cluster", safer,
 			"A node becomes a voter once all configuration files list it (TestManaged_GrowsByItsFiles). Removing a voter requires `arakoon member remove`, because " +
 				"differing files could create two majorities. Bootstrap waits for all voters, so that empty disks cannot form a second cluster"},
-		{"global.cluster_id global.lease_period node.ip node.client_port node.messaging_port node.home node.log_dir node.log_level " +
+		{"global.lease_period", same,
+			"TestLeasePeriodDefaultsToFastOnlyWithAnEtcdPort. The default remains 10 s, unless a node has an `etcd_port`, which makes it 750 ms"},
+		{"global.cluster_id node.ip node.client_port node.messaging_port node.home node.log_dir node.log_level " +
 			"node.log_sinks", same,
 			"TestLoadReadsAServersFile"},
 		{"global.master", same, "TestForced_OnlyThatNodeCampaigns"},
@@ -190,7 +192,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"test_issue125", notWanted,
 			"A node that has lost its newest log files has forgotten votes, and must not continue as if it had never cast them. With empty directories, it " +
 				"starts from `head.db`"},
-		{"test_3_nodes_2_slaves_down", notWanted, "Without a majority, an update fails within three lease periods instead of hanging"},
+		{"test_3_nodes_2_slaves_down", notWanted, "Without a majority, an update fails within three disk timeouts instead of hanging"},
 		{"test_disk_full_on_slave", notWanted, "A node with a full disk keeps running and resumes when space is available"},
 		{"test_concurrent_collapse_fails", notWanted, "A concurrent collapse joins the running one (TestReplica_ConcurrentCollapseRequestsRunOnce)"},
 		{"test_mixed_tlog_formats", notWanted, "There is only one format for compressed log files"},

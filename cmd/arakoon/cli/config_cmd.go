@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,10 @@ func (a *app) initCommand() *cobra.Command {
 
 Each argument specifies a node by IP address or host name. PORT is the client port
 (default 4000). The messaging port is PORT+10 and the admin port is PORT+20. Without
-arguments, the command prompts for the nodes.`,
+arguments, the command prompts for the nodes.
+
+The file sets a lease period of 750 ms, so a failed master is replaced in about a
+second. Raise lease_period_ms if the nodes are far apart or often pause.`,
 		Example: `  arakoon init
   arakoon init --cluster ricky 192.168.1.10 192.168.1.11 192.168.1.12
   arakoon init --config test.ini --clear-text a=db1.example.org b=db2.example.org:5000`,
@@ -198,6 +202,7 @@ func (a *app) configCheckCommand() *cobra.Command {
 		Long: `Load a configuration file as a node would, and report errors and options that have
 no effect, with line numbers and suggestions for misspelled names. The certificates
 on this machine are checked too, and with --node so are that node's directories.
+The command also prints the lease period that a node would use.
 
 The exit code is 0 if the file is valid, 1 if a node would start with warnings, and
 otherwise the exit code that "arakoon server" would return for this file.`,
@@ -222,7 +227,11 @@ func (a *app) configCheck(path, node string) error {
 	for _, w := range warnings {
 		findings = append(findings, w.String())
 	}
+	var settings []string
+	result := object{"file": path}
 	if err == nil {
+		settings = append(settings, fmt.Sprintf("lease period: %v", cfg.LeasePeriod))
+		result["lease_period_ms"] = cfg.LeasePeriod.Milliseconds()
 		var more []string
 		more, err = checkNodes(cfg, node)
 		findings = append(findings, more...)
@@ -236,10 +245,12 @@ func (a *app) configCheck(path, node string) error {
 		verdict = "a node would start with " + path + ", despite these warnings"
 	}
 	if a.isJSON() {
+		result["ok"] = err == nil
+		result["findings"] = findings
 		// A write error is ignored, because the exit code also reports the result.
-		_ = a.json(object{"file": path, "ok": err == nil, "findings": findings})
+		_ = a.json(result)
 	} else {
-		fmt.Fprintln(a.stdout, strings.Join(append(findings, verdict), "\n"))
+		fmt.Fprintln(a.stdout, strings.Join(slices.Concat(settings, findings, []string{verdict}), "\n"))
 	}
 	if err != nil {
 		return &silentError{err}

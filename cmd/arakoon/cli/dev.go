@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
@@ -49,7 +50,7 @@ if every step succeeds.`,
 	}
 	c.Flags().BoolVar(&once, "once", false, "run an unattended failover demo and exit")
 	c.Flags().StringVar(&o.dir, "dir", "", "data directory (default arakoon-dev in the temporary directory; with --once, a new directory that is removed afterwards)")
-	c.Flags().DurationVar(&o.lease, "lease", 2*time.Second, "lease period of a new cluster")
+	c.Flags().DurationVar(&o.lease, "lease", core.FastLease, "lease period of a new cluster")
 	c.Flags().BoolVar(&o.clearText, "clear-text", false, "create the cluster without TLS, for clients that do not support it")
 	c.Flags().BoolVar(&o.etcd, "etcd", false, "create the cluster with the etcd API enabled")
 	return c

@@ -18,7 +18,6 @@ func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 	}
 	m.replay("Install a package")
 	m.services["m10"] += " --node arakoon_0"
-	m.ok("m10", `sed -i '/^cluster_id/a lease_period = 1' /var/lib/arakoon/arakoon.ini`)
 	m.replay("Grow a single node into a cluster")
 	m.replay("Upgrade the binary")
 	m.survives("m11")
@@ -32,7 +31,6 @@ func TestInstall_SetUpACluster(t *testing.T) {
 	// replace them with those of the test.
 	m.ok("m10", `sed -i -e 's,^home.*,home = /var/lib/arakoon,' -e 's/^client_port.*/client_port = 4000/' `+
 		`-e 's/^messaging_port.*/messaging_port = 4010/' -e 's/^admin_port.*/admin_port = 4020/' /etc/arakoon.ini`)
-	m.ok("m10", `sed -i '/^cluster_id/a lease_period = 1' /etc/arakoon.ini`)
 	m.replay("Step 2: Copy the files to each machine")
 	m.replay("Step 3: Start the nodes")
 	m.replay("Step 4: Verify the cluster")

@@ -47,7 +47,8 @@ log, and 66 for the configuration.
 The default for --config is /etc/arakoon.ini. The default for --node is the node
 with this machine's name or address. If there is no configuration file, the command
 runs a single node on the loopback interface with TLS. That node keeps all its files
-in --dir, $STATE_DIRECTORY or ~/.local/state/arakoon.`,
+in --dir, $STATE_DIRECTORY or ~/.local/state/arakoon, including a configuration
+file like that of "arakoon init".`,
 		Example: `  arakoon server
   arakoon server --config /etc/arakoon.ini --node arakoon_0
   arakoon server --config /etc/arakoon.ini --node arakoon_0 --bootstrap-without arakoon_2`,

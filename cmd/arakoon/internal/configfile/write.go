@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -88,7 +89,8 @@ func Write(path string, c Cluster) error {
 		added := &placed[len(placed)-1]
 		text.AddSection(added.Name, append(addressEntries(added), config.Entry{Key: "home", Value: c.homeOn(n.Host, added.Name)}, config.Entry{Key: "log_level", Value: "info"}))
 	}
-	whole := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\n%s", strings.Join((&config.Config{Nodes: placed}).Names(), ", "), c.ID, text)
+	names := strings.Join((&config.Config{Nodes: placed}).Names(), ", ")
+	whole := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n%s", names, c.ID, core.FastLease.Milliseconds(), text)
 	return install(path, whole, c)
 }
 

@@ -23,7 +23,12 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 			return "", err
 		}
 	}
-	sections := []string{global(copyOf(old, "global"), cfg.ClusterID, ms).String()}
+	settings := global(copyOf(old, "global"), cfg.ClusterID, ms)
+	// Without a file to copy from, a node would get the default period instead of the cluster's.
+	if period := leasePeriod(ms); cfg.File == "" && period != 0 {
+		settings.set("lease_period_ms", strconv.FormatInt(period.Milliseconds(), 10))
+	}
+	sections := []string{settings.String()}
 	for i := range ms.Members {
 		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
 		// Use the paths at which "arakoon tls" stores node certificates.

@@ -149,3 +149,11 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 		[]any{cfg.ClusterIncarnation, cfg.LeasePeriod, addressText(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
 	require.Contains(t, text, "directories of l: check home")
 }
+
+func TestFile_WithoutATemplateHasTheClustersLeasePeriod(t *testing.T) {
+	ms := known(voter("a"))
+	ms.Health = &client.Health{LeasePeriodMS: 750}
+	text, err := File(&config.Config{ClusterID: "ricky"}, &ms)
+	require.NoError(t, err)
+	require.Contains(t, text, "lease_period_ms = 750\n")
+}

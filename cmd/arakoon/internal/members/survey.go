@@ -312,6 +312,27 @@ func (s *Survey) Protections() (all []Protection) {
 	return all
 }
 
+// LeasePeriods groups the names of the nodes that responded by their lease period. Nodes that do not
+// report a period are listed under 0.
+func (s *Survey) LeasePeriods() map[time.Duration][]string {
+	nodes := map[time.Duration][]string{}
+	for _, name := range s.names() {
+		if m := s.responses[name].membership; m != nil {
+			period := leasePeriod(m)
+			nodes[period] = append(nodes[period], name)
+		}
+	}
+	return nodes
+}
+
+// leasePeriod returns the lease period of the node that reported m, or 0 if it is unknown.
+func leasePeriod(m *client.Membership) time.Duration {
+	if m.Health == nil {
+		return 0
+	}
+	return time.Duration(m.Health.LeasePeriodMS) * time.Millisecond
+}
+
 // Failures is an iterator over the nodes that did not respond and their errors, sorted by node
 // name.
 func (s *Survey) Failures(yield func(node string, why error) bool) {

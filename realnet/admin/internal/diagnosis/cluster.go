@@ -23,7 +23,7 @@ import (
 type Cluster struct {
 	Local       *client.Membership // the local node's own view of the membership
 	Nodes       []Report           // one report for each member and for the local node
-	LeasePeriod time.Duration
+	LeasePeriod time.Duration      // the local node's lease period
 }
 
 // A Report holds the information collected about one node.
@@ -44,6 +44,27 @@ func (r Report) Health() *client.Health {
 		return nil
 	}
 	return r.Response.Health
+}
+
+// leasePeriod returns the lease period that the node reported, or 0 if it reported none.
+func (r *Report) leasePeriod() time.Duration {
+	if h := r.Health(); h != nil {
+		return time.Duration(h.LeasePeriodMS) * time.Millisecond
+	}
+	return 0
+}
+
+// leasePeriods returns the distinct lease periods of the local node and of the nodes that reported
+// one, in ascending order.
+func (c *Cluster) leasePeriods() []time.Duration {
+	periods := []time.Duration{c.LeasePeriod}
+	for i := range c.Nodes {
+		if period := c.Nodes[i].leasePeriod(); period != 0 {
+			periods = append(periods, period)
+		}
+	}
+	slices.Sort(periods)
+	return slices.Compact(periods)
 }
 
 // names returns the names of the nodes that satisfy the predicate.

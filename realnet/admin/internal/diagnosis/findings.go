@@ -45,7 +45,7 @@ var checks = []check{
 	eachHealth(diverged), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), certificates, eachHealth(waiting),
-	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions,
+	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 }
 
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a

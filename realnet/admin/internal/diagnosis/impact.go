@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,7 +26,8 @@ func (c *Cluster) NextFailure() string {
 	if cost := c.indispensable(); cost != "" {
 		return cost
 	}
-	return fmt.Sprintf("%s can fail without data loss. If the master fails, clients wait about %s for a new one.", anyVoters(spare), Duration(c.LeasePeriod))
+	period := cmp.Or(c.master().leasePeriod(), c.LeasePeriod)
+	return fmt.Sprintf("%s can fail without data loss. If the master fails, clients wait about %s for a new one.", anyVoters(spare), Duration(period))
 }
 
 func anyVoters(n int) string {

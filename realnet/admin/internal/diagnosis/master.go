@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
@@ -15,8 +16,9 @@ func noMaster(c *Cluster) []Finding {
 	}
 	voting := len(c.names(c.votes))
 	m := c.membership()
+	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
-		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(2*c.LeasePeriod))}
+		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
 	switch {
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
@@ -95,6 +97,22 @@ func mixedVersions(c *Cluster) []Finding {
 	}
 	return []Finding{{Severity: Notice, Summary: "The nodes run different versions: " + strings.Join(builds, "; "),
 		Next: "finish the upgrade, one node at a time"}}
+}
+
+// mixedLeasePeriods reports a change of the lease period that has not reached all nodes. The cluster
+// works in the meantime, with the period of whichever node is master.
+func mixedLeasePeriods(c *Cluster) []Finding {
+	var groups []string
+	for _, period := range c.leasePeriods() {
+		if names := c.names(func(r *Report) bool { return r.leasePeriod() == period }); len(names) > 0 {
+			groups = append(groups, fmt.Sprintf("%v on %s", period, list(names)))
+		}
+	}
+	if len(groups) < 2 {
+		return nil
+	}
+	return []Finding{{Severity: Notice, Summary: "The nodes use different lease periods: " + strings.Join(groups, "; "),
+		Next: "finish the change, by restarting one node at a time with the same configuration file"}}
 }
 
 func buildOf(r *Report) string {
