@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,6 +33,10 @@ const (
 type cluster interface {
 	// Endpoints returns the host:port on which each member serves the etcd API.
 	Endpoints() []string
+	// PIDs returns the process ID of each member, or 0 for a member that is not running.
+	PIDs() []int
+	// Leader waits until a member is the leader, and returns its number.
+	Leader(ctx context.Context) (int, error)
 	// Kill kills a member with SIGKILL and waits for it to exit.
 	Kill(i int) error
 	// Start restarts a member and waits until it is ready.
@@ -147,6 +152,19 @@ func (c arakoonCluster) Endpoints() []string {
 		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", c.nodes.Config().Node(name).EtcdPort))
 	}
 	return endpoints
+}
+
+func (c arakoonCluster) PIDs() []int {
+	var pids []int
+	for _, name := range c.nodes.Names() {
+		pids = append(pids, c.nodes.PID(name))
+	}
+	return pids
+}
+
+func (c arakoonCluster) Leader(ctx context.Context) (int, error) {
+	master, err := harness.WaitMaster(ctx, c.nodes)
+	return slices.Index(c.nodes.Names(), master), err
 }
 
 func (c arakoonCluster) Kill(i int) error {

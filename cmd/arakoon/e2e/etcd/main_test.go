@@ -2,10 +2,12 @@
 
 // Package etcd tests Arakoon's implementation of the etcd API with the test suites of Kubernetes
 // and etcd, with etcd's robustness checker, with etcdctl, and with etcd's client library. Without
-// -short, the first three also run against the real etcd for comparison.
+// -short, the first three also run against the real etcd for comparison. Further tests measure
+// what clients see during failovers, upgrades, overload and slow syncs.
 //
 // The package is a module of its own, so that etcd and Kubernetes do not become dependencies of
-// Arakoon. The tests need bash, and a module proxy on their first run. See README.md.
+// Arakoon. The tests need bash, and a module proxy on their first run. Those with slow disks need
+// root and strace. See README.md.
 package etcd
 
 import (

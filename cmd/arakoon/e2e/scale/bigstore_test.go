@@ -61,7 +61,7 @@ func TestBigStoreIsServedByOneNode(t *testing.T) {
 		_, peak, err := localcluster.Memory(s.cluster.PID(s.node))
 		require.NoError(t, err)
 		t.Logf("wrote %.0f keys/s", rate)
-		logAtMost(t, "peak memory in MiB", peak>>20, targetMemoryMiB)
+		harness.LogAtMost(t, "peak memory in MiB", peak>>20, targetMemoryMiB)
 	})
 	t.Run("clean restart", func(t *testing.T) { s.testCleanRestart(t, warmCache) })
 	t.Run("clean restart with cold cache", func(t *testing.T) { s.testCleanRestart(t, coldCache) })
@@ -85,12 +85,12 @@ func (s *bigStore) testCleanRestart(t *testing.T, cache cacheState) {
 	// A node that has been running for a long time does not have most of its keys in memory only.
 	start := time.Now()
 	s.waitIdle(t, newClient(t, s.cluster))
-	t.Logf("the store was idle after %s", format(time.Since(start)))
+	t.Logf("the store was idle after %s", harness.Format(time.Since(start)))
 
 	start = time.Now()
 	require.NoError(t, s.cluster.Stop(s.node))
-	t.Logf("stopping took %s, and the store has %d MiB", format(time.Since(start)), s.fileSize(t)>>20)
-	logAtMost(t, "time to first read", s.restart(t, cache), targetCleanRestart)
+	t.Logf("stopping took %s, and the store has %d MiB", harness.Format(time.Since(start)), s.fileSize(t)>>20)
+	harness.LogAtMost(t, "time to first read", s.restart(t, cache), targetCleanRestart)
 }
 
 func (s *bigStore) testCrashRestart(t *testing.T, cache cacheState) {
@@ -104,7 +104,7 @@ func (s *bigStore) testCrashRestart(t *testing.T, cache cacheState) {
 	require.NoError(t, s.cluster.Kill(s.node))
 	stop()
 
-	logAtMost(t, "time to first read", s.restart(t, cache), targetCrashRestart)
+	harness.LogAtMost(t, "time to first read", s.restart(t, cache), targetCrashRestart)
 	page := status(t, s.cluster, s.node)
 	t.Logf("replayed instances %d to %d after %d updates", page.ReplayedFrom, page.ReplayedThrough, updates)
 }
@@ -137,8 +137,8 @@ func (s *bigStore) testMemory(t *testing.T) {
 	stop := sampleMemory(t, s.cluster.PID(s.node))
 	workload := closedLoad(t, s.cluster, 64, s.keys.Mixed(50))
 	window := measure(t, workload, time.Second, harness.Duration(time.Minute, time.Second))
-	logWindow(t, "reads and updates", window)
-	logAtMost(t, "peak memory in MiB", stop()>>20, targetMemoryMiB)
+	harness.LogWindow(t, "reads and updates", window)
+	harness.LogAtMost(t, "peak memory in MiB", stop()>>20, targetMemoryMiB)
 }
 
 // sampleMemory samples the resident memory of a process until stop is called. The function stop
@@ -170,7 +170,7 @@ func (s *bigStore) testCheckpointOfOneUpdate(t *testing.T) {
 	key := s.keys.Name(s.keys.Scattered(s.keys.Count / 3))
 	require.NoError(t, cl.Set(t.Context(), key, s.keys.AppendValue(nil, harness.Seed(t))))
 	after := s.checkpoint(t, cl, before+1).PagesWritten
-	logAtMost(t, "pages written", after-before, targetPages)
+	harness.LogAtMost(t, "pages written", after-before, targetPages)
 	t.Logf("pages written including maintenance: %d", s.waitIdle(t, cl).PagesWritten-before)
 }
 
@@ -220,13 +220,13 @@ func (s *bigStore) testRanges(t *testing.T) {
 	length := harness.Size(10*time.Second, time.Second)
 	workload := closedLoad(t, s.cluster, clients, s.keys.Ranges(entriesPerRange))
 	ours := measure(t, workload, time.Second, length)
-	logWindow(t, "arakoon", ours)
+	harness.LogWindow(t, "arakoon", ours)
 
 	address := startBBolt(t, s.keys)
 	workload.Router = load.NewRouter(func(context.Context) (string, error) { return address, nil })
 	workload.Cluster = bboltCluster
 	baseline := measure(t, workload, time.Second, length)
-	logWindow(t, "bbolt", baseline)
+	harness.LogWindow(t, "bbolt", baseline)
 	t.Logf("throughput relative to bbolt: %.2f", ours.Rate()/baseline.Rate())
 }
 
@@ -240,7 +240,7 @@ func (s *bigStore) testDeletePrefix(t *testing.T) {
 	elapsed := time.Since(start)
 	require.NoError(t, err)
 	require.Equal(t, s.keys.Count/2, deleted, "number of deleted keys")
-	logAtMost(t, "deleting half of the keys", elapsed, targetDeletePrefix)
+	harness.LogAtMost(t, "deleting half of the keys", elapsed, targetDeletePrefix)
 
 	// The file shrinks in steps, each after a checkpoint. The full value of stableFor exceeds the
 	// minute by which a long checkpoint delays the next step.
@@ -256,7 +256,7 @@ func (s *bigStore) testDeletePrefix(t *testing.T) {
 			changedAt = time.Now()
 		}
 	}
-	t.Logf("the store went from %d MiB to %d MiB in %s", sizeBefore>>20, size>>20, format(changedAt.Sub(start)))
+	t.Logf("the store went from %d MiB to %d MiB in %s", sizeBefore>>20, size>>20, harness.Format(changedAt.Sub(start)))
 }
 
 func (s *bigStore) fileSize(t *testing.T) int64 {
@@ -281,7 +281,7 @@ func TestBigStoreIsUpdatedByThreeNodes(t *testing.T) {
 		startNodes(t, c)
 		workload := closedLoad(t, c, peakClients, keys.Updates())
 		window := measure(t, workload, harness.Size(5*time.Second, time.Second/2), length)
-		logWindow(t, fmt.Sprintf("updates of %d keys", keys.Count), window)
+		harness.LogWindow(t, fmt.Sprintf("updates of %d keys", keys.Count), window)
 		stopNodes(t, c)
 		return window.Rate()
 	}
@@ -292,7 +292,7 @@ func TestBigStoreIsUpdatedByThreeNodes(t *testing.T) {
 	smallBefore := throughput(smallCluster, small, length/2)
 	bigRate := throughput(bigCluster, big, length)
 	smallAfter := throughput(smallCluster, small, length/2)
-	logAtLeast(t, "throughput relative to the small store", 2*bigRate/(smallBefore+smallAfter), targetThroughput)
+	harness.LogAtLeast(t, "throughput relative to the small store", 2*bigRate/(smallBefore+smallAfter), targetThroughput)
 }
 
 func TestMemoryOfAProcessIsReported(t *testing.T) {

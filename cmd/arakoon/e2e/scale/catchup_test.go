@@ -78,7 +78,7 @@ func startLoadedCluster(t *testing.T, keys load.Keys) *loadedCluster {
 	startNodes(t, c)
 	fill(t, c, keys)
 	peak := measure(t, closedLoad(t, c, peakClients, keys.Updates()), warmUp, length)
-	logWindow(t, "peak", peak)
+	harness.LogWindow(t, "peak", peak)
 	require.Positive(t, peak.Acked, "updates acknowledged at peak load")
 
 	l := &loadedCluster{cluster: c, recorder: load.NewRecorder(), rate: peak.Rate() * fraction}
@@ -96,7 +96,7 @@ func startLoadedCluster(t *testing.T, keys load.Keys) *loadedCluster {
 	l.recorder.Take()
 	sleep(t, length)
 	healthy := l.recorder.Take()
-	logWindow(t, fmt.Sprintf("healthy, with %.0f updates/s offered", l.rate), &healthy)
+	harness.LogWindow(t, fmt.Sprintf("healthy, with %.0f updates/s offered", l.rate), &healthy)
 	l.baseP99 = max(healthy.At(99), time.Microsecond)
 	return l
 }
@@ -176,16 +176,16 @@ func (l *loadedCluster) catchUp(t *testing.T, follower string, bytes int64) {
 
 	megabytes := float64(bytes) / 1e6
 	t.Logf("caught up with %.1f MB in %s (%.1f MB/s); the disk copies a file of that size at %.1f MB/s",
-		megabytes, format(elapsed), megabytes/elapsed.Seconds(), copySpeed(t, t.TempDir(), bytes)/1e6)
+		megabytes, harness.Format(elapsed), megabytes/elapsed.Seconds(), copySpeed(t, t.TempDir(), bytes)/1e6)
 }
 
 // logPhase logs the results of the load since the last call of Take on the recorder.
 func (l *loadedCluster) logPhase(t *testing.T, phase string) {
 	t.Helper()
 	window := l.recorder.Take()
-	logWindow(t, phase, &window)
-	logAtLeast(t, phase+": throughput relative to the offered load", window.Rate()/l.rate, targetAchieved)
-	logAtMost(t, phase+": p99 relative to the healthy cluster", float64(window.At(99))/float64(l.baseP99), targetP99)
+	harness.LogWindow(t, phase, &window)
+	harness.LogAtLeast(t, phase+": throughput relative to the offered load", window.Rate()/l.rate, targetAchieved)
+	harness.LogAtMost(t, phase+": p99 relative to the healthy cluster", float64(window.At(99))/float64(l.baseP99), targetP99)
 }
 
 // The other nodes keep their whole log here, so they can choose between sending the log and
@@ -219,6 +219,6 @@ func TestFollowerCatchesUpFromEmptyDisk(t *testing.T) {
 			return err
 		}))
 		elapsed := time.Since(start)
-		t.Logf("caught up in %s; snapshots installed: %d", format(elapsed), status(t, c, follower).Snapshots.Installed)
+		t.Logf("caught up in %s; snapshots installed: %d", harness.Format(elapsed), status(t, c, follower).Snapshots.Installed)
 	}
 }

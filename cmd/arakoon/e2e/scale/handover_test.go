@@ -72,7 +72,7 @@ func testHandovers(t *testing.T, c *localcluster.Cluster, stepDown func(master s
 		waitAcks(t, recorder, steadyWrites, harness.Timeout)
 
 		window := recorder.Take()
-		logWindow(t, fmt.Sprintf("handover %d", round+1), &window)
+		harness.LogWindow(t, fmt.Sprintf("handover %d", round+1), &window)
 		gaps = append(gaps, window.Stall)
 		failed += window.Failed
 		if c.PID(master) == 0 {
@@ -80,8 +80,8 @@ func testHandovers(t *testing.T, c *localcluster.Cluster, stepDown func(master s
 			require.NoError(t, c.Start(master))
 		}
 	}
-	logAtMost(t, "median gap", harness.Median(gaps), targetGap)
-	t.Logf("longest gap: %s; failed writes: %d", format(slices.Max(gaps)), failed)
+	harness.LogAtMost(t, "median gap", harness.Median(gaps), targetGap)
+	t.Logf("longest gap: %s; failed writes: %d", harness.Format(slices.Max(gaps)), failed)
 }
 
 // writePaced writes about once per millisecond until ctx ends, and does not retry failed writes.

@@ -113,7 +113,7 @@ func runMeasured(t *testing.T, args ...string) {
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%v: %s", cmd, out)
 	peakKiB := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss
-	t.Logf("arakoon %s took %s and %d MiB of memory", args[0], format(time.Since(start)), peakKiB>>10)
+	t.Logf("arakoon %s took %s and %d MiB of memory", args[0], harness.Format(time.Since(start)), peakKiB>>10)
 }
 
 // contentDigest starts the nodes if necessary, and returns the digest of the master's store. It

@@ -69,18 +69,18 @@ func TestUpdatesContinueDuringMaintenance(t *testing.T) {
 		if len(diskSamples)%10 == 0 {
 			window := workload.Recorder.Take()
 			total.Add(&window)
-			logWindow(t, fmt.Sprintf("%d MiB on disk", largest>>20), &window)
+			harness.LogWindow(t, fmt.Sprintf("%d MiB on disk", largest>>20), &window)
 		}
 	}
 	window := workload.Recorder.Take()
 	total.Add(&window)
 
-	logWindow(t, "total", &total)
-	logAtMost(t, "longest stall", total.Stall, targetStall)
+	harness.LogWindow(t, "total", &total)
+	harness.LogAtMost(t, "longest stall", total.Stall, targetStall)
 	// Disk use rises and falls with rolls and compression, so the halves are compared by median.
 	middle := len(diskSamples) / 2
 	growth := float64(harness.Median(diskSamples[middle:])) / float64(harness.Median(diskSamples[:middle]))
-	logAtMost(t, "growth of disk use", growth, targetDiskGrowth)
+	harness.LogAtMost(t, "growth of disk use", growth, targetDiskGrowth)
 	t.Logf("peak disk use of a node: %d MiB", slices.Max(diskSamples)>>20)
 	for _, m := range nodes {
 		page := status(t, c, m.node)

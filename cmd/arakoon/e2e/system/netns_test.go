@@ -64,6 +64,16 @@ func (m *machines) unplug(i int) { m.ip(m.bridgeNamespace(), "link", "set", brid
 
 func (m *machines) plug(i int) { m.ip(m.bridgeNamespace(), "link", "set", bridgePort(i), "up") }
 
+// limitRate limits the rate at which a machine sends to all others together. Packets are dropped
+// when they would have to queue for more than 50 ms.
+func (m *machines) limitRate(i int, bitsPerSecond int) {
+	rate := fmt.Sprint(bitsPerSecond, "bit")
+	_, err := harness.Output("", "tc", "-n", m.namespace(i), "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "64kb", "latency", "50ms")
+	if err != nil {
+		harness.Skip(m.t, "this test needs the tbf queueing discipline: %v", err)
+	}
+}
+
 // setAddress replaces the address of a machine. Its peers are not notified.
 func (m *machines) setAddress(i int, address string) {
 	m.ip(m.namespace(i), "-4", "addr", "flush", "dev", "eth0")

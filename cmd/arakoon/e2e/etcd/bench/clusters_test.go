@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,7 +67,7 @@ func (c *cluster) fill(b *testing.B, conns connections) {
 func (c *cluster) side(b *testing.B, r row) side {
 	count := r.clients
 	switch r.connections {
-	case shared:
+	case shared, follower:
 		count = 1
 	case spread:
 		count = 8
@@ -75,6 +76,9 @@ func (c *cluster) side(b *testing.B, r row) side {
 	stores := make([]load.Store, count)
 	for i := range stores {
 		stores[i] = c.connect(b, r.connections)
+		if r.readBack {
+			stores[i] = readBackStore{stores[i]}
+		}
 	}
 	start := func(ctx context.Context) (workload, error) {
 		if r.watchers > 0 {
@@ -97,12 +101,15 @@ func startEtcd(b *testing.B) *cluster {
 		if conns == spread {
 			return dialEtcd(members.Endpoints()...)
 		}
-		// Like the native client, this one uses only the leader. A follower would have to
-		// forward each request.
 		leader, err := members.Leader(ctx)
 		if err != nil {
 			return nil, err
 		}
+		if conns == follower {
+			return dialFollower(members.Endpoints(), leader)
+		}
+		// Like the native client, this one uses only the leader. A follower would have to
+		// forward each request.
 		return dialEtcd(members.Endpoints()[leader])
 	}
 	c.fill(b, shared)
@@ -154,7 +161,16 @@ func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
 	for _, node := range nodes.Config().Nodes {
 		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", node.EtcdPort))
 	}
-	c.dial = func(context.Context, connections) (load.Store, error) { return dialEtcd(endpoints...) }
+	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
+		if conns == spread {
+			return dialEtcd(endpoints...)
+		}
+		master, err := harness.WaitMaster(ctx, nodes)
+		if err != nil {
+			return nil, err
+		}
+		return dialFollower(endpoints, slices.Index(nodes.Names(), master))
+	}
 	c.fill(b, spread)
 	checkpoint(b, nodes)
 	return c

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,11 @@ type etcdStore struct{ *clientv3.Client }
 func dialEtcd(endpoints ...string) (load.Store, error) {
 	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 	return etcdStore{c}, err
+}
+
+// dialFollower connects to one endpoint other than that of the leader.
+func dialFollower(endpoints []string, leader int) (load.Store, error) {
+	return dialEtcd(endpoints[(leader+1)%len(endpoints)])
 }
 
 func (s etcdStore) Set(ctx context.Context, key string, value []byte) error {
@@ -62,6 +68,20 @@ func (s etcdStore) Between(ctx context.Context, first, last string) ([]client.En
 		entries = append(entries, client.Entry{Key: string(kv.Key), Value: kv.Value})
 	}
 	return entries, nil
+}
+
+// readBackStore is a load.Store whose Set also reads the key and checks that it has the new value.
+type readBackStore struct{ load.Store }
+
+func (s readBackStore) Set(ctx context.Context, key string, value []byte) error {
+	if err := s.Store.Set(ctx, key, value); err != nil {
+		return err
+	}
+	read, err := s.Get(ctx, key)
+	if err == nil && !bytes.Equal(read, value) {
+		return fmt.Errorf("%w: a read of key %q returned %q after a put of %q", load.ErrWrong, key, read, value)
+	}
+	return err
 }
 
 // watchedLoad is a load of puts with watchers on all keys. It counts the events that the watchers

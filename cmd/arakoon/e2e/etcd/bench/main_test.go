@@ -69,10 +69,11 @@ const (
 type connections string
 
 const (
-	shared connections = "shared" // all clients use one instance of the library, connected to the master
-	own    connections = "own"    // each client has its own instance, as separate programs do
-	bare   connections = "bare"   // each client has a socket to the master and uses no library
-	spread connections = "spread" // the clients share eight etcd clients, each connected to all nodes
+	shared   connections = "shared"   // all clients use one instance of the library, connected to the master
+	own      connections = "own"      // each client has its own instance, as separate programs do
+	bare     connections = "bare"     // each client has a socket to the master and uses no library
+	spread   connections = "spread"   // the clients share eight etcd clients, each connected to all nodes
+	follower connections = "follower" // all clients use one etcd client, connected to one follower
 )
 
 // row is one sub-benchmark.
@@ -83,6 +84,7 @@ type row struct {
 	batch       int // keys per sequence or range
 	connections connections
 	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
+	readBack    bool // whether each update is followed by a linearizable read of its key
 	echo        bool // whether the row is also compared with an echo server
 }
 
@@ -121,6 +123,7 @@ var etcdAPIRows = []row{
 	{title: "gets", kind: load.Reads, clients: 64, connections: spread},
 	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
 	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
+	{title: "put-get", kind: load.Updates, clients: 1, connections: follower, readBack: true},
 }
 
 func (r row) loadName() string { return cmp.Or(r.title, string(r.kind)) }
@@ -176,6 +179,9 @@ func runRows(b *testing.B, api string, rows []row, clusters []*cluster) {
 		b.Run(r.name(), func(b *testing.B) {
 			res := newResult(b.Name(), api, r, m.measure(b, connectSides(b, r, clusters)))
 			res.reportMetrics(b)
+			if r.readBack {
+				harness.LogAtMost(b, "median latency, with that of etcd as the target", res.medianLatency(ours), res.medianLatency(etcd))
+			}
 			results.Rows = append(results.Rows, res)
 		})
 	}
@@ -193,7 +199,7 @@ func connectSides(b *testing.B, r row, clusters []*cluster) []side {
 	var sides []side
 	for _, c := range clusters {
 		r := r
-		if c.role == etcd && r.connections != spread {
+		if c.role == etcd && r.connections != spread && r.connections != follower {
 			// In the native rows, etcd gets only the single-key loads, and always through one
 			// shared client, which is what its documentation recommends.
 			if r.batch > 0 {

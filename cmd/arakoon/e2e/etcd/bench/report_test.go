@@ -92,6 +92,15 @@ func (r result) medians(of role) sample {
 	}
 }
 
+// medianLatency returns the median over all rounds of one side's median latency.
+func (r result) medianLatency(of role) time.Duration {
+	var latencies []time.Duration
+	for _, s := range r.Samples[of] {
+		latencies = append(latencies, time.Duration(s.P50Micros)*time.Microsecond)
+	}
+	return harness.Median(latencies)
+}
+
 func (r result) reportMetrics(b *testing.B) {
 	m := r.medians(ours)
 	b.ReportMetric(0, "ns/op") // This hides the default metric, which would be the length of the row.

@@ -22,6 +22,9 @@
 // or without a defence, and passes only if the scenario's check detects that. Its name begins with
 // TestControl.
 //
+// A test asserts correctness, but only logs whether it meets a performance target (see [LogAtMost]),
+// because speed depends on the machine.
+//
 // Package cmd/arakoon/internal/load generates load, and cmd/arakoon/internal/localcluster manages
 // the processes.
 package harness

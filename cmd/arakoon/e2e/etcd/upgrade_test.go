@@ -1,0 +1,160 @@
+//go:build e2e
+
+package etcd
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+const (
+	// firstReleaseCommit is release 0.1.0.
+	firstReleaseCommit = "bf408179"
+	// longPeriod is the default lease period of release 0.1.0.
+	longPeriod = 10 * time.Second
+	// maxGapAfterRestart is far below the restart quarantine of a node that still honours longPeriod.
+	maxGapAfterRestart = 2 * time.Second
+)
+
+// TestUpgradeAndChangeOfLeasePeriodLoseNothing takes a cluster of release 0.1.0 with a lease period
+// of 10 s to the working tree with its default period, and then back to 10 s. It restarts one node
+// at a time, under load on the native port and on the etcd ports of all nodes.
+func TestUpgradeAndChangeOfLeasePeriodLoseNothing(t *testing.T) {
+	t.Run("both-at-once", func(t *testing.T) {
+		u := startUpgrade(t)
+		u.roll(t, "upgrade with the short period", defaultPeriod)
+		u.finish(t)
+	})
+	if testing.Short() {
+		return
+	}
+	t.Run("upgrade-first", func(t *testing.T) {
+		u := startUpgrade(t)
+		u.roll(t, "upgrade", longPeriod)
+		u.roll(t, "short period", defaultPeriod)
+		u.finish(t)
+	})
+}
+
+// upgrade is a cluster with the counters of its two key spaces.
+type upgrade struct {
+	arakoonCluster
+	etcdStores     []counterStore
+	nativeStore    counterStore
+	etcdCounters   *ledger
+	nativeCounters *ledger
+}
+
+func startUpgrade(t *testing.T) *upgrade {
+	harness.Binary(t) // Build it before the load starts.
+	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Lease: longPeriod})
+	return &upgrade{
+		arakoonCluster: c,
+		etcdStores:     etcdStores(t, c, allMembers()...),
+		nativeStore:    nativeStore(t, c),
+		etcdCounters:   newLedger(),
+		nativeCounters: newLedger(),
+	}
+}
+
+// roll restarts every node with the working tree and the given period. Calls may fail, because
+// clients are connected to the node that stops.
+//
+// After each restart, a restarted node and a node that is yet to be restarted take turns as master.
+// Updates must succeed through all nodes under each, so both kinds forward to the other kind.
+func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
+	t.Helper()
+	etcdLoad := u.etcdCounters.start(t, u.etcdStores...)
+	nativeLoad := u.nativeCounters.start(t, u.nativeStore)
+	serveWithMaster := func(master int) {
+		u.moveMaster(t, master)
+		u.waitHealthy(t)
+		etcdLoad.waitProgress(t, steadyUpdates)
+		nativeLoad.waitProgress(t, steadyUpdates)
+		require.Equal(t, master, leaderOf(t, u), "the master changed without a fault")
+	}
+	const last = clusterSize - 1
+	serveWithMaster(last)
+	u.setLeasePeriod(t, period)
+	for i := range clusterSize {
+		require.NoError(t, u.nodes.Stop(u.name(i)))
+		u.nodes.Use(u.name(i), harness.Binary(t))
+		require.NoError(t, u.Start(t.Context(), i))
+		if i != last {
+			serveWithMaster(last)
+		}
+		serveWithMaster(i)
+		if i != last {
+			serveWithMaster(last)
+		}
+	}
+	for i := range clusterSize {
+		waitFor(t, func() error {
+			if version := u.status(t, i).Version; version != core.Version {
+				return fmt.Errorf("%s reports protocol version %d instead of %d", u.name(i), version, core.Version)
+			}
+			return nil
+		})
+	}
+	etcdLoad.waitProgress(t, steadyUpdates)
+
+	for port, w := range map[string]*counterLoad{"etcd ports": etcdLoad, "native port": nativeLoad} {
+		result := w.finish()
+		t.Logf("%s, %s: %v", name, port, result)
+		if err := result.failures(); err != nil {
+			t.Logf("%s, %s: %v", name, port, err)
+		}
+	}
+	u.audit(t)
+}
+
+// finish checks that the short period is in effect, and moves the cluster back to the long one.
+func (u *upgrade) finish(t *testing.T) {
+	t.Helper()
+	for range harness.Size(clusterSize, 1) {
+		u.killMasterAfterFollowerRestart(t)
+	}
+	u.roll(t, "back to the long period", longPeriod)
+	assert.Greater(t, u.status(t, leaderOf(t, u)).LeaseLeftMS, longPeriod.Milliseconds()/2, "milliseconds left of the master's lease")
+	_, err := u.nodes.WaitEqual(t.Context())
+	require.NoError(t, err)
+}
+
+// killMasterAfterFollowerRestart makes an election depend on the vote of a node that has just
+// restarted.
+func (u *upgrade) killMasterAfterFollowerRestart(t *testing.T) {
+	t.Helper()
+	master := leaderOf(t, u)
+	followers := membersExcept(master)
+	restarted := (master + 1) % clusterSize
+	require.NoError(t, u.Kill(restarted))
+	require.NoError(t, u.nodes.Start(u.name(restarted)))
+	w := u.etcdCounters.start(t, etcdStores(t, u, followers...)...)
+	time.Sleep(time.Second)
+	repair := killMaster(t, u, master)
+	w.waitProgress(t, 2*steadyUpdates)
+	repair()
+	u.waitHealthy(t)
+
+	result := w.finish()
+	t.Logf("master killed one second after the restart of a follower: %v", result)
+	assert.NoError(t, result.failures())
+	assert.Less(t, result.gap(), maxGapAfterRestart, "longest time without an acknowledged update")
+	u.audit(t)
+}
+
+func (u *upgrade) audit(t *testing.T) {
+	t.Helper()
+	for _, store := range u.etcdStores {
+		require.NoError(t, u.etcdCounters.audit(t.Context(), store))
+	}
+	require.NoError(t, u.nativeCounters.audit(t.Context(), u.nativeStore))
+}
