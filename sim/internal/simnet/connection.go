@@ -79,7 +79,7 @@ func (l *Link) reset(s detection) {
 	net := l.net
 	net.run.Count(config.FaultReset)
 	id := choice.Identity{A: l.from, B: l.to, N: l.epoch + 1}
-	inFlight := max(l.latest+1-net.run.Now(), 0)
+	inFlight := max(l.latest()+1-net.run.Now(), 0)
 	l.dropFrom = net.run.Now() + inFlight - choice.MulDiv(inFlight, int64(net.run.Choose(id, choice.DecideResetLoss, choice.Always(lossSteps))), lossSteps)
 	c := net.run.Choose(id, choice.DecideRedial, net.times.Redial.Odds())
 	l.deadUntil = net.run.Now() + net.times.Redial[c]
@@ -108,10 +108,12 @@ func (l *Link) reset(s detection) {
 // Otherwise the backlog of a slow link would delay new messages for seconds after faults have
 // ended.
 func (l *Link) dropBacklog(soon int64) {
-	if l.latest > soon {
+	if l.latest() > soon {
 		l.epoch++
 		l.dropFrom = soon
-		l.latest = soon
+		for i := range l.lanes {
+			l.lanes[i].latest = min(l.lanes[i].latest, soon)
+		}
 		l.partial = nil
 		l.timeoutAt = 0
 	}

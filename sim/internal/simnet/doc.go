@@ -9,7 +9,8 @@
 // # Reading order
 //
 //	network.go      sending and delivery of messages, partitions
-//	link.go         loss, delay, duplication and bandwidth limits
+//	link.go         loss, delay and duplication
+//	lanes.go        bandwidth limits, send queues and priorities
 //	connection.go   connection resets
 //	damage.go       frame corruption
 //	coalesce.go     simultaneous delivery of two frames

@@ -17,13 +17,9 @@ type Link struct {
 	// counts holds the number of messages sent of each kind. The counts identify each message in
 	// the random decisions about it.
 	counts [maxKinds]uint32
-	// latest is the latest arrival time scheduled so far. It is used to enforce FIFO order and to
-	// detect reordering.
-	latest int64
+	lanes  [core.Lanes]lane
 	// burst is the number of messages remaining in the current loss burst.
 	burst int
-	// freeAt is the time at which all queued bytes will have been transmitted.
-	freeAt int64
 	// CloggedUntil is the time until which frames are held back. They are then all delivered at
 	// once.
 	CloggedUntil int64
@@ -35,12 +31,6 @@ type Link struct {
 	// Broken is true if the link remains faulty during the liveness phase, after all other faults
 	// have ended.
 	Broken bool
-	// building is the frame under construction. first is the identity of its first message, which
-	// is used for decisions about the whole frame.
-	building []byte
-	first    choice.Identity
-	// held is a frame that will be delivered together with the next frame, or nil.
-	held *Packet
 }
 
 // faultsEnabled reports whether faults may still be injected on the link.
@@ -92,7 +82,7 @@ var losses = []struct {
 	word    string
 	applies func(l *Link, id choice.Identity, env *core.Envelope) bool
 }{
-	{config.FaultQueue, "drop", func(l *Link, _ choice.Identity, _ *core.Envelope) bool { return l.queueFull() }},
+	{config.FaultQueue, "drop", func(l *Link, _ choice.Identity, env *core.Envelope) bool { return l.queueFull(l.laneOf(env)) }},
 	{config.FaultLose, "lose", func(l *Link, id choice.Identity, _ *core.Envelope) bool {
 		return l.net.run.Choose(id, choice.DecideLose, choice.Odds{PPM: l.net.opts.Lose, Outcomes: 1}) != 0
 	}},
@@ -142,55 +132,37 @@ func (l *Link) inBurst(id choice.Identity) bool {
 	return net.run.Choose(id, choice.DecideBurstLose, choice.Odds{PPM: burstLoss, Outcomes: 1}) != 0
 }
 
-// queueFull reports whether the send queue exceeds its limit. As in production, new messages are
-// then dropped, because they would be obsolete by the time they were delivered.
-func (l *Link) queueFull() bool {
-	o := l.net.opts
-	if o.Bandwidth == 0 {
-		return false
-	}
-	waiting := choice.MulDiv(max(l.freeAt-l.net.run.Now(), 0), int64(o.Bandwidth), nanos)
-	return waiting+int64(len(l.building)) > int64(o.Queue)
-}
-
-// nanos is the number of nanoseconds in a second.
-const nanos = 1_000_000_000
-
-// departs queues a frame of the given size and returns the time at which its transmission
-// completes.
-func (l *Link) departs(size int) int64 {
-	net := l.net
-	if net.opts.Bandwidth == 0 || !l.faultsEnabled() {
-		return net.run.Now()
-	}
-	l.freeAt = max(l.freeAt, net.run.Now()) + int64(size)*nanos/int64(net.opts.Bandwidth)
-	return l.freeAt
-}
-
-// add appends a message to the frame under construction.
+// add appends a message to the frame under construction in its lane. It sends the frame unless
+// further messages may share it.
 func (l *Link) add(id choice.Identity, env *core.Envelope) {
-	if len(l.building) == 0 {
-		l.building = frame.Begin(nil, env.Version)
-		l.first = id
+	in := l.laneOf(env)
+	q := &l.lanes[in]
+	if len(q.building) == 0 {
+		q.building = frame.Begin(nil, env.Version)
+		q.first = id
 	}
-	l.building = frame.AppendEnvelope(l.building, env)
+	q.building = frame.AppendEnvelope(q.building, env)
+	if !l.net.opts.ShareFrames || len(q.building) > frame.SoftLimit {
+		l.flush(in)
+	}
 }
 
 // SmallMTU is the maximum frame size in bytes on a link with an MTU fault. It is large enough for
 // all messages except those that carry values, entries or snapshots.
 const SmallMTU = 300
 
-// flush sends the frame under construction. It may corrupt or duplicate the frame, or reset the
-// connection afterwards.
-func (l *Link) flush() {
-	if len(l.building) == 0 {
+// flush sends the frame under construction in a lane. It may corrupt or duplicate the frame, or
+// reset the connection afterwards.
+func (l *Link) flush(in core.Lane) {
+	q := &l.lanes[in]
+	if len(q.building) == 0 {
 		return
 	}
 	net := l.net
-	id := l.first
-	f := l.building
+	id := q.first
+	f := q.building
 	frame.End(f, 0)
-	l.building = nil
+	q.building = nil
 	if len(f) > SmallMTU && net.run.Now() < l.SmallMTUUntil {
 		net.run.Count(config.FaultTooLong)
 		net.run.Line(trace.Network, l.from, "frame to n%d dropped: %d bytes exceed the MTU", l.to, len(f))
@@ -201,16 +173,16 @@ func (l *Link) flush() {
 	if l.faultsEnabled() {
 		sent, mark = l.damage(id, f)
 	}
-	if l.holdBack(id, mark, sent) {
+	if l.holdBack(in, id, mark, sent) {
 		return
 	}
-	l.put(sent, mark, net.run.Choose(id, choice.DecideDelay, l.delay.Odds()))
+	l.put(in, sent, mark, net.run.Choose(id, choice.DecideDelay, l.delay.Odds()))
 	if !l.faultsEnabled() {
 		return
 	}
 	if net.run.Choose(id, choice.DecideDuplicate, choice.Odds{PPM: net.opts.Duplicate, Outcomes: 1}) != 0 {
 		net.run.Count(config.FaultDuplicate)
-		l.put(f, intact, net.run.Choose(id, choice.DecideCopyDelay, l.delay.Odds()))
+		l.put(in, f, intact, net.run.Choose(id, choice.DecideCopyDelay, l.delay.Odds()))
 	}
 	if c := net.run.Choose(id, choice.DecideReset, choice.Odds{PPM: net.opts.Reset, Outcomes: int(detectionEnd) - 1}); c != 0 {
 		l.reset(detection(c))
@@ -222,21 +194,22 @@ func (l *Link) flush() {
 const HealedDelay = 50
 
 // put schedules the arrival of a frame. choice is an index into the link's delay distribution.
-func (l *Link) put(f []byte, mark Mark, choice int) {
+func (l *Link) put(in core.Lane, f []byte, mark Mark, choice int) {
 	net := l.net
-	at := l.departs(len(f)) + l.delay[choice] + l.net.Extra[l.from][l.to]
+	at := l.departs(in, len(f)) + l.delay[choice] + l.net.Extra[l.from][l.to]
 	if !l.faultsEnabled() {
 		at = min(at, net.run.Now()+int64(net.opts.Lease)/HealedDelay)
 	}
-	switch {
-	case at >= l.latest:
-		l.latest = at
+	switch ahead := l.latestThrough(in); {
+	case at >= ahead:
+		l.lanes[in].latest = at
 	case net.opts.FIFO:
-		at = l.latest
+		at = ahead
+		l.lanes[in].latest = at
 	default:
 		net.run.Count(config.FaultReorder)
 	}
-	l.releaseHeld(at)
+	l.releaseHeld(in, at)
 	net.run.Schedule(at, l.packet(mark, l.epoch, f))
 }
 

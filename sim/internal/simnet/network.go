@@ -105,16 +105,15 @@ func (net *Network) Send(env *core.Envelope) {
 	}
 	net.run.Trace(l.from, "send", env)
 	l.add(id, env)
-	if !net.opts.ShareFrames || len(l.building) > frame.SoftLimit {
-		l.flush()
-	}
 }
 
 // Flush sends the frames that a node has buffered. It is called at the end of each event loop
 // iteration.
 func (net *Network) Flush(from uint8) {
 	for to := range net.processes {
-		net.Links[from][to].flush()
+		for in := range core.Lanes {
+			net.Links[from][to].flush(in)
+		}
 	}
 }
 
@@ -129,7 +128,10 @@ func (net *Network) Heal() {
 			l := &net.Links[from][to]
 			net.LateUntil = max(net.LateUntil, l.CloggedUntil)
 			l.burst = 0
-			l.freeAt = 0
+			for i := range l.lanes {
+				l.lanes[i].freeAt = 0
+				l.lanes[i].ownFreeAt = 0
+			}
 			l.CloggedUntil = min(l.CloggedUntil, net.run.Now())
 			l.deadUntil = min(l.deadUntil, soon)
 			l.BlockedUntil = [config.KindGroupEnd]int64{}

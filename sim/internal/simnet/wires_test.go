@@ -40,7 +40,8 @@ type wires struct {
 	counts  config.FaultCounts
 	failure string // the first
 	coming  []arrival
-	inbox   []int // what n1 has received: numbers
+	inbox   []int              // what n1 has received: numbers
+	kinds   []core.MessageKind // kinds of all received messages, in order
 }
 
 type arrival struct {
@@ -105,6 +106,7 @@ func (w *wires) Schedule(at int64, p *Packet) {
 }
 
 func (w *wires) Receive(env *core.Envelope) {
+	w.kinds = append(w.kinds, env.Msg.Kind())
 	if m, ok := env.Msg.(*core.Chosen); ok && env.To == 1 {
 		w.inbox = append(w.inbox, int(m.Commit))
 	}
