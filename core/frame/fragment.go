@@ -92,9 +92,11 @@ func (a *assembly) add(f fragment, limit int) ([]byte, error) {
 	if f.total != partial.total || f.offset != len(partial.msgs) {
 		return nil, fmt.Errorf("%w: fragment at offset %d of %d, expected offset %d of %d", ErrMessage, f.offset, f.total, len(partial.msgs), partial.total)
 	}
-	if len(f.data) > cap(partial.msgs)-f.offset {
-		grown := make([]byte, 0, nextCapacity(cap(partial.msgs), f.total))
-		partial.msgs = append(grown, partial.msgs...)
+	if f.offset == 0 {
+		partial.msgs = make([]byte, 0, min(f.total, firstAllocation))
+	} else if len(f.data) > cap(partial.msgs)-f.offset {
+		// Grow only once. Doubling would copy up to half of the frame while urgent messages wait.
+		partial.msgs = append(make([]byte, 0, f.total), partial.msgs...)
 	}
 	partial.msgs = append(partial.msgs, f.data...)
 	if len(partial.msgs) < f.total {

@@ -99,6 +99,13 @@ func TestFragment_AllLanesTogetherHoldAtMostOneFrame(t *testing.T) {
 	}
 }
 
+func TestFragment_TotalAloneTakesLittleMemory(t *testing.T) {
+	r := NewReader(bytes.NewReader(fragmentOf(core.LaneConsensus, MaxBody-1, 0, fullData)), MaxBody)
+	_, err := r.Next(core.Version)
+	require.NoError(t, err)
+	require.Equal(t, firstAllocation, cap(r.parts[core.LaneConsensus].msgs))
+}
+
 func TestFragment_OnlyTheFirstHasAnAddressee(t *testing.T) {
 	msgs := AppendEnvelope(nil, &core.Envelope{ToInc: core.Incarnation{9}, Msg: accept(FragmentSize)})
 	stream, next := appendFragment(nil, core.Version, core.LaneConsensus, msgs, 0)

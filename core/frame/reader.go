@@ -182,17 +182,13 @@ func (f *Reader) nextFragment(n int, version byte) ([]byte, error) {
 	return f.parts.add(part, f.limit)
 }
 
-// nextCapacity returns the size to which a full buffer of have bytes grows on its way to total
-// bytes. Buffers grow as data arrives, so that a peer cannot force a large allocation merely by
-// sending a large length.
-func nextCapacity(have, total int) int {
-	const first = 1 << 20
-	return min(total, max(first, 2*have))
-}
+// firstAllocation is the number of bytes of a frame that must arrive before more memory is
+// allocated for it, so that a peer cannot force a large allocation merely by sending a large length.
+const firstAllocation = 1 << 20
 
-// body reads a frame body of n bytes into a new slice.
+// body reads a frame body of n bytes into a new slice, which grows as data arrives.
 func (f *Reader) body(n int) ([]byte, error) {
-	body := make([]byte, nextCapacity(0, n))
+	body := make([]byte, min(n, firstAllocation))
 	have := copy(body, f.buf[f.r:f.w])
 	f.r += have
 	for {
@@ -203,7 +199,7 @@ func (f *Reader) body(n int) ([]byte, error) {
 		if have == n {
 			return body, nil
 		}
-		grown := make([]byte, nextCapacity(have, n))
+		grown := make([]byte, min(n, 2*have))
 		copy(grown, body)
 		body = grown
 	}
