@@ -30,6 +30,8 @@ type bench struct {
 	progress  map[any]int
 	configure func(k int, c *Config)
 	freeze    int
+	// drops, if not nil, selects the messages that are lost.
+	drops func(core.Envelope) bool
 }
 
 func newBench(t *testing.T, size int, options ...func(*bench)) *bench {
@@ -80,7 +82,7 @@ func (b *bench) iterate() {
 	mail := b.mail
 	b.mail = nil
 	for _, env := range mail {
-		if r := b.nodes[env.To]; r != nil {
+		if r := b.nodes[env.To]; r != nil && (b.drops == nil || !b.drops(env)) {
 			env.Version = core.Version
 			r.Deliver(b.now, env)
 		}
