@@ -84,6 +84,8 @@ var (
 	mLease      = gauge("lease_remaining_seconds", "Time for which this node may still serve consistent reads under its current lease.")
 	mInFlight   = gauge("proposals_in_flight", "Number of instances that are proposed but not yet chosen.")
 	mQueued     = gauge("updates_queued", "Number of updates waiting for capacity in the proposal pipeline.")
+	mForwarding = gauge("updates_forwarding", "Number of updates from this node's etcd clients that are waiting for a master or for their result.")
+	mResent     = counter("updates_resent", "Number of updates that this node forwarded again after a change of master.")
 	mBatches    = counter("batches", "Number of instances proposed for client updates.")
 	mUpdates    = counter("updates", "Number of client updates proposed.")
 	mIndex      = gauge("index", "Highest log instance, by kind (accepted, committed or applied).", "kind")
@@ -193,6 +195,8 @@ func (m *collector) replica(c scrape, st *replica.Status) {
 	c.value(mLease, st.LeaseLeft.Seconds())
 	c.value(mInFlight, float64(st.InFlight))
 	c.value(mQueued, float64(st.Queued))
+	c.value(mForwarding, float64(st.Forwarding))
+	c.value(mResent, float64(st.Resent))
 	c.value(mBatches, float64(st.Batches))
 	c.value(mUpdates, float64(st.Updates))
 	for kind, i := range map[string]core.Instance{"accepted": st.Last, "committed": st.Commit, "applied": st.Applied} {

@@ -30,17 +30,12 @@ func (l *loader) lint(cfg *Config) {
 	l.lintEtcdPorts(cfg)
 }
 
-// lintEtcdPorts rejects etcd_port on nodes that cannot serve etcd clients. If any node has an
-// etcd_port, it also warns about potential masters without one, because etcd calls could not be
-// forwarded to them.
+// lintEtcdPorts rejects etcd_port on nodes that cannot serve etcd clients.
 func (l *loader) lintEtcdPorts(cfg *Config) {
-	some := cfg.servesEtcd()
 	for _, n := range cfg.Nodes {
-		switch line := l.line(l.file.Section(n.Name), "etcd_port"); {
-		case n.EtcdPort != 0 && (n.Witness || cfg.ReadOnly):
+		if n.EtcdPort != 0 && (n.Witness || cfg.ReadOnly) {
+			line := l.line(l.file.Section(n.Name), "etcd_port")
 			l.fail(line, ExitConfig, "etcd_port in ["+n.Name+"]: a witness or a read-only node cannot serve etcd clients", "remove that line")
-		case n.EtcdPort == 0 && some && !n.Witness && !n.Learner:
-			l.warn(n.Line, "[%s] has no etcd_port: while it is master, no node can serve etcd clients", n.Name)
 		}
 	}
 }

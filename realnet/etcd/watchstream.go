@@ -68,7 +68,7 @@ func (ws *watchStream) run() (err error) {
 	failed := make(chan error, 1)
 	ws.server.wg.Go(func() { failed <- ws.receive(requests) })
 	progress := time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod))
-	checks := time.NewTicker(ws.server.cfg.LeasePeriod)
+	checks := time.NewTicker(max(ws.server.cfg.LeasePeriod, ws.server.cfg.DiskTimeout/3))
 	defer progress.Stop()
 	defer checks.Stop()
 	for err == nil {
