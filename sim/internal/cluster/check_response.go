@@ -85,12 +85,13 @@ func (w *World) slowestClockPPM() int64 {
 	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
 }
 
-// longestPeriod returns the longest lease period that any node has run with, in nanoseconds. A
-// period that is no longer configured can still determine a restart quarantine.
+// longestPeriod returns the longest lease period that any node has run with, or the disk timeout if
+// that is longer, in nanoseconds. A period that is no longer configured can still determine a
+// restart quarantine.
 func (w *World) longestPeriod() int64 {
 	longest := w.Opts.Lease
 	for _, n := range w.Nodes {
-		longest = max(longest, n.Period(), n.longestUsed)
+		longest = max(longest, n.diskTimeout(), n.longestUsed)
 	}
 	return int64(longest)
 }

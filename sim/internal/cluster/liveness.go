@@ -90,7 +90,7 @@ func (l *Liveness) observeExcluded() {
 	for _, n := range l.W.Nodes {
 		if n.Excluded && n.leads() {
 			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, max(n.Period(), n.Config().Core.DiskTimeout))
+			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, n.diskTimeout())
 			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
 		}
 	}
