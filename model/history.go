@@ -32,6 +32,9 @@ type Op struct {
 	// Weak is set for a query that allowed stale data. Its response may reflect the state after any
 	// instance.
 	Weak bool
+	// AnyNode is set for an operation that a follower may have served. It is used by CheckLogOrder
+	// and ignored by Check.
+	AnyNode bool
 	// Instance is the log instance in which the update was executed, or whose resulting state the
 	// query observed. It is used by CheckLogOrder and ignored by Check.
 	Instance core.Instance

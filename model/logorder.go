@@ -38,6 +38,9 @@ type operation struct {
 	instance core.Instance
 	step     int  // position within the instance, starting at 1
 	placed   bool // whether the instance is known with certainty
+	// changed is the latest instance, up to the operation's own, that executed an update of the
+	// history.
+	changed core.Instance
 }
 
 type logChecker struct {
@@ -51,6 +54,8 @@ type logChecker struct {
 	unknown  map[string][]*operation
 	interest command.Footprint
 	store    store
+	fence    Fence
+	changed  core.Instance // latest instance so far that executed an update of the history
 }
 
 func (c Checker) newLogChecker(history []Op, order ChosenLog) *logChecker {
@@ -121,7 +126,7 @@ type step struct {
 // steps executes the updates of instance i on the model. It skips updates whose keys no operation
 // of the history accesses, because their effects are never observed.
 func (f *logChecker) steps(i core.Instance) ([]step, error) {
-	updates, err := f.order.Value(i).Updates()
+	updates, err := f.fence.Executed(f.order.Value(i))
 	if err != nil {
 		return nil, fmt.Errorf("history: cannot decode the value of instance %d: %w", i, err)
 	}
@@ -161,6 +166,7 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 		}
 		steps[k].taken = true
 		o.step = k + 1
+		f.changed = i
 	}
 	for k := range steps {
 		if found := f.unknown[steps[k].encoded]; !steps[k].taken && len(found) > 0 {
@@ -168,7 +174,11 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 			o.instance = i
 			o.step = k + 1
 			o.placed = len(found) == 1
+			f.changed = i
 		}
+	}
+	for _, o := range f.at[i] {
+		o.changed = f.changed
 	}
 	return nil
 }
@@ -199,6 +209,9 @@ func describeOutcome(steps []step, encoded string) string {
 // checkRealTimeOrder verifies that the log order respects real time. If an operation was called
 // after another one returned, it must have a later instance if it is an update, and the same or a
 // later instance if it is a query.
+//
+// A query at a follower may observe instances that the master has not applied yet. A later query at
+// the master has to observe only those of them that executed an update of the history.
 func checkRealTimeOrder(ops []*operation) error {
 	var begun, ended []*operation
 	for _, o := range ops {
@@ -211,19 +224,38 @@ func checkRealTimeOrder(ops []*operation) error {
 	}
 	slices.SortStableFunc(begun, func(a, b *operation) int { return int(min(max(a.Call-b.Call, -1), 1)) })
 	slices.SortStableFunc(ended, func(a, b *operation) int { return int(min(max(a.Return-b.Return, -1), 1)) })
-	var newest *operation
+	var newest, newestAtMaster *operation
 	for _, o := range begun {
 		for len(ended) > 0 && ended[0].Return < o.Call {
 			if newest == nil || ended[0].instance > newest.instance {
 				newest = ended[0]
 			}
+			if newestAtMaster == nil || ended[0].boundAtMaster() > newestAtMaster.boundAtMaster() {
+				newestAtMaster = ended[0]
+			}
 			ended = ended[1:]
 		}
-		if newest != nil && (o.instance < newest.instance || o.instance == newest.instance && o.Update != nil) {
-			return fmt.Errorf("history: %v is at instance %d, but began after an operation at instance %d had returned: %v", o, o.instance, newest.instance, newest)
+		if newest == nil {
+			continue
+		}
+		earlier, bound := newest, newest.instance
+		if o.Query != nil && !o.AnyNode {
+			earlier = newestAtMaster
+			bound = earlier.boundAtMaster()
+		}
+		if o.instance < bound || o.instance == bound && o.Update != nil {
+			return fmt.Errorf("history: %v is at instance %d, but began after an operation at instance %d had returned: %v", o, o.instance, earlier.instance, earlier)
 		}
 	}
 	return nil
+}
+
+// boundAtMaster returns the instance that a query at the master must observe after o has returned.
+func (o *operation) boundAtMaster() core.Instance {
+	if o.AnyNode {
+		return o.changed
+	}
+	return o.instance
 }
 
 // historyFootprint returns the union of the keys and ranges that the operations of a history read

@@ -30,10 +30,16 @@ func weak(op Op) Op {
 	return op
 }
 
+func anyNode(op Op) Op {
+	op.AnyNode = true
+	return op
+}
+
 func TestCheckLogOrder(t *testing.T) {
 	put := func(key, value string) command.Update { return command.Set{Key: key, Value: []byte(value)} }
 	one := []command.Update{put("k", "1")}
 	two := []command.Update{put("k", "2")}
+	other := []command.Update{put("other", "1")}
 	del := []command.Update{command.Delete{Key: "k"}}
 	missing := command.Failed(command.CodeNotFound, "k")
 	for _, c := range []struct {
@@ -59,6 +65,9 @@ func TestCheckLogOrder(t *testing.T) {
 		{"an older state, asked for weakly", chosen(one, two), []Op{at(2, set(1, 0, 4, "k", "2")), weak(at(1, get(2, 5, 6, "k", "1")))}, ""},
 		{"no state at all, asked for weakly", chosen(one, two), []Op{weak(at(1, get(2, 5, 6, "k", "2")))}, "does not match the state"},
 		{"back in time", chosen(one, two), []Op{at(2, get(1, 0, 4, "k", "2")), at(1, get(2, 5, 6, "k", "1"))}, "began after"},
+		{"the master lags a follower on other keys", chosen(one, other), []Op{at(1, set(1, 0, 1, "k", "1")), anyNode(at(2, get(1, 2, 4, "k", "1"))), at(1, get(2, 5, 6, "k", "1"))}, ""},
+		{"a follower lags a follower", chosen(one, other), []Op{at(1, set(1, 0, 1, "k", "1")), anyNode(at(2, get(1, 2, 4, "k", "1"))), anyNode(at(1, get(2, 5, 6, "k", "1")))}, "began after"},
+		{"the master lags a follower", chosen(one, two), []Op{lost(set(3, 0, 9, "k", "2")), anyNode(at(2, get(1, 0, 4, "k", "2"))), at(1, get(2, 5, 6, "k", "1"))}, "began after"},
 		{"an update in an instance that was read before", chosen(one), []Op{at(1, get(1, 0, 4, "k", "1")), at(1, set(2, 5, 6, "k", "1"))}, "began after"},
 		{"updates out of order", chosen(two, one), []Op{at(2, set(1, 0, 4, "k", "1")), at(1, set(2, 5, 6, "k", "2"))}, "began after"},
 		{"a lost one that had an effect before it was sent", chosen(two, one), []Op{at(2, set(1, 0, 4, "k", "1")), lost(set(2, 5, 6, "k", "2"))}, "began after"},

@@ -341,6 +341,12 @@ var refusalCases = []oracle.Case{
 		p.HandleResponse(p.Sent[oracle.Pick(flawed, 1, 0)])
 		return s.Found()
 	}},
+	{Flaw: "a change of master fails a forwarded update", Run: func(flawed bool) *oracle.Violation {
+		return cluster.CheckForwardTimeout(1, oracle.Pick(flawed, time.Second, 12*time.Second), 6*time.Second, replica.ErrOutcomeUnknown)
+	}},
+}
+
+var submissionCases = []oracle.Case{
 	{Flaw: "an update is executed that was refused", Run: func(flawed bool) *oracle.Violation {
 		s := oracle.NewSubmissions()
 		a := command.Encode(command.Set{Key: "a", Value: []byte("a")})
@@ -378,6 +384,9 @@ var determinismCases = []oracle.Case{
 }
 
 var boundsCases = []oracle.Case{
+	{Flaw: "a forwarded update is kept after its response", Run: func(flawed bool) *oracle.Violation {
+		return cluster.CheckForwarding(1, &replica.Status{Forwarding: 1, ForwardingBytes: 10}, oracle.Pick(flawed, 0, 1), 10)
+	}},
 	{Flaw: "a segment is removed that a peer is being fed from", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()
 		last := n.Segments()[0]

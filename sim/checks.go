@@ -41,6 +41,7 @@ func (c *checks) Restarted(n *cluster.Node) {
 	// has not seen the writes to that disk and cannot verify them.
 	returned := n.Unopened && n.Ledger.Genesis != nil
 	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
+	n.RecoveredCommit = found[0].Commit
 	c.checkRecovered(n, "its disk")
 	c.Synced(n)
 	c.w.Report(c.Commits.Observed(n.Seat, found[0].Commit))
@@ -143,6 +144,17 @@ func (c *checks) Acknowledged(n *cluster.Node, i core.Instance) {
 	c.w.Report(oracle.CheckChosenInOwnBallot(c.Ghost, n.Seat, n.Ledger.MemberAt(i), i))
 }
 
+// ServedAnywhere checks a linearizable read that any node may serve. The view v must be the state
+// after instance i. Later reads at the master must observe the forwarded updates in that state, but
+// may miss the others.
+func (c *checks) ServedAnywhere(n *cluster.Node, v *kvstore.View, i core.Instance) {
+	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
+	c.w.Report(oracle.CheckView(n.Seat, v, i))
+	c.w.Report(oracle.CheckReplayed(n.Seat, i, n.RecoveredCommit))
+	c.w.Report(c.Locality.Acknowledged(n.Seat, i))
+	c.Serving.Responded(c.Ghost.LastForwarded(c.Serving.Acknowledged, i))
+}
+
 // Served checks a consistent read. The view v must be the state after instance i.
 func (c *checks) Served(n *cluster.Node, v *kvstore.View, i core.Instance) {
 	c.Serving.Responded(i)
@@ -154,6 +166,7 @@ func (c *checks) Served(n *cluster.Node, v *kvstore.View, i core.Instance) {
 func (c *checks) ServedLocal(n *cluster.Node, v *kvstore.View, i core.Instance) {
 	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
+	c.w.Report(oracle.CheckReplayed(n.Seat, i, n.RecoveredCommit))
 	c.w.Report(cluster.CheckMonotonicRead(n.Seat, &n.LastLocal, i))
 }
 
@@ -230,6 +243,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 			n.DivergedBelow = e.Instance
 		}
 		n.Diverged = false
+		n.InstalledAt = w.Now
 		n.Installed = e.Instance > 0 // an empty snapshot leaves the log unchanged
 		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)
 		w.Report(rules.CheckLogReleased(n.Seat, n.Replica.Status(n.Clk.At(w.Now))))
@@ -259,11 +273,14 @@ func (c *checks) AfterEvent() {
 	var serving core.SeatSet
 	for _, n := range c.w.Nodes {
 		if n.Up && n.Replica != nil {
+			c.Serving.Published = max(c.Serving.Published, n.Replica.Reads().Applied())
 			if n.Replica.Reads().Leased(n.ClockFn) {
 				serving = serving.With(n.Seat)
 				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(c.Members.Electors(n.Seat).Seats)))
 				c.w.Report(c.Members.CheckServing(n.Seat, c.Commits.Of(n.Seat)))
-				c.reportClockDependent(c.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
+				if !n.Replica.Reads().Behind() {
+					c.reportClockDependent(c.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
+				}
 			}
 		}
 	}

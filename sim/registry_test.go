@@ -31,6 +31,7 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"checkers-agree":    checkersAgreeCases,
 	"liveness":          slices.Concat(livenessCases, calmCases, transferCases),
 	"answer-in-time":    refusalCases,
+	"exactly-once":      submissionCases,
 	"deterministic":     determinismCases,
 	"bounded-resources": boundsCases,
 	"eligible-master":   roleCases,

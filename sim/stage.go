@@ -185,7 +185,7 @@ type Writer struct {
 	s        *Stage
 	Acked    []string
 	Unknown  int
-	refused  int
+	Refused  int
 	Full     int // number of updates refused because the disk was full
 	inFlight int
 	Stopped  bool
@@ -228,7 +228,7 @@ func (wr *Writer) onResponse(r *cluster.Request) {
 		}
 		wr.last = wr.s.Now
 	case cluster.NothingHappened:
-		wr.refused++
+		wr.Refused++
 		if r.Refused == replica.ErrDiskFull.Error() {
 			wr.Full++
 		}

@@ -87,6 +87,13 @@ func (r *ReadView) Leased(clock func() core.Time) bool {
 	return p != nil && clock() < p.leaseEnd
 }
 
+// Behind reports whether another node may have acknowledged a forwarded update that this node has
+// not applied yet. Serve returns false in that case, even if this node holds the lease.
+func (r *ReadView) Behind() bool {
+	p := r.state.Load()
+	return p != nil && p.behind
+}
+
 // Local returns this node's newest view for a dirty read. The view may lag behind the cluster, and
 // the caller must release it. If there is no view, Local returns false and the caller should use
 // Replica.ReadLocal.

@@ -199,8 +199,9 @@ func (t *tap) complete(now int64, reply wire.Reply) {
 // executed without the client receiving the result.
 func (h *history) unacknowledgedExecutions() map[string]int {
 	counts := map[string]int{}
+	var fence model.Fence
 	for _, v := range h.chosen {
-		updates, _ := v.Updates() // cannot fail, because a node has already applied v
+		updates, _ := fence.Executed(v) // cannot fail, because a node has already applied v
 		for _, u := range updates {
 			counts[string(u)]++
 		}

@@ -34,6 +34,9 @@ func (n *Node) CheckBounds() *oracle.Violation {
 		return nil // a paused process cannot drain its inbox
 	}
 	s := n.Replica.Status(n.Clk.At(w.Now))
+	if v := n.checkForwardingState(&s); v != nil {
+		return v
+	}
 	switch {
 	case len(n.Inbox) > MaxInbox:
 		return oracle.Violated("bounded-resources", "n%d has %d inputs in its inbox, but the limit is %d", n.Seat, len(n.Inbox), MaxInbox)
@@ -41,7 +44,7 @@ func (n *Node) CheckBounds() *oracle.Violation {
 		return oracle.Violated("bounded-resources", "n%d has %d running jobs, but the limit is %d", n.Seat, len(n.Jobs), MaxJobs)
 	case s.InFlight > w.window(s.Commit):
 		return oracle.Violated("bounded-resources", "n%d has %d instances in flight, more than the window of %d", n.Seat, s.InFlight, w.window(s.Commit))
-	case s.Queued > len(n.Waiting):
+	case s.Queued > n.maxQueued():
 		return oracle.Violated("bounded-resources", "n%d has %d queued updates, but only %d requests are waiting for a response", n.Seat, s.Queued, len(n.Waiting))
 	case s.Exports > maxExports:
 		return oracle.Violated("bounded-resources", "n%d has %d snapshots open for peers, but the limit is %d", n.Seat, s.Exports, maxExports)

@@ -7,11 +7,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// ResponseTimeout is the number of lease periods within which a running process must respond to a
+// ResponseTimeout is the number of disk timeouts within which a running process must respond to a
 // request, with either a success or an explicit failure, whatever the state of the rest of the
 // cluster. The answer-in-time check enforces it, with a margin for slow clocks.
 //
-// The limit allows one period for the request to enter the pipeline or for the master to step down,
+// The limit allows one timeout for the request to enter the pipeline or for the master to step down,
 // one while the request is in flight, and one while the master raises its ballot.
 const ResponseTimeout = 3
 
@@ -26,10 +26,10 @@ func (n *Node) CheckOverdue() *oracle.Violation {
 			continue // admin requests can be slow and are covered by CheckAdminAnswered
 		}
 		since := max(r.Taken, n.ResumedAt)
-		if waited := n.W.Now - max(since, n.MasterUntil); free && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowestClockPPM()/choice.Million {
+		if waited := n.W.Now - max(since, n.MasterUntil); free && !r.AnyNode && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowestClockPPM()/choice.Million {
 			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s", n.Seat, FormatTime(waited), r)
 		}
-		if waited := n.W.Now - since; waited > ResponseTimeout*n.W.longestPeriod()*n.W.slowestClockPPM()/choice.Million {
+		if waited := n.W.Now - since; waited > ResponseTimeout*n.W.longestDiskTimeout()*n.W.slowestClockPPM()/choice.Million {
 			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s", n.Seat, FormatTime(waited), r)
 		}
 	}
@@ -66,6 +66,7 @@ func (n *Node) CheckRejectsPromptly(now core.Time) *oracle.Violation {
 	updates, reads := 0, 0
 	for _, r := range n.Waiting {
 		switch {
+		case r.AnyNode:
 		case r.Op.Update != nil:
 			updates++
 		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent:
@@ -85,13 +86,17 @@ func (w *World) slowestClockPPM() int64 {
 	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
 }
 
-// longestPeriod returns the longest lease period that any node has run with, or the disk timeout if
-// that is longer, in nanoseconds. A period that is no longer configured can still determine a
-// restart quarantine.
+// longestPeriod returns the longest lease period that any node has run with, in nanoseconds. A
+// period that is no longer configured can still determine a restart quarantine.
 func (w *World) longestPeriod() int64 {
 	longest := w.Opts.Lease
 	for _, n := range w.Nodes {
-		longest = max(longest, n.diskTimeout(), n.longestUsed)
+		longest = max(longest, n.Period(), n.longestUsed)
 	}
 	return int64(longest)
+}
+
+// longestDiskTimeout returns the longest effective disk timeout of any node, in nanoseconds.
+func (w *World) longestDiskTimeout() int64 {
+	return max(w.longestPeriod(), int64(w.Opts.ConfiguredDiskTimeout()))
 }

@@ -109,7 +109,7 @@ func (n *Node) CheckSegmentRemoval(segment uint64, given int64) *oracle.Violatio
 	if slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.collapses }) {
 		// When an operator requests a collapse, the node waits only briefly for a peer that has
 		// stopped fetching.
-		hold = min(hold, int64(n.diskTimeout()/2))
+		hold = min(hold, int64(n.DiskTimeout()/2))
 	}
 	hold = hold * choice.Million / n.W.slowestClockPPM()
 	for seat := range n.Fetches {

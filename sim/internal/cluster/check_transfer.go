@@ -103,7 +103,7 @@ func (n *Node) CheckSnapshotRequests(now core.Time, out *replica.Output) *oracle
 			continue
 		}
 		found = oracle.Earlier(found, n.checkSourceTimeout(now))
-		most := n.Chunk.NextTimeout(m.Instance, now, n.diskTimeout(), n.W.Opts.Lease/100)
+		most := n.Chunk.NextTimeout(m.Instance, now, n.DiskTimeout(), n.W.Opts.Lease/100)
 		if install.Running {
 			found = oracle.Earlier(found, rules.CheckRetryTimer(n.Seat, out.Wake.Sub(now), most))
 		}
@@ -134,7 +134,7 @@ func (n *Node) checkSourceTimeout(now core.Time) *oracle.Violation {
 		turns = 31
 	}
 	stopped := n.ResumedAt >= a.FirstRequestTrue // a paused process cannot act on the timeout
-	return rules.CheckSourceTimeout(n.Seat, now.Sub(a.FirstRequest), n.diskTimeout()/5*time.Duration(turns), stopped)
+	return rules.CheckSourceTimeout(n.Seat, now.Sub(a.FirstRequest), n.DiskTimeout()/5*time.Duration(turns), stopped)
 }
 
 // After a failed snapshot transfer, a lagging node must contact a different peer next, because the

@@ -64,6 +64,9 @@ type Request struct {
 	versionRefused bool
 	err            error // error returned for an admin request
 	OnResponse     func(*Request)
+	// Inspect, if not nil, is called with the view that serves a consistent read.
+	Inspect func(*kvstore.View, core.Instance)
+	forwarding
 
 	// Conn is the connection that carries a pipelined request, or nil. The remaining fields are
 	// used only for pipelined requests.
@@ -92,7 +95,7 @@ func (w *World) AddClient() *Client {
 
 // Begin schedules the client's first operation.
 func (c *Client) Begin() {
-	if c.w.Opts.Pipeline > 1 {
+	if c.w.Opts.Pipelines(c.Id) {
 		c.sendSoon(choice.Identity{A: c.Id})
 		return
 	}
@@ -113,15 +116,33 @@ func (c *Client) schedule() {
 // issue generates the client's next operation and sends it, unless a request is still in flight.
 func (c *Client) issue() {
 	w := c.w
-	if w.Opts.Pipeline > 1 {
+	if w.Opts.Pipelines(c.Id) {
 		c.pipelined()
 		return
 	}
 	if c.Current != nil {
 		return
 	}
-	c.Send(&Request{Client: c, Op: c.draw()})
-	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: c.Current})
+	c.start(c.draw())
+}
+
+// start sends the first request for op and schedules its timeout.
+func (c *Client) start(op workload.Operation) {
+	w := c.w
+	if !w.Opts.MaySubmit() && op.Update != nil && len(command.Calls(op.Update)) > 0 {
+		op.Update = command.Nop{} // calls of user functions are never forwarded
+	}
+	r := &Request{Client: c, Op: op}
+	c.Send(r)
+	w.Push(Event{At: w.Now + w.ClientTimeout(), Kind: evClientTimeout, Node: c.Id, Req: r})
+}
+
+// clientTimeouts is the number of disk timeouts after which a client abandons a request.
+const clientTimeouts = ResponseTimeout + 1
+
+// ClientTimeout returns the time after which a client abandons a request, in nanoseconds.
+func (w *World) ClientTimeout() int64 {
+	return clientTimeouts * int64(max(w.Opts.Lease, w.Opts.ConfiguredDiskTimeout()))
 }
 
 // draw generates a random operation for the client.
@@ -129,8 +150,8 @@ func (c *Client) draw() workload.Operation {
 	return workload.New(&c.w.Opts, c.w.Choose).Draw(c.Id, c.n, c.seen)
 }
 
-// Send sends r to the node that the client assumes to be master. A read that allows stale data goes
-// to a random node instead. The request may be lost or delayed.
+// Send sends r to the node that the client assumes to be master. A request that any node can serve
+// goes to a random node instead. The request may be lost or delayed.
 func (c *Client) Send(r *Request) {
 	w := c.w
 	c.tries++
@@ -138,8 +159,9 @@ func (c *Client) Send(r *Request) {
 	r.try = c.tries
 	r.Node = c.master
 	r.Sent = w.Now
-	if r.Op.Consistency != workload.Consistent {
-		r.Node = c.weakTarget()
+	r.AnyNode = r.Op.Consistency == workload.Consistent && w.Opts.ToAnyNode(r.Op.Update != nil, c.n)
+	if r.AnyNode || r.Op.Consistency != workload.Consistent {
+		r.Node = c.randomNode()
 		r.Op.Stamp = c.stamp
 	}
 	r.Outcome = Pending
@@ -232,12 +254,10 @@ func (c *Client) record(r *Request) {
 // repeat may resend an update whose outcome is unknown, as real applications do, and reports
 // whether it did. The update can then be applied twice, so the history contains both attempts.
 func (c *Client) repeat(r *Request) bool {
-	w := c.w
 	if !c.shouldRepeat(r, c.tries) {
 		return false
 	}
-	c.Send(&Request{Client: c, Op: r.Op})
-	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: c.Current})
+	c.start(r.Op)
 	return true
 }
 
@@ -277,6 +297,9 @@ func (c *Client) learn(r *Request) {
 func (n *Node) request(e *Event) {
 	w := n.W
 	r := e.Req
+	if r.AnyNode {
+		r.arrivedAt(n)
+	}
 	switch {
 	case r.Conn != nil && (!n.Up || e.Life != n.Life):
 		r.Conn.connectFailed()
@@ -288,19 +311,27 @@ func (n *Node) request(e *Event) {
 		r.Conn.received(r)
 	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.readLocal(r)
+	case r.Op.Query != nil && r.AnyNode:
+		n.readAnywhere(r)
 	case r.Op.Query != nil:
 		n.read(r)
 	case r.Admin != nil:
-		r.Taken = w.Now
-		n.Waiting = append(n.Waiting, r)
-		n.Enqueue(Input{Kind: inAdmin, Req: r})
+		n.await(r, inAdmin)
+	case r.LeaderQuery != nil:
+		n.await(r, inLeaderQuery)
 	default:
-		r.Taken = w.Now
 		w.Stats.Updates++
 		w.Truth.submissions.Taken(r.Encoded)
-		n.Waiting = append(n.Waiting, r)
-		n.Enqueue(Input{Kind: inUpdate, Req: r})
+		w.Truth.orders.TakenElsewhere(r.Encoded)
+		n.await(r, inUpdate)
 	}
+}
+
+// await queues r for the replica, which must respond to it later.
+func (n *Node) await(r *Request, kind inputKind) {
+	r.Taken = n.W.Now
+	n.Waiting = append(n.Waiting, r)
+	n.Enqueue(Input{Kind: kind, Req: r})
 }
 
 // read serves the consistent read r and the reads batched with it. If the node holds the lease, it
@@ -324,9 +355,7 @@ func (n *Node) read(r *Request) {
 	if !ok {
 		w.Coverage.readMissedLease(n)
 		for ; r != nil; r = r.next {
-			r.Taken = w.Now
-			n.Waiting = append(n.Waiting, r)
-			n.Enqueue(Input{Kind: InRead, Req: r})
+			n.await(r, InRead)
 		}
 		return
 	}
@@ -367,8 +396,16 @@ func (n *Node) pauseWithinRead() {
 }
 
 func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
-	n.W.Checks.Served(n, view.(*kvstore.View), at)
+	if r.AnyNode {
+		n.W.Checks.ServedAnywhere(n, view.(*kvstore.View), at)
+		n.checkFresh(r, at)
+	} else {
+		n.W.Checks.Served(n, view.(*kvstore.View), at)
+	}
 	read := func() {
+		if r.Inspect != nil {
+			r.Inspect(view.(*kvstore.View), at)
+		}
 		r.Reply = view.(*kvstore.View).Query(r.Op.Query)
 		view.Release()
 		r.Instance = at
@@ -401,10 +438,13 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		return // only a progress report, the final response follows
 	}
 	n.removeWaiting(r)
+	if r.AnyNode {
+		n.checkForwardError(r, a.Err)
+	}
 	switch {
 	case r.Admin != nil:
 		n.finishAdmin(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err),
+	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
 		r.Refused = a.Err.Error()
 		r.versionRefused = isVersionRefusal(a.Err)
@@ -420,11 +460,16 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.W.Fail("answer-in-time", "n%d rejected a request with an unexpected error: %v", n.Seat, a.Err)
 	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.finishLocal(r, a.View, a.Instance)
+	case r.Op.Query != nil && r.AnyNode:
+		n.finish(r, a.View, a.Instance)
 	case r.Op.Query != nil:
 		n.W.Checks.Answered(n, a.Instance)
 		n.finish(r, a.View, a.Instance)
+	case r.LeaderQuery != nil:
+		r.Applied = a.Result
+		n.Reply(r, Success)
 	default:
-		n.W.Checks.Acknowledged(n, a.Instance)
+		n.checkAcknowledged(r, a.Instance)
 		r.result = kvstore.ResultOf(a.Result)
 		r.Applied = a.Result
 		r.Instance = a.Instance
@@ -498,6 +543,9 @@ func (r *Request) String() string {
 		return fmt.Sprintf("admin request: outcome %d %s", r.Outcome, r.Refused)
 	}
 	what := r.Describe()
+	if r.AnyNode {
+		what += " (any node)"
+	}
 	switch r.Outcome {
 	case Success:
 		return fmt.Sprintf("%s %s at %d", who, what, r.Instance)
@@ -519,6 +567,9 @@ func (n *Node) offers() oracle.ReadState {
 
 // Describe returns a human-readable description of the operation and, if it succeeded, its result.
 func (r *Request) Describe() string {
+	if r.LeaderQuery != nil {
+		return fmt.Sprintf("leader query %x", r.LeaderQuery)
+	}
 	var asked, got any = r.Op.Update, r.result
 	if r.Op.Query != nil {
 		asked = r.Op.Query

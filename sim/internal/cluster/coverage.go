@@ -132,6 +132,8 @@ func (k *coverage) Sent(env *core.Envelope) {
 	switch m := env.Msg.(type) {
 	case *core.Behind:
 		k.Hit(MarkBehind)
+	case *core.Forward:
+		k.forwarded(k.w.Nodes[env.From], m)
 	case *core.Nack:
 		k.hitIf(m.Reason == core.RefusedGrant, MarkGrantHonoured)
 		if m.Reason == core.RefusedQuarantine {
@@ -167,6 +169,8 @@ func (k *coverage) Received(env *core.Envelope) {
 		k.hitIf(m.B != s.campaignBallot, MarkLatePromise)
 	case *core.Accepted:
 		k.hitIf(m.B != s.ballot, MarkLateAccepted)
+	case *core.Forward:
+		k.w.Nodes[env.To].forwardedAt = k.w.Now
 	case *core.Fetch:
 		k.w.Nodes[env.To].RecordFetch(env.From, m)
 	default: // no mark depends on other messages
@@ -328,7 +332,7 @@ func (k *coverage) finish() {
 	for _, u := range k.unknown {
 		chosen := false
 		for i := core.Instance(1); i <= g.Prefix && !chosen; i++ {
-			chosen = bytes.Contains(g.Value(i), u)
+			chosen = !g.Slots[i].Fenced && bytes.Contains(g.Value(i), u)
 		}
 		k.hitIf(chosen, MarkUnknownApplied)
 		k.hitIf(!chosen, MarkUnknownLost)
@@ -336,6 +340,7 @@ func (k *coverage) finish() {
 }
 
 func (k *coverage) scanSlot(s *oracle.Slot, c *oracle.Configuration) {
+	k.hitIf(s.Fenced, MarkFenced)
 	k.hitIf(len(s.Votes) >= 3, MarkThreeBallots)
 	k.hitIf(len(s.Values) >= 3, MarkThreeValues)
 	k.hitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -42,8 +43,11 @@ func (w *World) mayDiverge(n *Node) bool {
 // changed. The size stays the same, so that all nodes still checkpoint and compare digests at the
 // same instances.
 func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
+	if !n.WillDiverge || i > n.W.Truth.Ghost.Prefix || n.W.Truth.Ghost.Slots[i].Fenced {
+		return v
+	}
 	updates, err := v.Updates()
-	if !n.WillDiverge || err != nil || len(updates) == 0 {
+	if err != nil || len(updates) == 0 {
 		return v
 	}
 	u, _ := command.Decode(updates[0])
@@ -59,8 +63,8 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	set.Value = slices.Clone(set.Value)
 	// Use a different mask each time, because two nodes with the same error could form a majority.
 	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultDiverge]%255)
-	updates[0] = command.Encode(workload.Operation{Update: set}.As(caller).Update)
-	return core.EncodeBatch(updates)
+	wrong := command.Encode(workload.Operation{Update: set}.As(caller).Update)
+	return bytes.Replace(v, updates[0], wrong, 1)
 }
 
 // LeaksDivergedState reports whether msg is a snapshot chunk with pages from a diverged store. This

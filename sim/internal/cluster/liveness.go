@@ -46,10 +46,18 @@ type Liveness struct {
 // grant, two periods for a master to step down, and elections that need a second round.
 const livenessBound = 8
 
+// recoveryTime returns livenessBound in nanoseconds, adjusted for a disk timeout that exceeds the
+// lease period. Two waits of that length depend on the disk timeout: the timeout of a client whose
+// request was lost, and the two disk timeouts each for a master to step down and for followers to
+// report that they lag. They run concurrently.
+func (w *World) recoveryTime() int64 {
+	return livenessBound*w.longestPeriod() + clientTimeouts*(w.longestDiskTimeout()-w.longestPeriod())
+}
+
 func (l *Liveness) begin() {
 	l.from = l.W.Now
 	l.changedAt = l.W.Truth.Ghost.LastChange()
-	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
+	l.Deadline = l.from + l.W.recoveryTime()
 	l.scheduleProbe()
 }
 
@@ -61,15 +69,20 @@ func (l *Liveness) extendDeadline() bool {
 	// Divergence is detected only at the next checkpoint, which cannot start until the current one
 	// has finished.
 	if l.Obstructed || l.W.Budget.diverged() != 0 {
-		more += livenessBound * l.W.longestPeriod()
+		more += l.W.recoveryTime()
 	}
 	// A node regains its vote only after the master has led for two lease periods and has compared
 	// their checkpoints.
 	if l.unsettled() != nil {
-		more += livenessBound * l.W.longestPeriod()
+		more += l.W.recoveryTime()
 	}
 	if l.lagBackoff > 0 {
-		more += int64(l.lagBackoff) + livenessBound*l.W.longestPeriod()
+		more += int64(l.lagBackoff) + l.W.recoveryTime()
+	}
+	// The last master may have restarted the client leases just now. It extends them by 2% and may
+	// have a slow clock. Committing their expiry takes at most another lease period.
+	if ttl := int64(l.W.Truth.ClientLeases.LongestTTL()); ttl > 0 {
+		more += choice.MulDiv(ttl+ttl/50, l.W.slowestClockPPM(), choice.Million) + l.W.longestPeriod()
 	}
 	if l.extended || more == 0 {
 		return false
@@ -90,7 +103,7 @@ func (l *Liveness) observeExcluded() {
 	for _, n := range l.W.Nodes {
 		if n.Excluded && n.leads() {
 			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, n.diskTimeout())
+			l.Obstructed = l.Obstructed || Obstructs(n.lossy(), s.StallTimeout, n.DiskTimeout())
 			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
 		}
 	}
@@ -98,7 +111,7 @@ func (l *Liveness) observeExcluded() {
 
 // Obstructs reports whether a permanently faulty master may delay recovery beyond the usual bound.
 // That is the case if its links lose messages, or if failed elections have increased its stall
-// timeout to more than its disk timeout (see core/DESIGN.md, item 18).
+// timeout to more than the disk timeout (see core/DESIGN.md, item 18).
 func Obstructs(lossy bool, stallTimeout, diskTimeout time.Duration) bool {
 	return lossy || stallTimeout > diskTimeout
 }
@@ -270,6 +283,9 @@ func (l *Liveness) missing() string {
 	lacks := l.unsettled()
 	if !l.acked {
 		lacks = append(lacks, "no update was committed")
+	}
+	if w.Truth.ClientLeases.LongestTTL() > 0 {
+		lacks = append(lacks, "an abandoned client lease has not expired")
 	}
 	top := l.requiredApplied()
 	for _, n := range l.present() {

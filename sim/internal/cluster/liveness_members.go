@@ -95,7 +95,7 @@ func (l *Liveness) followChanges() {
 		l.changes++
 		l.quiescence = Quiescence{}
 		l.extended = false
-		l.Deadline = max(l.Deadline, w.Now+livenessBound*w.longestPeriod()+catchUpTime(&w.Opts, int64(w.Truth.Ghost.Delta)))
+		l.Deadline = max(l.Deadline, w.Now+w.recoveryTime()+catchUpTime(&w.Opts, int64(w.Truth.Ghost.Delta)))
 	}
 }
 

@@ -81,7 +81,7 @@ func (l *Liveness) onWaived(done bool) {
 		l.W.Restart(n)
 	}
 	l.from = l.W.Now
-	l.Deadline = l.from + livenessBound*l.W.longestPeriod()
+	l.Deadline = l.from + l.W.recoveryTime()
 }
 
 // restoreSite makes updates wait for a lost datacentre again, shortly after the datacentre has

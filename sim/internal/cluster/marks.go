@@ -67,6 +67,15 @@ const (
 	MarkUpdateDenied
 	MarkReadDenied
 	MarkTooEarly
+	MarkForwarded
+	MarkForwardPolled
+	MarkForwardRepeated
+	MarkForwardResent
+	MarkForwardTimeout
+	MarkFenced
+	MarkFollowerRead
+	MarkKeepAliveForwarded
+	MarkLeaseExpired
 	markEnd
 )
 
@@ -138,6 +147,15 @@ var markTable = [markEnd]markInfo{
 	MarkUpdateDenied:       {"update-denied", "an update was denied", 128},
 	MarkReadDenied:         {"read-denied", "a query was denied", 90},
 	MarkTooEarly:           {"too-early", "an update was rejected because not all nodes support the protocol version that it requires", 30},
+	MarkForwarded:          {"forwarded", "a follower acknowledged a forwarded update", 0},
+	MarkForwardPolled:      {"forward-polled", "a node asked the master for the status of its forwarded updates", 0},
+	MarkForwardRepeated:    {"forward-repeated", "a node forwarded an update again in the same ballot", 0},
+	MarkForwardResent:      {"forward-resent", "a node forwarded an update again in a later ballot", 0},
+	MarkForwardTimeout:     {"forward-timeout", "a request that any node may serve timed out or lost its result", 0},
+	MarkFenced:             {"fenced", "a batch of forwarded updates was chosen after the barrier of a later ballot", 0},
+	MarkFollowerRead:       {"follower-read", "a follower served a linearizable read", 0},
+	MarkKeepAliveForwarded: {"follower-keep-alive", "a follower acknowledged the keep-alive of a client lease", 0},
+	MarkLeaseExpired:       {"lease-expired", "a client lease expired", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

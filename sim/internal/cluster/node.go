@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -82,6 +83,8 @@ const (
 	inTimer
 	inLocal
 	inCall
+	inReadAnywhere
+	inLeaderQuery
 )
 
 // Input is an item in a process's inbox, waiting for the next event loop iteration.
@@ -387,6 +390,9 @@ func (n *Node) pauseAfterIteration() {
 	}
 }
 
+// DiskTimeout returns the effective disk timeout of the node's latest process.
+func (n *Node) DiskTimeout() time.Duration { return max(n.W.Opts.ConfiguredDiskTimeout(), n.Period()) }
+
 // handleInput passes one input to the replica, with a clock reading taken after the input arrived.
 func (n *Node) handleInput(in *Input) {
 	now := n.Clk.At(n.W.Now)
@@ -397,6 +403,10 @@ func (n *Node) handleInput(in *Input) {
 		n.submit(in.Req)
 	case InRead:
 		n.Replica.Read(in.Req)
+	case inReadAnywhere:
+		n.Replica.ReadAnywhere(in.Req)
+	case inLeaderQuery:
+		n.Replica.QueryLeader(in.Req.LeaderQuery, in.Req)
 	case inLocal:
 		n.Replica.ReadLocal(in.Req)
 	case inFinish:

@@ -116,5 +116,8 @@ type processCheckState struct {
 	LogMaintenanceJobs int           // maintenance jobs since the last write
 	logFiles           int           // number of log files when maintenance began
 	LastLocal          core.Instance // instance of the latest possibly stale read that was served
+	RecoveredCommit    core.Instance // commit index that the process found on its disk
+	InstalledAt        int64         // when a snapshot was last installed
+	forwardedAt        int64         // when a forwarded update last arrived from a client or a peer
 	spins              int           // consecutive iterations that requested an immediate wake-up
 }

@@ -32,14 +32,17 @@ type Observer interface {
 	Counted(n *Node, i core.Instance, dirty bool)
 	// Marked is called for each digest that a store reports.
 	Marked(n *Node, m core.Digest)
-	// Answered is called when the replica approves a consistent read at instance i.
+	// Answered is called when the replica approves a consistent read, or acknowledges a forwarded
+	// update, at instance i.
 	Answered(n *Node, i core.Instance)
-	// Acknowledged is called when a node acknowledges an update that was applied at instance i.
+	// Acknowledged is called when a node acknowledges a submitted update that was applied at instance i.
 	Acknowledged(n *Node, i core.Instance)
 	// LeaseRead is called when a read of the state at instance i is served under the lease.
 	LeaseRead(n *Node, i core.Instance)
 	// Served is called when a consistent read uses v as the state at instance i.
 	Served(n *Node, v *kvstore.View, i core.Instance)
+	// ServedAnywhere is like Served, but for a linearizable read that any node may serve.
+	ServedAnywhere(n *Node, v *kvstore.View, i core.Instance)
 	// ServedLocal is like Served, but for a read that allows stale data.
 	ServedLocal(n *Node, v *kvstore.View, i core.Instance)
 	// Traced is called for each action of the TLA+ specification that a node performs.

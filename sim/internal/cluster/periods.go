@@ -27,9 +27,6 @@ func (n *Node) Period() time.Duration {
 	return n.W.Opts.PeriodOf(n.Seat)
 }
 
-// diskTimeout returns the effective disk timeout of the node's latest process.
-func (n *Node) diskTimeout() time.Duration { return max(n.Period(), n.W.Opts.DiskTimeout()) }
-
 // drawPeriod selects the lease period of the node's next process.
 func (n *Node) drawPeriod() {
 	w := n.W

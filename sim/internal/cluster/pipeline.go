@@ -111,7 +111,7 @@ func (p *Conn) send(together []*Request) {
 	id := choice.Identity{A: c.Id, N: together[0].try}
 	lost := w.Choose(id, choice.DecideClientLose, choice.Odds{PPM: w.Opts.ClientLose, Outcomes: 1}) != 0
 	d := w.Net.Delay[w.Choose(id, choice.DecideClientDelay, w.Net.Delay.Odds())]
-	w.Push(Event{At: w.Now + 4*int64(w.Opts.Lease), Kind: evClientTimeout, Node: c.Id, Req: together[len(together)-1]})
+	w.Push(Event{At: w.Now + w.ClientTimeout(), Kind: evClientTimeout, Node: c.Id, Req: together[len(together)-1]})
 	p.lost = p.lost || lost || w.Net.UnreachableUntil[p.Node.Id()] > w.Now
 	if p.lost {
 		p.endSoon(Unknown)

@@ -15,9 +15,8 @@ import (
 // has seen. The result may be stale, but it must be the state after some chosen instance, and
 // successive reads from one process must never go back in time.
 
-// weakTarget picks a random node for a read that allows stale data. Such a read need not go to the
-// master.
-func (c *Client) weakTarget() uint8 {
+// randomNode picks a node for a request that need not go to the master.
+func (c *Client) randomNode() uint8 {
 	w := c.w
 	return uint8(max(0, w.Choose(choice.Identity{A: c.Id, N: c.tries, M: 1}, choice.DecideClientNode, choice.Always(len(w.Nodes)))-1))
 }
@@ -33,9 +32,7 @@ func (n *Node) readLocal(r *Request) {
 	w.Counts[config.FaultWeakRead]++
 	view, at, ok := n.Replica.Reads().Local()
 	if !ok {
-		r.Taken = w.Now
-		n.Waiting = append(n.Waiting, r)
-		n.Enqueue(Input{Kind: inLocal, Req: r})
+		n.await(r, inLocal)
 		return
 	}
 	n.finishLocal(r, view, at)

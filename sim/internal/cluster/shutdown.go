@@ -41,8 +41,10 @@ func (l *Liveness) PollShutdown() {
 		l.W.Done = true
 		return
 	}
-	if l.W.Now > l.Stopping+ShutdownTimeout*l.W.longestPeriod() {
-		l.W.failAndEnd("liveness", "an idle cluster did not shut down within %d lease periods, still running: %s", ShutdownTimeout, running)
+	// With a long disk timeout, the master looks for a successor for up to half of that timeout.
+	limit := ShutdownTimeout*l.W.longestPeriod() + max(0, l.W.longestDiskTimeout()/2-l.W.longestPeriod())
+	if l.W.Now > l.Stopping+limit {
+		l.W.failAndEnd("liveness", "an idle cluster did not shut down within %s s, still running: %s", FormatTime(limit), running)
 		return
 	}
 	l.scheduleProbe()

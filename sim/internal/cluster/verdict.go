@@ -90,22 +90,23 @@ func (w *World) Found() *oracle.Violation {
 // Truth is the ground truth of a run. It combines the durable state of all disks with the history
 // that the checks accumulate, and does not depend on the internal state of any node.
 type Truth struct {
-	Ghost     *oracle.Ghost
-	Sends     *oracle.DurableBeforeSend
-	Proposals *oracle.Proposals
-	Ballots   *oracle.Ballots
-	Commits   *oracle.Commits
-	Applies   *oracle.Applies
-	Members   oracle.Members
-	Leases    oracle.Leases
-	Serving   oracle.Serving
-	Locality  oracle.Locality
-	HandOvers *oracle.HandOvers
-	Abstains  oracle.StepDownBackoff
-	Wishes    oracle.PreferredBackoff
-	Reference *oracle.Reference
-	Digests   oracle.Digests
-	Cache     *tree.Cache // page cache shared by the stores opened on disk images
+	Ghost        *oracle.Ghost
+	Sends        *oracle.DurableBeforeSend
+	Proposals    *oracle.Proposals
+	Ballots      *oracle.Ballots
+	Commits      *oracle.Commits
+	Applies      *oracle.Applies
+	Members      oracle.Members
+	Leases       oracle.Leases
+	Serving      oracle.Serving
+	ClientLeases oracle.ClientLeases
+	Locality     oracle.Locality
+	HandOvers    *oracle.HandOvers
+	Abstains     oracle.StepDownBackoff
+	Wishes       oracle.PreferredBackoff
+	Reference    *oracle.Reference
+	Digests      oracle.Digests
+	Cache        *tree.Cache // page cache shared by the stores opened on disk images
 
 	submissions oracle.Submissions
 	orders      oracle.ConnectionOrder
@@ -119,5 +120,5 @@ func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) Truth {
 	return Truth{Ghost: g, Sends: oracle.NewDurableBeforeSend(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
 		Commits: oracle.NewCommits(len(ledgers), g), Applies: oracle.NewApplies(len(ledgers), g), Leases: oracle.Leases{Holder: core.NoSeat},
 		Locality: oracle.Locality{Ghost: g, Opts: opts}, Reference: r, Digests: oracle.Digests{Reference: r}, Cache: tree.NewCache(0),
-		HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
+		ClientLeases: oracle.ClientLeases{Drift: opts.Drift}, HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
 }

@@ -22,7 +22,8 @@ func (n *Node) drawVersion() {
 	w := n.W
 	n.MaxVersion = core.Version
 	n.ClusterVersion = 0
-	if n.upgraded || w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}) == 0 {
+	// A cluster of the old version cannot forward updates.
+	if n.upgraded || w.Healed || !w.Opts.MaySubmit() || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}) == 0 {
 		return
 	}
 	n.MaxVersion = core.OldestVersion
@@ -93,8 +94,13 @@ func (f *functions) stoppedForMissingFunction(err error) bool {
 
 // submit passes an update to the replica.
 func (n *Node) submit(r *Request) {
-	n.Replica.Submit(replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
-		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)})
+	req := replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
+		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)}
+	if r.AnyNode {
+		n.forward(r, req)
+		return
+	}
+	n.Replica.Submit(req)
 }
 
 // isVersionRefusal reports whether an update was rejected because some node's binary is too old or

@@ -69,6 +69,7 @@ const (
 	FaultRemove
 	FaultReplace
 	FaultPromote
+	FaultRevive
 	SlotFaults // number of classes that are injected in time slots
 )
 
@@ -219,6 +220,7 @@ var classes = [faultEnd]FaultClass{
 	FaultRemove:           {Name: "remove", Family: familyOperator, Description: "an operator removes a member or cancels an addition", Purpose: "the quorum shrinks, and the master itself may be removed"},
 	FaultReplace:          {Name: "replace", Family: familyOperator, Description: "an operator replaces a voter with another node", Purpose: "majorities of the old and new configurations can be disjoint"},
 	FaultPromote:          {Name: "promote", Family: familyOperator, Description: "an operator adds a learner, or promotes a learner or a replaced disk", Purpose: "the members change without the voters, or a disk votes under a second member ID"},
+	FaultRevive:           {Name: "revive", Family: familyPartition, Description: "the master's messages are dropped until it is replaced, and then its successor is isolated", Purpose: "entries of an old ballot are chosen after the barrier of a newer ballot"},
 	FaultSwitchOff:        {Name: "switch-off", Family: familyEffect, Description: "a machine is switched off as soon as its removal is reported complete"},
 	FaultReadmitted:       {Name: "readmitted", Family: familyEffect, Description: "a voter that lost its promises receives a new member ID"},
 	FaultLose:             {Name: "lose", Family: familyMessage, Description: "a message is dropped", Purpose: "a single message is missing from a stream"},

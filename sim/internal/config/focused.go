@@ -208,6 +208,7 @@ var FocusedPresets = []preset{
 		o.FreezeEntries = choice.Pick(s, 20, 100)
 		o.Vacuum = choice.Pick(s, 0, 1)
 		o.Chunk = choice.Pick(s, 0, 4_000)
+		o.LeaseHolders = choice.Pick(s, 0, 2)
 	}},
 	// Nodes restart often and move between a short and a long lease period.
 	{"bare periods", func(o *Options, s *choice.Stream) {
@@ -223,6 +224,7 @@ var FocusedPresets = []preset{
 		o.ClockError = 19_000
 		o.AdverseClocks = true
 	}},
+	{"bare forwarding", focusedForwarding},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

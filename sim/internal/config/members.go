@@ -79,6 +79,7 @@ func focusedMembers(o *Options, s *choice.Stream) {
 		o.DiskCorruption = choice.Million
 	}
 	o.swarmDelta(s)
+	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
 }
 
 // focusedCluster draws the cluster for focusedMembers. It adds spare nodes if membership changes

@@ -18,6 +18,8 @@ type Options struct {
 	Nodes  int           // number of nodes, from 1 to MaxNodes, including learners
 	Lease  time.Duration // lease period of the nodes
 	Leases int           // duration of the fault injection phase, in lease periods
+	// DiskTimeout is the disk timeout of the nodes in lease periods, or 0 for their own lease period.
+	DiskTimeout int
 
 	Delay     string // name of the message delay distribution
 	Lose      int    // probability that a message is dropped
@@ -169,6 +171,11 @@ type Options struct {
 	// MVCCClients is the number of clients of each type that use the etcd key space. It is ignored
 	// if Users is nonzero.
 	MVCCClients int
+	// LeaseHolders is the number of clients that keep a lease of the etcd key space alive. It is
+	// ignored if Users is nonzero.
+	LeaseHolders int
+	// Routing determines which requests clients send to any node. See [RoutingMaster].
+	Routing string
 
 	// Datacentres is the number of datacentres, to which nodes are assigned round-robin. If it is
 	// 0, nodes have no datacentre.
@@ -260,7 +267,7 @@ type Options struct {
 func FaultFree() Options {
 	return Options{Nodes: 3, Lease: time.Second, Leases: 6, Delay: "local", FIFO: true, Far: sameDelay, FarBack: sameDelay, LoseKind: noKind,
 		Sync: "fast", Power: 500_000, Lost: 500_000,
-		Clients: 2, Ops: 20, Keys: 4, Ranges: true, Think: "spread", Rule: "majority", Campaign: campaignRecoverable, Sectors: SectorsAny, MaxEntries: 64, Retain: 1 << 30, Pages: 1 << 20}
+		Clients: 2, Ops: 20, Keys: 4, Ranges: true, Think: "spread", Routing: RoutingMaster, Rule: "majority", Campaign: campaignRecoverable, Sectors: SectorsAny, MaxEntries: 64, Retain: 1 << 30, Pages: 1 << 20}
 }
 
 // field describes how one option is formatted, parsed and validated.
@@ -359,6 +366,7 @@ var Fields = append([]field{
 			return nil
 		}},
 	intField("leases", 1, 1000, func(o *Options) *int { return &o.Leases }),
+	intField("disk-timeout", 0, 100, func(o *Options) *int { return &o.DiskTimeout }),
 	nameField("delay", choice.MessageDelayNames, func(o *Options) *string { return &o.Delay }),
 	ppmField("lose", func(o *Options) *int { return &o.Lose }),
 	ppmField("duplicate", func(o *Options) *int { return &o.Duplicate }),
@@ -426,6 +434,8 @@ var Fields = append([]field{
 	ppmField("client-lose", func(o *Options) *int { return &o.ClientLose }),
 	intField("bulk", 0, 10_000, func(o *Options) *int { return &o.Bulk }),
 	intField("revisions", 0, 16, func(o *Options) *int { return &o.MVCCClients }),
+	intField("lease-holders", 0, 16, func(o *Options) *int { return &o.LeaseHolders }),
+	nameField("routing", routings, func(o *Options) *string { return &o.Routing }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
 	nameField("rule", []string{core.RuleMajority.String(), core.RuleLocality.String()}, func(o *Options) *string { return &o.Rule }),
 	seatsField("witnesses", func(o *Options) *core.SeatSet { return &o.Witnesses }),

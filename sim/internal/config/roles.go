@@ -97,16 +97,6 @@ func (o *Options) LongPeriod() time.Duration {
 	return min(13*shortest, core.MaxLease)
 }
 
-// DiskTimeout returns the nodes' core.Config.DiskTimeout. If the lease-period fault is enabled, this
-// is the shortest timeout with which a node accepts LongPeriod. Otherwise it is 0, which selects
-// each node's lease period.
-func (o *Options) DiskTimeout() time.Duration {
-	if o.Rates[FaultLeasePeriod] == 0 {
-		return 0
-	}
-	return o.LongPeriod() / core.MaxPeriods
-}
-
 // Validate returns an error if package core would reject the configuration of any node. Options
 // that are individually valid can still conflict with each other.
 func (o Options) Validate() error {
@@ -158,7 +148,7 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
 	c.ChunkBytes = o.Chunk
 	c.Core.FlightBytes = o.Flight
-	c.Core.DiskTimeout = o.DiskTimeout()
+	c.Core.DiskTimeout = o.ConfiguredDiskTimeout()
 	// A large store needs larger chunks. Otherwise a snapshot transfer would exceed the deadline of
 	// the liveness check.
 	if o.Chunk > 0 && o.Bulk > 100 {

@@ -12,11 +12,12 @@ import (
 func Swarm(seed uint64) Options {
 	s := choice.NamedStream(seed, "options")
 	o := Options{
-		Nodes:  choice.Pick(s, 1, 2, 3, 3, 3, 3, 3, 5),
-		Lease:  choice.Pick(s, 200*time.Millisecond, 500*time.Millisecond, time.Second, 2*time.Second),
-		Leases: 4 + s.Below(10),
-		Keys:   1 + s.Below(6),
-		Ranges: s.Below(3) == 0,
+		Nodes:   choice.Pick(s, 1, 2, 3, 3, 3, 3, 3, 5),
+		Lease:   choice.Pick(s, 200*time.Millisecond, 500*time.Millisecond, time.Second, 2*time.Second),
+		Routing: RoutingMaster,
+		Leases:  4 + s.Below(10),
+		Keys:    1 + s.Below(6),
+		Ranges:  s.Below(3) == 0,
 	}
 	o.swarmNetwork(choice.NamedStream(seed, "options/network"))
 	o.swarmNodes(choice.NamedStream(seed, "options/nodes"))
@@ -75,6 +76,7 @@ func Swarm(seed uint64) Options {
 	if !IsFocused(seed) {
 		o.swarmMembers(choice.NamedStream(seed, "options/members"))
 		o.Users = choice.Pick(choice.NamedStream(seed, "options/users"), 0, 0, 0, 0, 0, 0, 0, 0, 50_000, 250_000)
+		o.swarmRouting(choice.NamedStream(seed, "options/routing"))
 	}
 	return o
 }

@@ -66,6 +66,7 @@ var Table = cluster.Faults{
 	config.FaultAdd:             {Inject: add, CountsItself: true},
 	config.FaultRemove:          {Inject: remove, CountsItself: true},
 	config.FaultReplace:         {Inject: replace, CountsItself: true, Weight: 2},
+	config.FaultRevive:          {Inject: Revive, AtMaster: true, Weight: 2},
 	config.FaultPromote:         {Inject: promote, CountsItself: true},
 }
 

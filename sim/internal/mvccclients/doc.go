@@ -1,15 +1,20 @@
-// Package mvccclients simulates clients of the MVCC store. There are four types:
+// Package mvccclients simulates clients of the MVCC store. There are five types:
 //
 //   - Writers submit random updates and query random nodes at current and past revisions.
 //   - Lockers compete for one lock, pause while they hold it, and write using a fencing token.
 //   - Watchers watch a random node, stall occasionally, and resume on other nodes.
 //   - Readers perform linearizable reads on random nodes.
+//   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
 //
-// Package oracle checks their results (see check_mvcc.go). Each client has its own random stream.
+// Like etcd clients, they send their updates to random nodes, which forward them to the master.
+//
+// Package oracle checks their results (see check_mvcc.go and check_client_lease.go). Each client
+// has its own random stream.
 //
 //	group.go     the set of clients and their common code
 //	writer.go    updates and queries
-//	reader.go    linearizable reads using a read index
+//	reader.go    linearizable reads
+//	holder.go    leases and keep-alives
 //	locker.go    the distributed lock
 //	watcher.go   watches
 package mvccclients

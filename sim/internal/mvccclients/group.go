@@ -16,16 +16,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Group manages the MVCC clients of a run. There are Options.MVCCClients clients of each type.
+// Group manages the MVCC clients of a run. There are Options.LeaseHolders holders, and
+// Options.MVCCClients clients of each other type.
 type Group struct {
 	Counts Counts
 
-	w       *cluster.World
-	checker *oracle.MVCC
-	fence   oracle.Fence
-	clients []*client
-	indexes map[process]*mvcc.Index // only used for lookups
-	enabled bool                    // whether a client has successfully enabled the MVCC store
+	w        *cluster.World
+	checker  *oracle.MVCC
+	fence    oracle.Fence
+	clients  []*client
+	indexes  map[process]*mvcc.Index // only used for lookups
+	enabled  bool                    // whether a client has successfully enabled the MVCC store
+	observed core.Instance           // chosen prefix at the last call to observeLeases
 }
 
 // Counts holds the number of operations and events that the clients have checked.
@@ -43,7 +45,7 @@ type client struct {
 	mvcctest.Generator
 	act     func()
 	due     int64            // simulated time of the next step
-	pending *cluster.Request // update in flight, or nil
+	pending *cluster.Request // request in flight, or nil
 }
 
 // New returns a Group with the clients that the options of w specify.
@@ -56,8 +58,12 @@ func New(w *cluster.World) *Group {
 		locker.act = locker.step
 		watcher := &watcher{client: c.add("revised watcher", k)}
 		watcher.act = watcher.step
-		reader := &reader{client: c.add("revised reader", k)}
-		reader.act = reader.step
+		reader := c.add("revised reader", k)
+		reader.act = reader.readLinearizable
+	}
+	for k := 0; k < w.Opts.LeaseHolders && w.Opts.Users == 0; k++ {
+		holder := &holder{client: c.add("lease holder", k), lease: int64(k+1) * leasesPerHolder}
+		holder.act = holder.step
 	}
 	return c
 }
@@ -71,6 +77,7 @@ func (c *Group) add(kind string, k int) *client {
 
 // Act runs one step of each client that is due.
 func (c *Group) Act() {
+	c.observeLeases()
 	for _, one := range c.clients {
 		if c.w.Now >= one.due {
 			one.sleep(1 + one.Below(8))
@@ -84,16 +91,23 @@ func (c *Group) Act() {
 // sleep schedules the client's next step after n/64 lease periods.
 func (c *client) sleep(n int) { c.due = c.w.Now + int64(c.w.Opts.Lease)*int64(n)/64 }
 
-// submit sends an update to the current lease holder, if there is one, and suspends the client for
-// up to two lease periods. done is called only if the update succeeds.
+// submit sends an update. See send.
 func (c *client) submit(u command.Update, done func(*cluster.Request)) {
-	holder := c.w.Truth.Leases.Holder
-	if c.w.Healed || holder == core.NoSeat {
+	c.send(&cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u)}, done)
+}
+
+// send sends a request to a random node and suspends the client until the response arrives or the
+// client times out. done is called only if the request succeeds.
+func (c *client) send(r *cluster.Request, done func(*cluster.Request)) {
+	w := c.w
+	if w.Healed {
 		return
 	}
-	n := c.w.Nodes[holder]
-	c.pending = &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u), Node: n.Id(), Sent: c.w.Now}
-	c.pending.OnResponse = func(r *cluster.Request) {
+	n := c.anyProcess().node
+	r.AnyNode = true
+	r.Node = n.Id()
+	r.Sent = w.Now
+	r.OnResponse = func(*cluster.Request) {
 		if r != c.pending {
 			return
 		}
@@ -102,8 +116,9 @@ func (c *client) submit(u command.Update, done func(*cluster.Request)) {
 			done(r)
 		}
 	}
-	c.sleep(128)
-	c.w.Push(cluster.Event{At: c.w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: c.pending})
+	c.pending = r
+	c.due = w.Now + w.ClientTimeout()
+	w.Push(cluster.Event{At: w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: r})
 }
 
 // update submits an MVCC request and checks its result. If the MVCC store is not enabled yet, it

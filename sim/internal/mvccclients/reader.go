@@ -2,58 +2,28 @@ package mvccclients
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// reader performs linearizable reads on a random node, in the same way as the etcd API server. It
-// obtains a read index from a node that believes it holds the lease, and waits until the serving
-// node has applied that index.
-type reader struct {
-	*client
-	at    process       // serving process, or zero if no read is in progress
-	index core.Instance // read index to wait for
-	seen  core.Instance // highest index visible on any node when the read started
-}
-
-func (r *reader) step() {
-	if r.at.node == nil && !r.begin() {
-		return
-	}
-	switch n := r.at.node; {
-	case !r.available(r.at):
-		r.at = process{}
-	case n.Replica.Reads().Applied() >= r.index:
-		r.report(n, oracle.CheckFreshness(n.Replica.Reads().Applied(), r.seen))
-		r.finish()
-	}
-}
-
-// begin starts a read and reports whether any node returned a read index. It asks all nodes and
-// uses the lowest index, because a follower could have contacted any of them.
-func (r *reader) begin() (begun bool) {
-	r.seen = 0
-	for _, n := range r.w.Nodes {
-		if !r.available(process{n, n.Life}) {
-			continue
+// readLinearizable performs a linearizable read on a random node, in the same way as the etcd API
+// server. Package cluster checks that the view is not stale.
+func (c *client) readLinearizable() {
+	query := c.Query()
+	r := &cluster.Request{Op: workload.Operation{Query: command.KeyCount{}}}
+	r.Inspect = func(view *kvstore.View, at core.Instance) {
+		n := c.w.Nodes[r.Node]
+		space := view.MVCC()
+		if space == nil || !c.available(process{n, n.Life}) {
+			return
 		}
-		r.seen = max(r.seen, n.Replica.Reads().Applied())
-		if index, leased := n.Replica.Reads().ReadIndex(n.ClockFn); leased && (!begun || index < r.index) {
-			r.index = index
-			r.at = r.anyProcess()
-			begun = true
+		if r.AtFollower {
+			c.Counts.FollowerReads++
 		}
+		c.report(n, c.checker.CheckQuery(at, query, mvcc.Query(space, query, maxResponseBytes)))
 	}
-	return begun
-}
-
-func (r *reader) finish() {
-	query := r.Query()
-	r.read(r.at, func(space mvcc.Reader, at core.Instance) {
-		if r.at.node.Seat != r.w.Truth.Leases.Holder {
-			r.Counts.FollowerReads++
-		}
-		r.report(r.at.node, r.checker.CheckQuery(at, query, mvcc.Query(space, query, maxResponseBytes)))
-	})
-	r.at = process{}
+	c.send(r, func(*cluster.Request) {})
 }

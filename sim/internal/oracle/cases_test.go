@@ -24,6 +24,9 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"revised-answers":      mvccResponseCases,
 	"revised-events":       mvccEventCases,
 	"fence-holds":          fenceCases,
+	"fresh-reads":          freshnessCases,
+	"exactly-once":         forwardCases,
+	"client-leases":        clientLeaseCases,
 	"clean-handover":       handOverCases,
 }
 

@@ -50,7 +50,7 @@ func (r *MVCC) Newest() *revisions.Model {
 		if b, isBarrier := r.ghost.Value(i).Barrier(); isBarrier && r.enabled {
 			r.ballot = max(r.ballot, lessor.BallotBytes(b))
 		}
-		updates, _ := r.ghost.Value(i).Updates() // a value that cannot be decoded has no effect
+		updates := r.ghost.Executed(i)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil {
 				steps = append(steps, r.apply(u)...)
@@ -104,15 +104,6 @@ func (r *MVCC) CheckUpdate(i core.Instance, request mvcc.Request, got mvcc.Resul
 func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
 	if want := r.at(i).after.Apply(request); !revisions.Agree(got, want) {
 		return Violated("revised-answers", "%s returned %+v after instance %d, but the model returned %+v", revisions.Format(request), got, i, want)
-	}
-	return nil
-}
-
-// CheckFreshness verifies that a linearizable read of the state after instance i is not stale. seen
-// is the highest instance that was visible on any node when the read started.
-func CheckFreshness(i, seen core.Instance) *Violation {
-	if i < seen {
-		return Violated("revised-answers", "a linearizable read observed the state after instance %d, but instance %d was visible before the read started", i, seen)
 	}
 	return nil
 }

@@ -56,16 +56,23 @@ func (o *ConnectionOrder) Taken(encoded []byte, connection, nth uint32) {
 	o.sent[d] = requestPosition{connection, nth, duplicate}
 }
 
+// TakenElsewhere records an update that was not sent on a pipelined connection. An identical update
+// on a connection cannot be told apart from it.
+func (o *ConnectionOrder) TakenElsewhere(encoded []byte) {
+	o.sent[DigestOf(encoded)] = requestPosition{duplicate: true}
+}
+
 // Check verifies that the chosen log preserves the order of the updates of each connection.
 func (o *ConnectionOrder) Check(chosen model.ChosenLog) *Violation {
 	if len(o.sent) == 0 {
 		return nil
 	}
 	last := map[uint32]uint32{} // position of the last executed request of each connection
+	var fence model.Fence
 	for i := core.Instance(1); i <= chosen.Last; i++ {
-		updates, err := chosen.Value(i).Updates()
+		updates, err := fence.Executed(chosen.Value(i))
 		if err != nil {
-			return nil // the answer-in-time check reports this error
+			return nil // the exactly-once check reports this error
 		}
 		before := requestPosition{}
 		for _, u := range updates {

@@ -10,6 +10,7 @@ import (
 // This detects a stale master even if no client happens to read from it.
 type Serving struct {
 	Acknowledged core.Instance // highest instance that any client response has depended on
+	Published    core.Instance // highest instance that any node has made visible to its readers
 }
 
 // Responded records that a client response that depends on instance i has been sent.
@@ -49,6 +50,26 @@ func (o ReadState) CheckRead(seat core.Seat, i core.Instance) *Violation {
 func CheckView(seat core.Seat, v *kvstore.View, at core.Instance) *Violation {
 	if v.Applied() != at {
 		return Violated("linearizable", "n%d served the state after instance %d, but reported it as instance %d", seat, v.Applied(), at)
+	}
+	return nil
+}
+
+// CheckFreshness verifies that a linearizable read on any node is not stale. The read observed the
+// state after instance i. visible is the highest instance that any node had published when the read
+// arrived.
+func CheckFreshness(seat core.Seat, i, visible core.Instance) *Violation {
+	if i < visible {
+		return Violated("fresh-reads", "n%d served a linearizable read of the state after instance %d, but instance %d was visible before the read arrived", seat, i, visible)
+	}
+	return nil
+}
+
+// CheckReplayed verifies that a restarted node does not serve a read while it is still replaying
+// its log. The read observed the state after instance i. recovered is the commit index that the
+// process found on its disk.
+func CheckReplayed(seat core.Seat, i, recovered core.Instance) *Violation {
+	if i < recovered {
+		return Violated("fresh-reads", "n%d served a read of the state after instance %d, but it restarted with commit index %d", seat, i, recovered)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (e *Effects) Keys() int { return len(e.content) }
 func (e *Effects) of(i core.Instance) []difference {
 	for next := core.Instance(len(e.instances)) + 1; next <= i; next++ {
 		var all []difference
-		updates, _ := e.ghost.Value(next).Updates() // a value that cannot be decoded has no effect
+		updates := e.ghost.Executed(next)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil && e.model.Apply(u).Code == command.CodeOK {
 				all = append(all, e.difference())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -31,6 +32,7 @@ type Ghost struct {
 	// ballots maps each ballot to the first instance of the configuration in which it is used.
 	ballots map[core.Ballot]core.Instance
 	elected core.Ballot // highest ballot in which a master was elected
+	fence   model.Fence // fence after Prefix
 }
 
 // Slot holds the durable votes for one instance and the chosen value, if any.
@@ -40,6 +42,9 @@ type Slot struct {
 	Chosen bool
 	Digest uint64
 	Ballot core.Ballot // first ballot in which the value was observed to be chosen
+	// Fenced is true if the chosen value is a forwarded batch that must be skipped. It is valid once
+	// the instance is in the chosen prefix.
+	Fenced bool
 }
 
 // candidate is a value that is durable on at least one disk.
@@ -93,6 +98,27 @@ func (g *Ghost) Value(i core.Instance) core.Value {
 	panic(fmt.Sprintf("sim: instance %d is chosen, but its value is not on any disk", i))
 }
 
+// Executed returns the updates that a state machine must execute at instance i, which must be
+// between 1 and g.Prefix.
+func (g *Ghost) Executed(i core.Instance) [][]byte {
+	if g.Slots[i].Fenced {
+		return nil
+	}
+	updates, _ := g.Value(i).Updates() // a value that cannot be decoded has no effect
+	return updates
+}
+
+// LastForwarded returns the latest instance up to i that executed forwarded updates. It returns
+// floor if no instance above floor did.
+func (g *Ghost) LastForwarded(floor, i core.Instance) core.Instance {
+	for i = min(i, g.Prefix); i > floor; i-- {
+		if g.Value(i).Kind() == core.KindForwarded && !g.Slots[i].Fenced {
+			return i
+		}
+	}
+	return floor
+}
+
 // Record counts a node's durable vote for the value with the given digest, in ballot b of instance
 // i. It returns a violation if the vote breaks a consensus invariant.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
@@ -110,6 +136,7 @@ func (g *Ghost) advance() (found *Violation) {
 	for int(g.Prefix)+1 < len(g.Slots) && g.Slots[g.Prefix+1].Chosen {
 		g.Prefix++
 		if len(g.Slots[g.Prefix].Values) > 0 { // hand-written test cases may supply only digests
+			g.Slots[g.Prefix].Fenced = g.fence.Skips(g.Value(g.Prefix))
 			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
 		}
 	}

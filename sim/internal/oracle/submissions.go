@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// Submissions checks that rejected updates have no effect, as part of the answer-in-time check. The
+// Submissions implements the exactly-once check, which requires that rejected updates have no effect. The
 // number of times that an update is executed must not exceed its submissions minus its rejections.
 // This also rules out duplicated and fabricated updates.
 type Submissions struct {
@@ -27,16 +27,17 @@ func (s *Submissions) Refused(encoded []byte) { s.allowed[DigestOf(encoded)]-- }
 // Check verifies that no update occurs in the chosen log more often than permitted.
 func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
 	done := map[uint64]int{} // executions so far, keyed by the digest of the update
+	var fence model.Fence
 	for i := core.Instance(1); i <= chosen.Last; i++ {
-		updates, err := chosen.Value(i).Updates()
+		updates, err := fence.Executed(chosen.Value(i))
 		if err != nil {
-			return Violated("answer-in-time", "cannot decode the value chosen at instance %d: %v", i, err)
+			return Violated("exactly-once", "cannot decode the value chosen at instance %d: %v", i, err)
 		}
 		for _, u := range updates {
 			d := DigestOf(u)
 			done[d]++
 			if done[d] > s.allowed[d] && !isProposedByMaster(u) {
-				return Violated("answer-in-time", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], s.allowed[d], DescribeUpdate(u))
+				return Violated("exactly-once", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], s.allowed[d], DescribeUpdate(u))
 			}
 		}
 	}

@@ -86,14 +86,14 @@ type PendingChunk struct {
 
 // NextTimeout records a chunk request and returns how long the process may wait before retrying.
 //
-// The timeout starts at a fifth of a lease period and doubles with each retry. It is extended to
+// The timeout starts at a fifth of the disk timeout and doubles with each retry. It is extended to
 // twice the latency of the previous chunk if that is longer. Each peer is asked five times, so the
-// timeout never exceeds 16/5 of a lease period. If the source reports that the snapshot is gone,
+// timeout never exceeds 16/5 of the disk timeout. If the source reports that the snapshot is gone,
 // the process requests another snapshot immediately.
 //
 // The parameter iteration is the delay of an event loop iteration. It is added to the latency,
 // because the process measures from the start of the iteration.
-func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, period, iteration time.Duration) time.Duration {
+func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, diskTimeout, iteration time.Duration) time.Duration {
 	if of == a.snapshot {
 		a.retries++
 	}
@@ -102,7 +102,7 @@ func (a *PendingChunk) NextTimeout(of core.Instance, now core.Time, period, iter
 		a.Since = now
 		a.retries = 0
 	}
-	return max(period/5<<a.retries, min(2*(a.LastLatency+iteration+iteration/50), 16*period/5))
+	return max(diskTimeout/5<<a.retries, min(2*(a.LastLatency+iteration+iteration/50), 16*diskTimeout/5))
 }
 
 // Received records the arrival of the pending chunk.

@@ -102,7 +102,7 @@ var (
 
 	// Client requests.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
-	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 1", "answer-in-time", "an unknown outcome is reported to the client as a definite failure")
+	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 1", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
 	BugTicketsForgotten  = bug("tickets-forgotten", "seed 24", "answer-in-time", "a master that steps down never responds to its pending requests")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")

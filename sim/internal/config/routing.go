@@ -1,0 +1,104 @@
+package config
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+)
+
+// The values of Options.Routing, which determines the requests that clients send to any node
+// instead of the master.
+//
+// No value combines Replica.Submit, Replica.Read and Replica.ReadAnywhere, because that combination
+// is not linearizable: a follower may apply a submitted update before the master does. Production
+// servers never combine the three on one key space.
+const (
+	// RoutingMaster sends all requests to the master, like the clients of the native port.
+	RoutingMaster = "master"
+	// RoutingAnyNode sends all requests to any node, like the clients of the etcd port.
+	RoutingAnyNode = "any-node"
+	// RoutingMixedReads sends all updates and half of the reads to any node.
+	RoutingMixedReads = "mixed-reads"
+	// RoutingMixedUpdates sends all reads and half of the updates to any node.
+	RoutingMixedUpdates = "mixed-updates"
+	// RoutingMasterReads sends half of the updates to any node, and all reads to the master.
+	RoutingMasterReads = "master-reads"
+)
+
+var routings = []string{RoutingMaster, RoutingAnyNode, RoutingMixedReads, RoutingMixedUpdates, RoutingMasterReads}
+
+// ToAnyNode reports whether a client sends its n-th operation to any node.
+func (o *Options) ToAnyNode(update bool, n uint32) bool {
+	half := n%2 == 0
+	switch o.Routing {
+	case RoutingAnyNode:
+		return true
+	case RoutingMixedReads:
+		return update || half
+	case RoutingMixedUpdates:
+		return !update || half
+	case RoutingMasterReads:
+		return update && half
+	default:
+		return false
+	}
+}
+
+// MaySubmit reports whether the routing allows updates that are not forwarded.
+func (o *Options) MaySubmit() bool { return o.Routing != RoutingMixedReads }
+
+// Pipelines reports whether a client uses a pipelined connection. Such a connection carries both
+// updates and reads to the master, which most routings do not allow.
+func (o *Options) Pipelines(client uint8) bool {
+	return o.Pipeline > 1 && (o.Routing == RoutingMaster || o.Routing == RoutingMasterReads && client%2 == 0)
+}
+
+// ConfiguredDiskTimeout returns the core.Config.DiskTimeout of all nodes.
+func (o *Options) ConfiguredDiskTimeout() time.Duration {
+	timeout := o.Lease * time.Duration(o.DiskTimeout)
+	if o.Rates[FaultLeasePeriod] > 0 {
+		// This is the shortest timeout with which a node accepts the long lease period.
+		return max(timeout, o.LongPeriod()/core.MaxPeriods)
+	}
+	return timeout
+}
+
+// swarmRouting draws the routing of requests, the number of lease holders and the disk timeout.
+func (o *Options) swarmRouting(s *choice.Stream) {
+	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode, RoutingAnyNode, RoutingMixedReads, RoutingMixedUpdates, RoutingMasterReads)
+	if o.Pipeline > 1 {
+		o.Routing = choice.Pick(s, RoutingMaster, RoutingMasterReads)
+	}
+	// A server's disk timeout is eight times its default lease period. With a factor of three,
+	// faults last long enough to exceed the timeout.
+	o.DiskTimeout = choice.Pick(s, 0, 0, 0, 0, 3, 8)
+	// With a shorter period, waiting for the shortest client lease to expire would take up most of
+	// the run.
+	if o.Lease >= 500*time.Millisecond && o.Users == 0 {
+		o.LeaseHolders = choice.Pick(s, 0, 1, 2)
+	}
+}
+
+// focusedForwarding configures a small run in which many clients forward updates to masters that
+// cannot replicate them. Some of these updates are chosen after their origins have sent them again.
+func focusedForwarding(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultRevive)
+	o.Fault = choice.Million
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 8
+	o.DiskTimeout = choice.Pick(s, 3, 8)
+	o.Routing = choice.Pick(s, RoutingAnyNode, RoutingAnyNode, RoutingMixedReads)
+	o.Clients = 16
+	o.Ops = 8
+	o.Delay = choice.Pick(s, "local", "lan", "pareto")
+	o.Duplicate = choice.Pick(s, 0, 100_000)
+	o.Lose = choice.Pick(s, 0, 0, 50_000)
+	o.FIFO = s.Below(2) == 0
+	if s.Below(2) == 0 {
+		o.shortLog()
+		o.MaxEntries = 1
+		o.FreezeEntries = choice.Pick(s, 2, 5)
+		o.Skip = 1
+	}
+}

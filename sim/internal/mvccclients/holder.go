@@ -1,0 +1,86 @@
+package mvccclients
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// leasesPerHolder is the size of each holder's range of lease IDs. The ranges lie above those of
+// the lockers.
+const leasesPerHolder = 1 << 48
+
+// holder obtains a lease and sends keep-alives for it to random nodes. Some keep-alives come just
+// before or after the lease expires, and the holder eventually abandons the lease.
+type holder struct {
+	*client
+	lease   int64
+	ttl     time.Duration
+	granted bool
+}
+
+func (h *holder) step() {
+	switch {
+	case h.w.Healed:
+	case !h.granted || h.Below(8) == 0:
+		h.grant()
+	default:
+		h.keepAlive()
+	}
+}
+
+func (h *holder) grant() {
+	h.granted = false
+	h.lease++
+	seconds := int64(mvcc.MinTTL + h.Below(2))
+	h.ttl = time.Duration(seconds) * time.Second
+	sent := h.w.Now
+	h.w.Truth.ClientLeases.Requested(h.lease, h.ttl)
+	h.update(mvcc.Grant{ID: h.lease, TTL: seconds}, func(r mvcc.Result) {
+		h.granted = r.Refusal == 0
+		if h.granted {
+			h.acknowledged(sent, true)
+		}
+	})
+}
+
+func (h *holder) keepAlive() {
+	request := new(cluster.Request)
+	request.LeaderQuery = lessor.Query{ID: h.lease, KeepAlive: true}.Encode()
+	h.send(request, func(r *cluster.Request) {
+		status := lessor.DecodeStatus(r.Applied.([]byte))
+		if status.Rejected {
+			h.report(h.w.Nodes[r.Node], oracle.Violated("client-leases", "the master rejected a valid keep-alive"))
+			return
+		}
+		h.granted = status.Found
+		if status.Found && r.AtFollower {
+			h.w.Coverage.Hit(cluster.MarkKeepAliveForwarded)
+		}
+		h.acknowledged(r.Sent, status.Found)
+	})
+}
+
+// acknowledged checks the response to a grant or a keep-alive, and schedules the next keep-alive.
+func (h *holder) acknowledged(sent int64, found bool) {
+	h.w.Report(h.w.Truth.ClientLeases.Acknowledged(h.lease, sent, found))
+	percent := [...]int64{0, 10, 33, 33, 60, 95, 101, 103}[h.Below(8)]
+	h.due = sent + int64(h.ttl)*percent/100
+}
+
+// observeLeases passes the leases that exist in the model to the client-leases check whenever
+// another value has been chosen.
+func (c *Group) observeLeases() {
+	if c.w.Opts.LeaseHolders == 0 || c.observed == c.w.Truth.Ghost.Prefix {
+		return
+	}
+	c.observed = c.w.Truth.Ghost.Prefix
+	ended, v := c.w.Truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
+	c.w.Report(v)
+	if ended > 0 {
+		c.w.Coverage.Hit(cluster.MarkLeaseExpired)
+	}
+}
