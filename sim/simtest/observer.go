@@ -75,18 +75,19 @@ func (o *observer) Started(n *cluster.Node) {
 	}
 }
 
-func (*observer) InsideJob(*cluster.Node)                                 {}
-func (*observer) Changed(*cluster.Node, *cluster.RunningJob)              {}
-func (*observer) Checkpointed(*cluster.Node)                              {}
-func (*observer) Sliced(*cluster.Node)                                    {}
-func (*observer) Sent(*core.Envelope)                                     {}
-func (*observer) Counted(*cluster.Node, core.Instance, bool)              {}
-func (*observer) Marked(*cluster.Node, core.Digest)                       {}
-func (*observer) Answered(*cluster.Node, core.Instance)                   {}
-func (*observer) Acknowledged(*cluster.Node, core.Instance)               {}
-func (*observer) LeaseRead(*cluster.Node, core.Instance)                  {}
-func (*observer) Served(*cluster.Node, *kvstore.View, core.Instance)      {}
-func (*observer) ServedLocal(*cluster.Node, *kvstore.View, core.Instance) {}
-func (*observer) Overdue()                                                {}
-func (*observer) AfterEvent()                                             {}
-func (*observer) Ended()                                                  {}
+func (*observer) InsideJob(*cluster.Node)                                    {}
+func (*observer) Changed(*cluster.Node, *cluster.RunningJob)                 {}
+func (*observer) Checkpointed(*cluster.Node)                                 {}
+func (*observer) Sliced(*cluster.Node)                                       {}
+func (*observer) Sent(*core.Envelope)                                        {}
+func (*observer) Counted(*cluster.Node, core.Instance, bool)                 {}
+func (*observer) Marked(*cluster.Node, core.Digest)                          {}
+func (*observer) Answered(*cluster.Node, core.Instance)                      {}
+func (*observer) Acknowledged(*cluster.Node, core.Instance)                  {}
+func (*observer) LeaseRead(*cluster.Node, core.Instance)                     {}
+func (*observer) Served(*cluster.Node, *kvstore.View, core.Instance)         {}
+func (*observer) ServedAnywhere(*cluster.Node, *kvstore.View, core.Instance) {}
+func (*observer) ServedLocal(*cluster.Node, *kvstore.View, core.Instance)    {}
+func (*observer) Overdue()                                                   {}
+func (*observer) AfterEvent()                                                {}
+func (*observer) Ended()                                                     {}

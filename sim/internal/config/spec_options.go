@@ -42,6 +42,9 @@ func SpecOptions(seed uint64) Options {
 	o.Addresses = false
 	o.Delta = 0
 	o.Users = 0
+	// Waiting for client leases and long timeouts would only lengthen the trace.
+	o.LeaseHolders = 0
+	o.DiskTimeout = 0
 	specPresets[s.Below(len(specPresets))](&o, s)
 	return o
 }

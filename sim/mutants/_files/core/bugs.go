@@ -107,6 +107,16 @@ var (
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")
 
+	// Requests that any node serves.
+	BugSessionIgnored       = bug("session-ignored", "seed 1", "exactly-once", "the master proposes a forwarded update again when it receives another copy")
+	BugResendBeforeFence    = bug("resend-before-fence", "seed 1", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
+	BugFenceIgnored         = bug("fence-ignored", "seed 1", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
+	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "seed 1", "same-state,linearizable", "a node that installs a snapshot does not take over the fence")
+	BugReadJoinsRequest     = bug("read-joins-request", "seed 1", "fresh-reads,linearizable", "a read uses the response to a read index request that was already in flight")
+	BugMasterReadsBehind    = bug("master-reads-behind", "seed 1", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
+	BugReadsDuringReplay    = bug("reads-during-replay", "seed 1", "fresh-reads", "a restarted node serves reads while it replays its log")
+	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 1", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
+
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
