@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -446,7 +447,7 @@ var boundsCases = []oracle.Case{
 		return rules.CheckSpins(0, rules.MaxSpins+oracle.Pick(flawed, 1, 0))
 	}},
 	boundsCase("requests pile up", func(n *cluster.Node, flawed bool) {
-		n.Waiting = make([]*cluster.Request, n.W.MaxWaiting()+oracle.Pick(flawed, 1, 0))
+		n.Waiting = slices.Repeat([]*cluster.Request{{}}, n.W.MaxWaiting()+oracle.Pick(flawed, 1, 0))
 	}),
 	boundsCase("inputs pile up", func(n *cluster.Node, flawed bool) {
 		n.Inbox = make([]cluster.Input, cluster.MaxInbox+oracle.Pick(flawed, 1, 0))

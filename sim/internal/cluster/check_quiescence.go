@@ -128,6 +128,11 @@ func (w *World) maxIdleCampaigns() uint64 {
 	if w.Opts.Preferred&^w.present() != 0 {
 		may += 2 * preferredAttempts
 	}
+	if w.excludedCount() > 0 {
+		// These limits assume lease periods of at most twice Options.Lease. A longer period extends
+		// the observation, and a faulty node keeps causing elections at the pace of its own period.
+		may *= uint64(max(1, w.longestPeriod()/(2*int64(w.Opts.Lease))))
+	}
 	return may
 }
 
