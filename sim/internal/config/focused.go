@@ -209,6 +209,7 @@ var FocusedPresets = []preset{
 		o.Vacuum = choice.Pick(s, 0, 1)
 		o.Chunk = choice.Pick(s, 0, 4_000)
 		o.LeaseHolders = choice.Pick(s, 0, 2)
+		o.SlowJob = choice.Pick(s, 0, 200_000)
 	}},
 	// Nodes restart often and move between a short and a long lease period.
 	{"bare periods", func(o *Options, s *choice.Stream) {

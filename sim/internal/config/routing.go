@@ -91,7 +91,7 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 	o.Routing = choice.Pick(s, RoutingAnyNode, RoutingAnyNode, RoutingMixedReads)
 	o.Clients = 16
 	o.Ops = 8
-	o.Delay = choice.Pick(s, "local", "lan", "pareto")
+	o.Delay = choice.Pick(s, "local", "lan", "pareto", "late")
 	o.Duplicate = choice.Pick(s, 0, 100_000)
 	o.Lose = choice.Pick(s, 0, 0, 50_000)
 	o.FIFO = s.Below(2) == 0
@@ -100,5 +100,13 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 		o.MaxEntries = 1
 		o.FreezeEntries = choice.Pick(s, 2, 5)
 		o.Skip = 1
+	}
+	// Slow apply jobs let followers overtake the master, and prolong the replay after a restart.
+	o.SlowJob = choice.Pick(s, 0, 200_000)
+	if s.Below(3) == 0 {
+		o.Faults = o.Faults.With(FaultRestart)
+		o.Weak = 700_000
+		o.Segment = 1 << 10 // small segments are replayed in several steps
+		o.Ops = 16
 	}
 }

@@ -109,13 +109,13 @@ var (
 
 	// Requests that any node serves.
 	BugSessionIgnored       = bug("session-ignored", "seed 130000000000004", "exactly-once", "the master proposes a forwarded update again when it receives another copy")
-	BugResendBeforeFence    = bug("resend-before-fence", "seed 130000000000004", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
+	BugResendBeforeFence    = bug("resend-before-fence", "seed 130000000000007", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
 	BugFenceIgnored         = bug("fence-ignored", "seed 130000000000005", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
-	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "seed 130000000000029", "same-state", "a node that installs a snapshot does not take over the fence")
-	BugReadJoinsRequest     = bug("read-joins-request", "seed 130000000000006", "fresh-reads,linearizable", "a read uses the response to a read index request that was already in flight")
-	BugMasterReadsBehind    = bug("master-reads-behind", "seed 130000000000030", "one-lease-holder", "the master serves reads before it has applied an update that a follower has acknowledged")
-	BugReadsDuringReplay    = bug("reads-during-replay", "seed 1", "fresh-reads", "a restarted node serves reads while it replays its log")
-	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 1", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
+	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "seed 130000000000031", "same-state", "a node that installs a snapshot does not take over the fence")
+	BugReadJoinsRequest     = bug("read-joins-request", "seed 130000000000054", "fresh-reads", "a read uses the response to a read index request that was already in flight")
+	BugMasterReadsBehind    = bug("master-reads-behind", "seed 130000000000002", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
+	BugReadsDuringReplay    = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
+	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 110000000000014", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
