@@ -50,10 +50,12 @@ type (
 	// abandoned the installation.
 	Installing struct{ On bool }
 	// Installed reports that the state machine has been durably replaced by a snapshot taken after
-	// instance Through. Setting is the encoded Setting that was in force at that instance.
+	// instance Through. Setting is the encoded Setting that was in force at that instance, and
+	// Fence is the state machine's fence (see FenceAfter).
 	Installed struct {
 		Through Instance
 		Setting []byte
+		Fence   Ballot
 	}
 	// Rebuild reports that the state machine has been lost and cannot be rebuilt from the local
 	// log, so the node needs a snapshot.

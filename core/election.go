@@ -99,6 +99,15 @@ func (n *Node) nextBallot() Ballot {
 	return ballotAbove(max(n.acceptor.promised.Round, n.election.highestRound, n.lease.released.Round), n.identity.member)
 }
 
+// campaignAbove makes this node's future ballots higher than the fence of its state machine.
+//
+// Fetched entries raise a node's promise, but a snapshot does not. After a change of voters, a
+// majority that has caught up only from snapshots could otherwise elect a master whose ballot is
+// below the fence. No node could then forward an update to that master.
+func (n *Node) campaignAbove(fence Ballot) {
+	n.election.highestRound = max(n.election.highestRound, fence.Round)
+}
+
 func (n *Node) followerWake() Time {
 	switch {
 	case n.votesWithoutCampaigning():

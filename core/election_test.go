@@ -225,3 +225,13 @@ func TestStepDown_TheOnlyElectableNodeCampaignsAgainAtOnce(t *testing.T) {
 		require.Equal(t, masters == 0b001, n.Role() == RolePreCandidate)
 	}
 }
+
+func TestCampaign_IsAboveTheFenceOfASnapshotOrCheckpoint(t *testing.T) {
+	fence := Ballot{Round: 40, Member: 3}
+	restarted := newSolo(t, Restored{Fence: fence})
+	require.True(t, fence.Less(restarted.n.nextBallot()))
+
+	installed := newSolo(t, Restored{})
+	installed.n.Step(installed.n.now, Installed{Through: 9, Fence: fence})
+	require.True(t, fence.Less(installed.n.nextBallot()))
+}

@@ -62,6 +62,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.proposer.master = NoSeat
 	n.lease.startQuarantine(now, r)
 	n.election.clear()
+	n.campaignAbove(r.Fence)
 	n.election.readiness.readySince = Never
 	n.election.retryInterval = cfg.LeasePeriod / 10
 	n.campaignAfter(max(now, n.lease.freeAt(n.identity.member)), n.jitter())

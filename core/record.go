@@ -65,6 +65,8 @@ type Restored struct {
 	Setting []byte   // the newest encoded Setting, or nil if there is none
 	// Applied is the last instance that is durable in the state machine. It must not exceed Commit.
 	Applied Instance
+	// Fence is the fence of the state machine after instance Applied (see FenceAfter).
+	Fence Ballot
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry

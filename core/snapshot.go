@@ -73,6 +73,7 @@ func (n *Node) onInstalled(in Installed) {
 	n.learner.installing = false
 	n.learner.rebuilding = false
 	n.learner.applied = in.Through
+	n.campaignAbove(in.Fence)
 	n.forgetDigests()
 	// Instances covered by the snapshot are never applied on this node, so requests that are
 	// waiting for them would never get a result.

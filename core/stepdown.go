@@ -163,7 +163,11 @@ func (n *Node) stallWake() Time {
 	if len(n.proposer.inFlight) == 0 {
 		return Never
 	}
-	return n.proposer.inFlight[0].proposedAt.Add(n.stallTimeout())
+	timeout := n.stallTimeout()
+	// A single value may be several times larger than the usual limit on the data in flight. If the
+	// master gave up while it is still in transit, the election would have to send it again.
+	timeout *= time.Duration(1 + len(n.acceptor.accepted[0].value)/MaxFlightBytes)
+	return n.proposer.inFlight[0].proposedAt.Add(timeout)
 }
 
 // stallTimeout returns how long a master waits for its first lease and for its oldest proposal to

@@ -2,6 +2,7 @@ package core
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -81,4 +82,12 @@ func TestLag_IsSaidAfterTwoPeriodsOfLearningNothing(t *testing.T) {
 	}
 	s.n.cfg.Seats[0].Witness = true
 	require.True(t, s.lag(9), "but a witness votes")
+}
+
+func TestStepDown_WaitsLongerForAnOversizedValue(t *testing.T) {
+	for size, timeouts := range map[int]time.Duration{MaxBatchBytes: 1, 16 << 20: 2, 32 << 20: 4} {
+		s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).serve()
+		s.n.Step(s.n.now, Propose{RequestID: 1, Value: EncodeBatch([][]byte{make([]byte, size)})})
+		require.Equal(t, timeouts*testLease, s.n.stallWake().Sub(s.n.now))
+	}
 }

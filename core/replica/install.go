@@ -357,7 +357,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.checkpointer.written = true
 	r.checkpointer.mayHaveWork = true
 	r.checkpointer.newest, _ = r.sm.Checkpoints()
-	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting()})
+	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting(), Fence: r.sm.Fence()})
 	in.logBase = through
 	in.setting = r.sm.Setting()
 	r.noteApplied(now) // reload the state machine's status, which the snapshot changed

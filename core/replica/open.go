@@ -170,6 +170,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
+	opened.Restored.Fence = sm.Fence()
 	opened.Restored.Joins = opened.StoreKept
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {

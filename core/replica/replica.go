@@ -282,6 +282,8 @@ func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
 		r.onSnapshotFetch(env)
 	case *core.SnapshotChunk:
 		r.onSnapshotChunk(now, env)
+	default:
+		assertf("no handler for relayed message %T", m)
 	}
 }
 

@@ -45,7 +45,7 @@ var importRules = []importRule{
 	{"kvstore/watch", nil, "clients import this package, so it must have no dependencies"},
 	{"kvstore/internal/memtree", nil, "the sorted map must be independent of the values that it stores"},
 	{"kvstore/mvcc", nil, "the MVCC store accesses its storage only through an ordered map interface"},
-	{"kvstore/mvcc/lessor", []string{"core", "kvstore/command", "kvstore/mvcc"}, "the lessor receives the time as an argument and must not depend on the store or the replica"},
+	{"kvstore/mvcc/lessor", []string{"core", "core/le", "kvstore/command", "kvstore/mvcc"}, "the lessor receives the time as an argument and must not depend on the store or the replica"},
 	{"kvstore/changefeed", []string{"core", "kvstore/command", "kvstore/watch"}, "the change feed uses the store only through an interface and must not depend on the server or the simulator"},
 	{"kvstore/function", []string{"kvstore/command"}, "applications link their user functions into both servers and clients"},
 	{"kvstore/function/functiontest", []string{"core", "kvstore", "kvstore/command"}, "testing a user function requires only the state machine"},
