@@ -32,9 +32,8 @@ func TestSaturatedClusterKeepsItsMaster(t *testing.T) {
 	)
 	length := harness.Duration(5*time.Minute, 20*time.Second)
 	// The log is short, so that the wiped node needs a snapshot.
-	c := startArakoon(t, localcluster.Options{Settings: []localcluster.Setting{
-		{Key: "log_retention", Value: harness.Size("512 MiB", "16 MiB")},
-	}})
+	settings := harness.Size([]localcluster.Setting{{Key: "log_retention", Value: "256 MiB"}}, localcluster.TinySettings())
+	c := startArakoon(t, localcluster.Options{Settings: settings})
 	master := leaderOf(t, c)
 	wiped := (master + 1) % clusterSize
 	var clients []pb.KVClient

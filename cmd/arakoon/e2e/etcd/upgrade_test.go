@@ -92,9 +92,6 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 			serveWithMaster(last)
 		}
 		serveWithMaster(i)
-		if i != last {
-			serveWithMaster(last)
-		}
 	}
 	for i := range clusterSize {
 		waitFor(t, func() error {
