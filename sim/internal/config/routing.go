@@ -109,4 +109,12 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 		o.Segment = 1 << 10 // small segments are replayed in several steps
 		o.Ops = 16
 	}
+	// With a stable master and uneven delays, updates overtake the responses to read index requests.
+	if s.Below(5) == 0 {
+		o.Faults = FaultSet(0).With(FaultSlowNode)
+		o.Delay = "late"
+		o.FIFO = false
+		o.Keys = 1
+		o.Weak = 0
+	}
 }
