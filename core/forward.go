@@ -109,8 +109,7 @@ func (n *Node) onForwardRequest(env *Envelope) {
 		n.countRefusal("sender is no member")
 		return
 	}
-	retired := n.members.Retired
-	if !n.fromVoter(env) && (slices.Contains(retired, env.FromInc) || slices.Contains(retired, removedName(n.NameOf(env.From)))) {
+	if n.removed(env.From, env.FromInc) {
 		n.countRefusal("request forwarded by a removed node")
 		return
 	}
@@ -118,6 +117,19 @@ func (n *Node) onForwardRequest(env *Envelope) {
 		n.proposer.commitNoticeAt = n.now // the reads will wait for this commit index
 	}
 	n.relay(env)
+}
+
+// Removed reports whether the master refuses the requests that this node forwards, because the node
+// was removed from the cluster or another disk has taken over its vote.
+func (n *Node) Removed() bool { return n.removed(n.cfg.Self, n.cfg.Incarnation) }
+
+func (n *Node) removed(seat Seat, disk Incarnation) bool {
+	if n.IsVoter(seat, disk) {
+		return false
+	}
+	name := n.NameOf(seat)
+	addedAgain := n.members.Find(name) != nil
+	return slices.Contains(n.members.Retired, disk) || n.wasRemoved(name) && !addedAgain
 }
 
 // onForwardResponse relays the master's response to a forwarded request. A node without a vote

@@ -285,6 +285,9 @@ const stopGrace = 100 * time.Millisecond
 // then writes a checkpoint, so that the next startup has nothing to replay, and calls Close. If ctx
 // is done, Stop skips the remaining steps and calls Close immediately.
 func (s *Server) Stop(ctx context.Context) error {
+	if s.etcd != nil {
+		s.etcd.Drain()
+	}
 	if err := s.Await(ctx, s.prepareStop); err != nil {
 		s.cfg.Log.Warn("graceful shutdown did not complete", "node", s.cfg.Name, "reason", err)
 	}

@@ -32,6 +32,11 @@ var (
 	// ErrNoMaster is returned if a request that any node can serve has timed out while no master
 	// was known. The request was not executed.
 	ErrNoMaster = errors.New("no master was elected in time")
+	// ErrRemoved is returned if the master refuses this node's requests, because the node was
+	// removed from the cluster or its disk was replaced. The request was not executed.
+	ErrRemoved = errors.New("this node is no longer a member of the cluster: use another node")
+	// ErrCancelled is returned for an update that Cancel has prevented from being executed.
+	ErrCancelled = errors.New("the update was cancelled before it was executed")
 	// ErrRejected is returned if this node considered a forwarded update valid but the master did
 	// not. The update was not executed.
 	ErrRejected = errors.New("the master rejected the update. Next: check that all nodes have the same size limits")

@@ -38,10 +38,10 @@ const maxForwardMessageBytes = 1 << 20
 
 // forwarder holds the updates that this node has received through Forward.
 type forwarder struct {
-	waiting []*forwarded // updates that no master can execute yet, oldest first
+	waiting []*Forwarded // updates that no master can execute yet, oldest first
 	// sent[k] is the update with sequence number floor+k, or nil if that update is finished.
 	// sent[0] is never nil. The ballots of the updates never decrease.
-	sent  []*forwarded
+	sent  []*Forwarded
 	floor uint64
 
 	count, bytes int // number and total size of all unfinished updates
@@ -49,6 +49,9 @@ type forwarder struct {
 	// oldest is a lower bound on the arrival times of the unfinished updates. It is valid only
 	// while count is positive.
 	oldest core.Time
+
+	// hasCancelled is true if waiting may contain a cancelled update.
+	hasCancelled bool
 
 	// ballot is the highest ballot in which a master has responded, and master is its owner.
 	ballot core.Ballot
@@ -59,14 +62,15 @@ type forwarder struct {
 	pollAt core.Time // earliest time of the next poll to the same recipient
 }
 
-// forwarded is an unfinished update on its origin.
-type forwarded struct {
-	update []byte
-	tag    any
-	since  core.Time   // arrival time, or 0 until the next Flush sets it
-	ballot core.Ballot // ballot for which the update was sent
-	sentAt core.Time
-	polls  uint64 // number of polls that preceded the most recent transmission
+// Forwarded is an update on its origin. The host may pass it to Replica.Cancel.
+type Forwarded struct {
+	update    []byte
+	tag       any
+	since     core.Time   // arrival time, or 0 until the next Flush sets it
+	ballot    core.Ballot // ballot for which the update was sent
+	sentAt    core.Time
+	polls     uint64 // number of polls that preceded the most recent transmission
+	cancelled bool
 }
 
 // Forward executes a client update on behalf of any node, whether or not that node is the master. A
@@ -78,23 +82,36 @@ type forwarded struct {
 // Every other error means that the update was not executed.
 //
 // Forward is the same as Submit if the update calls user functions, or if the cluster's version is
-// below core.ForwardVersion.
-func (r *Replica) Forward(req Request) {
+// below core.ForwardVersion. It returns nil in those cases, and if it refuses the update.
+func (r *Replica) Forward(req Request) *Forwarded {
 	if !r.forwards() || len(req.Functions) > 0 {
 		r.Submit(req)
-		return
+		return nil
 	}
 	if err := r.checkForwarded(&req); err != nil {
 		r.respond(Response{Tag: req.Tag, Err: err})
-		return
+		return nil
 	}
 	f := &r.forwarder
 	if f.count == 0 {
 		f.oldest = core.Never
 	}
-	f.waiting = append(f.waiting, &forwarded{update: req.Update, tag: req.Tag})
+	u := &Forwarded{update: req.Update, tag: req.Tag}
+	f.waiting = append(f.waiting, u)
 	f.count++
 	f.bytes += len(req.Update)
+	return u
+}
+
+// Cancel reports that the client of an update has left. The update then fails with ErrCancelled
+// instead of being sent to a master, or to another master if it has already been sent. Abandoned
+// updates would otherwise pile up during an outage and delay those of the remaining clients. Cancel
+// does nothing if u is nil or finished.
+func (r *Replica) Cancel(u *Forwarded) {
+	if u != nil {
+		u.cancelled = true
+		r.forwarder.hasCancelled = true
+	}
 }
 
 func (r *Replica) checkForwarded(req *Request) error {
@@ -169,8 +186,12 @@ func (r *Replica) tickForwarder(now core.Time) {
 	if now >= f.oldest.Add(r.requestTimeout()) {
 		r.failLateForwarded(now)
 	}
-	if !r.readable() {
-		r.failWaiting(ErrNoView, func(*forwarded) bool { return true })
+	if f.hasCancelled {
+		f.hasCancelled = false
+		r.failWaiting(ErrCancelled, func(u *Forwarded) bool { return u.cancelled })
+	}
+	if err := r.whyNoUpdates(); err != nil {
+		r.failWaiting(err, func(*Forwarded) bool { return true })
 	}
 	if r.Leads() {
 		f.noteMaster(r.cfg.Core.Self, r.node.Ballot())
@@ -183,13 +204,25 @@ func (r *Replica) tickForwarder(now core.Time) {
 	}
 }
 
+// whyNoUpdates returns an error if updates that have not been sent should fail instead of waiting.
+func (r *Replica) whyNoUpdates() error {
+	switch {
+	case r.node.Removed():
+		return ErrRemoved
+	case !r.readable():
+		return ErrNoView
+	default:
+		return nil
+	}
+}
+
 // forwarderDue returns the time at which tickForwarder must run next, or core.Never.
 func (r *Replica) forwarderDue(now core.Time) core.Time {
 	f := &r.forwarder
 	switch {
 	case f.count == 0:
 		return core.Never
-	case len(f.waiting) > 0 && (!r.readable() || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
+	case len(f.waiting) > 0 && (r.whyNoUpdates() != nil || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
 		return now
 	default:
 		return min(f.oldest.Add(r.requestTimeout()), max(now, r.pollDue()))
@@ -221,7 +254,7 @@ func (r *Replica) maySend(now core.Time) bool {
 	return r.Leads() || r.installer.phase == installIdle && now < r.freshUntil()
 }
 
-func (f *forwarder) hasCapacityFor(u *forwarded) bool {
+func (f *forwarder) hasCapacityFor(u *Forwarded) bool {
 	return len(f.sent) == 0 || len(f.sent) < core.MaxForwarded && f.sentBytes+len(u.update) <= maxForwardedBytes
 }
 
@@ -242,7 +275,7 @@ func (r *Replica) sendWaiting(now core.Time) {
 
 // transmit sends updates that have the same ballot and consecutive sequence numbers, starting at
 // first.
-func (r *Replica) transmit(now core.Time, first uint64, updates []*forwarded) {
+func (r *Replica) transmit(now core.Time, first uint64, updates []*Forwarded) {
 	f := &r.forwarder
 	for len(updates) > 0 {
 		m := &core.Forward{B: updates[0].ballot, Origin: r.cfg.Core.ProcessID, Floor: f.floor, First: first}
@@ -303,13 +336,13 @@ func (r *Replica) onForwardReply(now core.Time, from core.Seat, m *core.ForwardR
 		case status != statusMissing:
 			r.finishSent(sequence, Response{Err: status.err()})
 		case u.polls < m.Poll && u.ballot == f.ballot:
-			r.transmit(now, sequence, []*forwarded{u})
+			r.transmit(now, sequence, []*Forwarded{u})
 		}
 	}
 }
 
 // find returns the unfinished update with the given sequence number, or nil.
-func (f *forwarder) find(sequence uint64) *forwarded {
+func (f *forwarder) find(sequence uint64) *Forwarded {
 	if sequence < f.floor || sequence-f.floor >= uint64(len(f.sent)) {
 		return nil
 	}
@@ -317,7 +350,7 @@ func (f *forwarder) find(sequence uint64) *forwarded {
 }
 
 // takeSent removes and returns the update with the given sequence number, which must exist.
-func (f *forwarder) takeSent(sequence uint64) *forwarded {
+func (f *forwarder) takeSent(sequence uint64) *Forwarded {
 	u := f.sent[sequence-f.floor]
 	f.sent[sequence-f.floor] = nil
 	f.sentBytes -= len(u.update)
@@ -332,7 +365,7 @@ func (r *Replica) finishSent(sequence uint64, a Response) {
 	r.finishForwarded(r.forwarder.takeSent(sequence), a)
 }
 
-func (r *Replica) finishForwarded(u *forwarded, a Response) {
+func (r *Replica) finishForwarded(u *Forwarded, a Response) {
 	r.forwarder.count--
 	r.forwarder.bytes -= len(u.update)
 	a.Tag = u.tag
@@ -370,12 +403,13 @@ func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRu
 // unfinished has then not been executed, and the fence ensures that this copy never will be.
 func (r *Replica) requeueFenced() {
 	f := &r.forwarder
-	var fenced []*forwarded
+	var fenced []*Forwarded
 	for len(f.sent) > 0 && f.sent[0].ballot.Less(r.applier.fence) {
 		fenced = append(fenced, f.takeSent(f.floor))
 	}
 	if len(fenced) > 0 {
 		f.waiting = append(fenced, f.waiting...)
+		f.hasCancelled = true
 		f.pollAt = 0
 		r.counts.resent += uint64(len(fenced))
 	}
@@ -393,7 +427,7 @@ func (r *Replica) failSent() {
 func (r *Replica) failLateForwarded(now core.Time) {
 	f := &r.forwarder
 	f.oldest = core.Never
-	late := func(u *forwarded) bool {
+	late := func(u *Forwarded) bool {
 		if now >= u.since.Add(r.requestTimeout()) {
 			return true
 		}
@@ -421,8 +455,8 @@ func (r *Replica) timeoutError(now core.Time) error {
 	}
 }
 
-func (r *Replica) failWaiting(err error, fails func(*forwarded) bool) {
-	r.forwarder.waiting = slices.DeleteFunc(r.forwarder.waiting, func(u *forwarded) bool {
+func (r *Replica) failWaiting(err error, fails func(*Forwarded) bool) {
+	r.forwarder.waiting = slices.DeleteFunc(r.forwarder.waiting, func(u *Forwarded) bool {
 		if !fails(u) {
 			return false
 		}

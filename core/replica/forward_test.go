@@ -404,3 +404,48 @@ func TestSlowDisks_AMasterWhoseDiskAloneIsSlowHandsOver(t *testing.T) {
 		b.requireNoErrors()
 	}
 }
+
+func TestForward_ACancelledUpdateIsNotSentToAnotherMaster(t *testing.T) {
+	b, master, followers := newForwardingBench(t, 3)
+	r := b.nodes[followers[0]]
+	b.kill(master)
+	b.kill(followers[1])
+	sent := r.Forward(Request{Update: []byte("sent"), Tag: "sent"})
+	b.pass(time.Second)
+	r.Cancel(sent)
+	r.Cancel(r.Forward(Request{Update: []byte("waiting"), Tag: "waiting"}))
+	r.Cancel(nil)
+	b.forward(followers[0], "u")
+	b.iterate()
+	require.ErrorIs(t, b.responses["waiting"].Err, ErrCancelled)
+	require.False(t, b.responded("sent"), "the first master may have executed it")
+	b.open(followers[1])
+	b.requireRanOnce("u")
+	require.ErrorIs(t, b.responses["sent"].Err, ErrCancelled)
+	require.NotContains(t, b.sms[followers[0]].Updates, "sent")
+	require.NotContains(t, b.sms[followers[0]].Updates, "waiting")
+}
+
+func TestForward_ARemovedNodeRefusesImmediately(t *testing.T) {
+	b, master, followers := newForwardingBench(t, 4)
+	r := b.nodes[followers[0]]
+	b.until("the removal", func() bool {
+		b.nodes[master].ChangeMembers(b.now, core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: r.cfg.nodeName()}, Repeated: true}, b.now)
+		b.pass(100 * time.Millisecond)
+		return r.node.Removed()
+	})
+	b.forward(followers[0], "u")
+	r.ReadAnywhere("read")
+	r.QueryLeader(nil, "query")
+	b.iterate()
+	for _, tag := range []string{"u", "read", "query"} {
+		require.ErrorIs(t, b.responses[tag].Err, ErrRemoved, tag)
+	}
+}
+
+func TestHandOver_FailsIfAnotherNodeBecomesMaster(t *testing.T) {
+	b, master, followers := newForwardingBench(t, 3)
+	b.nodes[master].HandOver(b.now, b.nodes[followers[0]].cfg.nodeName(), "move")
+	b.kill(followers[0])
+	require.ErrorContains(t, b.await("move").Err, "became master instead of")
+}

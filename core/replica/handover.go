@@ -22,7 +22,8 @@ type handOver struct {
 func (r *Replica) Leads() bool { return r.node.Role() == core.RoleMaster }
 
 // HandOver transfers leadership to the named node, or to the most suitable node if to is empty. The
-// Response reports whether the transfer succeeded.
+// Response reports whether the transfer succeeded. For a named node, it waits until that node is
+// serving.
 func (r *Replica) HandOver(now core.Time, to string, tag any) {
 	seat := core.NoSeat
 	if to != "" {
@@ -33,18 +34,25 @@ func (r *Replica) HandOver(now core.Time, to string, tag any) {
 		}
 	}
 	r.tryHandOver(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
-		onDone: func(_ core.Time, err error) { r.respond(Response{Tag: tag, Err: err}) }})
+		onDone: func(now core.Time, err error) {
+			if err != nil || seat == core.NoSeat {
+				r.respond(Response{Tag: tag, Err: err})
+				return
+			}
+			r.awaitSuccessor(now, seat, tag)
+		}})
 }
 
 // Master returns the peer index of the current master, or core.NoSeat if no master is known. A
 // master whose lease has expired does not report itself.
 func (r *Replica) Master() core.Seat { return r.node.Master() }
 
-// drop is a DropMaster request that is waiting for the next master to start serving.
+// drop is a HandOver or DropMaster request that is waiting for the next master to start serving.
 type drop struct {
-	tag      any
-	commit   core.Instance // commit index when this node stepped down
-	deadline core.Time
+	successor core.Seat // node that must become master, or core.NoSeat for any outcome
+	tag       any
+	commit    core.Instance // commit index when this node stepped down
+	deadline  core.Time
 }
 
 // DropMaster makes this node give up leadership. It first attempts a leadership transfer. If no
@@ -62,17 +70,34 @@ func (r *Replica) DropMaster(now core.Time, tag any) {
 		if err != nil {
 			r.step(now, core.DropMaster{})
 		}
-		r.admin.drops = append(r.admin.drops, drop{tag, r.node.Commit(), now.Add(r.node.DiskTimeout())})
+		r.awaitSuccessor(now, core.NoSeat, tag)
 	}})
 }
 
-// completeDrops responds to DropMaster requests once a new master is known and has advanced the
+func (r *Replica) awaitSuccessor(now core.Time, successor core.Seat, tag any) {
+	r.admin.drops = append(r.admin.drops, drop{successor: successor, tag: tag, commit: r.node.Commit(), deadline: now.Add(r.node.DiskTimeout())})
+}
+
+// dropError returns an error if a node other than the requested one has become master, or none has.
+func (r *Replica) dropError(d drop) error {
+	switch master := r.node.Master(); {
+	case d.successor == core.NoSeat || d.successor == master:
+		return nil
+	case master == core.NoSeat:
+		return fmt.Errorf("this node stepped down, but %s has not become master in time. Next: arakoon status", r.node.NameOf(d.successor))
+	default:
+		return fmt.Errorf("this node stepped down, but %s became master instead of %s. Next: check the log and the lease period of %[2]s",
+			r.node.NameOf(master), r.node.NameOf(d.successor))
+	}
+}
+
+// completeDrops responds to the waiting requests once a new master is known and has advanced the
 // commit index, or once their deadline has passed.
 func (r *Replica) completeDrops(now core.Time) {
 	r.admin.drops = slices.DeleteFunc(r.admin.drops, func(d drop) bool {
 		over := now >= d.deadline || r.node.Master() != core.NoSeat && r.node.Commit() > d.commit
 		if over {
-			r.respond(Response{Tag: d.tag})
+			r.respond(Response{Tag: d.tag, Err: r.dropError(d)})
 		}
 		return over
 	})

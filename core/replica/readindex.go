@@ -31,7 +31,7 @@ type indexRequest struct {
 
 // ReadAnywhere queues a linearizable read that ReadView.ServeCommitted could not serve. The node
 // does not have to be the master, and the read survives a change of master. The Response contains a
-// view, or else ErrNoMaster, ErrNoView or ErrBusy. While the cluster's version is below
+// view, or else ErrNoMaster, ErrNoView, ErrRemoved or ErrBusy. While the cluster's version is below
 // core.ForwardVersion, a node other than the master responds with ErrNotMaster.
 //
 // The view may include an update from Submit that the master has not applied yet, and that a later
@@ -63,6 +63,9 @@ func (r *Replica) tickReadIndex(now core.Time) {
 	r.serveReadIndexes(now)
 	if !r.forwards() && !r.node.AcceptsRequests() {
 		r.failAllReads(&x.asking, ErrNotMaster)
+	}
+	if len(x.asking) > 0 && r.node.Removed() {
+		r.failAllReads(&x.asking, ErrRemoved)
 	}
 }
 

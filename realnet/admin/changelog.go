@@ -33,6 +33,8 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		// Log nothing, because clients do not notice that the master is being re-elected.
 	case (was.Serving || native.AwaitsReelection(was)) && !is.Serving:
 		log.Warn("this node no longer serves as master", "node", is.Name, "role", is.Role.String(), "commit", is.Commit)
+	case is.Master == "" && was.Master != "" && was.Master != is.Name:
+		log.Warn("this node has lost contact with the master", "node", is.Name, "master", was.Master, "commit", is.Commit)
 	case is.Master != was.Master && is.Master != is.Name:
 		log.Info("master changed", "node", is.Name, "master", is.Master, "commit", is.Commit)
 	}

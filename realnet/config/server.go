@@ -127,14 +127,17 @@ func (l *loader) timing(cfg *Config, global *Section) {
 	}
 	if e, ok := global.Lookup("lease_period"); ok {
 		// Reject units such as "ms" or "m", which would otherwise be ignored so that the number is
-		// read as seconds.
-		if _, unit, err := parseInt(e.Value); err == nil && strings.HasPrefix(unit, "m") {
-			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": must be a number of seconds without a unit", "write seconds, or lease_period_ms = … for milliseconds")
+		// read as seconds. A fraction of a second gets the same advice.
+		if _, unit, err := parseInt(e.Value); err == nil && (strings.HasPrefix(unit, "m") || strings.HasPrefix(unit, ".") && strings.HasPrefix(e.Value, "0.")) {
+			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": must be a whole number of seconds without a unit", "write seconds, or lease_period_ms = … for milliseconds")
 		}
 	}
 	seconds := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second))
 	if seconds > 0 {
 		cfg.LeasePeriod = time.Duration(seconds) * time.Second
+	}
+	if seconds >= core.MinLease.Milliseconds() {
+		l.warn(l.line(global, "lease_period"), "lease_period = %d is in seconds, so a failover takes %v: for milliseconds, write lease_period_ms = %[1]d", seconds, cfg.LeasePeriod)
 	}
 	low := core.MinLease.Milliseconds()
 	high := core.MaxLease.Milliseconds()

@@ -52,6 +52,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // atMaster retries, so clients rarely see this
 	{replica.ErrNoMaster, rpctypes.ErrGRPCNoLeader},
+	{replica.ErrRemoved, status.Error(codes.Unavailable, "arakoon: "+replica.ErrRemoved.Error())},
 	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+replica.ErrRejected.Error())},
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},

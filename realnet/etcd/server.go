@@ -113,6 +113,9 @@ func (s *Server) options() []grpc.ServerOption {
 // Published implements backend.Port.
 func (s *Server) Published() { s.applied.publish(s.node.Reads().Applied()) }
 
+// Drain implements backend.Port. GracefulStop returns at the latest when Close is called.
+func (s *Server) Drain() { go s.grpc.GracefulStop() }
+
 // Close implements backend.Port.
 func (s *Server) Close() {
 	s.end()

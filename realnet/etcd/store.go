@@ -125,10 +125,15 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	}
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
+	var forwarded *replica.Forwarded // accessed only on the event loop
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		proposal.Tag = tag
-		r.Forward(proposal)
+		forwarded = r.Forward(proposal)
 	})
+	if err != nil && ctx.Err() != nil {
+		// If the event loop is too busy for this call, the update still times out by itself.
+		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
+	}
 	if err != nil {
 		return mvcc.Result{}, err
 	}

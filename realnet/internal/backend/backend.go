@@ -28,6 +28,9 @@ type Port interface {
 	Published()
 	// Stats returns the Port's statistics. It is safe for concurrent use.
 	Stats() Stats
+	// Drain closes the listeners and asks the clients to send new calls to other nodes. Calls in
+	// flight continue. It does not block, and must be followed by Close.
+	Drain()
 	// Close closes the listeners, cancels all calls and waits for them to return.
 	Close()
 }
