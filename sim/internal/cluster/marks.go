@@ -146,7 +146,7 @@ var markTable = [markEnd]markInfo{
 	MarkRoleRevoked:        {"role-revoked", "a user lost a role", 42},
 	MarkUpdateDenied:       {"update-denied", "an update was denied", 128},
 	MarkReadDenied:         {"read-denied", "a query was denied", 90},
-	MarkTooEarly:           {"too-early", "an update was rejected because not all nodes support the protocol version that it requires", 30},
+	MarkTooEarly:           {"too-early", "an update was rejected because not all nodes support the protocol version that it requires", 0},
 	MarkForwarded:          {"forwarded", "a follower acknowledged a forwarded update", 642},
 	MarkForwardPolled:      {"forward-polled", "a node asked the master for the status of its forwarded updates", 561},
 	MarkForwardRepeated:    {"forward-repeated", "a node forwarded an update again in the same ballot", 330},
