@@ -11,14 +11,14 @@ var (
 	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 552", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
-	BugNotHighestBallot     = bug("not-highest-ballot", "schedule", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
+	BugNotHighestBallot     = bug("not-highest-ballot", "seed 127", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
 	BugStalePromise         = bug("stale-promise", "explorer ballots=3,values=0,crashes=0,slow=0,catchup=0,standers=2", "", "a candidate counts a promise that was made for an earlier ballot")
 	BugElectionOneShort     = bug("election-one-short", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "a candidate wins an election with one promise fewer than a majority")
 	BugNoAskFirst           = bug("no-ask-first", "scenario quiet-return", "", "a node starts a new ballot without winning a pre-vote")
 	BugNoLift               = bug("no-lift", "scenario lift", "", "a master does not move to a higher ballot when a follower has promised one")
 
 	// Choosing and applying values.
-	BugCommitOlderBallot    = bug("commit-older-ballot", "schedule", "spec-step,commit-is-chosen", "a follower advances its commit index over an entry from an older ballot")
+	BugCommitOlderBallot    = bug("commit-older-ballot", "seed 28", "spec-step,commit-is-chosen", "a follower advances its commit index over an entry from an older ballot")
 	BugOldBallotCounted     = bug("old-ballot-counted", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "an acceptor acknowledges entries that it accepted in a different ballot")
 	BugQuorumOneShort       = bug("quorum-one-short", "explorer ballots=1,values=1,crashes=1", "", "an instance is chosen with one vote fewer than a majority")
 	BugAcceptProvesPrevious = bug("accept-proves-previous", "explorer ballots=1,values=2,crashes=0,catchup=0,standers=1", "", "a follower treats an Accept as proof that the preceding instance is chosen")
@@ -29,7 +29,7 @@ var (
 
 	// Leases and leadership transfer.
 	BugLeaseFromAck           = bug("lease-from-ack", "schedule", "spec-step,one-lease-holder", "the master's lease starts when the grant arrives instead of when it was requested")
-	BugQuarantineSkipped      = bug("quarantine-skipped", "schedule", "spec-step,one-lease-holder", "a restarted node does not wait for the leases that it granted to expire")
+	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 71", "spec-step,one-lease-holder", "a restarted node does not wait for the leases that it granted to expire")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "", "the master obtains a lease with a single grant instead of a quorum")
 	BugGrantsIgnored          = bug("grants-ignored", "seed 2", "spec-step", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "", "an acceptor grants a lease for its own configured period instead of the master's")
