@@ -350,6 +350,10 @@ func (n *Node) onNack(from Seat, m *Nack) {
 		// The acceptor may be about to receive a Release from the previous master, so retry soon.
 		if m.B == n.proposer.ballot && m.Reason == RefusedGrant {
 			n.election.retryAt = min(n.election.retryAt, n.now.Add(n.election.retryBackoff))
+			// The campaign is waiting for another master's lease, not for a slow disk. This node
+			// rejects that master's entries until it gives up, so the extension no longer applies.
+			usual := n.election.startedAt.Add(n.promiseTimeout() + n.cfg.LeasePeriod/8)
+			n.election.deadline = min(n.election.deadline, max(n.now, usual))
 		}
 	case RolePreCandidate:
 		if m.B == n.election.preVoteBallot && m.Reason == RefusedPromised {
