@@ -249,7 +249,7 @@ func (n *Node) sendPrepare() {
 // resendPrepare retransmits the Prepare, unless the original is still waiting for the fsync. With a
 // slow disk, the copies would otherwise queue up and all be sent at once.
 func (n *Node) resendPrepare() {
-	n.election.retryBackoff *= 2
+	n.election.retryBackoff = min(2*n.election.retryBackoff, n.election.retryInterval)
 	n.election.retryAt = n.now.Add(n.election.retryInterval)
 	if n.log.durable.promised == n.proposer.ballot {
 		n.sendPrepare()

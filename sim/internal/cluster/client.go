@@ -444,7 +444,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	switch {
 	case r.Admin != nil:
 		n.finishAdmin(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster),
+	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster), errors.Is(a.Err, replica.ErrRemoved),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
 		r.Refused = a.Err.Error()
 		r.versionRefused = isVersionRefusal(a.Err)

@@ -29,6 +29,7 @@ type Liveness struct {
 	// lagBackoff is the longest observed time for which a permanently faulty master may refuse to
 	// step down while its followers lag.
 	lagBackoff time.Duration
+	leaseTTL   time.Duration // longest TTL of a client lease that existed after the last fault
 	marker     *Request
 	acked      bool
 	Campaigns  uint64 // election campaigns in the whole run
@@ -81,7 +82,7 @@ func (l *Liveness) extendDeadline() bool {
 	}
 	// The last master may have restarted the client leases just now. It extends them by 2% and may
 	// have a slow clock. Committing their expiry takes at most another lease period.
-	if ttl := int64(l.W.Truth.ClientLeases.LongestTTL()); ttl > 0 {
+	if ttl := int64(l.leaseTTL); ttl > 0 {
 		more += choice.MulDiv(ttl+ttl/50, l.W.slowestClockPPM(), choice.Million) + l.W.longestPeriod()
 	}
 	if l.extended || more == 0 {
@@ -171,6 +172,7 @@ func (l *Liveness) Probe() {
 		return
 	}
 	l.observeExcluded()
+	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
 	missing := l.missing()
 	stalled := l.silentlyStalled()
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
