@@ -8,7 +8,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send", "an acceptor does not write its promise to the log")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "messages that must wait for the log's fsync are sent immediately")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor accepts a ballot lower than the one it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 552", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 152", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "seed 127", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
@@ -139,7 +139,7 @@ var (
 	BugExpireAllAtOnce        = bug("expire-all-at-once", "test TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass kvstore", "", "a single Expire update deletes an unbounded number of keys")
 
 	// User functions.
-	BugCallsBeforeVersion     = bug("calls-before-version", "seed 34", "same-state", "a user function call is logged while some nodes run a version that cannot execute it")
+	BugCallsBeforeVersion     = bug("calls-before-version", "test TestReplica_AnUpdateWaitsForItsVersion core/replica", "", "a user function call is logged while some nodes run a version that cannot execute it")
 	BugCallUnchecked          = bug("call-unchecked", "scenario function-rolled-in", "", "a user function call is logged although a connected node lacks the function")
 	BugUnheardIsAbsent        = bug("unheard-is-absent", "scenario function-new-master", "", "a new master logs a call before it has learned which functions its voters have")
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
