@@ -240,6 +240,12 @@ func (n *Node) promiseTimeout() time.Duration {
 	return timeout
 }
 
+// usualDeadline returns the latest time at which the current candidacy would end without the
+// extension for slow disks.
+func (n *Node) usualDeadline() Time {
+	return n.election.startedAt.Add(n.promiseTimeout() + n.cfg.LeasePeriod/8)
+}
+
 func (n *Node) sendPrepare() {
 	for _, seat := range n.identity.otherVoters {
 		n.sendAfterSync(seat, &Prepare{B: n.proposer.ballot, From: n.election.from})
@@ -352,8 +358,7 @@ func (n *Node) onNack(from Seat, m *Nack) {
 			n.election.retryAt = min(n.election.retryAt, n.now.Add(n.election.retryBackoff))
 			// The campaign is waiting for another master's lease, not for a slow disk. This node
 			// rejects that master's entries until it gives up, so the extension no longer applies.
-			usual := n.election.startedAt.Add(n.promiseTimeout() + n.cfg.LeasePeriod/8)
-			n.election.deadline = min(n.election.deadline, max(n.now, usual))
+			n.election.deadline = min(n.election.deadline, max(n.now, n.usualDeadline()))
 		}
 	case RolePreCandidate:
 		if m.B == n.election.preVoteBallot && m.Reason == RefusedPromised {

@@ -235,3 +235,17 @@ func TestCampaign_IsAboveTheFenceOfASnapshotOrCheckpoint(t *testing.T) {
 	installed.n.Step(installed.n.now, Installed{Through: 9, Fence: fence})
 	require.True(t, fence.Less(installed.n.nextBallot()))
 }
+
+func TestCampaign_WithASlowDiskHoldsNoRequestsAndKeepsItsRetryDelayBounded(t *testing.T) {
+	n := newSolo(t, Restored{}).n
+	n.cfg.DiskTimeout = 8 * testLease
+	n.campaignNow()
+	n.members.resumedBallot = n.Ballot()
+	require.True(t, n.AcceptsRequests())
+	for range 100 {
+		n.Step(n.now.Add(n.election.retryInterval), Tick{})
+	}
+	require.Equal(t, RoleCandidate, n.Role())
+	require.False(t, n.AcceptsRequests())
+	require.Equal(t, n.election.retryInterval, n.election.retryBackoff)
+}

@@ -142,10 +142,11 @@ func (n *Node) HighestKnownCommit() Instance {
 // AcceptsRequests reports whether the host should queue client requests on this node, because they
 // are likely to be served soon. This is true for a master, unless its recent elections failed to
 // commit anything. It is also true while a former master seeks re-election, either with client
-// requests still pending or directly after a change of voters.
+// requests still pending or directly after a change of voters. If a slow disk prolongs that
+// campaign, clients are sent elsewhere.
 func (n *Node) AcceptsRequests() bool {
 	return n.proposer.role == RoleMaster && n.election.failedElections == 0 || len(n.proposer.carried) > 0 && n.now < n.proposer.carriedUntil ||
-		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot
+		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot && n.now < n.usualDeadline()
 }
 
 // RefusedHistory is the key in the result of Node.Refused that counts messages from a peer whose

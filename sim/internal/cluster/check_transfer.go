@@ -19,7 +19,9 @@ import (
 // deliver passes a message to the replica and checks how it reacts to snapshot and identity
 // messages.
 func (n *Node) deliver(now core.Time, env core.Envelope) {
-	if _, news := env.Msg.(*core.ReportReply); news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
+	// A node without a vote learns the master's commit index from these two kinds of message.
+	news := env.Msg.Kind() == core.KindReportReply || env.Msg.Kind() == core.KindReadIndexReply && n.Replica.Status(now).Vote != core.VoteCounts
+	if news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
 		// A peer that reports newer state may be contacted again, even if its last snapshot
 		// transfer failed.
 		n.Source.Failed = n.Source.Failed && env.From != n.Source.From
