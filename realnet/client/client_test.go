@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -204,6 +205,8 @@ func TestErrorsDescribeTheFailure(t *testing.T) {
 	require.ErrorIs(t, err, ErrUserFunction)
 	refused := &command.Error{Code: command.CodeBadInput, Message: command.CallRefused("f", "a node lacks it")}
 	require.Equal(t, ErrUserFunction, sentinelFor(refused, wire.OpSequence))
+	full := &command.Error{Code: command.CodeBadInput, Message: replica.ErrDiskFull.Error()}
+	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpUserFunction), "the function was never called")
 	require.NoError(t, c.Set(ctx, "k", nil), "a failed user function disturbs nobody")
 	require.False(t, Retryable(err))
 }

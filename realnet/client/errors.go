@@ -155,6 +155,10 @@ func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
 }
 
+// diskFullText is the start of the message with which a master whose disk is full rejects any kind
+// of update. The protocol has no return code for that case.
+const diskFullText = "the disk of the master is nearly full"
+
 // sentinelFor maps a server's error response to one of the package's Err variables.
 func sentinelFor(e *command.Error, op wire.Op) error {
 	switch e.Code {
@@ -173,6 +177,9 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 	case command.CodeUserFunctionFailure:
 		return ErrUserFunction
 	case command.CodeBadInput:
+		if strings.HasPrefix(e.Message, diskFullText) {
+			return ErrLimit
+		}
 		if op == wire.OpUserFunction || command.AboutCall(e.Message) {
 			return ErrUserFunction
 		}
