@@ -47,7 +47,8 @@ func TestLargeUpdateOnSlowLinkCausesNoElection(t *testing.T) {
 		m.limitRate(i, bitsPerSecond)
 		startProcess(t, m.command(i, binary, "server", "--config", configPath, "--node", node.Name))
 	}
-	// settle waits until all nodes have applied everything. It returns the master and its ballot.
+	// settle waits until all nodes follow one master and have applied everything. It returns the
+	// master and its ballot.
 	settle := func() (master int, ballot string) {
 		waitFor(t, startTimeout, func() error {
 			var pages []admin.StatusPage
@@ -66,6 +67,11 @@ func TestLargeUpdateOnSlowLinkCausesNoElection(t *testing.T) {
 				return errors.New("no node is the master")
 			}
 			for _, page := range pages {
+				// A node that lost the first election in a higher ballot rejects the master, which
+				// then raises its ballot. That election has nothing to do with the link.
+				if page.Master != pages[master].Name {
+					return fmt.Errorf("%s does not follow %s", page.Name, pages[master].Name)
+				}
 				if page.Applied != pages[master].Last {
 					return fmt.Errorf("%s has applied %d of %d instances", page.Name, page.Applied, pages[master].Last)
 				}
