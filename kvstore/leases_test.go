@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -328,4 +329,20 @@ func TestLease_OfARestoreIsWholeWhenThatHasFinished(t *testing.T) {
 	}
 	require.Less(t, c.master().store.Applied(), core.Instance(10), "the master has proposed what is refused")
 	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.2)
+}
+
+// Followers do not see keep-alives, so by their own clocks a renewed lease is long overdue.
+func TestLease_ThatIsOverdueOnTheNewMasterStillExpires(t *testing.T) {
+	const ttl = 2 * time.Second
+	c := newMVCCCluster(t, lessor.Retention{})
+	c.revise(mvcc.Grant{ID: 1, TTL: int64(ttl / time.Second)})
+	for end := c.now.Add(2 * ttl); c.now < end; {
+		require.True(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found)
+	}
+	old := c.master()
+	old.cutOff = true
+	c.until("a new master", func() bool {
+		return slices.ContainsFunc(c.nodes, func(n *testNode) bool { return n != old && n.Reads().Leased(c.clock) })
+	})
+	require.InDelta(t, ttl, c.lastsFor(c.now), float64(ttl/4))
 }
