@@ -67,6 +67,15 @@ func (u *user) isClusterAdmin() bool { return u.has(command.RoleAdmin, "") }
 // Open reports whether the policy has no users, in which case every client may do everything.
 func (p *Policy) Open() bool { return p == nil }
 
+// HasRole reports whether the policy is open, or user exists and has at least one role.
+func (p *Policy) HasRole(user string) bool {
+	if p.Open() {
+		return true
+	}
+	u := p.find(user)
+	return u != nil && len(u.grants) > 0
+}
+
 // all returns the users, sorted by name.
 func (p *Policy) all() []*user {
 	if p == nil {
