@@ -27,7 +27,7 @@ const simCLI = "sim/cli"
 // mutantSwitches is imported only by the instrumented copies that "mutate random" builds.
 const mutantSwitches = "sim/mutants/mutant"
 
-// etcdPort is the etcd API server, the only package that may import gRPC.
+// etcdPort is the etcd API server, the only package of the server that may import gRPC.
 const etcdPort = "realnet/etcd"
 
 // importRules defines the allowed dependencies between the packages of this module. The reason of a
@@ -112,6 +112,8 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},
 	{etcdPort, "google.golang.org/grpc", "the transport protocol of etcd clients"},
 	{etcdPort, "google.golang.org/protobuf", "the encoding of etcd's messages"},
+	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
+	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},

@@ -5,7 +5,6 @@ package etcd
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -28,21 +27,10 @@ func startArakoon(t *testing.T, opts localcluster.Options) arakoonCluster {
 	opts.Etcd = true
 	c := arakoonCluster{harness.NewCluster(t, opts)}
 	t.Cleanup(func() { assert.NoError(t, c.nodes.Failed()) })
-	c.setLeasePeriod(t, opts.Lease)
+	harness.SetLeasePeriod(t, c.nodes, opts.Lease)
 	require.NoError(t, c.startAll(t.Context()))
 	c.waitHealthy(t)
 	return c
-}
-
-var leasePeriodLine = regexp.MustCompile(`(?m)^lease_period_ms = .*\n`)
-
-// setLeasePeriod changes the configuration file, which each node reads at its next start.
-func (c arakoonCluster) setLeasePeriod(t *testing.T, period time.Duration) {
-	t.Helper()
-	require.NoError(t, c.nodes.Edit(func(text string) string { return leasePeriodLine.ReplaceAllString(text, "") }))
-	if period != defaultPeriod {
-		require.NoError(t, c.nodes.Set(localcluster.Setting{Key: "lease_period_ms", Value: fmt.Sprint(period.Milliseconds())}))
-	}
 }
 
 func (c arakoonCluster) name(i int) string { return c.nodes.Names()[i] }

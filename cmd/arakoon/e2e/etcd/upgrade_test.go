@@ -83,7 +83,7 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 	}
 	const last = clusterSize - 1
 	serveWithMaster(last)
-	u.setLeasePeriod(t, period)
+	harness.SetLeasePeriod(t, u.nodes, period)
 	for i := range clusterSize {
 		require.NoError(t, u.nodes.Stop(u.name(i)))
 		u.nodes.Use(u.name(i), harness.Binary(t))

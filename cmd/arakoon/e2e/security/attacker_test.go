@@ -45,6 +45,8 @@ type target struct {
 	cluster   *localcluster.Cluster
 	clusterID string
 	usesTLS   bool
+	// hasUsers is the value of attack.users.
+	hasUsers bool
 
 	// hits counts the connections and requests that reached a node. An attack without any would
 	// pass without testing anything.
@@ -70,19 +72,24 @@ type attacker struct {
 }
 
 // newAttacker configures a cluster without starting it, and returns an attacker that has the
-// credentials of a user.
-func newAttacker(t *testing.T, opts localcluster.Options) *attacker {
+// credentials of the first user, who is the admin once the cluster has users.
+func newAttacker(t *testing.T, opts localcluster.Options, hasUsers bool) *attacker {
 	if runtime.GOOS != "linux" {
 		harness.Skip(t, "this test needs Linux to limit and measure memory, and for its many loopback addresses")
 	}
 	// The name of the directory becomes the cluster ID. It must not be a common word, because
 	// some attacks search responses for it.
 	opts.Dir = filepath.Join(harness.Dir(t), "the-secret-id")
-	opts.Lease = lease
-	opts.Memory = addressSpace
-	opts.Settings = []localcluster.Setting{{Key: "store_cache", Value: strconv.Itoa(storeCache)}}
-	cluster := harness.NewCluster(t, opts)
-	a := &attacker{target: &target{t: t, cluster: cluster, clusterID: cluster.Config().ClusterID, usesTLS: opts.TLS}}
+	var cluster *localcluster.Cluster
+	if hasUsers {
+		cluster = newClusterForUsers(t, opts)
+	} else {
+		opts.Lease = lease
+		opts.Memory = addressSpace
+		opts.Settings = []localcluster.Setting{{Key: "store_cache", Value: strconv.Itoa(storeCache)}}
+		cluster = harness.NewCluster(t, opts)
+	}
+	a := &attacker{target: &target{t: t, cluster: cluster, clusterID: cluster.Config().ClusterID, usesTLS: opts.TLS, hasUsers: hasUsers}}
 	t.Cleanup(a.killAll)
 	return a.withKeyOf(tlssetup.FirstUser)
 }

@@ -42,6 +42,9 @@ type attack struct {
 	finite bool
 	// etcd gives each node an etcd port.
 	etcd bool
+	// users selects the cluster and the stricter checks that users_test.go describes. The nodes are
+	// already running when setup is called.
+	users bool
 	// needsTLS means that the attack is aimed at TLS, or that only TLS stops it.
 	needsTLS bool
 	// manyConnections means that the attack needs handshakeAllowance with TLS.
@@ -120,10 +123,13 @@ var attacks = []attack{
 	floodAttack("costly-chains-spread", costlyChains, 500),
 }
 
+func allAttacks() []attack { return slices.Concat(attacks, attacksOnUsers) }
+
 func attackNamed(t *testing.T, name string) attack {
-	i := slices.IndexFunc(attacks, func(at attack) bool { return at.name == name })
+	all := allAttacks()
+	i := slices.IndexFunc(all, func(at attack) bool { return at.name == name })
 	require.NotEqual(t, -1, i, "there is no attack named %s", name)
-	return attacks[i]
+	return all[i]
 }
 
 // runsWith reports whether the attack runs against a cluster with or without TLS. With -short, each
@@ -142,6 +148,9 @@ func (at attack) runsWith(useTLS bool) bool {
 }
 
 func (at attack) durationWith(useTLS bool) time.Duration {
+	if at.users {
+		return harness.Duration(cmp.Or(at.duration, durationWithUsers), cmp.Or(at.shortDuration, defaultDuration))
+	}
 	full := cmp.Or(at.duration, defaultDuration)
 	if useTLS && at.manyConnections {
 		full += handshakeAllowance
@@ -151,7 +160,7 @@ func (at attack) durationWith(useTLS bool) time.Duration {
 
 func TestAttackNamesAreUnique(t *testing.T) {
 	seen := map[string]bool{}
-	for _, at := range attacks {
+	for _, at := range allAttacks() {
 		require.NotContains(t, seen, at.name)
 		require.NotNil(t, at.run, at.name)
 		seen[at.name] = true

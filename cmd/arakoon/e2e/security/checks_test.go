@@ -36,6 +36,10 @@ const (
 // The negative controls look for these violations.
 var (
 	errNoMaster           = errors.New("the cluster has no master")
+	errMasterChanged      = errors.New("the master changed")
+	errClientHarmed       = errors.New("a well-behaved client was harmed")
+	errNodeExited         = errors.New("a node exited")
+	errTooMuchMemory      = errors.New("too much memory")
 	errLogTooLarge        = errors.New("too much log output")
 	errImpostorAccepted   = errors.New("a node accepted the impostor's hello")
 	errImpostorGreeted    = errors.New("a node sent its hello to the impostor")
@@ -47,14 +51,18 @@ var (
 // which is still running, and the violations that were found. If the attack cannot be carried out,
 // runAttack stops the test instead.
 func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *localcluster.Cluster, violations error) {
-	opts.Etcd = at.etcd
-	a := newAttacker(t, opts)
+	opts.Etcd = at.etcd || at.users
+	opts.TLS = opts.TLS || at.users
+	a := newAttacker(t, opts, at.users)
 	duration := at.durationWith(opts.TLS)
-	ctx, cancel := context.WithTimeout(t.Context(), duration+harness.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), duration+2*harness.Timeout)
 	defer cancel()
 	stopSampling := samplePeakUsage(ctx, a.cluster)
 	defer stopSampling()
 
+	if at.users {
+		startWithUsers(ctx, a)
+	}
 	if at.setup == nil {
 		at.setup = startNodes
 	}
@@ -62,11 +70,16 @@ func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *loc
 	if !a.checkStartup(ctx, time.Now(), "before the attack") {
 		return a.cluster, a.violations()
 	}
+	before := a.currentTerm(ctx)
 	w := startWorkload(a)
 	at.runFor(ctx, a, duration)
 	w.stop()
 
 	a.checkAvailability(w)
+	if at.users {
+		a.checkNoErrors(w)
+		a.checkSameTerm(ctx, before)
+	}
 	a.checkNodes()
 	a.checkRecovery(ctx, w)
 	a.checkUsage(stopSampling())
@@ -103,8 +116,13 @@ func (a *attacker) checkAvailability(w *workload) {
 	slowest := w.slowest()
 	gap := slowest.longestGap.Round(time.Millisecond)
 	a.t.Logf("%d updates acknowledged, longest gap %v", len(w.acked), gap)
-	if slowest.longestGap > maxGap {
-		a.reportf("%s was not served for %v (the limit is %v); last error: %v", slowest.name, gap, maxGap, slowest.lastErr)
+	limit := maxGap
+	if a.hasUsers {
+		harness.LogAtMost(a.t, "longest pause, seen by "+slowest.name, gap, targetGap)
+		limit = operationTimeout
+	}
+	if slowest.longestGap > limit {
+		a.reportf("%w: %s was not served for %v (the limit is %v); last error: %v", errClientHarmed, slowest.name, gap, limit, slowest.lastErr)
 	}
 	if len(w.wrongReads) > 0 {
 		a.reportf("%d reads missed an acknowledged update, for example: %s", len(w.wrongReads), w.wrongReads[0])
@@ -113,7 +131,7 @@ func (a *attacker) checkAvailability(w *workload) {
 
 func (a *attacker) checkNodes() {
 	for name, err := range a.cluster.Ended() {
-		a.reportf("%w; see %s", err, a.cluster.OutputPath(name))
+		a.reportf("%w: %w; see %s", errNodeExited, err, a.cluster.OutputPath(name))
 	}
 	for _, name := range a.cluster.Names() {
 		info, err := os.Stat(a.cluster.LogPath(name))
@@ -150,8 +168,12 @@ type usage struct{ memory, disk int64 }
 
 func (a *attacker) checkUsage(peak usage) {
 	a.t.Logf("peak usage of a node: %d MiB of memory, %d MiB of disk space", peak.memory>>20, peak.disk>>20)
-	if peak.memory > maxMemory {
-		a.reportf("a node used %d MiB of memory (the limit is %d MiB)", peak.memory>>20, maxMemory>>20)
+	limit := int64(maxMemory)
+	if a.hasUsers {
+		limit = memoryLimit
+	}
+	if peak.memory > limit {
+		a.reportf("%w: a node used %d MiB (the limit is %d MiB)", errTooMuchMemory, peak.memory>>20, limit>>20)
 	}
 	if peak.disk > maxDisk {
 		a.reportf("a node used %d MiB of disk space (the limit is %d MiB)", peak.disk>>20, maxDisk>>20)

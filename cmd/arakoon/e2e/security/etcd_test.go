@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 )
 
 // allKeys encodes the fields key and range_end that select all keys, in a read or a watch.
@@ -20,8 +22,8 @@ func withEtcdKeys(ctx context.Context, a *attacker) {
 	require.NoError(a.t, err)
 	cl := a.newEtcdClient(ctx, a.cluster.Names()[0])
 	for _, key := range []string{"0", "1", "2", "3"} {
-		put := message(field(1, []byte(key)), field(2, make([]byte, 1<<20)))
-		require.NoError(a.t, cl.call(ctx, methodPut, put))
+		_, err := cl.Put(ctx, &pb.PutRequest{Key: []byte(key), Value: make([]byte, 1<<20)})
+		require.NoError(a.t, err)
 	}
 }
 
@@ -61,13 +63,16 @@ func manyEtcdStreams(ctx context.Context, a *attacker) {
 // hugeEtcdMessages sends messages of 8 MiB, and transactions with a million empty operations.
 // Decoding them would take all CPUs, and fifty times their size in memory.
 func hugeEtcdMessages(ctx context.Context, a *attacker) {
-	requests := [][]byte{message(bytes.Repeat(field(2, nil), 1<<20)), message(make([]byte, 8<<20))}
+	// Unknown fields are sent as they are, which saves the attacker the work of encoding.
+	requests := []*pb.TxnRequest{{}, {}}
+	requests[0].ProtoReflect().SetUnknown(bytes.Repeat(field(2, nil), 1<<20))
+	requests[1].ProtoReflect().SetUnknown(make([]byte, 8<<20))
 	forEach(a.cluster.Names(), func(name string) {
 		times(40, func(i int) {
 			cl := a.newEtcdClient(ctx, name)
 			for ctx.Err() == nil {
 				// The node is expected to refuse the request.
-				_ = cl.call(ctx, methodTxn, requests[i%len(requests)])
+				_, _ = cl.Txn(ctx, requests[i%len(requests)], grpc.WaitForReady(true))
 				a.hits.Add(1)
 			}
 		})

@@ -3,19 +3,21 @@
 package security
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
+	"math"
 	"net"
-	"net/http"
 	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials/insecure"
 )
 
-// This file implements the parts of protobuf, gRPC and HTTP/2 (RFC 9113) that the attacks on the
-// etcd port and their workload need.
+// This file has a client for the etcd port, and the parts of protobuf, gRPC and HTTP/2 (RFC 9113)
+// that attacks need to do what that client cannot.
 
 const (
 	methodPut   = "/etcdserverpb.KV/Put"
@@ -90,63 +92,82 @@ func (a *attacker) etcdAddress(node string) string {
 
 // etcdClient is a gRPC client that follows the rules of HTTP/2.
 type etcdClient struct {
-	address   string
-	transport *http.Transport
+	*grpc.ClientConn
+	pb.KVClient
+	pb.LeaseClient
+	pb.WatchClient
 }
 
 // newEtcdClient returns a client with its own connection, which is closed when ctx ends.
-func (a *attacker) newEtcdClient(ctx context.Context, node string) etcdClient {
-	transport := &http.Transport{
-		Protocols: &http.Protocols{},
-		// If the cluster uses TLS, dial adds it without the knowledge of the transport.
-		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return a.dial(ctx, address) },
+func (a *attacker) newEtcdClient(ctx context.Context, node string, opts ...grpc.DialOption) etcdClient {
+	defaults := []grpc.DialOption{
+		// If the cluster uses TLS, dial adds it without the knowledge of gRPC.
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return a.dial(ctx, address) }),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: retryPause, Multiplier: 1, MaxDelay: retryPause},
+			MinConnectTimeout: operationTimeout,
+		}),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+		grpc.WithIdleTimeout(0),
 	}
-	transport.Protocols.SetUnencryptedHTTP2(true)
-	return etcdClient{a.etcdAddress(node), transport}
+	conn, err := grpc.NewClient("passthrough:///"+a.etcdAddress(node), append(defaults, opts...)...)
+	if err != nil {
+		panic(err) // Only invalid options cause an error, because NewClient does not connect.
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	return etcdClient{conn, pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn)}
 }
 
-func (c etcdClient) start(ctx context.Context, method string, body []byte) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.address+method, bytes.NewReader(body))
+// startWatch opens a stream with one watcher, and waits until the watcher has been created. The
+// stream lasts until ctx ends.
+func (c etcdClient) startWatch(ctx context.Context, request *pb.WatchCreateRequest) (pb.Watch_WatchClient, error) {
+	stream, err := c.Watch(ctx)
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Content-Type", "application/grpc")
-	return c.transport.RoundTrip(request)
+	// If Send fails, Recv returns the reason.
+	_ = stream.Send(createWatcher(request))
+	return stream, receiveEvents(stream)
 }
 
-func (c etcdClient) call(ctx context.Context, method string, body []byte) error {
-	response, err := c.start(ctx, method, body)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if _, err := io.Copy(io.Discard, response.Body); err != nil {
-		return err
-	}
-	if response.Trailer.Get("Grpc-Status") != "0" {
-		return fmt.Errorf("%s failed: %s", method, cmp.Or(response.Trailer.Get("Grpc-Message"), response.Header.Get("Grpc-Message")))
-	}
-	return nil
+func createWatcher(request *pb.WatchCreateRequest) *pb.WatchRequest {
+	return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: request}}
 }
 
-// watch returns a function that waits for the next bytes of a watch on key. The watch lasts until
-// ctx ends, and is restarted after a failure.
+// receiveEvents waits for the next response, and returns an error if the watcher has ended.
+func receiveEvents(stream pb.Watch_WatchClient) error {
+	response, err := stream.Recv()
+	if err == nil && response.Canceled {
+		return fmt.Errorf("the watcher was cancelled: %s", response.CancelReason)
+	}
+	return err
+}
+
+// watch returns a function that waits for the next response of a watch on key. The watch lasts
+// until ctx ends, and is restarted after a failure.
 func (c etcdClient) watch(ctx context.Context, key []byte) func(context.Context) error {
-	var events io.ReadCloser
-	buffer := make([]byte, 64<<10)
-	return func(context.Context) error {
-		if events == nil {
-			response, err := c.start(ctx, methodWatch, message(field(1, key)))
-			if err != nil {
-				return err
-			}
-			events = response.Body
+	var stream pb.Watch_WatchClient
+	return func(context.Context) (err error) {
+		if stream == nil {
+			stream, err = c.startWatch(ctx, &pb.WatchCreateRequest{Key: key})
+		} else {
+			err = receiveEvents(stream)
 		}
-		_, err := events.Read(buffer)
 		if err != nil {
-			_ = events.Close()
-			events = nil
+			stream = nil
 		}
 		return err
 	}
+}
+
+// renew sends one keep-alive, and returns an error unless the lease is still alive.
+func renew(stream pb.Lease_LeaseKeepAliveClient, lease int64) error {
+	// If Send fails, Recv returns the reason.
+	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: lease})
+	response, err := stream.Recv()
+	if err == nil && response.TTL <= 0 {
+		return fmt.Errorf("lease %x has expired", lease)
+	}
+	return err
 }

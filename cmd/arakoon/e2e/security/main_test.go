@@ -22,6 +22,9 @@
 // they measure how long clients wait. If the attack named baseline fails, the machine is too busy
 // for the other results to be meaningful.
 //
+// TestClusterWithUsersWithstandsAttack runs attacks by users with few roles or none, and loads that
+// are heavy but legitimate. Its cluster and its stricter checks are described in users_test.go.
+//
 // TestTLSMisconfigurationIsRejectedAndExplained tries each configuration mistake on each port.
 //
 // Start reading with attacks_test.go (the list of attacks), checks_test.go, attacker_test.go and

@@ -3,6 +3,7 @@
 package security
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
@@ -27,6 +29,8 @@ const (
 	stallTimeout = 300 * time.Millisecond
 	// workloadKey is a key of the workload, and the prefix of its other keys.
 	workloadKey = "workload"
+	// lockSeconds is the time to live of the leases of well-behaved clients.
+	lockSeconds = 5
 )
 
 // worker is a well-behaved client that repeats one operation.
@@ -36,6 +40,8 @@ type worker struct {
 	mu         sync.Mutex
 	lastServed time.Time // time of the last success, or of the start
 	longestGap time.Duration
+	failures   int
+	firstErr   error
 	lastErr    error
 }
 
@@ -44,6 +50,8 @@ func (w *worker) record(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
+		w.failures++
+		w.firstErr = cmp.Or(w.firstErr, err)
 		w.lastErr = err
 		return
 	}
@@ -68,8 +76,13 @@ type workload struct {
 func startWorkload(a *attacker) *workload {
 	ctx, cancel := context.WithCancel(a.t.Context())
 	w := &workload{config: a.cluster.ClientConfig(), cancel: cancel}
-	w.config.StallTimeout = stallTimeout
-	w.config.DialTimeout = stallTimeout
+	if a.hasUsers {
+		a = a.withKeyOf(workloadUser)
+		w.config = a.clientConfig()
+	} else {
+		w.config.StallTimeout = stallTimeout
+		w.config.DialTimeout = stallTimeout
+	}
 	w.config.Connections = 1
 	a.t.Cleanup(w.wg.Wait)
 
@@ -94,6 +107,12 @@ func startWorkload(a *attacker) *workload {
 			return a.pollStatus(ctx, node.Name)
 		})
 	}
+	if a.hasUsers {
+		w.addNativeWatcher(ctx, a)
+		for _, node := range a.cluster.Names() {
+			w.addLeaseWorkers(ctx, a, node)
+		}
+	}
 	return w
 }
 
@@ -116,12 +135,56 @@ func (w *workload) add(ctx context.Context, name string, pace time.Duration, ope
 
 // addEtcdWorkers starts a writer and a watcher on the etcd port of a node.
 func (w *workload) addEtcdWorkers(ctx context.Context, a *attacker, node string) {
-	key := field(1, []byte(workloadKey))
+	key := []byte(workloadKey)
 	writer := a.newEtcdClient(ctx, node)
 	w.add(ctx, "the etcd writer at "+node, fastPace, func(ctx context.Context) error {
-		return errors.Join(writer.call(ctx, methodPut, message(key)), writer.call(ctx, methodRange, message(key)))
+		_, putErr := writer.Put(ctx, &pb.PutRequest{Key: key})
+		_, rangeErr := writer.Range(ctx, &pb.RangeRequest{Key: key})
+		return errors.Join(putErr, rangeErr)
 	})
 	w.add(ctx, "the etcd watcher at "+node, fastPace, a.newEtcdClient(ctx, node).watch(ctx, key))
+}
+
+// addNativeWatcher starts a watcher of the keys of the first writer.
+func (w *workload) addNativeWatcher(ctx context.Context, a *attacker) {
+	cl := a.newClient(ctx, w.config)
+	watcher := &worker{name: "the native watcher", lastServed: time.Now()}
+	w.workers = append(w.workers, watcher)
+	w.wg.Go(func() {
+		for batch, err := range cl.Watch(ctx, workloadKey+"/0/", client.ResumeToken{}) {
+			if ctx.Err() == nil && (err != nil || len(batch.Changes) > 0) {
+				watcher.record(err)
+			}
+		}
+	})
+}
+
+// addLeaseWorkers starts two clients on the etcd port of a node. One keeps a lease alive, and the
+// other takes and releases a lock, each time with a new lease.
+func (w *workload) addLeaseWorkers(ctx context.Context, a *attacker, node string) {
+	cl := a.newEtcdClient(ctx, node)
+	held, err := cl.lock(ctx, workloadKey+"/held/"+node)
+	require.NoError(a.t, err)
+	stream, err := cl.LeaseKeepAlive(ctx)
+	require.NoError(a.t, err)
+	w.add(ctx, "the lease holder at "+node, slowPace, func(context.Context) error { return renew(stream, held) })
+	w.add(ctx, "the lock user at "+node, slowPace, func(ctx context.Context) error {
+		id, err := cl.lock(ctx, workloadKey+"/lock/"+node)
+		if err == nil {
+			_, err = cl.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: id})
+		}
+		return err
+	})
+}
+
+// lock grants a lease of lockSeconds, attaches key to it, and returns its ID.
+func (c etcdClient) lock(ctx context.Context, key string) (lease int64, err error) {
+	granted, err := c.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: lockSeconds})
+	if err != nil {
+		return 0, err
+	}
+	_, err = c.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: granted.ID})
+	return granted.ID, err
 }
 
 // stop stops the workers. The time since a worker was last served counts as a gap.

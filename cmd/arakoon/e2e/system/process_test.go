@@ -193,7 +193,10 @@ func TestNodesStayWithinMemoryLimit(t *testing.T) {
 	c := newCluster(t, 3)
 	var cgroups []string
 	for _, name := range c.Names() {
-		cgroup := newMemoryCgroup(t, name, limitMiB)
+		cgroup, err := harness.NewMemoryCgroup(t, int64(limitMiB)<<20)
+		if err != nil {
+			harness.Skip(t, "this test needs root and the memory controller of cgroup v1: %v", err)
+		}
 		shell := []string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, cgroup}
 		startProcess(t, exec.Command("sh", slices.Concat(shell, c.serverArgs(name))...))
 		cgroups = append(cgroups, cgroup)
@@ -203,19 +206,4 @@ func TestNodesStayWithinMemoryLimit(t *testing.T) {
 	for _, cgroup := range cgroups {
 		assert.Contains(t, readFile(t, filepath.Join(cgroup, "memory.oom_control")), "oom_kill 0", "a node ran out of memory")
 	}
-}
-
-// newMemoryCgroup creates a cgroup with a memory limit, and returns its directory.
-func newMemoryCgroup(t *testing.T, name string, limitMiB int) string {
-	harness.RequireRoot(t, "create cgroups")
-	dir := fmt.Sprintf("/sys/fs/cgroup/memory/ark%d%s", os.Getpid(), name)
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		harness.Skip(t, "this test needs the memory controller of cgroup v1: %v", err)
-	}
-	t.Cleanup(func() {
-		// The cgroup stays busy for a moment after its last process has exited.
-		assert.EventuallyWithT(t, func(t *assert.CollectT) { assert.NoError(t, os.Remove(dir)) }, 5*time.Second, 50*time.Millisecond)
-	})
-	writeFile(t, filepath.Join(dir, "memory.limit_in_bytes"), fmt.Sprint(limitMiB<<20))
-	return dir
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -47,6 +48,18 @@ func StartCluster(t testing.TB, opts localcluster.Options) (cluster *localcluste
 	master, err := Up(t.Context(), cluster)
 	require.NoError(t, err)
 	return cluster, master
+}
+
+var leasePeriodLine = regexp.MustCompile(`(?m)^lease_period_ms = .*\n`)
+
+// SetLeasePeriod changes the configuration file, which each node reads at its next start. A period
+// of zero selects the server's default.
+func SetLeasePeriod(t testing.TB, c *localcluster.Cluster, period time.Duration) {
+	t.Helper()
+	require.NoError(t, c.Edit(func(text string) string { return leasePeriodLine.ReplaceAllString(text, "") }))
+	if period != 0 {
+		require.NoError(t, c.Set(localcluster.Setting{Key: "lease_period_ms", Value: fmt.Sprint(period.Milliseconds())}))
+	}
 }
 
 // StartAll starts the nodes that are not running.

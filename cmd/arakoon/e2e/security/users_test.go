@@ -1,0 +1,156 @@
+//go:build e2e
+
+package security
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// The attacks in this file's list run against three nodes with TLS, users, etcd ports, the default
+// store_cache, and a memory limit like that of a container. The workload has a user of its own, and
+// also holds leases and a native watch. These checks apply in addition to those of all attacks:
+//
+//   - No well-behaved client sees an error. The longest pause is reported against targetGap.
+//   - The master does not change, and does not have to be elected again.
+//   - The peak resident memory of each node is at most memoryLimit.
+
+var leasePeriodFlag = flag.Duration("lease-period", 4*time.Second, "lease period of the clusters with users, or 0 for the server's default")
+
+const (
+	// memoryLimit is the memory limit of each node, in bytes.
+	memoryLimit = 1 << 30
+	// targetGap is the target for the longest time for which a well-behaved client goes unserved.
+	targetGap = time.Second
+	// durationWithUsers replaces defaultDuration.
+	durationWithUsers = 15 * time.Second
+)
+
+// Each of these names has a certificate. Use attacker.withKeyOf to act in that name.
+const (
+	adminUser    = tlssetup.FirstUser
+	workloadUser = "workload"
+	writerUser   = "writer"
+	readerUser   = "reader"
+	lockUser     = "locker"
+	rolelessUser = "roleless"
+	// unknownUser is not a user of the cluster.
+	unknownUser = "unknown"
+)
+
+const (
+	// dataPrefix is the prefix that writerUser may write and readerUser may read.
+	dataPrefix = "data/"
+	// lockPrefix is the prefix that lockUser may write.
+	lockPrefix = "lock/"
+)
+
+var grants = map[string][]client.Grant{
+	workloadUser: {{Role: client.RoleWrite, Prefix: workloadKey}},
+	writerUser:   {{Role: client.RoleWrite, Prefix: dataPrefix}},
+	readerUser:   {{Role: client.RoleRead, Prefix: dataPrefix}},
+	lockUser:     {{Role: client.RoleWrite, Prefix: lockPrefix}},
+	rolelessUser: nil,
+}
+
+var attacksOnUsers = []attack{
+	{name: "baseline-with-users", users: true, run: connectOnce, duration: defaultDuration},
+}
+
+func TestClusterWithUsersWithstandsAttack(t *testing.T) {
+	for _, at := range attacksOnUsers {
+		t.Run(at.name, func(t *testing.T) {
+			require.True(t, at.users)
+			_, violations := runAttack(t, at, localcluster.Options{})
+			require.NoError(t, violations)
+		})
+	}
+}
+
+// newClusterForUsers configures a cluster and issues the certificates of its users.
+func newClusterForUsers(t *testing.T, opts localcluster.Options) *localcluster.Cluster {
+	if opts.Binary == "" {
+		opts.Binary = harness.Binary(t)
+	}
+	cluster := harness.NewCluster(t, opts)
+	harness.SetLeasePeriod(t, cluster, *leasePeriodFlag)
+	harness.LimitMemory(t, cluster, opts.Binary, memoryLimit)
+	ca, err := cluster.Authority()
+	require.NoError(t, err)
+	require.NoError(t, ca.Issue(authority.Subject{Name: unknownUser}))
+	for name := range grants {
+		require.NoError(t, ca.Issue(authority.Subject{Name: name}))
+	}
+	return cluster
+}
+
+// startWithUsers starts the nodes, enables the etcd key space, and adds the users.
+func startWithUsers(ctx context.Context, a *attacker) {
+	startNodes(ctx, a)
+	_, err := a.cluster.EnableEtcd(ctx)
+	require.NoError(a.t, err)
+	admin := a.newClient(ctx, a.cluster.ClientConfig())
+	require.NoError(a.t, admin.AddUser(ctx, adminUser))
+	for name, roles := range grants {
+		require.NoError(a.t, admin.AddUser(ctx, name))
+		for _, grant := range roles {
+			require.NoError(a.t, admin.GrantRole(ctx, name, grant))
+		}
+	}
+	require.NoError(a.t, harness.WaitHealthy(ctx, a.cluster))
+	// A follower authorizes requests with its own copy of the roles.
+	_, err = a.cluster.WaitEqual(ctx)
+	require.NoError(a.t, err)
+}
+
+// clientConfig returns the configuration of a native client with the attacker's credentials.
+func (a *attacker) clientConfig() client.Config {
+	config := a.cluster.ClientConfig()
+	config.TLS = a.tls
+	return config
+}
+
+func (a *attacker) checkNoErrors(w *workload) {
+	for _, each := range w.workers {
+		if each.failures > 0 {
+			a.reportf("%w: %s saw %d errors, starting with: %w", errClientHarmed, each.name, each.failures, each.firstErr)
+		}
+	}
+}
+
+// term identifies the time in office of a master. A master that loses its lease and is elected
+// again has a new ballot.
+type term struct{ master, ballot string }
+
+// currentTerm returns the zero term if no master serves within maxStartup.
+func (a *attacker) currentTerm(ctx context.Context) term {
+	ctx, cancel := context.WithTimeout(ctx, maxStartup)
+	defer cancel()
+	master, err := a.cluster.WaitMaster(ctx)
+	if err != nil {
+		return term{}
+	}
+	page, err := a.cluster.Brief(ctx, master)
+	if err != nil {
+		return term{}
+	}
+	return term{master, page.Ballot}
+}
+
+func (a *attacker) checkSameTerm(ctx context.Context, before term) {
+	if after := a.currentTerm(ctx); after != before {
+		a.reportf("%w from %s with ballot %s to %s with ballot %s", errMasterChanged,
+			before.master, before.ballot, cmp.Or(after.master, "none"), cmp.Or(after.ballot, "none"))
+	}
+}
