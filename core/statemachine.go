@@ -41,9 +41,8 @@ type StateMachine interface {
 	// caller must pass each result to ReleaseResult. A batch for which Value.Fenced reports true is
 	// not executed and has no results.
 	//
-	// Apply must handle every possible value. An error means that the local state is unreadable or,
-	// for a *MissingFunctionError, that a user function is missing. In either case the node must
-	// stop.
+	// Apply must handle every possible value. An error means that the local state is unreadable,
+	// unless it is a *MissingFunctionError or a *BugError. After any error, the node must stop.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
 	// Applied returns the last applied instance. It must not be called during Apply.
 	Applied() Instance

@@ -26,13 +26,17 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	mutable.base = s.base.acquire()
 	mutable.writtenEntries = 0
 	mutable.writtenBytes = 0
-	results, updates := s.execute(i, v, wanted)
-	if s.mvcc != nil {
-		s.endMVCCInstance(v)
-	}
+	var results []any
+	var updates int
+	bug := catchPanic(i, func() {
+		results, updates = s.execute(i, v, wanted)
+		if s.mvcc != nil {
+			s.endMVCCInstance(v)
+		}
+	})
 	mutable.base.release()
 	mutable.base = nil
-	s.applyErr = s.failure(i)
+	s.applyErr = s.failure(i, bug)
 	if s.applyErr != nil {
 		for _, r := range results {
 			core.ReleaseResult(r)
@@ -50,20 +54,6 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	s.freezeIfMemtableFull()
 	s.freezeIfSpaceLow()
 	return results, nil
-}
-
-// failure returns an error if instance i could not be executed in the same way as on the other
-// nodes, because a read failed or a user function is missing.
-func (s *Store) failure(i core.Instance) error {
-	if err := s.txn.mutable.err; err != nil {
-		s.failedReads.Add(1)
-		return s.withRepairAdvice(fmt.Errorf("kvstore: %s: cannot apply instance %d: %w", s.opts.Path, i, err))
-	}
-	if missing := s.txn.calls.missing; missing != nil {
-		missing.Instance = i
-		return missing
-	}
-	return nil
 }
 
 // freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables

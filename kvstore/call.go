@@ -74,9 +74,8 @@ func (c *calls) execute(keys keySpace, u command.UserFunction) command.Result {
 	return result
 }
 
-// runFunction calls fn and converts a panic into a failed result. This is the only use of recover
-// in the protocol and storage layers. It is needed because fn is user code, and a chosen update
-// must not crash the node.
+// runFunction calls fn and converts a panic into a failed result. This is needed because fn is
+// user code, and a chosen update must not crash the node.
 func runFunction(fn command.Function, tx *functionTx, arg command.Option) (result command.Result) {
 	defer func() {
 		*tx = functionTx{}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"sync/atomic"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -126,7 +126,7 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 type mvccSpace struct {
 	mapReader
 	mutable mutableMemtable
-	lessor  *lessor.Lessor
+	store   *Store
 	// used is true if the instance that is being applied has accessed the MVCC store. The base
 	// fields are nil while it is false.
 	used bool
@@ -136,8 +136,8 @@ type mvccSpace struct {
 	resultBytes int
 }
 
-func newMVCCSpace(k *lessor.Lessor) *mvccSpace {
-	s := &mvccSpace{mutable: newMutableMemtable(nil), lessor: k}
+func newMVCCSpace(store *Store) *mvccSpace {
+	s := &mvccSpace{mutable: newMutableMemtable(nil), store: store}
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty
 	return s
@@ -174,8 +174,26 @@ func (s *mvccSpace) Delete(key string) {
 // DeletePrefix implements mvcc.Space.
 func (s *mvccSpace) DeletePrefix(prefix string) { s.mutable.clearPrefix(prefix) }
 
+// Legacy implements mvcc.Space. It depends only on replicated state. A cluster that was upgraded
+// has its version in the setting. A cluster that was bootstrapped with version 6 does not, but its
+// first barrier has raised the fence.
+func (s *mvccSpace) Legacy() bool {
+	if s.store.fence != (core.Ballot{}) {
+		return false
+	}
+	setting, err := core.DecodeSetting(s.store.Setting())
+	return err != nil || setting.Version < core.ForwardVersion
+}
+
+// stopIfFatal makes the current instance fail if r reports a read error or an inconsistency.
+func (s *mvccSpace) stopIfFatal(r *mvcc.Result) {
+	if r.Refusal == mvcc.ErrUnreadable || r.Refusal == mvcc.ErrInconsistent {
+		s.succeeded(cmp.Or(s.Err(), r.Err()))
+	}
+}
+
 func (s *mvccSpace) notifyLessor(key string, value []byte) {
 	if l, isLease := mvcc.LeaseWritten(key, value); isLease {
-		s.lessor.NoteLease(l)
+		s.store.lessor.NoteLease(l)
 	}
 }

@@ -1,7 +1,6 @@
 package kvstore
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 
@@ -31,15 +30,25 @@ func WithRestore(functions command.Functions) command.Functions {
 	return all
 }
 
+// admitRestore validates u if it is a call to RestoreFunction.
+func admitRestore(u command.Update) error {
+	call, isCall := u.(command.UserFunction)
+	if !isCall || call.Name != RestoreFunction {
+		return nil
+	}
+	if err := mvcc.CheckPart(call.Arg.Bytes); err != nil {
+		return command.Errorf(command.CodeBadInput, "%v", err)
+	}
+	return nil
+}
+
 func (s *Store) restore(caller string, part []byte) outcome {
 	if o := s.executeFeatureUpdate(caller, command.EnableFeature{Name: command.FeatureRevisions}); o.Code != command.CodeOK {
 		return o
 	}
 	space := s.mvcc.use(s.txn.mutable.base)
 	r := mvcc.Restore(space, part)
-	if r.Refusal == mvcc.ErrUnreadable {
-		space.succeeded(cmp.Or(space.Err(), r.Err()))
-	}
+	space.stopIfFatal(&r)
 	if r.Refusal != 0 {
 		return policyOutcome(command.Errorf(command.CodeBadInput, "%v", r.Refusal))
 	}

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -124,6 +125,9 @@ func admitFeatureUpdate(u command.FeatureUpdate) error {
 		return command.CheckFeature(u.(command.EnableFeature).Name)
 	}
 	request, err := mvcc.Decode(envelope.Request)
+	if err == nil {
+		err = mvcc.Check(request)
+	}
 	if err != nil {
 		return command.Errorf(command.CodeBadInput, "%v", err)
 	}
@@ -148,7 +152,7 @@ func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) out
 	}
 	err := cmp.Or(s.Policy().CheckUpdate(caller, u), command.CheckFeature(u.(command.EnableFeature).Name))
 	if err == nil && s.mvcc == nil {
-		s.mvcc = newMVCCSpace(s.lessor)
+		s.mvcc = newMVCCSpace(s)
 		s.mvcc.use(s.txn.mutable.base)
 	}
 	return policyOutcome(err)
@@ -163,9 +167,7 @@ func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
 		return policyOutcome(err)
 	}
 	r := mvcc.Execute(space, u.Request)
-	if r.Refusal == mvcc.ErrUnreadable {
-		space.succeeded(cmp.Or(space.Err(), r.Err()))
-	}
+	space.stopIfFatal(&r)
 	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
 }
 
@@ -266,9 +268,12 @@ func (s *Store) loadMVCC(b *base) error {
 		s.mvcc = nil
 		return s.lessor.Load(nil)
 	}
-	s.mvcc = newMVCCSpace(s.lessor)
+	s.mvcc = newMVCCSpace(s)
 	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads}
 	err := s.lessor.Load(r)
+	if errors.Is(err, mvcc.ErrInconsistent) {
+		return &core.BugError{Instance: s.applied, Err: err}
+	}
 	return s.withRepairAdvice(cmp.Or(r.Err(), err))
 }
 

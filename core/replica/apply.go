@@ -174,7 +174,7 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 
 // applyFailure returns the error with which the node stops after failing to apply instance i.
 func applyFailure(i core.Instance, err error) error {
-	if errors.As(err, new(*core.MissingFunctionError)) {
+	if errors.As(err, new(*core.MissingFunctionError)) || errors.As(err, new(*core.BugError)) {
 		return err
 	}
 	return fmt.Errorf("stopping because the store could not be read while applying instance %d: %w", i, err)

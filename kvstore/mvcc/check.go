@@ -8,14 +8,15 @@ import (
 // Check validates a request without reading any state. It returns an Error if the request is
 // invalid. Execute and Query repeat the validation, but calling Check first keeps invalid requests
 // out of the log. Only requests that pass Check may be passed to Encode.
-func Check(request Request) error { return Result{Refusal: check(request)}.Err() }
+func Check(request Request) error { return Result{Refusal: check(request, false)}.Err() }
 
-func check(request Request) Error {
+// check implements Check. If legacy is true, it applies the rules of release 0.1.0.
+func check(request Request, legacy bool) Error {
 	switch r := request.(type) {
 	case Put, DeleteRange, Range:
 		return checkOperation(r, 0)
 	case Txn:
-		return checkWholeTxn(r)
+		return checkWholeTxn(r, legacy)
 	case Grant:
 		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
 	case Expire:
@@ -72,7 +73,7 @@ func checkTxn(t Txn, remaining int) (refusal Error) {
 	return refusal
 }
 
-func checkWholeTxn(t Txn) Error {
+func checkWholeTxn(t Txn, legacy bool) Error {
 	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
 		return refusal
 	}
@@ -84,7 +85,7 @@ func checkWholeTxn(t Txn) Error {
 	if steps > MaxSteps {
 		return ErrTooManyOperations
 	}
-	_, twice := writesOf(t)
+	_, twice := writesOf(t, legacy)
 	return refuseIf(twice, ErrDuplicateKey)
 }
 
@@ -104,34 +105,41 @@ type write struct {
 	put  bool
 }
 
-// conflicts reports whether w and other could modify the same key. Two deletions never conflict,
-// because the second one finds the key already deleted.
-func (w write) conflicts(other write) bool {
-	return w.put && other.span.Covers(w.span.Key) || other.put && w.span.Covers(other.span.Key)
+// conflicts reports whether w and an earlier write must not be in one request, because they could
+// modify the same key. Two deletions never conflict, because the second one finds the key already
+// deleted. As in etcd, a put may follow the deletion of all keys from a lower key on.
+func (w write) conflicts(earlier write, legacy bool) bool {
+	if w.put && earlier.span.End == NoEnd && earlier.span.Key < w.span.Key {
+		return legacy
+	}
+	return w.put && earlier.span.Covers(w.span.Key) || earlier.put && w.span.Covers(earlier.span.Key)
 }
 
-// writesOf returns the writes that an operation may perform, and reports whether a single execution
-// could modify the same key twice. Such requests must be rejected, because the history stores at
-// most one event per key and revision.
-func writesOf(operation Request) (writes []write, twice bool) {
+// writesOf returns the writes that an operation may perform, and reports whether two writes of a
+// single execution could conflict. Such requests must be rejected, because the history stores at
+// most one superseded version per key and revision.
+func writesOf(operation Request, legacy bool) (writes []write, twice bool) {
 	switch o := operation.(type) {
 	case Put:
 		return []write{{Span{Key: o.Key}, true}}, false
 	case DeleteRange:
 		return []write{{o.Span, false}}, false
 	case Txn:
-		then, twiceInThen := writesOfList(o.Then)
-		otherwise, twiceInElse := writesOfList(o.Else)
+		then, twiceInThen := writesOfList(o.Then, legacy)
+		otherwise, twiceInElse := writesOfList(o.Else, legacy)
 		return append(then, otherwise...), twiceInThen || twiceInElse
 	default:
 		return nil, false
 	}
 }
 
-func writesOfList(operations []Request) (all []write, twice bool) {
+func writesOfList(operations []Request, legacy bool) (all []write, twice bool) {
+	conflicts := func(w write) bool {
+		return slices.ContainsFunc(all, func(earlier write) bool { return w.conflicts(earlier, legacy) })
+	}
 	for _, operation := range operations {
-		writes, twice := writesOf(operation)
-		if twice || slices.ContainsFunc(writes, func(w write) bool { return slices.ContainsFunc(all, w.conflicts) }) {
+		writes, twice := writesOf(operation, legacy)
+		if twice || slices.ContainsFunc(writes, conflicts) {
 			return nil, true
 		}
 		all = append(all, writes...)

@@ -7,6 +7,9 @@ func (s *state) commit(space Space, before Counters) {
 		s.writeCurrent(space, c)
 		s.writeHistory(space, c, index)
 	}
+	for _, key := range s.staleAttachments {
+		space.Delete(key)
+	}
 	s.writeLeases(space)
 	s.writeRuns(space, before)
 	if s.counters != before {

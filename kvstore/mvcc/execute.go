@@ -5,10 +5,10 @@ import "cmp"
 // Execute applies an encoded request to the key space. It is deterministic: the result and the
 // writes depend only on the arguments. If the request fails, nothing is written.
 func Execute(space Space, encoded []byte) Result {
-	s := open(space, MaxReadBytes, MaxResultBytes)
+	s := openForUpdate(space, MaxResultBytes)
 	before := s.counters
 	request, refusal := decode(encoded)
-	s.refuse(cmp.Or(refusal, check(request)))
+	s.refuse(cmp.Or(refusal, check(request, s.legacy)))
 	result := s.evaluate(request)
 	if result.Refusal == 0 {
 		s.commit(space, before)

@@ -89,7 +89,12 @@ func (s *state) addToLease(id, keys, bytes int64) {
 func (s *state) endLease(l Lease) Lease {
 	for _, key := range s.keysOfLease(l.ID) {
 		old := s.load(key, currentPrefix+key).clone()
-		s.expect(old.Lease == l.ID)
+		if old.Lease != l.ID {
+			// Under the legacy rules, a put that overflows the version deletes the key but still
+			// attaches it to the lease. Release 0.1.0 stopped here, so there is no result to keep.
+			s.staleAttachments = append(s.staleAttachments, attachedTo(l.ID)+key)
+			continue
+		}
 		s.record(old, Entry{Key: key})
 	}
 	s.counters.Leases--

@@ -135,7 +135,7 @@ func FuzzExecute(f *testing.F) {
 		f.Add(Encode(u)[:d.Below(len(Encode(u)))])
 	}
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		require.NotEqual(t, ErrUnreadable, Execute(filled.copy(), encoded).Refusal)
+		require.NotEqual(t, ErrInconsistent, Execute(filled.copy(), encoded).Refusal)
 		_, _ = DecodeResult(encoded)
 		if r, err := Decode(encoded); err == nil {
 			again, err := Decode(Encode(r))

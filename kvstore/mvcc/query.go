@@ -7,7 +7,7 @@ import "cmp"
 // length of its keys and values, plus 128 bytes per entry or lease.
 func Query(r Reader, request Request, maxBytes int) Result {
 	s := open(r, MaxQueryReadBytes, int64(maxBytes))
-	s.refuse(cmp.Or(check(request), refuseIf(!ReadOnly(request), ErrMalformed)))
+	s.refuse(cmp.Or(check(request, false), refuseIf(!ReadOnly(request), ErrMalformed)))
 	return s.evaluate(request)
 }
 

@@ -42,7 +42,8 @@ func TestCheck(t *testing.T) {
 		"a put, then its delete":        {then(put, del), ErrDuplicateKey},
 		"a delete, then a nested put":   {then(del, Txn{Else: []Request{put}}), ErrDuplicateKey},
 		"in two nested ones":            {then(then(put), then(del)), ErrDuplicateKey},
-		"a put in an open range":        {Txn{Else: []Request{DeleteRange{Span: everything}, put}}, ErrDuplicateKey},
+		"a put in an open range":        {Txn{Else: []Request{DeleteRange{Span: everything}, put}}, 0},
+		"a put before an open range":    {then(put, DeleteRange{Span: everything}), ErrDuplicateKey},
 		"two deletes":                   {then(del, del), 0},
 		"a put after a range":           {then(del, Put{Key: "c"}), 0},
 		"on two branches":               {then(Txn{Then: []Request{put}, Else: []Request{put}}), 0},
@@ -52,6 +53,18 @@ func TestCheck(t *testing.T) {
 			(&memory{}).refuses(t, c.request, c.want)
 		}
 	}
+}
+
+func TestPutAfterOpenDelete_RecreatesTheKeyUnlessTheRulesAreLegacy(t *testing.T) {
+	m := &memory{legacy: true}
+	m.must(t, Put{Key: "b"})
+	replace := then(DeleteRange{Span: everything}, Put{Key: "b", Previous: true}, Range{Span: everything, CountOnly: true})
+	m.refuses(t, replace, ErrDuplicateKey)
+	m.legacy = false
+	results := m.must(t, replace).Results
+	require.Empty(t, results[1].Entries)
+	require.EqualValues(t, 1, results[2].Count)
+	require.Equal(t, []Entry{{Key: "b", CreateRevision: 3, ModRevision: 3, Version: 1}}, Query(m, Range{Span: everything}, plenty).Entries)
 }
 
 func TestDecode_BoundsWhatItAllocates(t *testing.T) {

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 )
 
@@ -25,14 +26,49 @@ type Part struct {
 	Last    bool
 }
 
-// maxRestoredRevision is the highest allowed Part.Revision. It leaves ample headroom before
-// revisions overflow.
-const maxRestoredRevision = 1 << 62
+// MaxRestoredRevision is the highest allowed Part.Revision. It leaves ample headroom before
+// revisions, versions and the serial numbers of leases overflow.
+const MaxRestoredRevision = 1 << 62
+
+// CheckPart validates an encoded Part without reading any state, so that an invalid part stays out
+// of the log. The error wraps an Error.
+//
+// CheckPart is stricter than Restore, which must accept what release 0.1.0 has logged. It requires
+// every version to be lower than the revision. A version then cannot overflow, because it grows by
+// at most one in each revision.
+func CheckPart(encoded []byte) error {
+	p := decodePart(encoded)
+	if !p.wellFormed() {
+		return ErrMalformed
+	}
+	for _, l := range p.Leases {
+		if refusal := checkRestoredLease(l); refusal != 0 {
+			return fmt.Errorf("%w: lease %d has TTL %d, but the ID must not be 0 and the TTL must be at most %d", refusal, l.ID, l.TTL, int64(MaxTTL))
+		}
+	}
+	for _, e := range p.Entries {
+		if refusal := checkOperation(Put{Key: e.Key, Value: e.Value}, 0); refusal != 0 {
+			return fmt.Errorf("%w: key %.40q", refusal, e.Key)
+		}
+		if !e.precedes(p.Revision) || e.Version >= p.Revision {
+			return fmt.Errorf("%w: key %.40q has create revision %d, mod revision %d and version %d, but each must be from 1 to %d, and the revisions must be in this order",
+				ErrMalformed, e.Key, e.CreateRevision, e.ModRevision, e.Version, p.Revision-1)
+		}
+	}
+	return nil
+}
+
+func checkRestoredLease(l Lease) Error { return refuseIf(l.ID == 0 || l.TTL > MaxTTL, ErrMalformed) }
+
+// precedes reports whether e can have been written before the given revision.
+func (e Entry) precedes(revision int64) bool {
+	return e.exists() && e.CreateRevision >= 1 && e.ModRevision >= e.CreateRevision && e.ModRevision < revision
+}
 
 // Restore applies an encoded Part. If it fails, nothing is written. Like Execute, it is
 // deterministic.
 func Restore(space Space, encoded []byte) Result {
-	s := open(space, MaxReadBytes, 0)
+	s := openForUpdate(space, 0)
 	p := decodePart(encoded)
 	s.refuse(refuseIf(!p.wellFormed(), ErrMalformed))
 	id, next := s.lastRestore()
@@ -48,7 +84,7 @@ func Restore(space Space, encoded []byte) Result {
 
 func (p Part) wellFormed() bool {
 	empty := len(p.Leases)+len(p.Entries) == 0
-	return p.Revision > 0 && p.Revision <= maxRestoredRevision && (p.Number > 0 || p.Number == 0 && empty)
+	return p.Revision > 0 && p.Revision <= MaxRestoredRevision && (p.Number > 0 || p.Number == 0 && empty)
 }
 
 // lastRestore returns the ID of the most recent restore and the number of the part that it expects
@@ -69,7 +105,7 @@ func (s *state) applyPart(p Part, isNext bool) {
 		s.refuse(refuseIf(!isNext || !s.counters.Restoring, ErrPartOutOfOrder))
 	}
 	for _, l := range p.Leases {
-		s.refuse(refuseIf(l.ID == 0 || l.TTL > MaxTTL, ErrMalformed))
+		s.refuse(checkRestoredLease(l))
 		s.grant(Grant{ID: l.ID, TTL: l.TTL})
 	}
 	for _, e := range p.Entries {
@@ -95,7 +131,7 @@ func (s *state) beginRestore(p Part) {
 
 func (s *state) restoreEntry(e Entry, revision int64) {
 	s.refuse(checkOperation(Put{Key: e.Key, Value: e.Value}, 0))
-	s.refuse(refuseIf(!e.exists() || e.CreateRevision < 1 || e.ModRevision < e.CreateRevision || e.ModRevision >= revision, ErrMalformed))
+	s.refuse(refuseIf(!e.precedes(revision), ErrMalformed))
 	_, twice := s.changed.Get(e.Key)
 	s.refuse(refuseIf(twice || s.load(e.Key, currentPrefix+e.Key).exists(), ErrDuplicateKey))
 	if e.Lease != 0 {
@@ -144,7 +180,7 @@ type Saver interface {
 type Walk func(visit func(key string, value []byte) bool) error
 
 // Save exports a key space by passing its revision, then all leases, and then all keys to a Saver.
-// It returns the first error from walk or the Saver, ErrUnreadable if a record is malformed, or
+// It returns the first error from walk or the Saver, ErrInconsistent if a record is malformed, or
 // ErrRestoring if a restore is in progress. If walk skips a lease, Save omits the keys attached to
 // it, because they would never expire.
 func Save(walk Walk, to Saver) error {

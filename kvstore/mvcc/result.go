@@ -94,13 +94,16 @@ const (
 	ErrResultTooLarge
 	ErrLeaseFull
 	ErrTooManyLeases
-	// ErrUnreadable means that the Reader failed or that a stored record is malformed. If Execute
-	// returns this error, the node must stop, because other nodes may have applied the update
-	// successfully.
+	// ErrUnreadable means that the Reader failed. If Execute returns this error, the node must stop,
+	// because other nodes may have applied the update successfully.
 	ErrUnreadable
 	ErrRestoring
 	ErrNotEmpty       // returned only by Restore
 	ErrPartOutOfOrder // returned only by Restore
+	// ErrInconsistent means that all reads succeeded, but the records are malformed or contradict
+	// each other. Only a bug can cause this. If Execute returns this error, the node must stop.
+	ErrInconsistent
+	ErrVersionLimit
 )
 
 var errorTexts = [...]string{
@@ -126,6 +129,8 @@ var errorTexts = [...]string{
 	ErrRestoring:         "a restore of the etcd key space has not finished: wait for arakoon load to complete, or run it again",
 	ErrNotEmpty:          "the etcd key space already contains keys or leases: load into a new cluster, or first delete all keys and revoke all leases",
 	ErrPartOutOfOrder:    "another restore has started in the meantime",
+	ErrInconsistent:      "the records of the etcd key space are inconsistent",
+	ErrVersionLimit:      "the key has reached the highest possible version: delete the key and put it again",
 }
 
 // Error implements error.

@@ -18,6 +18,7 @@ type memory struct {
 	reads, writes int
 	failsAt       int // the read from which on it finds nothing; 0: never
 	visiting      bool
+	legacy        bool
 }
 
 func (m *memory) give(value []byte) []byte {
@@ -79,6 +80,8 @@ func (m *memory) DeletePrefix(prefix string) {
 		}
 	}
 }
+
+func (m *memory) Legacy() bool { return m.legacy }
 
 func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy()} }
 

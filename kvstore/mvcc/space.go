@@ -25,4 +25,7 @@ type Space interface {
 	Set(key string, value []byte)
 	Delete(key string)
 	DeletePrefix(prefix string)
+	// Legacy reports whether the cluster was still below protocol version 6 at the update that is
+	// being applied. Such an update must have the same result as in release 0.1.0.
+	Legacy() bool
 }

@@ -9,6 +9,10 @@ import (
 
 const unbounded = math.MaxInt64
 
+// maxVersion is the highest version of a key. Only a restore that release 0.1.0 admitted can bring
+// a key close to it.
+const maxVersion = math.MaxInt64
+
 // state is the view of the key space for a single request. It buffers the request's changes, so
 // that nothing is written unless the request succeeds. The first error is sticky and stops all
 // further reads.
@@ -18,14 +22,17 @@ type state struct {
 	// commit.
 	counters     Counters
 	refusal      Error
+	legacy       bool  // see Space.Legacy
 	readBudget   int64 // remaining bytes that the request may read
 	resultBudget int64 // remaining bytes that the request may return
 
 	changes     []*change                  // buffered changes in execution order
-	changed     btree.Map[string, *change] // buffered changes indexed by key
+	changed     btree.Map[string, *change] // net change of each key
 	changeBytes int64
 	leases      btree.Map[int64, *Lease] // modified leases, with nil for a deleted lease
 	dropped     []run                    // history segments to delete because of a compaction
+
+	staleAttachments []string // map keys to delete from the index of keys by lease
 }
 
 // change records the old and new version of a modified key. An Entry with Version 0 means that the
@@ -36,6 +43,17 @@ func open(r Reader, readBudget, resultBudget int64) *state {
 	s := &state{reader: r, readBudget: readBudget, resultBudget: resultBudget, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
 	if stored, found := s.get(countersKey); found {
 		s.parseCounters(stored)
+	}
+	return s
+}
+
+// openForUpdate is like open, for a request that may write to space.
+func openForUpdate(space Space, resultBudget int64) *state {
+	s := open(space, MaxReadBytes, resultBudget)
+	s.legacy = space.Legacy()
+	if !s.legacy {
+		// A version that overflowed under the legacy rules has flipped the sign bit of the count.
+		s.counters.Keys &= math.MaxInt64
 	}
 	return s
 }
@@ -52,9 +70,9 @@ func (s *state) refuse(refusal Error) {
 	}
 }
 
-// expect fails the request with ErrUnreadable if a consistency check on the stored data did not
+// expect fails the request with ErrInconsistent if a consistency check on the stored data did not
 // pass.
-func (s *state) expect(sound bool) { s.refuse(refuseIf(!sound, ErrUnreadable)) }
+func (s *state) expect(sound bool) { s.refuse(refuseIf(!sound, ErrInconsistent)) }
 
 // outcome returns the error of the request, or 0 on success. A read error takes precedence, because
 // it may have caused any other error.

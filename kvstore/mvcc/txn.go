@@ -40,13 +40,17 @@ func (c Compare) holdsFor(e Entry) bool {
 	}
 }
 
-// put executes a Put. It can ignore uncommitted changes when reading the old entry, because
-// validation guarantees that a request does not modify a key twice.
+// put executes a Put. If the request has already modified the key, validation guarantees that it
+// has deleted the key.
 func (s *state) put(p Put) (result Result) {
 	if p.Lease != 0 {
 		s.needLease(p.Lease)
 	}
 	old := s.load(p.Key, currentPrefix+p.Key).clone()
+	if _, deleted := s.changed.Get(p.Key); deleted {
+		old = Entry{Key: p.Key}
+	}
+	s.refuse(refuseIf(old.Version == maxVersion && !s.legacy, ErrVersionLimit))
 	revision := s.counters.Revision + 1
 	e := Entry{Key: p.Key, Value: p.Value, CreateRevision: old.CreateRevision, ModRevision: revision, Version: old.Version + 1, Lease: p.Lease}
 	if !old.exists() {
@@ -90,6 +94,8 @@ func (s *state) record(old, new Entry) bool {
 	}
 	c := &change{old, new}
 	s.changes = append(s.changes, c)
-	s.changed.Set(new.Key, c)
+	if deletion, again := s.changed.Set(new.Key, c); again {
+		s.changed.Set(new.Key, &change{deletion.old, new})
+	}
 	return true
 }

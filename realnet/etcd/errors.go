@@ -48,6 +48,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrTTLTooLarge, rpctypes.ErrGRPCLeaseTTLTooLarge},
 	{mvcc.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge},
 	{mvcc.ErrUnreadable, errNoState},
+	{mvcc.ErrInconsistent, status.Error(codes.Internal, "arakoon: "+mvcc.ErrInconsistent.Error()+". This is a bug in Arakoon: please report it")},
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // atMaster retries, so clients rarely see this

@@ -38,6 +38,8 @@ func (n *Node) CheckFatalError(err error) *oracle.Violation {
 	w := n.W
 	refuses := n.Exemption != NotExempt || w.Nemesis.Swapped().Has(n.Seat)
 	switch {
+	case errors.As(err, new(*core.BugError)):
+		return oracle.Violated("no-panic", "the process of n%d exited: %v", n.Seat, errors.Unwrap(err))
 	case n.stoppedForMissingFunction(err), n.MayStop, n.Replica == nil && n.FullUntil > w.Now && errors.Is(err, disk.ErrFull):
 		return nil
 	case !refuses:

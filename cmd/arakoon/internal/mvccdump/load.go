@@ -79,6 +79,9 @@ func (l *Loader) begin(ctx context.Context, line string) error {
 	if rest, found := strings.CutPrefix(line, revisionPrefix); found && !parseNumbers(rest, &saved) {
 		return errMalformed
 	}
+	if limit := int64(mvcc.MaxRestoredRevision - revisionGap); saved < 0 || saved > limit {
+		return fmt.Errorf("the etcd revision %d in the dump is not in the range from 0 to %d", saved, limit)
+	}
 	l.part = mvcc.Part{ID: rand.Int64(), Revision: max(saved+revisionGap, l.Now.UnixMicro())}
 	return l.send(ctx)
 }
