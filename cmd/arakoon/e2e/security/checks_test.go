@@ -40,6 +40,7 @@ var (
 	errClientHarmed       = errors.New("a well-behaved client was harmed")
 	errNodeExited         = errors.New("a node exited")
 	errTooMuchMemory      = errors.New("too much memory")
+	errLeaseStolen        = errors.New("a user used the lease of another")
 	errLogTooLarge        = errors.New("too much log output")
 	errImpostorAccepted   = errors.New("a node accepted the impostor's hello")
 	errImpostorGreeted    = errors.New("a node sent its hello to the impostor")

@@ -52,3 +52,23 @@ func TestControlAttackSucceedsWithoutTLS(t *testing.T) {
 		})
 	}
 }
+
+// Release 0.1.0 does not validate restored versions, has no lease owners, and has no admission
+// control on its etcd port.
+func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {
+	const release = "bf408179"
+	for _, tc := range []struct {
+		attack string
+		want   error
+	}{
+		{"overflowing-version", errNodeExited},
+		{"stolen-leases", errLeaseStolen},
+		{"hoarded-streams", errClientHarmed},
+	} {
+		t.Run(tc.attack, func(t *testing.T) {
+			_, violations := runAttack(t, attackNamed(t, tc.attack), localcluster.Options{Binary: harness.BinaryAt(t, release)})
+			require.ErrorIs(t, violations, tc.want)
+			t.Logf("expected violations:\n%v", violations)
+		})
+	}
+}

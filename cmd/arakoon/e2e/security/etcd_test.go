@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
 )
 
 // allKeys encodes the fields key and range_end that select all keys, in a read or a watch.
@@ -63,16 +62,13 @@ func manyEtcdStreams(ctx context.Context, a *attacker) {
 // hugeEtcdMessages sends messages of 8 MiB, and transactions with a million empty operations.
 // Decoding them would take all CPUs, and fifty times their size in memory.
 func hugeEtcdMessages(ctx context.Context, a *attacker) {
-	// Unknown fields are sent as they are, which saves the attacker the work of encoding.
-	requests := []*pb.TxnRequest{{}, {}}
-	requests[0].ProtoReflect().SetUnknown(bytes.Repeat(field(2, nil), 1<<20))
-	requests[1].ProtoReflect().SetUnknown(make([]byte, 8<<20))
+	requests := [][]byte{bytes.Repeat(field(2, nil), 1<<20), make([]byte, 8<<20)}
 	forEach(a.cluster.Names(), func(name string) {
 		times(40, func(i int) {
 			cl := a.newEtcdClient(ctx, name)
 			for ctx.Err() == nil {
 				// The node is expected to refuse the request.
-				_, _ = cl.Txn(ctx, requests[i%len(requests)], grpc.WaitForReady(true))
+				_ = cl.call(ctx, methodTxn, requests[i%len(requests)])
 				a.hits.Add(1)
 			}
 		})

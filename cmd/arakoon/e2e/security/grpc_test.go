@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/mem"
 )
 
 // This file has a client for the etcd port, and the parts of protobuf, gRPC and HTTP/2 (RFC 9113)
@@ -119,6 +120,63 @@ func (a *attacker) newEtcdClient(ctx context.Context, node string, opts ...grpc.
 	return etcdClient{conn, pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn)}
 }
 
+// call sends a request that is already encoded, and discards the response. This takes little of
+// the CPU time that the test shares with the nodes.
+func (c etcdClient) call(ctx context.Context, method string, request []byte) error {
+	return c.Invoke(ctx, method, request, nil, grpc.ForceCodecV2(rawCodec{}), grpc.WaitForReady(true))
+}
+
+type rawCodec struct{}
+
+func (rawCodec) Name() string { return "proto" }
+func (rawCodec) Marshal(v any) (mem.BufferSlice, error) {
+	return mem.BufferSlice{mem.SliceBuffer(v.([]byte))}, nil
+}
+func (rawCodec) Unmarshal(mem.BufferSlice, any) error { return nil }
+
+// rangeOf returns a request for all keys with a prefix. The last byte of prefix must not be 0xff.
+func rangeOf(prefix string) *pb.RangeRequest {
+	end := []byte(prefix)
+	end[len(end)-1]++
+	return &pb.RangeRequest{Key: []byte(prefix), RangeEnd: end}
+}
+
+func rangeOp(r *pb.RangeRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: r}}
+}
+
+func putOp(r *pb.PutRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: r}}
+}
+
+func deleteOp(r *pb.DeleteRangeRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r}}
+}
+
+// createWatchers requests n watchers on a new stream, and waits until the node has created or
+// refused them all. The stream lasts until ctx ends.
+func (c etcdClient) createWatchers(ctx context.Context, request *pb.WatchCreateRequest, n int) {
+	stream, err := c.Watch(ctx)
+	if err != nil {
+		return
+	}
+	concurrently(
+		func() {
+			for range n {
+				if stream.Send(createWatcher(request)) != nil {
+					return
+				}
+			}
+		},
+		func() {
+			for range n {
+				if _, err := stream.Recv(); err != nil {
+					return
+				}
+			}
+		})
+}
+
 // startWatch opens a stream with one watcher, and waits until the watcher has been created. The
 // stream lasts until ctx ends.
 func (c etcdClient) startWatch(ctx context.Context, request *pb.WatchCreateRequest) (pb.Watch_WatchClient, error) {
@@ -159,6 +217,17 @@ func (c etcdClient) watch(ctx context.Context, key []byte) func(context.Context)
 		}
 		return err
 	}
+}
+
+// renewOnce is like renew, on a stream of its own.
+func (c etcdClient) renewOnce(ctx context.Context, lease int64) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := c.LeaseKeepAlive(ctx)
+	if err != nil {
+		return err
+	}
+	return renew(stream, lease)
 }
 
 // renew sends one keep-alive, and returns an error unless the lease is still alive.

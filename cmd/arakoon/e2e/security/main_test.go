@@ -25,6 +25,8 @@
 // TestClusterWithUsersWithstandsAttack runs attacks by users with few roles or none, and loads that
 // are heavy but legitimate. Its cluster and its stricter checks are described in users_test.go.
 //
+// TestUsersGetFairShares lets users on the two client ports compete for the same cluster.
+//
 // TestTLSMisconfigurationIsRejectedAndExplained tries each configuration mistake on each port.
 //
 // Start reading with attacks_test.go (the list of attacks), checks_test.go, attacker_test.go and

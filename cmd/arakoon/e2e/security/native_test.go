@@ -58,6 +58,11 @@ func (a *attacker) call(ctx context.Context, node string, op wire.Op, request []
 		return err
 	}
 	defer func() { _ = c.Close() }()
+	return c.mustServe(op, request)
+}
+
+// mustServe is like roundTrip, but also returns an error if the node refuses the request.
+func (c *rawClient) mustServe(op wire.Op, request []byte) error {
 	reply, err := c.roundTrip(op, request)
 	if err == nil && reply.Err != nil {
 		return reply.Err

@@ -66,6 +66,35 @@ var grants = map[string][]client.Grant{
 
 var attacksOnUsers = []attack{
 	{name: "baseline-with-users", users: true, run: connectOnce, duration: defaultDuration},
+
+	// Entries that no node can apply.
+	{name: "overflowing-version", users: true, setup: withHighestVersion, run: overflowVersion, duration: defaultDuration},
+	{name: "extreme-numbers", users: true, setup: withExtremeRestore, run: extremeRequests},
+
+	// Small requests that cause much work.
+	{name: "costly-transactions", users: true, setup: withData(100_000, 0), run: costlyTransactions},
+	{name: "denied-revocations", users: true, setup: withLargeLease, run: deniedRevocations},
+	{name: "abandoned-scans", users: true, setup: withData(60_000, 0), run: abandonedScans, finite: true},
+	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},
+	{name: "filtered-watchers", users: true, run: filteredWatchers},
+
+	// Legitimate transfers that exceed the memory budget.
+	{name: "puts-of-1MB", users: true, run: concurrentPuts(80, megabyte), duration: defaultDuration, finite: true},
+	{name: "puts-of-100kB", users: true, run: concurrentPuts(1000, megabyte/10), duration: defaultDuration, finite: true},
+	{name: "slow-lists", users: true, setup: withData(listKeys, megabyte), run: slowLists, duration: defaultDuration, finite: true},
+	{name: "slow-large-events", users: true, setup: withData(listKeys, megabyte), run: slowLargeEvents, duration: defaultDuration, finite: true},
+	{name: "slow-native-transfers", users: true, setup: withNativeData(listKeys, megabyte), run: slowNativeTransfers, duration: defaultDuration, finite: true},
+
+	// Responses to updates that are not read.
+	{name: "unread-update-responses", users: true, setup: withData(12, 1_300_000), run: unreadUpdateResponses, duration: 18 * time.Second},
+	{name: "unread-single-key-responses", users: true, setup: withData(1, 1_300_000), run: unreadSingleKeyResponses},
+	{name: "trickled-native-responses", users: true, setup: withNativeData(1, 7*megabyte), run: trickledNativeResponses},
+
+	// Resources that all users share.
+	{name: "stolen-leases", users: true, run: stolenLeases, duration: defaultDuration, finite: true},
+	{name: "hoarded-leases", users: true, run: hoardedLeases},
+	{name: "hoarded-streams", users: true, run: hoardedStreams, duration: defaultDuration, finite: true},
+	{name: "hoarded-watchers", users: true, run: hoardedWatchers, duration: defaultDuration, finite: true},
 }
 
 func TestClusterWithUsersWithstandsAttack(t *testing.T) {
