@@ -44,10 +44,10 @@ type counterStore interface {
 
 // dialMember returns a plain gRPC connection to one member. It is used instead of etcd's client
 // library, which hides failures by retrying. Calls wait while the member is down.
-func dialMember(t *testing.T, c cluster, member int) *grpc.ClientConn {
+func dialMember(t *testing.T, c cluster, member int, opts ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	const reconnectDelay = 10 * time.Millisecond
-	conn, err := grpc.NewClient("passthrough:///"+c.Endpoints()[member],
+	opts = append(opts,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithNoProxy(),
 		grpc.WithDisableRetry(),
@@ -56,6 +56,7 @@ func dialMember(t *testing.T, c cluster, member int) *grpc.ClientConn {
 			Backoff:           backoff.Config{BaseDelay: reconnectDelay, Multiplier: 1, MaxDelay: reconnectDelay},
 			MinConnectTimeout: callTimeout,
 		}))
+	conn, err := grpc.NewClient("passthrough:///"+c.Endpoints()[member], opts...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn

@@ -24,6 +24,9 @@
 //
 // TestClusterWithUsersWithstandsAttack runs attacks by users with few roles or none, and loads that
 // are heavy but legitimate. Its cluster and its stricter checks are described in users_test.go.
+// The lease period is 4 s. To use the server's default instead:
+//
+//	make e2e SUITE=security RUN=WithUsers ARGS=-lease-period=0
 //
 // TestUsersGetFairShares lets users on the two client ports compete for the same cluster.
 //

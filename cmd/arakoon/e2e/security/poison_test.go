@@ -80,8 +80,8 @@ var (
 func withExtremeRestore(ctx context.Context, a *attacker) {
 	const revision = 1 << 62
 	var parts []mvcc.Part
-	for i, id := range extremeNumbers {
-		parts = append(parts, mvcc.Part{Leases: []mvcc.Lease{{ID: id, TTL: extremeNumbers[(i+3)%len(extremeNumbers)]}}})
+	for _, n := range extremeNumbers {
+		parts = append(parts, mvcc.Part{Leases: []mvcc.Lease{{ID: n, TTL: n}}})
 	}
 	for i, key := range extremeKeys {
 		version := extremeNumbers[len(extremeNumbers)-1-i]

@@ -76,7 +76,7 @@ var attacksOnUsers = []attack{
 	{name: "denied-revocations", users: true, setup: withLargeLease, run: deniedRevocations},
 	{name: "abandoned-scans", users: true, setup: withData(60_000, 0), run: abandonedScans, finite: true},
 	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},
-	{name: "filtered-watchers", users: true, run: filteredWatchers},
+	{name: "filtered-events", users: true, setup: withFilteredWatchers, run: filteredEvents},
 
 	// Legitimate transfers that exceed the memory budget.
 	{name: "puts-of-1MB", users: true, run: concurrentPuts(80, megabyte), duration: defaultDuration, finite: true},

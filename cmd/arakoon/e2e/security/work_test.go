@@ -154,18 +154,22 @@ func undoneDeletions(ctx context.Context, a *attacker) {
 	a.withKeyOf(writerUser).repeatRequest(ctx, a.master(ctx), 500, wire.UpdateOp(u), wire.AppendUpdate(nil, u))
 }
 
-// filteredWatchers creates many watchers that filter out all puts, and puts keys in their range.
-// Each small transaction is matched millions of times, although no byte is sent to a watcher.
-func filteredWatchers(ctx context.Context, a *attacker) {
+// withFilteredWatchers creates many watchers of dataPrefix that filter out all puts.
+func withFilteredWatchers(ctx context.Context, a *attacker) {
 	const streams, watchersPerStream = 20, 1000
 	span := rangeOf(dataPrefix)
 	watcher := &pb.WatchCreateRequest{Key: span.Key, RangeEnd: span.RangeEnd, Filters: []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}}
+	master := a.master(ctx)
+	writer := a.withKeyOf(writerUser)
+	times(streams, func(int) { writer.newEtcdClient(ctx, master).createWatchers(ctx, watcher, watchersPerStream) })
+}
+
+// filteredEvents puts keys in the range of those watchers. The events of each small transaction are
+// matched millions of times, although no byte is sent to a watcher.
+func filteredEvents(ctx context.Context, a *attacker) {
 	txn := &pb.TxnRequest{}
 	for i := range 128 {
 		txn.Success = append(txn.Success, putOp(&pb.PutRequest{Key: []byte(numberedKey(dataPrefix, i))}))
 	}
-	master := a.master(ctx)
-	writer := a.withKeyOf(writerUser)
-	times(streams, func(int) { writer.newEtcdClient(ctx, master).createWatchers(ctx, watcher, watchersPerStream) })
-	writer.bursts(ctx, master, 20, 200*time.Millisecond, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
+	a.withKeyOf(writerUser).bursts(ctx, a.master(ctx), 20, 200*time.Millisecond, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
 }

@@ -15,8 +15,9 @@
 //	}
 //
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
-// parameters are constants or subtests. The standard flag -short selects the shortest form of a
-// test that can still detect the failure that the test is about.
+// parameters are constants or subtests, except for -lease-period in the security suite. The standard
+// flag -short selects the shortest form of a test that can still detect the failure that the test
+// is about.
 //
 // A negative control runs a test's scenario against a server with an injected bug (see [Mutant])
 // or without a defence, and passes only if the scenario's check detects that. Its name begins with
