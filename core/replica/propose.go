@@ -16,6 +16,8 @@ type Request struct {
 	// NeedsVersion is the minimum cluster protocol version required to execute Update.
 	NeedsVersion byte
 	Functions    []string // names of the user functions that Update calls
+	// Demand identifies the client and estimates the cost of the update.
+	Demand core.Demand
 
 	queuedAt core.Time // arrival time, or 0 until the next Flush sets it
 	// session and sequence identify a forwarded update in the master's queue. Such an update has no

@@ -2,9 +2,12 @@ package guard
 
 import (
 	"math"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
 )
 
 // Limits bounds the connections, memory and time that a node spends on clients and peers.
@@ -28,6 +31,8 @@ type Limits struct {
 	// limits by this value.
 	MemoryDivisor int
 	HandshakeMS   int // milliseconds for a new connection to complete its handshake, on any port
+	// ClientMemory is the budget, in bytes, for the requests and responses of all clients.
+	ClientMemory int
 }
 
 // Default values for the fields of Limits.
@@ -41,6 +46,7 @@ const (
 	DefaultHandshakes   = 256
 	DefaultConnRequests = 256
 	DefaultConnBytes    = 64 << 20
+	DefaultClientMemory = 384 << 20
 	DefaultClientStall  = 30_000 // in milliseconds
 	DefaultHandshake    = 5_000  // in milliseconds
 )
@@ -60,9 +66,19 @@ func (l *Limits) SetDefaults() {
 	orDefault(&l.HandshakeMS, DefaultHandshake)
 	orDefault(&l.MemoryDivisor, 1)
 	orDefault(&l.Watchers, DefaultWatchers/l.MemoryDivisor)
+	orDefault(&l.ClientMemory, max(DefaultClientMemory/l.MemoryDivisor, admission.MinMemory))
 	l.MailboxBytes = l.Scale(l.MailboxBytes)
 	l.PeerQueue = l.Scale(l.PeerQueue)
 	l.ConnBytes = l.Scale(l.ConnBytes)
+}
+
+// watcherWeight is the weight that the Gate allows for each of Limits.Watchers.
+const watcherWeight = 8
+
+// Gate returns the capacities of the node's Gate. One processor is kept free of scans.
+func (l *Limits) Gate() admission.Limits {
+	return admission.Limits{Memory: int64(l.ClientMemory), Streams: int64(l.Watchers), Watchers: watcherWeight * int64(l.Watchers),
+		Processors: int64(max(runtime.GOMAXPROCS(0)-1, 1))}
 }
 
 func orDefault(v *int, d int) {

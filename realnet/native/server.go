@@ -26,6 +26,7 @@ type Config struct {
 	Witness   bool   // the node is a witness and cannot serve reads
 	Functions command.Functions
 	Limits    guard.Limits // resource limits, with defaults already filled in
+	Gate      *guard.Gate  // admits the work of all client ports
 	Log       *slog.Logger
 	Audit     *guard.Audit
 

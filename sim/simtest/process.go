@@ -77,6 +77,7 @@ func (c *Cluster) startProcess(n *node) {
 	cfg := native.Config{ClusterID: oracle.ClusterID, Name: n.name, Functions: c.cfg.Functions, Log: log, Audit: guard.NewAudit(log),
 		Singleton: func() bool { return c.cfg.Nodes == 1 }, Members: p.members}
 	cfg.Limits.SetDefaults()
+	cfg.Gate = guard.NewGate(cfg.Limits.Gate(), log)
 	p.service = native.New(cfg, p, []net.Listener{p})
 	n.process = p
 	n.poweredOff = false

@@ -70,6 +70,7 @@ type Config struct {
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
 	Slots  *guard.Admission
+	Gate   *guard.Gate  // admits the work of all client ports
 	Limits guard.Limits // resource limits, with defaults already filled in
 	Log    *slog.Logger
 }

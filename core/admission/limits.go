@@ -1,0 +1,106 @@
+package admission
+
+import "time"
+
+// Resource is something of which a node has a limited amount. A request acquires resources in the
+// order of these constants.
+type Resource uint8
+
+// These are the resources of a Controller.
+const (
+	// Streams counts the calls that are open on multiplexed connections. Nothing waits for it.
+	Streams Resource = iota
+	// Watchers counts watchers, weighted by their size. Nothing waits for it.
+	Watchers
+	// Requests is the memory, in bytes, for requests that are being received or executed.
+	Requests
+	// Responses is the memory, in bytes, for responses and events that are being built or sent.
+	Responses
+	// ShortScans and LongScans count the reads that have begun and have exceeded FreeWork and
+	// ShortScanWork respectively. Such reads pin a view of the store. A read holds only one of them.
+	ShortScans
+	LongScans
+	// Processors counts the scans that are running. A scan offers its processor to others after
+	// every Quantum of work.
+	Processors
+)
+
+// Sizes of claims for memory, in bytes. Small, medium and large claims draw on separate parts of
+// the budget, so a claim never waits behind a much larger one.
+const (
+	// AllowanceBytes is the request memory, and also the response memory, that each connection may
+	// hold outside the budget. The limit on connections bounds the total.
+	AllowanceBytes = 4 << 10
+	SmallBytes     = 64 << 10
+	MediumBytes    = 2 << 20
+)
+
+// allowanceStreams is the number of streams that each connection may have outside Limits.Streams.
+const allowanceStreams = 2
+
+// Limits for a restricted client, in addition to the allowances of its connections. It cannot have
+// watchers or claims above SmallBytes, and has one claim at a time of every other resource.
+const restrictedStreams = 16
+
+// Work is measured in bytes read, written or returned, plus EntryWork for every key that is visited
+// and for every event that is matched against a watcher.
+const (
+	EntryWork = 128
+	// FreeWork is the work that a read may do without waiting for its turn.
+	FreeWork = 32 << 10
+	// Quantum is the work that a scan does in one turn. It takes a fraction of a millisecond.
+	Quantum = 256 << 10
+	// ShortScanWork is the work above which a scan is long.
+	ShortScanWork = 8 * Quantum
+)
+
+// maxScans is the number of short scans, and also of long scans, that may have begun.
+const maxScans = 16
+
+// A transfer is stalled if its connection has moved less than StallBytes during StallTime while
+// other claims were waiting for the same memory. This is a rate of 64 KiB/s.
+const (
+	StallTime  = 10 * time.Second
+	StallBytes = 10 * 64 << 10
+)
+
+// Limits holds the capacities of a Controller.
+type Limits struct {
+	// Memory is the budget, in bytes, for all requests and responses. It must be at least
+	// MinMemory.
+	Memory     int64
+	Streams    int64
+	Watchers   int64
+	Processors int64
+}
+
+// MinMemory is the smallest budget in which the largest update and its response fit.
+const MinMemory = 96 << 20
+
+// largestRequest is the size of the largest claim for request memory. It covers an update of 32 MiB
+// and its framing.
+const largestRequest = 34 << 20
+
+// maxPartitionedMemory is the budget above which all further memory goes to large responses. The
+// other parts only need to keep the node busy.
+const maxPartitionedMemory = 1 << 30
+
+// capacities divides the limits among the pools. The capacities of the memory pools add up to
+// l.Memory.
+func (l Limits) capacities() (c [poolCount]int64) {
+	c[streams] = l.Streams
+	c[watchers] = l.Watchers
+	c[shortScans] = maxScans
+	c[longScans] = maxScans
+	c[processors] = l.Processors
+
+	unit := min(l.Memory, maxPartitionedMemory) / 48
+	c[smallRequests] = unit
+	c[mediumRequests] = 2 * unit
+	c[largeRequests] = max(4*unit, largestRequest)
+	c[smallResponses] = unit
+	c[mediumResponses] = 3 * unit
+	c[overdraft] = 4 * unit
+	c[largeResponses] = l.Memory - 11*unit - c[largeRequests]
+	return c
+}

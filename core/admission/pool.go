@@ -1,0 +1,142 @@
+package admission
+
+import "github.com/openvstorage/arakoon-go/core"
+
+// poolID identifies a part of a resource that has its own capacity and queue.
+type poolID uint8
+
+const (
+	streams poolID = iota
+	watchers
+	smallRequests
+	mediumRequests
+	largeRequests
+	smallResponses
+	mediumResponses
+	largeResponses
+	overdraft // responses to updates that were larger than expected
+	shortScans
+	longScans
+	processors
+	poolCount
+
+	// noPool is the pool of a claim that is empty or lies within its connection's allowance.
+	noPool = poolCount
+)
+
+var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests",
+	"small_responses", "medium_responses", "large_responses", "update_responses", "short_scans", "long_scans", "processors"}
+
+// poolOf returns the pool from which a claim of the given size draws.
+func poolOf(r Resource, size int64) poolID {
+	bySize := func(small poolID) poolID {
+		switch {
+		case size <= SmallBytes:
+			return small
+		case size <= MediumBytes:
+			return small + 1
+		default:
+			return small + 2
+		}
+	}
+	switch r {
+	case Streams:
+		return streams
+	case Watchers:
+		return watchers
+	case Requests:
+		return bySize(smallRequests)
+	case Responses:
+		return bySize(smallResponses)
+	case ShortScans:
+		return shortScans
+	case LongScans:
+		return longScans
+	default:
+		return processors
+	}
+}
+
+type pool struct {
+	id       poolID
+	capacity int64
+	held     int64 // never above capacity
+	waiting  Queue[*Claim]
+	// blocked is true if the claim whose turn it is does not fit. No other claim may then be granted
+	// or grow, or a large claim could wait forever.
+	blocked bool
+
+	transfers []*Claim // granted claims that wait for their clients
+	// contendedSince is the start of the current period of contention, and lastContended is the last
+	// time at which a claim was seen waiting. A pause shorter than StallTime does not end the
+	// period, so that clients with short timeouts also displace a stalled transfer.
+	contendedSince, lastContended core.Time
+
+	waits, refusals, stalls uint64
+}
+
+// fewDivisor determines the fraction of a pool below which a holder is never over its share. It
+// also bounds the number of holders that a search of the queue passes over.
+const fewDivisor = 64
+
+// overShare reports whether a client or one of its connections holds so much of the pool that it
+// must not get more.
+//
+// A client may hold seven eighths of what the other clients have left, and a connection three
+// quarters of what remains for its client. Some capacity is therefore free for a newcomer even if
+// the present holders never release anything. See Choudhury and Hahne, "Dynamic Queue Length
+// Thresholds for Shared-Memory Packet Switches", IEEE/ACM Transactions on Networking 6(2), 1998.
+//
+// The pools for large claims and processors have no such limit, so that one client can use them
+// entirely. They are shared through the order of the queue alone.
+func (p *pool) overShare(conn *Conn) Skip {
+	byClient := conn.client.held[p.id]
+	byConn := conn.held[p.id]
+	if conn.Restricted {
+		if byClient >= restrictedShare(p.id) {
+			return SkipClient
+		}
+		return SkipNothing
+	}
+	if p.id == largeRequests || p.id == largeResponses || p.id == processors {
+		return SkipNothing
+	}
+	few := p.capacity / fewDivisor
+	clientShare := (p.capacity - p.held + byClient) * 7 / 8
+	if p.id == mediumRequests || p.id == mediumResponses {
+		// One claim can take a large part of these pools, so more must be left.
+		clientShare = min(clientShare, p.capacity-p.held+byClient-2*MediumBytes)
+	}
+	if byClient > few && byClient >= clientShare {
+		return SkipClient
+	}
+	connShare := (clientShare - byClient + byConn) * 3 / 4
+	if p.id > watchers && byConn > few && byConn >= connShare {
+		return SkipConn
+	}
+	return SkipNothing
+}
+
+func restrictedShare(id poolID) int64 {
+	switch id {
+	case streams:
+		return restrictedStreams
+	case watchers:
+		return 0
+	default:
+		return 1
+	}
+}
+
+// admits reports whether conn may take more of the pool without waiting.
+func (p *pool) admits(conn *Conn, more int64) bool {
+	return !p.blocked && p.held+more <= p.capacity && p.overShare(conn) == SkipNothing
+}
+
+// noteContention records that a claim is waiting.
+func (p *pool) noteContention(now core.Time) {
+	if p.contendedSince == core.Never || now.Sub(p.lastContended) >= StallTime {
+		p.contendedSince = now
+	}
+	p.lastContended = now
+}

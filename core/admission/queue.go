@@ -1,0 +1,293 @@
+package admission
+
+import (
+	"container/heap"
+	"slices"
+)
+
+// Class separates the requests of one client, so that its small requests do not wait behind its
+// large ones.
+type Class uint8
+
+// These are the classes of requests.
+const (
+	Small Class = iota
+	Large
+	Expensive // an update whose cost is unknown until it is applied
+)
+
+// Path identifies a FIFO lane of a Queue.
+type Path struct {
+	Client string
+	Class  Class
+	Conn   uint64
+}
+
+// Skip is the part of a Queue that Next passes over when an entry cannot be served.
+type Skip uint8
+
+// The values of Skip are ordered by the size of the part that they pass over.
+const (
+	SkipNothing Skip = iota // serve the entry
+	SkipConn
+	SkipClass
+	SkipClient
+)
+
+// Queue is a hierarchical fair queue. It serves clients so that their total costs stay equal, and
+// does the same for the classes of a client and for the connections within a class. The zero value
+// is an empty queue.
+//
+// Each level uses start-time fair queueing. See Goyal, Vin and Cheng, "Start-time Fair Queueing",
+// SIGCOMM 1996.
+type Queue[T any] struct {
+	root           flow[T]
+	oldest, newest *Entry[T]
+	size           int
+	turns          uint64 // source of flow.order
+}
+
+// Entry is a value in a Queue.
+type Entry[T any] struct {
+	Value T
+
+	cost         int64
+	lane         *flow[T] // nil once the entry has left the queue
+	prev, next   *Entry[T]
+	older, newer *Entry[T]
+}
+
+// flow is a node of the hierarchy: the root, a client, a class or a connection. A flow is active
+// while it contains an entry.
+type flow[T any] struct {
+	parent *flow[T]
+	key    flowKey
+	start  int64  // virtual time of the flow's next turn, on the parent's clock
+	order  uint64 // breaks ties in favour of the flow that has waited longest
+	index  int    // position in parent.active, or -1 if the flow is idle
+
+	clock    int64 // virtual time at which a child starts when it becomes active
+	active   flowHeap[T]
+	children map[flowKey]*flow[T]
+	known    []*flow[T] // the values of children, in order of creation
+	sweepAt  int        // length of known at which idle children are dropped
+
+	head, tail *Entry[T] // used only by connections
+}
+
+type flowKey struct {
+	name string
+	id   uint64
+}
+
+const (
+	// maxDrift limits the cost by which one turn advances the clock beyond the start time of the
+	// served flow. Some drift is necessary. Without it, every new connection would start at the
+	// same virtual time, and a stream of new connections would starve the old ones.
+	maxDrift = 1 << 20
+	// maxDebtors is the number of idle children whose cost a flow remembers.
+	maxDebtors = 256
+)
+
+// Len returns the number of entries.
+func (q *Queue[T]) Len() int { return q.size }
+
+// Oldest returns the entry that was pushed first, or nil if the queue is empty.
+func (q *Queue[T]) Oldest() *Entry[T] { return q.oldest }
+
+// Newer returns the entry that was pushed after e, or nil.
+func (e *Entry[T]) Newer() *Entry[T] { return e.newer }
+
+// Push appends a value to its lane. The cost must be positive, and is charged when the entry is
+// taken.
+func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
+	lane := q.lane(p)
+	e := &Entry[T]{Value: value, cost: cost, lane: lane, prev: lane.tail, older: q.newest}
+	if lane.tail != nil {
+		lane.tail.next = e
+	} else {
+		lane.head = e
+	}
+	lane.tail = e
+	if q.newest != nil {
+		q.newest.newer = e
+	} else {
+		q.oldest = e
+	}
+	q.newest = e
+	q.size++
+	q.turns++
+	for f := lane; f.parent != nil && f.index < 0; f = f.parent {
+		f.start = max(f.start, f.parent.clock)
+		f.order = q.turns
+		heap.Push(&f.parent.active, f)
+	}
+	return e
+}
+
+// Next returns the first entry in fair order that skip does not pass over, or nil if there is none.
+// It calls skip only for the heads of lanes. The entry stays in the queue.
+func (q *Queue[T]) Next(skip func(T) Skip) *Entry[T] {
+	e, _ := q.root.first(skip, SkipClient+1)
+	return e
+}
+
+// first searches the subtree of f, which is passed over as a whole by the given value of Skip.
+func (f *flow[T]) first(skip func(T) Skip, level Skip) (found *Entry[T], verdict Skip) {
+	if level == SkipConn {
+		verdict = skip(f.head.Value)
+		if verdict != SkipNothing {
+			return nil, verdict
+		}
+		return f.head, verdict
+	}
+	var passed []*flow[T]
+	for len(f.active) > 0 {
+		found, verdict = f.active[0].first(skip, level-1)
+		if found != nil || verdict >= level {
+			break
+		}
+		passed = append(passed, heap.Pop(&f.active).(*flow[T]))
+	}
+	for _, child := range passed {
+		child.start = max(child.start, f.clock) // a flow saves no credit while it cannot be served
+		heap.Push(&f.active, child)
+	}
+	return found, verdict
+}
+
+// Take removes an entry that is being served, and charges its cost.
+func (q *Queue[T]) Take(e *Entry[T]) {
+	q.turns++
+	for f := e.lane; f.parent != nil; f = f.parent {
+		p := f.parent
+		p.clock = max(p.clock, f.start) + 1 + min(e.cost, maxDrift)/int64(len(p.active)+1)
+		f.start += e.cost
+		f.order = q.turns
+		heap.Fix(&p.active, f.index)
+	}
+	q.Remove(e)
+}
+
+// Remove removes an entry without charging for it.
+func (q *Queue[T]) Remove(e *Entry[T]) {
+	lane := e.lane
+	if e.prev != nil {
+		e.prev.next = e.next
+	} else {
+		lane.head = e.next
+	}
+	if e.next != nil {
+		e.next.prev = e.prev
+	} else {
+		lane.tail = e.prev
+	}
+	if e.older != nil {
+		e.older.newer = e.newer
+	} else {
+		q.oldest = e.newer
+	}
+	if e.newer != nil {
+		e.newer.older = e.older
+	} else {
+		q.newest = e.older
+	}
+	*e = Entry[T]{Value: e.Value}
+	q.size--
+	for f := lane; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
+		heap.Remove(&f.parent.active, f.index)
+	}
+}
+
+// Charge adds a cost that was measured after a request had been served. It delays the next turn of
+// the connection, its class and its client.
+func (q *Queue[T]) Charge(p Path, cost int64) {
+	for f := q.lane(p); f.parent != nil; f = f.parent {
+		parent := f.parent
+		if len(parent.active) == 0 {
+			// Nobody is waiting, so the earlier work of this flow has delayed nobody.
+			parent.clock = max(parent.clock, f.start)
+		}
+		if f.index < 0 {
+			f.start = max(f.start, parent.clock) + cost
+			continue
+		}
+		f.start += cost
+		heap.Fix(&parent.active, f.index)
+	}
+}
+
+func (q *Queue[T]) lane(p Path) *flow[T] {
+	client := q.root.child(flowKey{name: p.Client})
+	class := client.child(flowKey{id: uint64(p.Class)})
+	return class.child(flowKey{id: p.Conn})
+}
+
+func (f *flow[T]) child(key flowKey) *flow[T] {
+	if c := f.children[key]; c != nil {
+		return c
+	}
+	if len(f.known) >= f.sweepAt {
+		f.sweep()
+	}
+	c := &flow[T]{parent: f, key: key, index: -1}
+	f.children[key] = c
+	f.known = append(f.known, c)
+	return c
+}
+
+// sweep drops the idle children whose cost has been paid off, and the oldest of the others if there
+// are too many.
+func (f *flow[T]) sweep() {
+	if f.children == nil {
+		f.children = map[flowKey]*flow[T]{}
+	}
+	surplus := len(f.known) - len(f.active) - maxDebtors
+	f.known = slices.DeleteFunc(f.known, func(c *flow[T]) bool {
+		if c.index >= 0 || c.start > f.clock && surplus <= 0 {
+			return false
+		}
+		surplus--
+		delete(f.children, c.key)
+		return true
+	})
+	f.sweepAt = 2*len(f.known) + 16
+}
+
+// flowHeap orders active flows by the time of their next turn.
+type flowHeap[T any] []*flow[T]
+
+// Len implements heap.Interface.
+func (h flowHeap[T]) Len() int { return len(h) }
+
+// Less implements heap.Interface.
+func (h flowHeap[T]) Less(i, j int) bool {
+	if h[i].start != h[j].start {
+		return h[i].start < h[j].start
+	}
+	return h[i].order < h[j].order
+}
+
+// Swap implements heap.Interface.
+func (h flowHeap[T]) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index = i
+	h[j].index = j
+}
+
+// Push implements heap.Interface.
+func (h *flowHeap[T]) Push(x any) {
+	f := x.(*flow[T])
+	f.index = len(*h)
+	*h = append(*h, f)
+}
+
+// Pop implements heap.Interface.
+func (h *flowHeap[T]) Pop() any {
+	last := len(*h) - 1
+	f := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	f.index = -1
+	return f
+}

@@ -1,0 +1,98 @@
+package admission
+
+import "github.com/openvstorage/arakoon-go/core"
+
+// progress measures the transfers of one connection in one pool. The streams of a connection share
+// its bandwidth, so a stream may stand still while the connection as a whole is healthy.
+type progress struct {
+	moved int64     // bytes since mark
+	mark  core.Time // last time at which moved reached StallBytes
+}
+
+// BeginTransfer records that a granted claim for memory now depends on the client, which has to
+// send the rest of a request or read a response. Only such time counts towards a stall.
+func (c *Controller) BeginTransfer(now core.Time, claim *Claim) {
+	if claim.transferring || claim.Waiting() {
+		return
+	}
+	claim.transferring = true
+	claim.transferSince = now
+	c.listTransfer(claim)
+}
+
+// EndTransfer records that the claim no longer depends on the client.
+func (c *Controller) EndTransfer(claim *Claim) {
+	c.unlistTransfer(claim)
+	claim.transferring = false
+}
+
+// Moved records that n bytes of the claim's request or response have crossed the connection.
+func (c *Controller) Moved(now core.Time, claim *Claim, n int64) {
+	if claim.pool == noPool {
+		return
+	}
+	p := &claim.conn.progress[claim.pool]
+	p.moved += n
+	if p.moved >= StallBytes {
+		*p = progress{mark: now}
+	}
+}
+
+func (c *Controller) listTransfer(claim *Claim) {
+	if claim.transferring && claim.pool != noPool {
+		p := &c.pools[claim.pool]
+		claim.transferIndex = len(p.transfers)
+		p.transfers = append(p.transfers, claim)
+	}
+}
+
+func (c *Controller) unlistTransfer(claim *Claim) {
+	if !claim.transferring || claim.pool == noPool {
+		return
+	}
+	p := &c.pools[claim.pool]
+	last := len(p.transfers) - 1
+	p.transfers[claim.transferIndex] = p.transfers[last]
+	p.transfers[claim.transferIndex].transferIndex = claim.transferIndex
+	p.transfers[last] = nil
+	p.transfers = p.transfers[:last]
+}
+
+// Contended reports whether a transfer could become stalled. While it is true, the host must call
+// Stalled about once per second.
+func (c *Controller) Contended() bool {
+	for id := smallRequests; id < overdraft; id++ {
+		if c.pools[id].waiting.Len() > 0 {
+			return true
+		}
+	}
+	return c.pools[overdraft].held > 0
+}
+
+// Stalled returns the transfers that have stalled (see StallTime), each of them once. The host must
+// end them and release their claims.
+//
+// Nothing can wait for the memory that Overdraw uses, so that memory always counts as contended.
+func (c *Controller) Stalled(now core.Time) (stalled []*Claim) {
+	for id := smallRequests; id <= overdraft; id++ {
+		p := &c.pools[id]
+		var contendedSince core.Time
+		if id != overdraft {
+			if p.waiting.Len() == 0 {
+				continue
+			}
+			p.noteContention(now)
+			contendedSince = p.contendedSince
+		}
+		for _, claim := range p.transfers {
+			if now.Sub(max(contendedSince, claim.transferSince, claim.conn.progress[id].mark)) >= StallTime {
+				stalled = append(stalled, claim)
+				p.stalls++
+			}
+		}
+	}
+	for _, claim := range stalled {
+		c.EndTransfer(claim)
+	}
+	return stalled
+}

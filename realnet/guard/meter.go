@@ -1,0 +1,201 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"runtime"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
+)
+
+// Meter charges the work and the memory of one read to its client. See Account.Read. It is not safe
+// for concurrent use.
+type Meter struct {
+	ctx     context.Context
+	account *Account
+	err     error // non-nil if the attempt must stop
+
+	free     int64  // bytes that need no claim
+	bytes    int64  // size of the result so far
+	reserved int64  // size of memory
+	memory   *Claim // nil until the result exceeds free
+
+	work    int64 // total work of this attempt
+	charged int64 // part of work that has been charged
+	// needs is the kind of scan that the read is known to be. It is 0, admission.ShortScans or
+	// admission.LongScans.
+	needs           admission.Resource
+	scan, processor *Claim // nil until the read becomes a scan
+}
+
+// These errors end an attempt that is then repeated.
+var (
+	errNeedsMemory = errors.New("the read must wait for memory")
+	errNeedsTurn   = errors.New("the read must wait for its turn")
+)
+
+// maxGrowthBytes limits how much more memory than it needs a growing read reserves.
+const maxGrowthBytes = 4 << 20
+
+// Read runs a read whose cost is not known in advance, and returns the claim for the memory of its
+// result. The caller must release the claim when the response has been sent. The claim is nil if
+// the result is no larger than free bytes, which the port must then bound by other means.
+//
+// attempt evaluates the read and reports its progress to the Meter. If the Meter returns false,
+// attempt must drop its partial result, release its view of the store and return. Read then waits
+// for the missing resource and calls attempt again. Only the first call may block, for example to
+// obtain a read index.
+//
+// The error is admission.ErrTooLarge, admission.ErrRestricted or ctx.Err().
+func (a *Account) Read(ctx context.Context, free int64, attempt func(*Meter)) (*Claim, error) {
+	m := &Meter{ctx: ctx, account: a, free: free}
+	for m.err = ctx.Err(); m.err == nil; m.err = m.prepareRetry() {
+		attempt(m)
+		m.endScan()
+		if m.err == nil {
+			return m.finish(), nil
+		}
+	}
+	m.endScan()
+	m.memory.Release()
+	return nil, m.err
+}
+
+// finish gives back the memory that the result does not need.
+func (m *Meter) finish() *Claim {
+	if m.reserved > max(m.bytes, admission.AllowanceBytes) {
+		m.memory.Resize(m.bytes)
+	}
+	return m.memory
+}
+
+// prepareRetry waits for the resources that the last attempt lacked. It returns the error of that
+// attempt if repeating it would not help.
+func (m *Meter) prepareRetry() error {
+	if m.err != errNeedsMemory && m.err != errNeedsTurn {
+		return m.err
+	}
+	lacked := m.bytes
+	m.bytes = 0
+	m.work = 0
+	m.charged = 0
+	if m.err == errNeedsMemory || m.reserved <= admission.SmallBytes {
+		m.memory.Release()
+		m.reserved = 0
+	}
+	if m.err == errNeedsMemory {
+		// Doubling limits the wasted work to about the size of the result.
+		size := max(lacked, min(2*lacked, m.account.gate.MaxClaim(admission.Responses)))
+		if lacked <= admission.SmallBytes {
+			size = min(size, admission.SmallBytes)
+		}
+		if err := m.memory.Acquire(m.ctx, size); err != nil {
+			return err
+		}
+		m.reserved = size
+	}
+	if m.needs == 0 {
+		return m.ctx.Err()
+	}
+	m.scan = m.account.NewClaim(m.needs)
+	if err := m.scan.Acquire(m.ctx, 1); err != nil {
+		return err
+	}
+	return m.acquireProcessor()
+}
+
+func (m *Meter) acquireProcessor() error {
+	class := admission.Small
+	if m.needs == admission.LongScans {
+		class = admission.Large
+	}
+	m.processor = m.account.newClaim(admission.Processors, class)
+	return m.processor.Acquire(m.ctx, 1)
+}
+
+// Hold records that the result is about to grow by n bytes, or has shrunk if n is negative. It
+// returns false if the attempt must stop. It does not block.
+func (m *Meter) Hold(n int64) bool {
+	if m.err != nil {
+		return false
+	}
+	m.bytes += n
+	if m.bytes <= max(m.reserved, m.free) {
+		return true
+	}
+	if m.memory == nil {
+		m.memory = m.account.NewClaim(admission.Responses)
+	}
+	generous := m.bytes + min(m.reserved, maxGrowthBytes)
+	switch {
+	case m.memory.Resize(generous):
+		m.reserved = generous
+	case m.memory.Resize(m.bytes):
+		m.reserved = m.bytes
+	default:
+		m.err = errNeedsMemory
+	}
+	return m.err == nil
+}
+
+// Work records n units of work (see admission.EntryWork). It returns false if the attempt must
+// stop, which includes the case that the caller has left. It may block while other reads have
+// their turn.
+func (m *Meter) Work(n int64) bool {
+	m.work += n
+	switch {
+	case m.err != nil || m.work <= admission.FreeWork:
+	case m.needs == 0:
+		m.err = m.beginScan(admission.ShortScans)
+	case m.needs == admission.ShortScans && m.work > admission.ShortScanWork:
+		m.err = m.beginScan(admission.LongScans)
+	case m.work-m.charged >= admission.Quantum:
+		m.err = m.yield()
+	}
+	return m.err == nil
+}
+
+// beginScan turns the read into a scan of the given kind, or returns errNeedsTurn.
+func (m *Meter) beginScan(kind admission.Resource) error {
+	m.endScan()
+	m.needs = kind
+	m.scan = m.account.NewClaim(kind)
+	if !m.scan.Resize(1) {
+		return errNeedsTurn
+	}
+	return m.acquireProcessor()
+}
+
+// yield charges the recent work, and lets other scans and the rest of the node run.
+func (m *Meter) yield() error {
+	if err := m.ctx.Err(); err != nil {
+		return err
+	}
+	runtime.Gosched()
+	g := m.account.gate
+	g.mu.Lock()
+	m.chargeLocked()
+	g.controller.Yield(g.now(), &m.processor.state)
+	return m.processor.unlockAndWait(m.ctx)
+}
+
+func (m *Meter) chargeLocked() {
+	m.account.gate.controller.Charge(&m.scan.state, &m.processor.state, m.work-m.charged)
+	m.charged = m.work
+}
+
+func (m *Meter) endScan() {
+	if m.scan == nil {
+		return
+	}
+	g := m.account.gate
+	g.mu.Lock()
+	defer g.unlock()
+	if m.processor != nil {
+		m.chargeLocked()
+		g.controller.Release(&m.processor.state)
+	}
+	g.controller.Release(&m.scan.state)
+	m.scan = nil
+	m.processor = nil
+}
