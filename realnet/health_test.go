@@ -59,12 +59,12 @@ func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	s := tr.servers[0]
 	// The client polls for the members, so its connections could be busy when the slots are needed.
 	require.NoError(t, tr.client.Close())
-	nettest.Eventually(t, "all slots are free", func() bool { return s.native.Slots().Stats().Open == 0 })
+	nettest.Eventually(t, "all slots are free", func() bool { return s.slots.Stats().Open == 0 })
 	var code int
 	nettest.Eventually(t, "it has caught up", func() bool { code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
 	for range 2 {
 		p := &guard.Slot{}
-		require.True(t, s.native.Slots().Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
+		require.True(t, s.slots.Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
 		p.SetBusy()
 	}
 	nettest.Connect(t, s.ClientAddrs()[0])

@@ -35,7 +35,8 @@ type Server struct {
 	mail    *mailbox
 	workers *workers
 	peers   *peer.Transport
-	gate    *guard.Gate // shared by all client ports
+	gate    *guard.Gate  // shared by all client ports
+	slots   *guard.Slots // shared by all client ports
 	native  *native.Server
 	admin   *admin.Server // listens only if the node has an admin port
 	etcd    backend.Port  // nil if the node has no etcd port
@@ -231,13 +232,14 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
+	s.slots = guard.NewSlots("client", c.Limits.Connections, c.logOf(LogClients))
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
-		Gate: s.gate, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
+		Gate: s.gate, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
-		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(),
+		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
 	s.loop.flushed = s.native.Published
 	s.native.Start()

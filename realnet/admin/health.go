@@ -152,10 +152,10 @@ const unreadyAfterRefusal = 10 * time.Second
 // clientsFailing fails if a client connection was refused recently. A port at its connection limit
 // still passes as long as it has idle connections to evict.
 func clientsFailing(s *Server, _ *replica.Status) string {
-	if !s.clients.Slots().RefusedWithin(unreadyAfterRefusal) {
+	if !s.cfg.ClientSlots.RefusedWithin(unreadyAfterRefusal) {
 		return ""
 	}
-	p := s.clients.Slots().Stats()
+	p := s.cfg.ClientSlots.Stats()
 	return fmt.Sprintf("clients are refused: %d connections have requests in flight, %d of them from %s", p.Open, p.TopOriginOpen, p.TopOrigin)
 }
 

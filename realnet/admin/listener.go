@@ -17,7 +17,7 @@ const maxConnections = 64
 // listener wraps a net.Listener to enforce the connection limit of the admin port.
 type listener struct {
 	net.Listener
-	slots    *guard.Admission
+	slots    *guard.Slots
 	stall    time.Duration // write timeout for clients that stop reading
 	warnings *guard.Warnings
 }

@@ -39,6 +39,8 @@ type Config struct {
 	DiskTimeout        time.Duration
 	Dialer             certs.Dialer // used to connect to the client ports of other nodes
 	Limits             guard.Limits // resource limits, with defaults already filled in
+	Gate               *guard.Gate  // used for metrics
+	ClientSlots        *guard.Slots // connection slots of the client ports, used for metrics and readiness
 	Rules              Rules
 	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
 	EtcdStats          func() backend.Stats         // nil if the node has no etcd port
@@ -58,7 +60,7 @@ type Server struct {
 
 	// The following fields are set by Start.
 	addr     net.Addr
-	slots    *guard.Admission
+	slots    *guard.Slots
 	warnings *guard.Warnings
 	http     http.Server
 	wg       sync.WaitGroup
@@ -90,7 +92,7 @@ const (
 // Start begins serving the admin port on l in the background.
 func (s *Server) Start(l net.Listener) {
 	s.addr = l.Addr()
-	s.slots = guard.NewAdmission("admin", maxConnections, s.cfg.Log)
+	s.slots = guard.NewSlots("admin", maxConnections, s.cfg.Log)
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
 	timeout := s.cfg.Limits.HandshakeTimeout()
 	s.http = http.Server{Handler: trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,

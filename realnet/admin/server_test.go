@@ -51,6 +51,8 @@ func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
 func adminOf(t *testing.T, handshakeMS int) *Server {
 	cfg := Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
 	cfg.Limits.SetDefaults()
+	cfg.Gate = guard.NewGate(cfg.Limits.Gate(), cfg.Log)
+	cfg.ClientSlots = guard.NewSlots("client", cfg.Limits.Connections, cfg.Log)
 	cfg.Audit = guard.NewAudit(cfg.Log)
 	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)

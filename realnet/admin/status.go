@@ -114,7 +114,7 @@ func (s *Server) BriefPage() StatusPage {
 
 // ports returns the connection statistics of each port, keyed by port name.
 func (s *Server) ports() map[string]guard.PortStats {
-	ports := map[string]guard.PortStats{"client": s.clients.Slots().Stats(), "messaging": s.peers.PortStats()}
+	ports := map[string]guard.PortStats{"client": s.cfg.ClientSlots.Stats(), "messaging": s.peers.PortStats()}
 	if s.slots != nil {
 		ports["admin"] = s.slots.Stats()
 	}

@@ -1,9 +1,9 @@
 // Package guard prevents remote clients from exhausting a node's memory, file descriptors or log
 // space. It is used by the client, messaging, admin and etcd ports.
 //
-//	new connection --> Admission.Acquire --> Slot: busy or idle --> Release, or eviction
+//	new connection --> Slots.Acquire ------> Slot: busy or idle --> Release, or eviction
 //	bad input -------> Warnings.Warn ------> at most one log line per cause per minute
 //	admin request ---> Audit.Record -------> one log line
 //
-// Reading order: limits, admission, warnings, audit, socket.
+// Reading order: limits, slots, gate, warnings, audit, socket.
 package guard

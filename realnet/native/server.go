@@ -30,6 +30,10 @@ type Config struct {
 	Log       *slog.Logger
 	Audit     *guard.Audit
 
+	// Slots limits the connections to all client ports of the node. If it is nil, the Server has
+	// Limits.Connections slots to itself.
+	Slots *guard.Slots
+
 	// MaxValueBytes is the length at or above which a value is rejected. If zero,
 	// command.MaxValueBytes is used.
 	MaxValueBytes int
@@ -63,11 +67,11 @@ type Server struct {
 	period         atomic.Pointer[period] // the current reporting period of the statistics
 	stopReports    context.CancelFunc
 
-	slots *guard.Admission // connection slots for regular clients
+	slots *guard.Slots // connection slots for regular clients
 	// operatorSlots holds extra connection slots for admin commands, which are used once the
 	// regular slots are full.
-	operatorSlots *guard.Admission
-	watcherSlots  *guard.Admission
+	operatorSlots *guard.Slots
+	watcherSlots  *guard.Slots
 
 	loops     []*eventLoop // started by the first connection that supports the fast path
 	loopsOnce sync.Once
@@ -120,11 +124,14 @@ func (v *Server) Start() {
 	v.watchBudget = newWatchBudget()
 	v.long = newLongReads()
 	v.warnings = guard.NewWarnings(v.cfg.Log)
-	v.slots = guard.NewAdmission("client", v.cfg.Limits.Connections, v.cfg.Log)
+	v.slots = v.cfg.Slots
+	if v.slots == nil {
+		v.slots = guard.NewSlots("client", v.cfg.Limits.Connections, v.cfg.Log)
+	}
 	// The operator slots do not log, because v.slots already logs that the connection limit was
 	// reached.
-	v.operatorSlots = guard.NewAdmission("", operatorSlots, slog.New(slog.DiscardHandler))
-	v.watcherSlots = guard.NewAdmission("client (watchers)", v.cfg.Limits.Watchers, v.cfg.Log)
+	v.operatorSlots = guard.NewSlots("", operatorSlots, slog.New(slog.DiscardHandler))
+	v.watcherSlots = guard.NewSlots("client (watchers)", v.cfg.Limits.Watchers, v.cfg.Log)
 	v.wg.Go(v.hub.run)
 	for _, l := range v.listeners {
 		v.wg.Go(func() { v.accept(l) })
@@ -133,9 +140,6 @@ func (v *Server) Start() {
 	v.stopReports = stop
 	v.wg.Go(func() { v.reportUntil(ctx.Done()) })
 }
-
-// Admission returns the admission controller for client connections. It returns nil before Start.
-func (v *Server) Admission() *guard.Admission { return v.slots }
 
 // Close closes the listeners and all connections, and waits for their goroutines to exit. It must
 // be called after the node loop has stopped, so that no further responses are delivered.

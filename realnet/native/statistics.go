@@ -11,7 +11,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -192,6 +191,3 @@ func (v *Server) Totals() (updates, reads metrics.Total) {
 	reads.Untimed = sum.ok[wire.OpExists] + sum.failed[Outcome{wire.OpGet, command.CodeNotFound}]
 	return updates, reads
 }
-
-// Slots returns the admission controller of the client port. It returns nil before Start.
-func (v *Server) Slots() *guard.Admission { return v.slots }

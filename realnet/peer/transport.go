@@ -63,7 +63,7 @@ type Transport struct {
 	wg        sync.WaitGroup
 	stats     transportStats
 
-	slots       *guard.Admission // limits the number of incoming connections
+	slots       *guard.Slots // limits the number of incoming connections
 	unprovenSem chan struct{}    // rate-limits connections not yet proven to be from cluster nodes
 
 	mu       sync.Mutex
@@ -82,7 +82,7 @@ func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Lis
 	t := &Transport{cfg: cfg, self: core.Seat(cfg.Nodes.Index(cfg.Name)), incarnation: incarnation, deliver: deliver, meet: meet, log: cfg.Log,
 		identity: handshake.Identity{Disk: handshake.FingerprintOf(incarnation), Address: cfg.Nodes.Find(cfg.Name).announcement(listeners[0].Addr())},
 		warnings: guard.NewWarnings(cfg.Log), listeners: listeners,
-		slots:       guard.NewAdmission("messaging", cfg.Limits.PeerConnects, cfg.Log),
+		slots:       guard.NewSlots("messaging", cfg.Limits.PeerConnects, cfg.Log),
 		unprovenSem: make(chan struct{}, 1),
 		incoming:    make(map[*incoming]struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())

@@ -69,7 +69,7 @@ type Config struct {
 	Dialer         certs.Dialer // connects to the etcd ports of other nodes
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
-	Slots  *guard.Admission
+	Slots  *guard.Slots
 	Gate   *guard.Gate  // admits the work of all client ports
 	Limits guard.Limits // resource limits, with defaults already filled in
 	Log    *slog.Logger

@@ -35,7 +35,7 @@ type Config struct {
 // several addresses. It is safe for concurrent use.
 type Port struct {
 	cfg      Config
-	slots    *guard.Admission // limits the number of concurrent handshakes
+	slots    *guard.Slots // limits the number of concurrent handshakes
 	queues   *queues
 	warnings *guard.Warnings
 
@@ -46,7 +46,7 @@ type Port struct {
 
 // New returns a Port with the given configuration. Call Listen to accept connections.
 func New(cfg Config) *Port {
-	return &Port{cfg: cfg, slots: guard.NewAdmission(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
+	return &Port{cfg: cfg, slots: guard.NewSlots(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
 		queues: newQueues(cfg.CPU), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Admission limits the number of connections to a port, in such a way that a connection flood
+// Slots limits the number of connections to a port, in such a way that a connection flood
 // cannot lock out clients, peers or operators. It is safe for concurrent use.
 //
 // Each connection occupies a slot. When all slots are taken, a new connection evicts the
@@ -18,7 +18,7 @@ import (
 // connection is evicted only if its origin has no idle ones, and never in favour of a new
 // connection from the same origin. Origins marked by Slot.Trust are evicted after all others,
 // unless they hold a large share of the slots.
-type Admission struct {
+type Slots struct {
 	capacity int
 	warnings *Warnings
 
@@ -38,12 +38,12 @@ type origin struct {
 	trusted bool
 }
 
-// A Slot represents one connection in an Admission. It must be passed to Admission.Acquire before
+// A Slot represents one connection in a Slots. It must be passed to Slots.Acquire before
 // use.
 type Slot struct {
-	admission *Admission
-	origin    *origin
-	evict     func() // closes the connection, must not block
+	slots  *Slots
+	origin *origin
+	evict  func() // closes the connection, must not block
 	// idleSince is the time at which the connection became idle, in nanoseconds since processStart.
 	// While a request is in flight, it holds the sentinel value busy.
 	idleSince atomic.Int64
@@ -70,10 +70,10 @@ const (
 	maxTrusted          = 4096
 )
 
-// NewAdmission returns an Admission with the given number of slots. The port name is included in
+// NewSlots returns a Slots with the given number of slots. The port name is included in
 // its log messages.
-func NewAdmission(port string, slots int, log *slog.Logger) *Admission {
-	return &Admission{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
+func NewSlots(port string, slots int, log *slog.Logger) *Slots {
+	return &Slots{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
 		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
 }
 
@@ -103,8 +103,8 @@ func originName(p netip.Prefix) string {
 // Acquire assigns the slot p to a new connection, and reports whether the connection was admitted.
 // If the connection is evicted before Release, evict is called. That function must close the
 // connection and must not block.
-func (a *Admission) Acquire(p *Slot, from net.Addr, evict func()) bool {
-	p.admission = a
+func (a *Slots) Acquire(p *Slot, from net.Addr, evict func()) bool {
+	p.slots = a
 	p.evict = evict
 	p.SetIdle()
 	switch loser := a.add(p, originOf(from)); loser {
@@ -120,14 +120,14 @@ func (a *Admission) Acquire(p *Slot, from net.Addr, evict func()) bool {
 }
 
 // LogValue implements slog.LogValuer.
-func (a *Admission) LogValue() slog.Value {
+func (a *Slots) LogValue() slog.Value {
 	p := a.Stats()
 	return slog.GroupValue(slog.Int("open", p.Open), slog.String("most_from", p.TopOrigin), slog.Int("these", p.TopOriginOpen))
 }
 
 // add inserts the slot p. If this exceeds the capacity, add removes and returns the slot to evict,
 // which may be p itself. Otherwise it returns nil.
-func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
+func (a *Slots) add(p *Slot, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p.origin = a.origins[from]
@@ -157,7 +157,7 @@ func (a *Admission) add(p *Slot, from netip.Prefix) (loser *Slot) {
 }
 
 // evictsBefore reports whether p should be evicted before q. The caller must hold a.mu.
-func (a *Admission) evictsBefore(p, q *Slot) bool {
+func (a *Slots) evictsBefore(p, q *Slot) bool {
 	if a.protects(p.origin) != a.protects(q.origin) {
 		return a.protects(q.origin)
 	}
@@ -170,14 +170,14 @@ func (a *Admission) evictsBefore(p, q *Slot) bool {
 
 // protects reports whether the connections of a remote host are evicted last because the host is
 // trusted. The caller must hold a.mu.
-func (a *Admission) protects(o *origin) bool {
+func (a *Slots) protects(o *origin) bool {
 	return o.trusted && o.slots <= a.capacity/trustedSlotsDivisor
 }
 
 // Trust marks the connection's remote host as trusted, so that the host's current and future
 // connections are evicted last. It should be called once the connection has authenticated.
 func (p *Slot) Trust() {
-	a := p.admission
+	a := p.slots
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for other := range a.trusted { // if the set is full, drop an arbitrary origin
@@ -193,13 +193,13 @@ func (p *Slot) Trust() {
 // Protected reports whether the connection is among the last to be evicted. This is the case if its
 // remote host is trusted and holds at most a quarter of the slots.
 func (p *Slot) Protected() bool {
-	p.admission.mu.Lock()
-	defer p.admission.mu.Unlock()
-	return p.admission.protects(p.origin)
+	p.slots.mu.Lock()
+	defer p.slots.mu.Unlock()
+	return p.slots.protects(p.origin)
 }
 
 // remove frees the slot p. The caller must hold a.mu.
-func (a *Admission) remove(p *Slot) {
+func (a *Slots) remove(p *Slot) {
 	if _, ok := a.open[p]; !ok {
 		return // already evicted or released
 	}
@@ -212,9 +212,9 @@ func (a *Admission) remove(p *Slot) {
 
 // Release frees the slot. It does nothing if the slot was evicted.
 func (p *Slot) Release() {
-	p.admission.mu.Lock()
-	defer p.admission.mu.Unlock()
-	p.admission.remove(p)
+	p.slots.mu.Lock()
+	defer p.slots.mu.Unlock()
+	p.slots.remove(p)
 }
 
 // SetIdle marks the connection as idle from now on. A connection is idle while the node is waiting
@@ -241,14 +241,14 @@ type PortStats struct {
 }
 
 // RefusedWithin reports whether a connection was refused less than d ago.
-func (a *Admission) RefusedWithin(d time.Duration) bool {
+func (a *Slots) RefusedWithin(d time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.refused > 0 && time.Since(a.refusedAt) < d
 }
 
 // Stats returns the current connection statistics of the port.
-func (a *Admission) Stats() PortStats {
+func (a *Slots) Stats() PortStats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := PortStats{Open: len(a.open), Slots: a.capacity, Displaced: a.displaced, Refused: a.refused}

@@ -12,7 +12,7 @@ import (
 // visitors are connections to a port with few slots. The test sets how long each has been idle.
 type visitors struct {
 	t    *testing.T
-	a    *Admission
+	a    *Slots
 	left []string // evicted connections, in order
 }
 
@@ -23,8 +23,8 @@ func (v *visitors) enter(name, address string, idle int64) (*Slot, bool) {
 	return p, in
 }
 
-func TestAdmission_EvictsFromTheLargestOrigin(t *testing.T) {
-	v := &visitors{t: t, a: NewAdmission("test", 4, slog.New(slog.DiscardHandler))}
+func TestSlots_EvictsFromTheLargestOrigin(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 4, slog.New(slog.DiscardHandler))}
 	v.enter("few", "10.0.0.1", 1)
 	v.enter("busy", "10.0.0.2", busy)
 	v.enter("idle", "10.0.0.2", 7)
@@ -48,8 +48,8 @@ func TestAdmission_EvictsFromTheLargestOrigin(t *testing.T) {
 	require.Equal(t, PortStats{Open: 4, Slots: 4, TopOriginOpen: 1, Displaced: 4, Refused: 1}, page)
 }
 
-func TestAdmission_ManyAddressesDontPushOutAClientWithAFewConnections(t *testing.T) {
-	v := &visitors{t: t, a: NewAdmission("test", 4*fewSlotsDivisor, slog.New(slog.DiscardHandler))}
+func TestSlots_ManyAddressesDontPushOutAClientWithAFewConnections(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 4*fewSlotsDivisor, slog.New(slog.DiscardHandler))}
 	for range 4 {
 		v.enter("client", "10.0.0.1", busy)
 	}
@@ -61,8 +61,8 @@ func TestAdmission_ManyAddressesDontPushOutAClientWithAFewConnections(t *testing
 	require.True(t, slices.Contains(v.left, "untrusted"))
 }
 
-func TestAdmission_OneMachineIsOneOrigin(t *testing.T) {
-	a := NewAdmission("test", 9, slog.New(slog.DiscardHandler))
+func TestSlots_OneMachineIsOneOrigin(t *testing.T) {
+	a := NewSlots("test", 9, slog.New(slog.DiscardHandler))
 	for _, ip := range []string{"2001:db8::1", "2001:db8::2:3", "2001:db8:0:1::1", "::1", "10.0.0.1", "::ffff:10.0.0.1"} {
 		require.True(t, a.Acquire(&Slot{}, &net.TCPAddr{IP: net.ParseIP(ip)}, func() {}))
 	}
@@ -73,8 +73,8 @@ func TestAdmission_OneMachineIsOneOrigin(t *testing.T) {
 	require.Equal(t, map[string]int{"2001:db8::/64": 2, "2001:db8:0:1::/64": 1, "::1": 1, "10.0.0.1": 2}, held)
 }
 
-func TestAdmission_LeavingTwiceCountsOnce(t *testing.T) {
-	v := &visitors{t: t, a: NewAdmission("test", 1, slog.New(slog.DiscardHandler))}
+func TestSlots_LeavingTwiceCountsOnce(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 1, slog.New(slog.DiscardHandler))}
 	first, _ := v.enter("first", "10.0.0.1", 1)
 	second, _ := v.enter("second", "10.0.0.1", 2)
 	first.Release() // it was already evicted
@@ -83,8 +83,8 @@ func TestAdmission_LeavingTwiceCountsOnce(t *testing.T) {
 	require.Empty(t, v.a.origins)
 }
 
-func TestAdmission_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
-	v := &visitors{t: t, a: NewAdmission("test", 8, slog.New(slog.DiscardHandler))}
+func TestSlots_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 8, slog.New(slog.DiscardHandler))}
 	earlier, _ := v.enter("earlier", "10.0.0.1", 0)
 	earlier.Trust()
 	earlier.Release()
@@ -100,8 +100,8 @@ func TestAdmission_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
 	require.Equal(t, []string{"first"}, v.left, "beyond a quarter of the slots it is like any other")
 }
 
-func TestAdmission_RemembersABoundedNumberOfOrigins(t *testing.T) {
-	v := &visitors{t: t, a: NewAdmission("test", 8, slog.New(slog.DiscardHandler))}
+func TestSlots_RemembersABoundedNumberOfOrigins(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 8, slog.New(slog.DiscardHandler))}
 	for i := range maxTrusted + 10 {
 		p, _ := v.enter("", net.IPv4(10, 0, byte(i>>8), byte(i)).String(), 0)
 		p.Trust()
