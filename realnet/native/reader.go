@@ -22,6 +22,8 @@ const (
 // readLoop is the main function of the reader goroutine. It handles requests until the connection
 // is closed, and then releases the session's resources.
 func (s *session) readLoop() {
+	s.openAccount()
+	defer s.account.Close()
 	defer func() {
 		s.kill()
 		s.leaveLarge()

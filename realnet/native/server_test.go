@@ -47,6 +47,15 @@ var StartNode func(t *testing.T) Backend
 var testConfig = Config{ClusterID: "ricky", Name: "n0", Singleton: onlyVoter, Log: slog.New(slog.DiscardHandler),
 	Audit: guard.NewAudit(slog.New(slog.DiscardHandler))}
 
+// newConfig returns testConfig with a Gate of its own.
+func newConfig() Config {
+	cfg := testConfig
+	var limits guard.Limits
+	limits.SetDefaults()
+	cfg.Gate = guard.NewGate(limits.Gate(), cfg.Log)
+	return cfg
+}
+
 func newFakeBackend(t *testing.T) *fakeBackend {
 	d := &fakeBackend{Backend: StartNode(t), t: t}
 	d.view() // from now on there is a published one
@@ -138,7 +147,7 @@ func (d *fakeBackend) respond(calls []*Call, err error) {
 // serve runs a Server on the fakeBackend.
 func (d *fakeBackend) serve(edit func(v *Server)) net.Addr {
 	l := nettest.Listen(d.t, "127.0.0.1:0")
-	v := New(testConfig, d, []net.Listener{epoll.Listen(l)})
+	v := New(newConfig(), d, []net.Listener{epoll.Listen(l)})
 	v.cfg.Limits.SetDefaults()
 	if edit != nil {
 		edit(v)
@@ -213,7 +222,7 @@ func (c *countingConn) Write(b []byte) (int, error) {
 func TestServer_ResponsesOfABatchLeaveInOneWrite(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
-	v := New(testConfig, d, nil)
+	v := New(newConfig(), d, nil)
 	v.cfg.Limits.SetDefaults()
 	v.Start()
 	l := nettest.Listen(t, "127.0.0.1:0")

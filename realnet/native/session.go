@@ -1,6 +1,7 @@
 package native
 
 import (
+	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -21,8 +22,11 @@ type session struct {
 	user       string // user name from the client certificate, or command.Anonymous
 	unverified error  // non-nil if the client presented a certificate that failed verification
 	stall      time.Duration
-	wake       chan struct{} // signals the writer that responses may be ready
-	closed     chan struct{} // closed when dead is set
+	wake       chan struct{}   // signals the writer that responses may be ready
+	closed     <-chan struct{} // closed when dead is set
+	ctx        context.Context // done when dead is set
+	cancel     context.CancelFunc
+	account    *guard.Account // nil until openAccount is called
 	// largeReceived is set while a large update has been fully received and is waiting to be
 	// processed. The client is not responsible for that delay, so the memory budgets do not treat
 	// the connection as stalled.
@@ -85,13 +89,22 @@ type readerState struct {
 
 func newSession(v *Server, nc net.Conn) *session {
 	s := &session{server: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
-		slot: new(guard.Slot), wake: make(chan struct{}, 1), closed: make(chan struct{})}
+		slot: new(guard.Slot), wake: make(chan struct{}, 1)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.closed = s.ctx.Done()
 	c := tlslistener.Describe(nc)
 	s.user = command.UserNamed(c.Identity.Name)
 	s.unverified = c.Unverified
 	s.cond = sync.NewCond(&s.mu)
 	return s
 }
+
+// openAccount opens the account to which the session's work is charged. The caller must close it.
+func (s *session) openAccount() {
+	s.account = s.server.cfg.Gate.Open(s.user, s.nc.RemoteAddr(), s.hasRole)
+}
+
+func (s *session) hasRole() bool { return s.server.backend.Policy().HasRole(s.user) }
 
 // kill closes the connection immediately, without sending pending responses.
 func (s *session) kill() {
@@ -107,7 +120,7 @@ func (s *session) killLocked() {
 	}
 	s.unparkLocked()
 	s.dead = true
-	close(s.closed)
+	s.cancel()
 	_ = s.nc.Close()
 	s.cond.Broadcast()
 }

@@ -124,6 +124,8 @@ func (v *Server) countStall(err error) {
 func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.ResumeToken, deliver func([]watch.Batch) error) error {
 	s := newSession(v, nc)
 	s.user = user
+	s.openAccount()
+	defer s.account.Close()
 	defer context.AfterFunc(ctx, s.kill)()
 	defer v.responseBudget.releaseAll(s)
 	w, err := s.newWatcher(prefix, from)

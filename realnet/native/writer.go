@@ -3,15 +3,18 @@ package native
 import (
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // writeChunk is the maximum number of bytes in one socket write. Each write has its own deadline.
-const writeChunk = 256 << 10
+// Progress is reported after each write, so the value must be well below admission.StallBytes.
+const writeChunk = 128 << 10
 
 // keepBuffer is the capacity in bytes of the largest output buffer that an idle connection retains.
 const keepBuffer = 64 << 10
@@ -157,14 +160,32 @@ func (s *session) finishWrite(batch []*Call, closes bool) {
 
 var errSlow = errors.New("the client is reading its responses too slowly")
 
-// send writes b to the socket. It fails if the client accepts no data for the duration of the stall
-// timeout.
+// send is like transfer for bytes that need no claim. The time that it spends waiting for the client
+// counts as idle, so the connection can be evicted.
 func (s *session) send(b []byte) error {
+	for chunk := range slices.Chunk(b, writeChunk) {
+		s.slot.SetIdle()
+		if err := s.transfer(nil, chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// transfer writes b to the socket on behalf of claim, which may be nil. It fails if the client
+// accepts no data for the duration of the stall timeout. It does not change the connection's slot.
+//
+// The Gate closes the connection if the transfer stalls while others wait for the claim's memory. A
+// response may be written in several calls, so the transfer lasts until the caller releases the
+// claim or calls EndTransfer.
+func (s *session) transfer(claim *guard.Claim, b []byte) error {
+	if claim != nil {
+		claim.BeginTransfer(s.kill)
+	}
 	for len(b) > 0 {
-		s.slot.SetIdle() // time spent waiting for the client to read counts as idle
-		chunk := b[:min(len(b), writeChunk)]
 		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // any error is reported by Write
-		n, err := s.nc.Write(chunk)
+		n, err := s.nc.Write(b[:min(len(b), writeChunk)])
+		claim.Moved(n)
 		b = b[n:]
 		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
 			return err
