@@ -25,7 +25,7 @@ import "fmt"
 //	   and a node that lacks a called function stops. Optional features: the update that
 //	   enables one, MVCC updates, and a second tree in store files and snapshots.
 //	6  Forwarding: its messages, KindForwarded, barriers that raise the fence, and the fence in
-//	   store files and snapshots. Lanes, with Renew and Renewed.
+//	   store files and snapshots. Lanes, with Renew and Renewed. Owners of MVCC leases.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.

@@ -102,8 +102,8 @@
 //     the tree), rangesums.go.
 //   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
 //   - Authorization of reads and writes: users.go.
-//   - The MVCC store: revisions.go (feature gate, updates, authorization), mvccmap.go (the second
-//     map), restore.go.
+//   - The MVCC store: revisions.go (feature gate, updates), access.go (authorization), owners.go
+//     (owners of leases), mvccmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, copy.go (backups and head.db).
 //   - Statistics and disk space estimates: stats.go.

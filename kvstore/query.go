@@ -94,6 +94,8 @@ func (v *View) query(caller string, q command.Query, reserve func(int) bool) (co
 		users := command.EncodeUsers(v.policy.Users(caller))
 		reserve(len(users))
 		return command.QueryResult{Value: users}, nil
+	case command.ListLeaseOwners:
+		return v.leaseOwners(reserve)
 	case command.ListFeatures:
 		return command.QueryResult{Keys: v.features()}, nil
 	default:

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
@@ -41,42 +40,6 @@ func (v *View) MVCC() mvcc.Reader {
 		return nil
 	}
 	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads}
-}
-
-// CheckMVCC returns nil if the view's policy allows user to make the request. Otherwise it returns
-// a *command.Error: ErrRevisionsOff, an error with CodeDenied, or an error with CodeUnknownFailure
-// if the store cannot be read. Updates are checked again when they are applied.
-func (v *View) CheckMVCC(user string, request mvcc.Request) error {
-	if v.mvcc == nil {
-		return ErrRevisionsOff
-	}
-	if v.policy.Open() {
-		return nil
-	}
-	r := v.MVCC()
-	if err := checkFootprint(v.policy, user, mvcc.FootprintOf(r, request)); r.Err() == nil {
-		return err
-	}
-	return command.Errorf(command.CodeUnknownFailure, "this node cannot read its store: %v", r.Err())
-}
-
-// CheckLeases returns nil if user may use the leases in the request (see mvcc.LeasesUsed). This
-// prevents a user from attaching a key to the lease of another user's lock.
-//
-// A lease may be used if it has no keys, or if user may write at least one of its keys. One key
-// suffices so that a lock's holder can keep the lease alive even if another user did attach a key.
-//
-// The node that receives the request performs this check before submitting it. The check is not
-// repeated when the update is applied.
-func (v *View) CheckLeases(user string, request mvcc.Request) (denial error) {
-	ids := mvcc.LeasesUsed(request)
-	for i := 0; v.mvcc != nil && i < len(ids) && denial == nil; i++ {
-		mvcc.EachKeyOfLease(v.MVCC(), ids[i], func(key string) bool {
-			denial = v.policy.Require(user, command.Grant{Role: command.RoleWrite, Prefix: key})
-			return denial != nil
-		})
-	}
-	return denial
 }
 
 // features returns the names of the enabled features.
@@ -166,7 +129,7 @@ func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
 	if err := s.mayExecuteMVCC(caller, u); err != nil {
 		return policyOutcome(err)
 	}
-	r := mvcc.Execute(space, u.Request)
+	r := mvcc.ExecuteAs(space, s.ownerFor(caller), u.Request)
 	space.stopIfFatal(&r)
 	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
 }
@@ -187,32 +150,7 @@ func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
 	}
 	// If decoding fails, request is nil and touches no keys. mvcc.Execute rejects the update later.
 	request, _ := mvcc.Decode(u.Request)
-	return checkFootprint(policy, caller, mvcc.FootprintOf(space, request))
-}
-
-// checkFootprint checks that user has the permissions listed in f. Roles on key prefixes apply to
-// the MVCC store in the same way as to the native key space. A request with f.Admin or f.Master set
-// requires the admin role on all keys.
-func checkFootprint(p *auth.Policy, user string, f mvcc.Footprint) error {
-	err := p.CheckUpdate(user, command.Nop{}) // fails if the user does not exist
-	if f.Admin || f.Master {
-		err = p.Require(user, command.Grant{Role: command.RoleAdmin})
-	}
-	return cmp.Or(checkSpans(p, user, command.RoleWrite, f.Writes), checkSpans(p, user, command.RoleRead, f.Reads), err)
-}
-
-func checkSpans(p *auth.Policy, user string, role command.Role, spans []mvcc.Span) (err error) {
-	for i := 0; i < len(spans) && err == nil; i++ {
-		switch s := spans[i]; s.End {
-		case "":
-			err = p.Require(user, command.Grant{Role: role, Prefix: s.Key})
-		case mvcc.NoEnd:
-			err = p.RequireRange(user, role, command.Including(s.Key), command.Open())
-		default:
-			err = p.RequireRange(user, role, command.Including(s.Key), command.Excluding(s.End))
-		}
-	}
-	return err
+	return mvccAccess{policy: policy, user: caller, reader: space, legacy: space.Legacy()}.check(request)
 }
 
 // mvccApplyResult returns the value that Apply reports for an executed MVCC update. A large result

@@ -53,6 +53,8 @@ func (c *fingerprintCache) of(policy *auth.Policy) uint64 {
 func (s *Store) executeAs(caller string, u command.Update) outcome {
 	policy := s.Policy()
 	switch u := u.(type) {
+	case command.RevokeLeases:
+		return s.revokeLeases(caller, u)
 	case command.UserChange:
 		next, err := policy.Apply(caller, u)
 		s.policy.Store(next)

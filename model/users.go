@@ -41,6 +41,9 @@ func (us users) hasRole(name string, role command.Role, start string) bool {
 // change applies a change to the users, which the caller must already be authorized to make. It
 // rejects a change that would leave no user with the admin role on all keys.
 func (us users) change(caller string, c command.UserChange) (users, command.Code) {
+	if _, revokes := c.(command.RevokeLeases); revokes {
+		return us, command.CodeOK // package revisions models the leases
+	}
 	if _, adds := c.(command.AddUser); !adds && !us.exists(c.Subject()) {
 		return us, command.CodeNotFound
 	}

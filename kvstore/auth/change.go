@@ -60,6 +60,8 @@ func (p *Policy) changedUser(caller string, change command.UserChange) (*user, e
 		return p.addedUser(caller, change.Name)
 	case command.RemoveUser:
 		return nil, nil
+	case command.RevokeLeases:
+		return u, nil // leases are not part of the policy
 	case command.GrantRole:
 		return u.withGrant(change.Grant)
 	case command.RevokeRole:

@@ -165,6 +165,8 @@ func (c caller) query(q command.Query) (missing string) {
 		return c.prefix(command.RoleRead, q.Prefix)
 	case command.KeyCount:
 		return c.prefix(command.RoleRead, "")
+	case command.ListLeaseOwners:
+		return c.prefix(command.RoleAdmin, "")
 	case command.ListUsers, command.ListFeatures:
 		return ""
 	case command.QueryAs:

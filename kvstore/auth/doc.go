@@ -13,7 +13,8 @@
 //     role. Counting keys requires read on all keys, and calling a user function requires write on
 //     all keys.
 //   - Granting and revoking a role require admin on the prefix. Adding or removing a user, setting
-//     another user's token, and enabling a feature require admin on all keys.
+//     another user's token, enabling a feature, listing the owners of leases and revoking a user's
+//     leases require admin on all keys.
 //   - A Nop, listing users or features, and setting the caller's own token require no role.
 //   - The first user must be the caller, and becomes an admin on all keys. From then on there is
 //     always at least one such admin, so a cluster never becomes open again.
@@ -22,6 +23,7 @@
 //
 //	policy.go  users and their roles
 //	check.go   the roles that each command requires
+//	keyset.go  roles on sets of keys, such as the keys of a lease
 //	change.go  changes to users
 //	codec.go   the encoding of a policy
 package auth

@@ -14,7 +14,7 @@ import (
 //	 34 AddUser       name               37 RevokeRole    name, grant
 //	 35 RemoveUser    name               38 SetToken      name, hash
 //	 36 GrantRole     name, grant        39 EnableFeature name
-//	 40 MVCCUpdate    ballot, request
+//	 40 MVCCUpdate    ballot, request    41 RevokeLeases  name
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -52,6 +52,7 @@ const (
 	kindSetToken      = 38
 	kindEnableFeature = 39
 	kindMVCCUpdate    = 40
+	kindRevokeLeases  = 41
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds

@@ -100,7 +100,7 @@ func QueryKeys(q Query) Footprint {
 		f.addPrefix(q.Prefix)
 	case KeyCount:
 		f.All = true
-	case ListUsers:
+	case ListUsers, ListLeaseOwners:
 		f.Users = true
 	case ListFeatures:
 	case QueryAs:

@@ -2,10 +2,11 @@ package command
 
 import "fmt"
 
-// UserChange is an update that changes users, roles or tokens. It is one of AddUser, RemoveUser,
-// GrantRole, RevokeRole and SetToken, and cannot be a step of a sequence. It fails with CodeDenied
-// if the caller lacks the required role, with CodeNotFound if the user does not exist (except for
-// AddUser), and with CodeBadInput if it violates another rule of package auth.
+// UserChange is an update that manages a user. It is one of AddUser, RemoveUser, GrantRole,
+// RevokeRole, SetToken and RevokeLeases, and cannot be a step of a sequence. It fails with
+// CodeDenied if the caller lacks the required role, with CodeNotFound if the user does not exist
+// (except for AddUser and RevokeLeases), and with CodeBadInput if it violates another rule of
+// package auth.
 type UserChange interface {
 	Update
 	// Subject returns the name of the user that the change applies to.
@@ -40,13 +41,19 @@ type (
 		User string
 		Hash []byte
 	}
+
+	// RevokeLeases revokes leases of the MVCC store that a user owns, and deletes their keys. One
+	// update revokes at least one lease, if there is any, and at most 1,024. The user may have been
+	// removed already.
+	RevokeLeases struct{ User string }
 )
 
-func (AddUser) isUpdate()    {}
-func (RemoveUser) isUpdate() {}
-func (GrantRole) isUpdate()  {}
-func (RevokeRole) isUpdate() {}
-func (SetToken) isUpdate()   {}
+func (AddUser) isUpdate()      {}
+func (RemoveUser) isUpdate()   {}
+func (GrantRole) isUpdate()    {}
+func (RevokeRole) isUpdate()   {}
+func (SetToken) isUpdate()     {}
+func (RevokeLeases) isUpdate() {}
 
 // Subject implements UserChange.
 func (c AddUser) Subject() string { return c.Name }
@@ -62,6 +69,9 @@ func (c RevokeRole) Subject() string { return c.User }
 
 // Subject implements UserChange.
 func (c SetToken) Subject() string { return c.User }
+
+// Subject implements UserChange.
+func (c RevokeLeases) Subject() string { return c.User }
 
 // Format implements fmt.Formatter. It redacts the token hash. Package fmt does not call Format for
 // a SetToken in an unexported struct field, so printing such a struct reveals the hash.
@@ -85,6 +95,8 @@ func userChangeKind(c UserChange) byte {
 		return kindGrantRole
 	case RevokeRole:
 		return kindRevokeRole
+	case RevokeLeases:
+		return kindRevokeLeases
 	default:
 		return kindSetToken
 	}
@@ -128,6 +140,8 @@ func (d *decoder) userChangeOrUpdate() Update {
 		return GrantRole{User: d.string(), Grant: d.grant()}
 	case d.skip(kindRevokeRole):
 		return RevokeRole{User: d.string(), Grant: d.grant()}
+	case d.skip(kindRevokeLeases):
+		return RevokeLeases{User: d.string()}
 	case d.skip(kindSetToken):
 		return SetToken{User: d.string(), Hash: d.bytes()}
 	default:
@@ -145,6 +159,8 @@ func describeUserChange(c UserChange) string {
 		return describeKey("GrantRole", c.User) + ";" + c.Grant.String()
 	case RevokeRole:
 		return describeKey("RevokeRole", c.User) + ";" + c.Grant.String()
+	case RevokeLeases:
+		return describeKey("RevokeLeases", c.User)
 	case SetToken:
 		return describeKey("SetToken", c.User) + ";" + c.tokenWord()
 	default:

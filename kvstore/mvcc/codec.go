@@ -313,7 +313,15 @@ func (c *codec) version(e *Entry) {
 
 func (c *codec) lease(l *Lease) {
 	c.numbers(&l.ID, &l.Serial, &l.TTL, &l.GrantedAt, &l.Keys, &l.Bytes)
-	c.flags(&l.Renewed)
+	owned := l.Owner != ""
+	c.flags(&l.Renewed, &owned)
+	if !owned {
+		return
+	}
+	text(c, &l.Owner)
+	if c.reading && (l.Owner == "" || len(l.Owner) > MaxOwnerBytes) {
+		c.fail()
+	}
 }
 
 func (c *codec) counters(n *Counters) {

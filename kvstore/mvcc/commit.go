@@ -28,6 +28,7 @@ func (s *state) writeLeases(space Space) {
 		writeLease(space, id, l)
 		return true
 	})
+	s.writeOwners(space)
 }
 
 func (s *state) writeCurrent(space Space, c *change) {

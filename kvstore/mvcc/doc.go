@@ -18,7 +18,8 @@
 //   - Requests and results: request.go, result.go, limits.go, check.go, footprint.go, codec.go.
 //   - Storage: space.go, layout.go, leasewrite.go.
 //   - Reads: state.go, past.go (historical reads), range.go, query.go.
-//   - Writes: execute.go, txn.go, commit.go, lease.go, runs.go (history and compaction).
+//   - Writes: execute.go, txn.go, commit.go, lease.go, owner.go (shares of leases), runs.go (history
+//     and compaction).
 //   - Watches: watcher.go, index.go.
 //   - Restoring into another cluster: restore.go.
 package mvcc

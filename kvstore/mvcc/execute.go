@@ -4,8 +4,15 @@ import "cmp"
 
 // Execute applies an encoded request to the key space. It is deterministic: the result and the
 // writes depend only on the arguments. If the request fails, nothing is written.
-func Execute(space Space, encoded []byte) Result {
+func Execute(space Space, encoded []byte) Result { return ExecuteAs(space, "", encoded) }
+
+// ExecuteAs is like Execute, but a lease that the request grants belongs to owner and counts
+// against that user's share, unless space.Legacy is true. It does not check permissions.
+func ExecuteAs(space Space, owner string, encoded []byte) Result {
 	s := openForUpdate(space, MaxResultBytes)
+	if !s.legacy {
+		s.owner = owner
+	}
 	before := s.counters
 	request, refusal := decode(encoded)
 	s.refuse(cmp.Or(refusal, check(request, s.legacy)))
@@ -41,7 +48,8 @@ func (s *state) perform(request Request) (result Result) {
 	case Compact:
 		s.compact(r.Revision)
 	case Grant:
-		result.Leases = []Lease{s.grant(r)}
+		s.refuse(refuseIf(!s.hasShareLeft(s.owner), ErrLeaseShareUsed))
+		result.Leases = []Lease{s.grant(r, s.owner)}
 	case Revoke:
 		result.Leases = []Lease{s.endLease(s.needLease(r.ID))}
 	case Renewed:

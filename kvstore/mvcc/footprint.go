@@ -37,10 +37,9 @@ type Footprint struct {
 	Master        bool // true if only the master may send the request (Renewed, Expire and Tick)
 }
 
-// FootprintOf returns the permissions that request requires when it is executed against r. It reads
-// r only for Revoke and GetLease, to list the keys attached to the lease. The caller must check
-// r.Err afterwards.
-func FootprintOf(r Reader, request Request) (f Footprint) {
+// FootprintOf returns the permissions that request requires. They do not include the keys of the
+// leases that it refers to, which depend on the state (see KeysOfLease).
+func FootprintOf(request Request) (f Footprint) {
 	walk(request, func(request Request) {
 		switch q := request.(type) {
 		case Put:
@@ -59,46 +58,37 @@ func FootprintOf(r Reader, request Request) (f Footprint) {
 			for _, c := range q.If {
 				f.Reads = append(f.Reads, c.Span)
 			}
-		case Revoke:
-			f.Writes = spansOfLease(r, q.ID)
-		case GetLease:
-			if q.Keys {
-				f.Reads = spansOfLease(r, q.ID)
-			}
 		case Compact:
 			f.Admin = true
 		case Renewed, Expire, Tick:
 			f.Master = true
-		default: // Grant and ListLeases do not access any keys
+		default: // the other requests do not name any keys
 		}
 	})
 	return f
 }
 
-// LeasesUsed returns the sorted IDs of the leases that request uses. A request uses a lease if it
-// may attach a key to the lease, or if it grants the lease with an explicit ID.
+// LeasesUsed returns the sorted IDs of the leases to which request may attach a key.
 func LeasesUsed(request Request) (ids []int64) {
 	walk(request, func(r Request) {
 		if p, isPut := r.(Put); isPut && p.Lease != 0 {
 			ids = append(ids, p.Lease)
-		} else if g, isGrant := r.(Grant); isGrant && g.ID != 0 {
-			ids = append(ids, g.ID)
 		}
 	})
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
 
-// EachKeyOfLease calls visit for each key attached to a lease, until visit returns false. The
-// callback must not use r. The caller must check r.Err afterwards.
-func EachKeyOfLease(r Reader, id int64, visit func(key string) bool) {
+// KeysOfLease returns a function that seeks in the keys attached to a lease. The function returns
+// the smallest such key that is not less than from. The caller must check r.Err afterwards.
+func KeysOfLease(r Reader, id int64) func(from string) (key string, found bool) {
 	prefix := attachedTo(id)
-	r.Ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool { return visit(key[len(prefix):]) })
-}
-
-func spansOfLease(r Reader, id int64) (spans []Span) {
-	for _, key := range open(r, unbounded, 0).keysOfLease(id) {
-		spans = append(spans, Span{Key: key})
+	return func(from string) (key string, found bool) {
+		r.Ascend(prefix+from, prefixEnd(prefix), func(stored string, _ []byte) bool {
+			key = stored[len(prefix):]
+			found = true
+			return false
+		})
+		return key, found
 	}
-	return spans
 }

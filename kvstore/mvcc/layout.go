@@ -27,6 +27,9 @@ const (
 	// the revision and the event's index within that revision.
 	eventTag   = "\x02"
 	restoreKey = "\x07" // stores the ID of the latest restore and its next part number
+	// ownerPrefix is the key prefix of the records that map a user to the number of leases that it
+	// owns. A user without leases has no record.
+	ownerPrefix = "\x08"
 )
 
 // Types of stored events.

@@ -28,18 +28,23 @@ func (s *state) needLease(id int64) Lease {
 
 func (s *state) tick(clock int64) { s.counters.Clock = max(s.counters.Clock, clock) }
 
-func (s *state) grant(g Grant) Lease {
+func (s *state) grant(g Grant, owner string) Lease {
 	s.tick(g.Clock)
 	s.counters.Grants++
 	s.counters.Leases++
-	l := Lease{ID: g.ID, Serial: s.counters.Grants, TTL: max(g.TTL, MinTTL), GrantedAt: s.counters.Clock}
+	l := Lease{ID: g.ID, Serial: s.counters.Grants, TTL: max(g.TTL, MinTTL), GrantedAt: s.counters.Clock, Owner: owner}
+	if g.ID != 0 {
+		_, taken := s.lease(g.ID)
+		s.refuse(refuseIf(taken, ErrLeaseExists))
+	}
+	s.refuse(refuseIf(s.counters.Leases > MaxLeases, ErrTooManyLeases))
+	// The search for an ID must follow every reason for a refusal. A refused grant does not use up
+	// its serial number, so a client that has occupied the candidates could repeat a long search.
 	if g.ID == 0 {
 		l.ID = s.freeLeaseID(l.Serial)
 	}
-	_, taken := s.lease(l.ID)
-	s.refuse(refuseIf(taken, ErrLeaseExists))
-	s.refuse(refuseIf(s.counters.Leases > MaxLeases, ErrTooManyLeases))
 	s.leases.Set(l.ID, &l)
+	s.addToOwner(owner, 1)
 	return l
 }
 
@@ -99,6 +104,7 @@ func (s *state) endLease(l Lease) Lease {
 	}
 	s.counters.Leases--
 	s.leases.Set(l.ID, nil)
+	s.addToOwner(l.Owner, -1)
 	return l
 }
 
@@ -145,7 +151,7 @@ func (s *state) eachLease(visit func(Lease) bool) {
 func (s *state) listLeases() (all []Lease) {
 	s.eachLease(func(l Lease) bool {
 		all = append(all, l)
-		return s.reserve(entryOverhead)
+		return s.reserve(entryOverhead + int64(len(l.Owner)))
 	})
 	return all
 }

@@ -38,6 +38,18 @@ const (
 // leases in memory.
 const MaxLeases = 1 << 18
 
+// Limits on the leases of one owner. A user that owns GuaranteedLeases or more is granted another
+// lease only while it owns fewer leases than are free, not counting the last ReservedLeases. It can
+// therefore take half of what the others have left. The reserve holds the guaranteed leases of more
+// users than a cluster can have.
+const (
+	GuaranteedLeases = 8
+	ReservedLeases   = 3 << 14
+)
+
+// MaxOwnerBytes is the maximum length of Lease.Owner.
+const MaxOwnerBytes = 128
+
 // MaxQueryReadBytes is the maximum number of bytes that a read-only request may scan. It is higher
 // than MaxReadBytes because queries do not block updates.
 const MaxQueryReadBytes = 16 << 30

@@ -79,17 +79,12 @@ func TestQuery_RefusesUpdates(t *testing.T) {
 	require.Equal(t, ErrMalformed, Query(&memory{}, Txn{Else: []Request{then(Put{Key: "k"})}}, plenty).Refusal)
 }
 
-func TestFootprint_HasBothBranchesAndTheKeysOfALease(t *testing.T) {
-	m := &memory{}
-	m.must(t, Grant{ID: 7})
-	m.must(t, Put{Key: "leased", Lease: 7})
+func TestFootprint_HasBothBranches(t *testing.T) {
 	txn := Txn{If: []Compare{{Span: Span{Key: "a"}}}, Then: []Request{Put{Key: "b", Previous: true}},
 		Else: []Request{then(DeleteRange{Span: everything}, Range{Span: Span{Key: "c"}})}}
-	require.Equal(t, Footprint{Reads: []Span{{Key: "a"}, {Key: "b"}, {Key: "c"}}, Writes: []Span{{Key: "b"}, everything}}, FootprintOf(m, txn))
-	require.Equal(t, Footprint{Writes: []Span{{Key: "leased"}}}, FootprintOf(m, Revoke{ID: 7}))
-	require.Equal(t, Footprint{Reads: []Span{{Key: "leased"}}}, FootprintOf(m, GetLease{ID: 7, Keys: true}))
-	require.Equal(t, Footprint{Admin: true}, FootprintOf(m, Compact{}))
-	require.Equal(t, Footprint{Master: true}, FootprintOf(m, Expire{}))
+	require.Equal(t, Footprint{Reads: []Span{{Key: "a"}, {Key: "b"}, {Key: "c"}}, Writes: []Span{{Key: "b"}, everything}}, FootprintOf(txn))
+	require.Equal(t, Footprint{Admin: true}, FootprintOf(Compact{}))
+	require.Equal(t, Footprint{Master: true}, FootprintOf(Expire{}))
 	require.True(t, Grows(txn))
 	require.False(t, Grows(txn.Else[0]))
 }

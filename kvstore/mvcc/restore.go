@@ -3,6 +3,7 @@ package mvcc
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -19,8 +20,8 @@ type Part struct {
 	// marked as compacted. Revision must be greater than any revision that clients of the saved key
 	// space have seen. Otherwise their caches would remain stale and fencing tokens could decrease.
 	Revision int64
-	// Leases holds the leases to restore. Only ID and TTL are used. A lease must be in the same
-	// part as its keys or in an earlier part.
+	// Leases holds the leases to restore. Only ID, TTL and Owner are used, and the owners' shares
+	// are not enforced. A lease must be in the same part as its keys or in an earlier part.
 	Leases  []Lease
 	Entries []Entry
 	Last    bool
@@ -71,6 +72,8 @@ func Restore(space Space, encoded []byte) Result {
 	s := openForUpdate(space, 0)
 	p := decodePart(encoded)
 	s.refuse(refuseIf(!p.wellFormed(), ErrMalformed))
+	// A node of release 0.1.0 cannot decode an owner, and refuses such a part.
+	s.refuse(refuseIf(s.legacy && slices.ContainsFunc(p.Leases, func(l Lease) bool { return l.Owner != "" }), ErrOwnersUnsupported))
 	id, next := s.lastRestore()
 	repeated := p.ID == id && p.Number < next
 	if !repeated {
@@ -106,7 +109,7 @@ func (s *state) applyPart(p Part, isNext bool) {
 	}
 	for _, l := range p.Leases {
 		s.refuse(checkRestoredLease(l))
-		s.grant(Grant{ID: l.ID, TTL: l.TTL})
+		s.grant(Grant{ID: l.ID, TTL: l.TTL}, l.Owner)
 	}
 	for _, e := range p.Entries {
 		s.restoreEntry(e, p.Revision)
@@ -120,6 +123,9 @@ func (s *state) beginRestore(p Part) {
 	s.refuse(refuseIf(!n.Restoring && n.Keys+n.Leases > 0, ErrNotEmpty))
 	s.eachLease(func(l Lease) bool {
 		s.leases.Set(l.ID, nil)
+		if l.Owner != "" {
+			s.owned.Set(l.Owner, 0)
+		}
 		return true
 	})
 	n.Keys = 0

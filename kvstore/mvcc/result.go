@@ -45,8 +45,9 @@ type Lease struct {
 	TTL       int64 // time to live, in seconds
 	GrantedAt int64 // replicated lease clock (Counters.Clock) at the time of the grant
 	Renewed   bool
-	Keys      int64 // number of attached keys
-	Bytes     int64 // total size of the attached keys and their values
+	Keys      int64  // number of attached keys
+	Bytes     int64  // total size of the attached keys and their values
+	Owner     string // user that was granted the lease, or empty if the lease has no owner
 }
 
 // Ref returns the reference that identifies l in Renewed and Expire requests.
@@ -104,6 +105,8 @@ const (
 	// each other. Only a bug can cause this. If Execute returns this error, the node must stop.
 	ErrInconsistent
 	ErrVersionLimit
+	ErrLeaseShareUsed
+	ErrOwnersUnsupported // returned only by Restore
 )
 
 var errorTexts = [...]string{
@@ -131,6 +134,8 @@ var errorTexts = [...]string{
 	ErrPartOutOfOrder:    "another restore has started in the meantime",
 	ErrInconsistent:      "the records of the etcd key space are inconsistent",
 	ErrVersionLimit:      "the key has reached the highest possible version: delete the key and put it again",
+	ErrOwnersUnsupported: "the leases have owners, which need protocol version 6: upgrade all nodes, then load again",
+	ErrLeaseShareUsed:    "this user has too many leases: revoke unused leases, or attach several keys to one lease",
 }
 
 // Error implements error.

@@ -18,6 +18,7 @@ const maxVersion = math.MaxInt64
 // further reads.
 type state struct {
 	reader Reader
+	owner  string // owner of the lease that the request grants, or empty for none
 	// counters is the request's working copy of the counters. The revision is not incremented until
 	// commit.
 	counters     Counters
@@ -30,6 +31,7 @@ type state struct {
 	changed     btree.Map[string, *change] // net change of each key
 	changeBytes int64
 	leases      btree.Map[int64, *Lease] // modified leases, with nil for a deleted lease
+	owned       btree.Map[string, int64] // modified numbers of leases, by owner
 	dropped     []run                    // history segments to delete because of a compaction
 
 	staleAttachments []string // map keys to delete from the index of keys by lease

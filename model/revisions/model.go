@@ -5,7 +5,8 @@
 // The package shares its types with package mvcc, but no logic. Requests must have passed
 // mvcc.Check, stay well below the size limits, and specify their lease IDs explicitly.
 //
-// Reading order: model.go, keys.go, watch.go (checking of watch streams).
+// Reading order: model.go, keys.go, access.go (permissions on leases), watch.go (checking of watch
+// streams).
 package revisions
 
 import (
@@ -55,7 +56,13 @@ func (m *Model) Snapshot() *Model { return new(*m) }
 // Apply executes an update or a query and returns its result. A request that fails leaves the model
 // unchanged.
 func (m *Model) Apply(request mvcc.Request) mvcc.Result {
-	s := &step{before: m, keys: maps.Clone(m.states[m.Revision()]), unversioned: m.unversioned}
+	return m.ApplyAs(Caller{Open: true}, request)
+}
+
+// ApplyAs is like Apply, but records c as the owner of a new lease. It does not check permissions
+// (see Allows).
+func (m *Model) ApplyAs(c Caller, request mvcc.Request) mvcc.Result {
+	s := &step{before: m, owner: c.owner(), keys: maps.Clone(m.states[m.Revision()]), unversioned: m.unversioned}
 	s.leases = maps.Clone(m.leases)
 	result := s.do(request)
 	if s.refusal != 0 {
@@ -79,6 +86,7 @@ func Format(v any) string { return fmt.Sprintf("%T%+v", v, v) }
 // request has no effect.
 type step struct {
 	before  *Model
+	owner   string
 	keys    state
 	events  []mvcc.Event
 	refusal mvcc.Error
@@ -123,7 +131,7 @@ func (s *step) doLease(request mvcc.Request) (result mvcc.Result) {
 		s.require(s.leases[r.ID].ID == 0, mvcc.ErrLeaseExists)
 		s.grants++
 		s.clock = max(s.clock, r.Clock)
-		s.leases[r.ID] = mvcc.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, mvcc.MinTTL), GrantedAt: s.clock}
+		s.leases[r.ID] = mvcc.Lease{ID: r.ID, Serial: s.grants, TTL: max(r.TTL, mvcc.MinTTL), GrantedAt: s.clock, Owner: s.owner}
 		addLease(r.ID)
 	case mvcc.Revoke:
 		addLease(r.ID)

@@ -14,6 +14,8 @@ type (
 	User = command.User
 	// Grant is a role on all keys that start with a prefix. An empty prefix matches every key.
 	Grant = command.Grant
+	// LeaseOwner holds the name of a user and the number of etcd leases that the user owns.
+	LeaseOwner = command.LeaseOwner
 )
 
 // The roles that can be granted. Each role includes the permissions of the roles listed before it.
@@ -34,7 +36,8 @@ func (c *Client) AddUser(ctx context.Context, name string) error {
 }
 
 // RemoveUser deletes a user, including the user's roles and token. It returns [ErrRefused] if the
-// user is the last one with the admin role on all keys.
+// user is the last one with the admin role on all keys. The user's etcd leases remain until they
+// expire or are revoked.
 func (c *Client) RemoveUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.RemoveUser{Name: name})
 }
@@ -83,4 +86,21 @@ func (c *Client) Users(ctx context.Context, opts ...ReadOption) ([]User, error) 
 		return nil, err
 	}
 	return command.DecodeUsers(reply.Bytes)
+}
+
+// LeaseOwners returns the users that own etcd leases, sorted by name. The list includes users that
+// have been removed. The caller must have the admin role on all keys.
+func (c *Client) LeaseOwners(ctx context.Context, opts ...ReadOption) ([]LeaseOwner, error) {
+	reply, err := c.query(ctx, command.ListLeaseOwners{}, "", opts)
+	if err != nil {
+		return nil, err
+	}
+	return command.DecodeLeaseOwners(reply.Bytes)
+}
+
+// RevokeLeases revokes up to 1,024 of the etcd leases that a user owns, and deletes their keys. To
+// revoke all of them, repeat the call until [Client.LeaseOwners] no longer lists the user. The
+// caller must have the admin role on all keys.
+func (c *Client) RevokeLeases(ctx context.Context, user string) error {
+	return c.changeUser(ctx, command.RevokeLeases{User: user})
 }

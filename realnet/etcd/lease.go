@@ -72,7 +72,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 // keepAlive renews a lease on the master. The caller must be authorized to use the lease, because
 // otherwise any user could keep another user's lock alive indefinitely.
 func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	st, err := s.consult(ctx, lessor.Query{ID: r.ID, KeepAlive: true}, mvcc.Grant{ID: r.ID})
+	st, err := s.consult(ctx, r.ID, true)
 	return &pb.LeaseKeepAliveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: st.Lease.TTL}, err
 }
 
@@ -84,7 +84,7 @@ func (s *Server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveReque
 }
 
 func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	st, err := s.consult(ctx, lessor.Query{ID: r.ID}, mvcc.GetLease{ID: r.ID})
+	st, err := s.consult(ctx, r.ID, false)
 	var keys mvcc.Result
 	if st.Found && r.Keys {
 		keys, err = s.query(ctx, mvcc.GetLease{ID: r.ID, Keys: true}, false)
@@ -96,19 +96,35 @@ func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, err
 }
 
-// consult sends a lease query to the master's lessor, after checking that the caller is authorized
-// to execute request. If the master's users and roles differ from those that this node has used,
-// consult checks again with a linearizable read.
-func (s *Server) consult(ctx context.Context, q lessor.Query, request mvcc.Request) (status lessor.LeaseStatus, err error) {
-	q.Policy, err = s.authorize(ctx, request, false)
-	for err == nil {
-		status, err = s.queryLessor(ctx, q)
-		if !status.Rejected {
-			break
+// consult asks the master's lessor for the state of a lease, and renews the lease if keepAlive is
+// true. It authorizes the caller with the local view, which may be stale. If that view denies the
+// query or differs from the master's state, consult tries again with a linearizable read.
+func (s *Server) consult(ctx context.Context, id int64, keepAlive bool) (lessor.LeaseStatus, error) {
+	for serializable := true; ; serializable = false {
+		q, err := s.authorizeLeaseQuery(ctx, id, keepAlive, serializable)
+		if err != nil && serializable {
+			continue
 		}
-		q.Policy, err = s.authorizeInView(ctx, request, false)
+		if err != nil {
+			return lessor.LeaseStatus{}, err
+		}
+		status, err := s.queryLessor(ctx, q)
+		if !status.Rejected {
+			return status, err
+		}
 	}
-	return status, err
+}
+
+func (s *Server) authorizeLeaseQuery(ctx context.Context, id int64, keepAlive, serializable bool) (lessor.Query, error) {
+	if serializable && s.node.Policy().Open() && !s.node.PolicyPending() {
+		return lessor.Query{ID: id, KeepAlive: keepAlive}, nil
+	}
+	view, err := s.view(ctx, serializable)
+	if err != nil {
+		return lessor.Query{}, err
+	}
+	defer view.Release()
+	return view.LeaseQuery(callerOf(ctx).user, id, keepAlive)
 }
 
 func (s *Server) queryLessor(ctx context.Context, q lessor.Query) (lessor.LeaseStatus, error) {

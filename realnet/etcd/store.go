@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -84,27 +83,24 @@ func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool
 // clients cannot fill the disks with log entries. It first checks the local view, which may be
 // stale, and confirms a denial with a linearizable read. If current is true, it uses only the
 // linearizable read.
-//
-// If the request is allowed, authorize returns the fingerprint of the policy that allows it.
-func (s *Server) authorize(ctx context.Context, request mvcc.Request, current bool) (policy uint64, err error) {
+func (s *Server) authorize(ctx context.Context, request mvcc.Request, current bool) error {
 	if s.node.Policy().Open() && !s.node.PolicyPending() {
-		return 0, nil
+		return nil
 	}
-	policy, err = s.authorizeInView(ctx, request, !current)
+	err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
 		return s.authorizeInView(ctx, request, false)
 	}
-	return policy, err
+	return err
 }
 
-func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, serializable bool) (policy uint64, err error) {
+func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, serializable bool) error {
 	view, err := s.view(ctx, serializable)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer view.Release()
-	user := callerOf(ctx).user
-	return view.PolicyFingerprint(), cmp.Or(view.CheckMVCC(user, request), view.CheckLeases(user, request))
+	return view.CheckMVCC(callerOf(ctx).user, request)
 }
 
 // update executes a request on behalf of the caller and waits for its result. The caller's name is
@@ -113,10 +109,10 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := mvcc.Check(request); err != nil {
 		return mvcc.Result{}, err
 	}
-	// The right to use a lease is not checked again when the update is applied, so that check must
-	// see all keys that have been attached to the lease.
+	// Before cluster version 6, the right to use a lease is not checked again when the update is
+	// applied, so this check must see all keys that have been attached to the lease.
 	usesLeases := len(mvcc.LeasesUsed(request)) > 0
-	if _, err := s.authorize(ctx, request, usesLeases); err != nil {
+	if err := s.authorize(ctx, request, usesLeases); err != nil {
 		return mvcc.Result{}, err
 	}
 	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}

@@ -129,6 +129,8 @@ func QueryOp(q command.Query) Op {
 		return OpGetKeyCount
 	case command.ListUsers:
 		return OpListUsers
+	case command.ListLeaseOwners:
+		return OpListLeaseOwners
 	case command.ListFeatures:
 		return OpListFeatures
 	default:
@@ -165,7 +167,7 @@ func AppendQuery(b []byte, c Consistency, q command.Query) []byte {
 		return appendRange(b, q.High, q.Low, q.Max)
 	case command.PrefixKeys:
 		return AppendInt32(AppendString(b, q.Prefix), q.Max)
-	case command.ListUsers, command.ListFeatures:
+	case command.ListUsers, command.ListLeaseOwners, command.ListFeatures:
 		return b
 	default:
 		panic(fmt.Sprintf("wire: unknown query %T", q))

@@ -66,12 +66,13 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpBackup        Op = 0x5f // like GET_DB, but also allowed on the master
-	OpChangeUser    Op = 0x60 // changes a user or its roles
-	OpListUsers     Op = 0x61
-	OpEnableFeature Op = 0x62 // enables an optional cluster feature
-	OpListFeatures  Op = 0x63
-	OpWatch         Op = 0x68 // streams the changes under a prefix
+	OpBackup          Op = 0x5f // like GET_DB, but also allowed on the master
+	OpChangeUser      Op = 0x60 // changes a user or its roles
+	OpListUsers       Op = 0x61
+	OpEnableFeature   Op = 0x62 // enables an optional cluster feature
+	OpListFeatures    Op = 0x63
+	OpListLeaseOwners Op = 0x64
+	OpWatch           Op = 0x68 // streams the changes under a prefix
 
 	// OpEnd is one more than the highest opcode.
 	OpEnd = OpWatch + 1
@@ -168,6 +169,7 @@ var layouts = map[Op]*layout{
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
 	OpEnableFeature:          {"ENABLE_FEATURE", true, true, []field{fieldString}},
+	OpListLeaseOwners:        {"LIST_LEASE_OWNERS", true, true, []field{fieldConsistency}},
 	OpListFeatures:           {"LIST_FEATURES", true, true, []field{fieldConsistency}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 

@@ -18,7 +18,7 @@ var ErrReply = errors.New("wire: malformed response")
 // Reply is a decoded response. The command determines which fields are set:
 //
 //	PING, GET, CURRENT_STATE, STATISTICS                Bytes
-//	USER_HOOK, LIST_USERS                               Bytes
+//	USER_HOOK, LIST_USERS, LIST_LEASE_OWNERS            Bytes
 //	WHO_MASTER, TEST_AND_SET, REPLACE, USER_FUNCTION    Option
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
@@ -77,7 +77,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
 		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature:
-	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers:
+	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers, OpListLeaseOwners:
 		a.Bytes = d.string()
 	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
 		a.Option = d.option()

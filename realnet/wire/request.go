@@ -34,7 +34,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Consistency = c.consistency()
 		r.Name = c.text()
 	case OpExists, OpGet, OpAssert, OpAssertExists, OpMultiGet, OpMultiGetOption, OpPrefixKeys,
-		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers, OpListFeatures:
+		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers, OpListLeaseOwners, OpListFeatures:
 		r.Consistency = c.consistency()
 		r.Query = c.query(r.Op)
 	case OpGetKeyCount:
@@ -140,6 +140,8 @@ func (c *requestReader) query(op Op) command.Query {
 		return command.RevRangeEntries{High: c.bound(), Low: c.bound(), Max: c.int32()}
 	case OpListFeatures:
 		return command.ListFeatures{}
+	case OpListLeaseOwners:
+		return command.ListLeaseOwners{}
 	case OpListUsers:
 		return command.ListUsers{}
 	default:

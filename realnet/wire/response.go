@@ -70,7 +70,7 @@ func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte
 	switch op {
 	case OpExists:
 		return AppendBool(b, a.Found)
-	case OpGet, OpListUsers:
+	case OpGet, OpListUsers, OpListLeaseOwners:
 		return streamString(b, a.Value, flush)
 	case OpGetKeyCount:
 		return AppendInt64(b, a.Count)

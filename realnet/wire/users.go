@@ -9,8 +9,9 @@ import (
 // The following commands are extensions to the Arakoon protocol, which has no concept of users. A
 // server that does not implement them responds as it does to any unknown command.
 //
-//	CHANGE_USER  string (a command.UserChange, see command.Encode)  ->  no result
-//	LIST_USERS   consistency                                        ->  string (see command.EncodeUsers)
+//	CHANGE_USER        string (a command.UserChange, see command.Encode)  ->  no result
+//	LIST_USERS         consistency  ->  string (see command.EncodeUsers)
+//	LIST_LEASE_OWNERS  consistency  ->  string (see command.EncodeLeaseOwners)
 
 // decodeUserChange decodes the payload of CHANGE_USER. It rejects every update that is not a
 // command.UserChange. Otherwise a client could impersonate any user by sending an update that
@@ -41,6 +42,8 @@ func DescribeChange(c command.UserChange) (verb, object string) {
 		return "role grant", c.User + grant(c.Grant)
 	case command.RevokeRole:
 		return "role revoke", c.User + grant(c.Grant)
+	case command.RevokeLeases:
+		return "user leases", c.User + " --revoke"
 	case command.SetToken:
 		if len(c.Hash) == 0 {
 			return "user token", c.User + " --remove"

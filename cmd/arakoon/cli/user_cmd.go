@@ -23,7 +23,7 @@ every client that can connect.`,
   arakoon user add alice
   arakoon user ls`,
 	}
-	c.AddCommand(a.userListCommand(), a.userAddCommand(), a.userRemoveCommand(), a.userTokenCommand())
+	c.AddCommand(a.userListCommand(), a.userAddCommand(), a.userRemoveCommand(), a.userTokenCommand(), a.userLeasesCommand())
 	return c
 }
 
@@ -75,7 +75,8 @@ func (a *app) userRemoveCommand() *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Remove a user, including its roles and token",
 		Long: `Remove a user, including its roles and token. This takes effect immediately, even on
-open connections. The last admin on all keys cannot be removed.`,
+open connections. The last admin on all keys cannot be removed. The user's etcd
+leases remain until they expire or "arakoon user leases NAME --revoke" revokes them.`,
 		Example: "  arakoon user remove alice",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -17,12 +17,16 @@ type Query struct {
 	// the query, or 0 if there are no users. The master executes the query only if its own policy
 	// is the same. Otherwise a removed user could keep a lock alive through a lagging node.
 	Policy uint64
+	// Serial identifies the grant for which a keep-alive was authorized, and is 0 if the client's
+	// node did not find the lease. It is ignored if there are no users. Without it, any user could
+	// renew a lease through a node that has not applied its grant yet.
+	Serial int64
 }
 
 // LeaseStatus is the master's response to a Query.
 type LeaseStatus struct {
-	// Rejected is true if the query had no effect, because it was malformed or its Policy was not
-	// the master's. No other field is then set.
+	// Rejected is true if the query had no effect, because it was malformed, or its Policy or Serial
+	// was not the master's. No other field is then set.
 	Rejected bool
 	// Found is false if the lease has ended or was never granted. In that case, only Revision is
 	// set.
@@ -34,20 +38,21 @@ type LeaseStatus struct {
 
 // Encode returns the wire form of q.
 func (q Query) Encode() []byte {
-	return appendNumbers(nil, q.ID, numberOf(q.KeepAlive), int64(q.Policy))
+	return appendNumbers(nil, q.ID, numberOf(q.KeepAlive), int64(q.Policy), q.Serial)
 }
 
 func decodeQuery(b []byte) (q Query, ok bool) {
 	r := le.Reader{Rest: b}
-	q = Query{ID: int64(r.U64()), KeepAlive: r.U64() != 0, Policy: r.U64()}
+	q = Query{ID: int64(r.U64()), KeepAlive: r.U64() != 0, Policy: r.U64(), Serial: int64(r.U64())}
 	return q, r.Done()
 }
 
 // encode returns the wire form of s, which is empty for a rejected query.
 func (s LeaseStatus) encode() []byte {
 	l := &s.Lease
-	return appendNumbers(nil, numberOf(s.Found), int64(s.Remaining), s.Revision,
+	b := appendNumbers(nil, numberOf(s.Found), int64(s.Remaining), s.Revision,
 		l.ID, l.Serial, l.TTL, l.GrantedAt, numberOf(l.Renewed), l.Keys, l.Bytes)
+	return append(b, l.Owner...)
 }
 
 // DecodeStatus decodes the result of a Query. A malformed result counts as a rejection.
@@ -56,6 +61,8 @@ func DecodeStatus(b []byte) LeaseStatus {
 	next := func() int64 { return int64(r.U64()) }
 	s := LeaseStatus{Found: next() != 0, Remaining: time.Duration(next()), Revision: next()}
 	s.Lease = mvcc.Lease{ID: next(), Serial: next(), TTL: next(), GrantedAt: next(), Renewed: next() != 0, Keys: next(), Bytes: next()}
+	s.Lease.Owner = string(r.Rest)
+	r.Rest = nil
 	if !r.Done() {
 		return LeaseStatus{Rejected: true}
 	}
@@ -84,6 +91,9 @@ func (le *Lessor) Query(now core.Time, encoded []byte) (result []byte, ready boo
 	}
 	status := LeaseStatus{Revision: le.counters.Revision}
 	if l, found := le.leases.find(q.ID); found {
+		if q.KeepAlive && q.Policy != 0 && q.Serial != l.Serial {
+			return nil, true
+		}
 		if q.KeepAlive && !le.leases.keepAlive(now, l) {
 			return nil, false
 		}

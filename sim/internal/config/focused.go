@@ -226,6 +226,24 @@ var FocusedPresets = []preset{
 		o.AdverseClocks = true
 	}},
 	{"bare forwarding", focusedForwarding},
+	// Users compete for a few leases of the MVCC store while their roles change.
+	{"bare owners", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRestart, FaultForceSnapshot, FaultDropMaster)
+		o.Fault = 200_000
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 12
+		o.Clients = 3
+		o.Ops = 20
+		o.Keys = 4
+		o.Users = 250_000
+		o.MVCCClients = 3
+		o.FreezeEntries = 20
+		o.shortLog()
+		if s.Below(3) == 0 {
+			o.Faults = o.Faults.With(FaultOldVersion)
+			o.OldVersion = 300_000
+		}
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

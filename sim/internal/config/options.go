@@ -168,8 +168,8 @@ type Options struct {
 	// Bulk is the number of distinct keys in a write-only background workload. Zero disables this
 	// workload.
 	Bulk int
-	// MVCCClients is the number of clients of each type that use the etcd key space. It is ignored
-	// if Users is nonzero.
+	// MVCCClients is the number of clients of each type that use the etcd key space. If Users is
+	// nonzero, the only type is a client that uses the leases of other users.
 	MVCCClients int
 	// LeaseHolders is the number of clients that keep a lease of the etcd key space alive. It is
 	// ignored if Users is nonzero.

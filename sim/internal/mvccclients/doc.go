@@ -1,10 +1,12 @@
-// Package mvccclients simulates clients of the MVCC store. There are five types:
+// Package mvccclients simulates clients of the MVCC store. There are six types:
 //
 //   - Writers submit random updates and query random nodes at current and past revisions.
 //   - Lockers compete for one lock, pause while they hold it, and write using a fencing token.
 //   - Watchers watch a random node, stall occasionally, and resume on other nodes.
 //   - Readers perform linearizable reads on random nodes.
 //   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
+//   - Tenants use each other's leases as different users. They replace the other types in a run
+//     with users.
 //
 // Like etcd clients, they send their updates to random nodes, which forward them to the master.
 //
@@ -15,6 +17,7 @@
 //	writer.go    updates and queries
 //	reader.go    linearizable reads
 //	holder.go    leases and keep-alives
+//	tenant.go    the owners of leases
 //	locker.go    the distributed lock
 //	watcher.go   watches
 package mvccclients

@@ -65,6 +65,10 @@ func New(w *cluster.World) *Group {
 		holder := &holder{client: c.add("lease holder", k), lease: int64(k+1) * leasesPerHolder}
 		holder.act = holder.step
 	}
+	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users > 0; k++ {
+		tenant := c.add("tenant", k)
+		tenant.act = tenant.shareLeases
+	}
 	return c
 }
 

@@ -1,21 +1,25 @@
 package oracle
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
+	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/model/revisions"
 )
 
 // MVCC applies the chosen values to a reference model of the MVCC store, and implements two checks
 // against that model. The revised-answers check compares the results of requests, including their
-// revisions. The revised-events check compares watch events. Both assume a cluster without users.
+// revisions. The revised-events check compares watch events. The first check
+// also compares the decisions to deny a request.
 type MVCC struct {
 	ghost   *Ghost
 	model   *revisions.Model
+	users   *model.Model // receives only the changes to users
 	enabled bool
 	// ballot is the encoded ballot of the newest master that has committed its barrier entry since
 	// the MVCC store was enabled. Updates that are tagged with a lower ballot have no effect.
@@ -25,17 +29,20 @@ type MVCC struct {
 
 type mvccInstance struct {
 	after *revisions.Model
+	users model.Model
 	steps []mvccStep // results not yet matched with a client's response
 }
 
 type mvccStep struct {
+	user    string
 	encoded string
+	denied  bool
 	result  mvcc.Result
 }
 
 // NewMVCC returns a check that follows the values chosen in g.
 func NewMVCC(g *Ghost) *MVCC {
-	return &MVCC{ghost: g, model: revisions.New(), instances: []mvccInstance{{after: revisions.New()}}}
+	return &MVCC{ghost: g, model: revisions.New(), users: model.New(nil), instances: []mvccInstance{{after: revisions.New()}}}
 }
 
 // WrapMVCC returns the update that carries an MVCC request in the log.
@@ -53,25 +60,56 @@ func (r *MVCC) Newest() *revisions.Model {
 		updates := r.ghost.Executed(i)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil {
-				steps = append(steps, r.apply(u)...)
+				steps = append(steps, r.apply(i, u)...)
 			}
 		}
-		r.instances = append(r.instances, mvccInstance{r.model.Snapshot(), steps})
+		r.instances = append(r.instances, mvccInstance{r.model.Snapshot(), *r.users, steps})
 	}
 	return r.model
 }
 
-func (r *MVCC) apply(u command.Update) []mvccStep {
-	switch _, u := command.Caller(u); u := u.(type) {
+func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
+	switch user, u := command.Caller(signed); u := u.(type) {
+	case command.UserChange:
+		r.users.Apply(signed)
 	case command.EnableFeature:
-		r.enabled = true
+		r.enabled = r.enabled || r.users.Apply(signed).Code == command.CodeOK
 	case command.MVCCUpdate:
-		if request, err := mvcc.Decode(u.Request); err == nil && r.enabled && (u.Ballot == "" || u.Ballot >= r.ballot) {
-			return []mvccStep{{string(u.Request), r.model.Apply(request)}}
+		request, err := mvcc.Decode(u.Request)
+		if err != nil || !r.enabled || u.Ballot != "" && u.Ballot < r.ballot {
+			return nil
 		}
+		c := r.caller(i, r.users, user)
+		step := mvccStep{user: user, encoded: string(u.Request), denied: u.Ballot == "" && !r.model.Allows(c, request)}
+		if !step.denied {
+			step.result = r.model.ApplyAs(c, request)
+		}
+		return []mvccStep{step}
 	default:
 	}
 	return nil
+}
+
+// caller describes the named user at instance i, given the users of that instance.
+func (r *MVCC) caller(i core.Instance, users *model.Model, name string) revisions.Caller {
+	listed := users.Query(command.QueryAs{User: name, Query: command.ListUsers{}})
+	visible, _ := command.DecodeUsers(listed.Value) // an unknown user sees nothing
+	c := revisions.Caller{Name: name, Open: listed.Code == command.CodeOK && len(visible) == 0}
+	c.Version5 = r.ghost.VersionAt(i) < command.OwnersVersion
+	for _, u := range visible {
+		if u.Name != name {
+			continue
+		}
+		c.Exists = true
+		c.HasRole = len(u.Grants) > 0
+		c.Admin = slices.Contains(u.Grants, command.Grant{Role: command.RoleAdmin})
+		for _, g := range u.Grants {
+			if g.Role >= command.RoleWrite {
+				c.Writes = append(c.Writes, g.Prefix)
+			}
+		}
+	}
+	return c
 }
 
 // at returns the model's state and results for instance i. If i is not chosen, it returns the
@@ -79,25 +117,50 @@ func (r *MVCC) apply(u command.Update) []mvccStep {
 func (r *MVCC) at(i core.Instance) *mvccInstance {
 	r.Newest()
 	if i > r.ghost.Prefix {
-		return &mvccInstance{after: r.model.Snapshot()}
+		return &mvccInstance{after: r.model.Snapshot(), users: *r.users}
 	}
 	return &r.instances[i]
 }
 
-// CheckUpdate verifies the result that a client received for an update executed at instance i.
+// CheckUpdate verifies the result that an anonymous client received for an update executed at
+// instance i.
 func (r *MVCC) CheckUpdate(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
+	return r.CheckUpdateAs(i, command.Anonymous, request, got, false)
+}
+
+// CheckUpdateAs is like CheckUpdate for any user. If the update was denied, got must be zero.
+func (r *MVCC) CheckUpdateAs(i core.Instance, user string, request mvcc.Request, got mvcc.Result, denied bool) *Violation {
 	instance := r.at(i)
 	encoded := string(mvcc.Encode(request))
-	var others []mvcc.Result
+	var others []string
 	for k, step := range instance.steps {
-		if step.encoded == encoded && revisions.Agree(got, step.result) {
+		if step.user != user || step.encoded != encoded {
+			continue
+		}
+		if step.denied == denied && revisions.Agree(got, step.result) {
 			instance.steps = slices.Delete(instance.steps, k, k+1)
 			return nil
-		} else if step.encoded == encoded {
-			others = append(others, step.result)
 		}
+		others = append(others, describeMVCCOutcome(step.result, step.denied))
 	}
-	return Violated("revised-answers", "%s returned %+v at instance %d, but the model returned %+v", revisions.Format(request), got, i, others)
+	return Violated("revised-answers", "%s by %s returned %s at instance %d, but the model returned %v", revisions.Format(request), user, describeMVCCOutcome(got, denied), i, others)
+}
+
+func describeMVCCOutcome(result mvcc.Result, denied bool) string {
+	if denied {
+		return "a denial"
+	}
+	return fmt.Sprintf("%+v", result)
+}
+
+// CheckKeepAlive verifies a node's decision whether user may keep a lease alive, which the node
+// made with the state after instance i.
+func (r *MVCC) CheckKeepAlive(i core.Instance, user string, id int64, allowed bool) *Violation {
+	instance := r.at(i)
+	if want := instance.after.AllowsKeepAlive(r.caller(i, &instance.users, user), id); allowed != want {
+		return Violated("revised-answers", "the permission of %s to keep lease %d alive is %t after instance %d, but %t in the model", user, id, allowed, i, want)
+	}
+	return nil
 }
 
 // CheckQuery verifies the result of a query that read the state after instance i.

@@ -11,7 +11,8 @@ import (
 // as this user.
 const Admin = "u0"
 
-var userNames = [...]string{Admin, "u1", "u2", command.Anonymous}
+// UserNames lists the users that clients create and act as.
+var UserNames = [...]string{Admin, "u1", "u2", command.Anonymous}
 
 // startEvery is the number of operations after which a client repeats its user setup, because the
 // setup may have failed or been undone.
@@ -21,7 +22,7 @@ const startEvery = 30
 // creates its own user and grants it write access, so that most of its later requests are
 // permitted.
 func (d *draw) withUsers() Operation {
-	own := userNames[(int(d.client)+1)%len(userNames)]
+	own := UserNames[(int(d.client)+1)%len(UserNames)]
 	start := [...]command.Update{command.AddUser{Name: Admin}, command.AddUser{Name: own},
 		command.GrantRole{User: own, Grant: command.Grant{Role: command.RoleWrite, Prefix: "k"}}}
 	if k := int(d.n-1) % startEvery; k < len(start) {
@@ -55,7 +56,7 @@ func (d *draw) mostly(name string) string {
 	return d.user()
 }
 
-func (d *draw) user() string { return userNames[d.below(len(userNames))] }
+func (d *draw) user() string { return UserNames[d.below(len(UserNames))] }
 
 // userOperation returns an operation that lists users or changes users, roles or tokens.
 func (d *draw) userOperation(caller string) Operation {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -112,8 +113,7 @@ func (l *Loader) send(ctx context.Context) error {
 var errMalformed = errors.New("malformed line in the etcd section of the dump: expected a lease, a key or an initial revision")
 
 func (l *Loader) parse(line string) error {
-	var lease mvcc.Lease
-	if rest, found := strings.CutPrefix(line, leasePrefix); found && parseNumbers(rest, &lease.ID, &lease.TTL) {
+	if lease, isLease := parseLease(line); isLease {
 		l.part.Leases = append(l.part.Leases, lease)
 		l.Leases++
 		return nil
@@ -128,6 +128,20 @@ func (l *Loader) parse(line string) error {
 	l.part.Entries = append(l.part.Entries, e)
 	l.Keys++
 	return nil
+}
+
+func parseLease(line string) (l mvcc.Lease, ok bool) {
+	numbers, found := strings.CutPrefix(line, leasePrefix)
+	if quote := strings.IndexByte(numbers, '"'); found && quote >= 0 {
+		var rest string
+		l.Owner, rest = cutQuoted(numbers[quote:])
+		if rest != "" || command.CheckUserName(l.Owner) != nil {
+			return l, false
+		}
+		numbers = numbers[:quote]
+	}
+	ok = found && parseNumbers(numbers, &l.ID, &l.TTL)
+	return l, ok
 }
 
 // cutQuoted removes a leading quoted string and the following space from text. It returns the

@@ -3,7 +3,7 @@
 // confused with entries of the native key space:
 //
 //	etcd revision REVISION
-//	etcd lease ID SECONDS
+//	etcd lease ID SECONDS ["OWNER"]
 //	etcd key "KEY" "VALUE" CREATE_REVISION MOD_REVISION VERSION LEASE
 package mvccdump
 
@@ -30,7 +30,13 @@ type writer func(string) error
 func (w writer) Revision(revision int64) error { return w(fmt.Sprint(revisionPrefix, revision)) }
 
 // Lease implements mvcc.Saver.
-func (w writer) Lease(l mvcc.Lease) error { return w(fmt.Sprint(leasePrefix, l.ID, l.TTL)) }
+func (w writer) Lease(l mvcc.Lease) error {
+	line := fmt.Sprint(leasePrefix, l.ID, l.TTL)
+	if l.Owner != "" {
+		line = fmt.Sprintf("%s %q", line, l.Owner)
+	}
+	return w(line)
+}
 
 // Entry implements mvcc.Saver.
 func (w writer) Entry(e mvcc.Entry) error {

@@ -1,0 +1,258 @@
+package kvstore
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
+)
+
+func writeRole(user, prefix string) command.GrantRole {
+	return command.GrantRole{User: user, Grant: command.Grant{Role: command.RoleWrite, Prefix: prefix}}
+}
+
+// addTenants enables the MVCC store and adds the admin root, alice with write on "a", bob with
+// write on "b", both with write on these two prefixes, and idle without a role.
+func addTenants(t *testing.T, s *Store) *Store {
+	addUsers(t, s)
+	require.Zero(t, applyAs(s, "root", enableRevisions, command.AddUser{Name: "idle"}, command.AddUser{Name: "bob"}, writeRole("bob", "b"),
+		command.AddUser{Name: "both"}, writeRole("both", "a"), writeRole("both", "b")))
+	return s
+}
+
+func storeWithOwners(t *testing.T) *Store {
+	s := addTenants(t, New(Options{}))
+	applyValue(s, core.VersionValue(command.OwnersVersion))
+	return s
+}
+
+func executeAs(s *Store, user string, request mvcc.Request) error {
+	u := command.UpdateAs{User: user, Update: envelope(request)}
+	result, err := MVCCResultOf(applyValue(s, updatesValue(u))[0])
+	if err != nil {
+		return err
+	}
+	return result.Err()
+}
+
+func isDenial(err error) bool { return policyOutcome(err).Code == command.CodeDenied }
+
+func ownersOf(t *testing.T, s *Store) []command.LeaseOwner {
+	owners, err := command.DecodeLeaseOwners(view(s).Query(command.QueryAs{User: "root", Query: command.ListLeaseOwners{}}).Value)
+	require.NoError(t, err)
+	return owners
+}
+
+func TestOwners_DecideWhoMayUseALease(t *testing.T) {
+	ownKey := map[string]string{"root": "r", "alice": "a-new", "bob": "b-new", "both": "a-new", "idle": "a-new", "unknown": "a-new"}
+	for _, c := range []struct {
+		owned       bool // whether bob grants the lease after the upgrade
+		keys        []string
+		use, revoke []string
+	}{
+		{true, nil, []string{"root", "bob"}, []string{"root", "bob"}},
+		{true, []string{"b1", "b2"}, []string{"root", "bob", "both"}, []string{"root", "bob", "both"}},
+		{true, []string{"a1", "b1"}, []string{"root", "bob", "both"}, []string{"root", "bob", "both"}},
+		{true, []string{"a1", "b1", "c1"}, []string{"root", "bob"}, []string{"root", "bob"}},
+		{true, []string{"a1"}, []string{"root", "alice", "both"}, []string{"root", "alice", "both"}},
+		{false, nil, []string{"root", "alice", "bob", "both"}, []string{"root", "alice", "bob", "both"}},
+		{false, []string{"b1"}, []string{"root", "bob", "both"}, []string{"root", "bob", "both"}},
+		{false, []string{"a1", "b1"}, []string{"root", "alice", "bob", "both"}, []string{"root", "both"}},
+	} {
+		prepare := func() *Store {
+			s := addTenants(t, New(Options{}))
+			if c.owned {
+				applyValue(s, core.VersionValue(command.OwnersVersion))
+			}
+			require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+			applyValue(s, core.VersionValue(command.OwnersVersion))
+			for _, key := range c.keys {
+				require.NoError(t, executeAs(s, "root", mvcc.Put{Key: key, Lease: 1}))
+			}
+			return s
+		}
+		allowedTo := func(request func(user string) mvcc.Request) (users []string) {
+			for user := range ownKey {
+				s := prepare()
+				checked := view(s).CheckMVCC(user, request(user))
+				applied := executeAs(s, user, request(user))
+				require.Equal(t, checked, applied)
+				if !isDenial(applied) {
+					users = append(users, user)
+				}
+			}
+			return users
+		}
+		require.ElementsMatch(t, c.revoke, allowedTo(func(string) mvcc.Request { return mvcc.Revoke{ID: 1} }), "%+v", c)
+		require.ElementsMatch(t, c.use, allowedTo(func(user string) mvcc.Request {
+			return mvcc.Txn{Else: []mvcc.Request{mvcc.Put{Key: ownKey[user], Lease: 1}}}
+		}), "%+v", c)
+		var keepers []string
+		for user := range ownKey {
+			if _, err := view(prepare()).LeaseQuery(user, 1, true); err == nil {
+				keepers = append(keepers, user)
+			}
+		}
+		require.ElementsMatch(t, c.use, keepers, "%+v", c)
+	}
+}
+
+func TestOwners_APutThatWasCheckedBeforeTheGrantIsDenied(t *testing.T) {
+	s := storeWithOwners(t)
+	put := mvcc.Put{Key: "a", Lease: 1}
+	require.NoError(t, view(s).CheckMVCC("alice", put))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+	require.True(t, isDenial(executeAs(s, "alice", put)))
+}
+
+func TestOwners_AKeepAliveThatWasCheckedBeforeTheGrantIsRejected(t *testing.T) {
+	s := storeWithOwners(t)
+	early, err := view(s).LeaseQuery("alice", 1, true)
+	require.NoError(t, err)
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+	s.lessor.Observe(1)
+	response, ready := s.lessor.Query(1, early.Encode())
+	require.True(t, ready)
+	require.True(t, lessor.DecodeStatus(response).Rejected)
+
+	own, err := view(s).LeaseQuery("bob", 1, true)
+	require.NoError(t, err)
+	_, ready = s.lessor.Query(1, own.Encode())
+	require.False(t, ready, "the first keep-alive is accepted and waits for the log")
+}
+
+func TestOwners_EntriesOfVersion5KeepTheirResults(t *testing.T) {
+	for name, upgrade := range map[string]core.Value{
+		"upgraded":     core.VersionValue(command.OwnersVersion),
+		"bootstrapped": core.FencingBarrierValue(core.Ballot{Round: 1}),
+	} {
+		s := addTenants(t, New(Options{}))
+		applyValue(s, core.VersionValue(command.OwnersVersion-1))
+		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}))
+		require.NoError(t, executeAs(s, "idle", mvcc.Grant{ID: 1}))
+		require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Lease: 1}))
+		require.NoError(t, executeAs(s, "alice", mvcc.Put{Key: "a", Lease: 1}))
+		require.True(t, isDenial(executeAs(s, "alice", mvcc.Revoke{ID: 1})))
+		require.True(t, isDenial(executeAs(s, "unknown", mvcc.Grant{ID: 2})))
+		require.Empty(t, ownersOf(t, s))
+
+		applyValue(s, upgrade)
+		require.True(t, isDenial(executeAs(s, "idle", mvcc.Grant{ID: 2})), name)
+		require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
+		require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, s), name)
+	}
+}
+
+func TestOwners_AClusterWithoutUsersRecordsNone(t *testing.T) {
+	s := New(Options{})
+	applyValue(s, core.VersionValue(command.OwnersVersion))
+	require.Zero(t, applyAs(s, "alice", enableRevisions))
+	require.NoError(t, executeAs(s, "alice", mvcc.Grant{ID: 1}))
+	require.Empty(t, ownersOf(t, s))
+}
+
+func TestOwners_AreRestoredOnlyFromVersion6(t *testing.T) {
+	s := addTenants(t, New(Options{}))
+	restore := func(p mvcc.Part) command.Code {
+		p.Revision = 100
+		return applyAs(s, "root", command.UserFunction{Name: RestoreFunction, Arg: command.Some(mvcc.EncodePart(p))})
+	}
+	part := mvcc.Part{ID: 1, Number: 1, Leases: []mvcc.Lease{{ID: 1, TTL: 5, Owner: "bob"}}}
+	require.Zero(t, restore(mvcc.Part{ID: 1}))
+	require.Equal(t, command.CodeBadInput, restore(part))
+	applyValue(s, core.VersionValue(command.OwnersVersion))
+	require.Zero(t, restore(part))
+	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, s))
+	require.Zero(t, restore(mvcc.Part{ID: 2}))
+	require.Empty(t, ownersOf(t, s), "a new restore discards the leases of an unfinished one")
+}
+
+func TestOwners_SurviveACheckpointAndASnapshot(t *testing.T) {
+	from := addTenants(t, onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30}))
+	applyValue(from, core.VersionValue(command.OwnersVersion))
+	require.NoError(t, executeAs(from, "bob", mvcc.Grant{ID: 1}))
+	applyValue(from, core.CheckpointValue(1))
+	settle(from)
+	s := copyOf(t, from, from.Export().Manifest(), simdisk.NewMem(0))
+	require.True(t, isDenial(executeAs(s, "alice", mvcc.Revoke{ID: 1})))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
+	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 2}}, ownersOf(t, s))
+}
+
+func TestRevokeLeases_EndsTheLeasesOfARemovedUserInBatches(t *testing.T) {
+	s := storeWithOwners(t)
+	require.NoError(t, executeAs(s, "alice", mvcc.Grant{ID: 2}))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+	require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Lease: 1}))
+	for range mvcc.MaxSteps {
+		require.NoError(t, executeAs(s, "bob", mvcc.Grant{}))
+	}
+	revoke := command.RevokeLeases{User: "bob"}
+	require.Equal(t, command.CodeDenied, applyAs(s, "both", revoke))
+	require.Equal(t, command.CodeDenied, view(s).Query(command.QueryAs{User: "both", Query: command.ListLeaseOwners{}}).Code)
+	require.Equal(t, command.CodeBadInput, applyAs(s, "root", command.RevokeLeases{}))
+	require.Zero(t, applyAs(s, "root", command.RemoveUser{Name: "bob"}, revoke))
+	require.Equal(t, []command.LeaseOwner{{User: "alice", Leases: 1}, {User: "bob", Leases: 1}}, ownersOf(t, s))
+	require.Zero(t, applyAs(s, "root", revoke))
+	require.Equal(t, []command.LeaseOwner{{User: "alice", Leases: 1}}, ownersOf(t, s))
+	require.Empty(t, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: mvcc.Span{Key: "b"}}, 1000).Entries)
+	require.EqualValues(t, command.OwnersVersion, command.NeedsVersion(command.UpdateAs{User: "root", Update: revoke}))
+}
+
+func TestOwners_TheReserveSufficesForAllUsers(t *testing.T) {
+	s := New(Options{})
+	addUsers(t, s)
+	before := s.Policy().Size()
+	require.Zero(t, applyAs(s, "root", command.AddUser{Name: "x"}, writeRole("x", "")))
+	mostUsers := auth.MaxBytes / (s.Policy().Size() - before)
+	require.LessOrEqual(t, mostUsers*mvcc.GuaranteedLeases, mvcc.ReservedLeases)
+	require.Equal(t, command.MaxUserNameBytes, mvcc.MaxOwnerBytes)
+}
+
+// countingReader counts the records that are read.
+type countingReader struct {
+	mvcc.Reader
+	records int
+}
+
+func (r *countingReader) Get(key string) ([]byte, bool) {
+	r.records++
+	return r.Reader.Get(key)
+}
+
+func (r *countingReader) Ascend(from, to string, visit func(string, []byte) bool) {
+	r.Reader.Ascend(from, to, func(key string, value []byte) bool {
+		r.records++
+		return visit(key, value)
+	})
+}
+
+func TestAccess_ReadsFewRecordsHoweverManyKeysALeaseHas(t *testing.T) {
+	s := addTenants(t, New(Options{}))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+	applyValue(s, core.VersionValue(command.OwnersVersion))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
+	for id := int64(1); id <= 2; id++ {
+		for i := range 300 {
+			require.NoError(t, executeAs(s, "root", mvcc.Put{Key: fmt.Sprintf("%c%d-%d", 'a'+i%3, id, i), Lease: id}))
+		}
+	}
+	for user, most := range map[string]int{"unknown": 0, "idle": 0, "alice": 5, "bob": 5, "both": 5, "root": 2} {
+		for id := int64(1); id <= 2; id++ {
+			for _, request := range []mvcc.Request{mvcc.Revoke{ID: id}, mvcc.GetLease{ID: id, Keys: true},
+				mvcc.Put{Key: "a", Lease: id}, mvcc.Put{Key: "b", Lease: id}, mvcc.ListLeases{}} {
+				r := &countingReader{Reader: view(s).MVCC()}
+				err := mvccAccess{policy: s.Policy(), user: user, reader: r}.check(request)
+				require.LessOrEqual(t, r.records, most, "%s: %+v", user, request)
+				require.True(t, most > 0 || isDenial(err), "%s: %+v", user, request)
+			}
+		}
+	}
+}

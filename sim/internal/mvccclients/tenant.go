@@ -1,0 +1,57 @@
+package mvccclients
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// Tenants use few leases and keys, so that they often meet those of another user.
+const (
+	tenantLeases = 3
+	tenantKeys   = 4
+)
+
+// shareLeases acts as a random user of the native workload, which changes the users and their roles
+// meanwhile. Its updates skip the check before the log, so that they are authorized only when they
+// are applied.
+func (c *client) shareLeases() {
+	if !c.enabled {
+		enable := command.UpdateAs{User: workload.Admin, Update: command.EnableFeature{Name: command.FeatureRevisions}}
+		c.submit(enable, func(r *cluster.Request) { c.enabled = c.enabled || kvstore.ResultOf(r.Applied).Code == command.CodeOK })
+		return
+	}
+	user := workload.UserNames[c.Below(len(workload.UserNames))]
+	id := int64(1 + c.Below(tenantLeases))
+	c.inspect(user, id)
+	key := fmt.Sprint("k", c.Below(tenantKeys))
+	put := mvcc.Put{Key: key, Lease: id}
+	grant := mvcc.Grant{ID: id}
+	requests := [...]mvcc.Request{grant, grant, put, put, put, mvcc.DeleteRange{Span: mvcc.Span{Key: key}}, mvcc.Revoke{ID: id}}
+	request := requests[c.Below(len(requests))]
+	c.submit(command.UpdateAs{User: user, Update: oracle.WrapMVCC(request)}, func(r *cluster.Request) {
+		result, err := kvstore.MVCCResultOf(r.Applied)
+		c.Counts.Updates++
+		c.report(c.w.Nodes[r.Node], c.checker.CheckUpdateAs(r.Instance, user, request, result, err != nil))
+	})
+}
+
+// inspect checks the owners of the leases on a random node, and whether that node lets user keep a
+// lease alive.
+func (c *client) inspect(user string, id int64) {
+	p := c.anyProcess()
+	c.read(p, func(r mvcc.Reader, at core.Instance) {
+		view := p.node.Machine.Newest()
+		defer view.Release()
+		_, err := view.LeaseQuery(user, id, true)
+		c.Counts.Queries++
+		c.report(p.node, c.checker.CheckKeepAlive(at, user, id, err == nil))
+		c.report(p.node, c.checker.CheckQuery(at, mvcc.ListLeases{}, mvcc.Query(r, mvcc.ListLeases{}, maxResponseBytes)))
+	})
+}
