@@ -13,7 +13,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 const (
@@ -39,6 +41,20 @@ type caller struct {
 type callerKey struct{}
 
 func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*caller) }
+
+// send sends a response and takes over the claim that pays for its memory. If claim is nil, send
+// first waits for the memory. The byte slices in m must not be modified afterwards.
+func (c *caller) send(stream grpc.ServerStream, m proto.Message, claim *guard.Claim) error {
+	if claim == nil {
+		claim = c.conn.account.NewClaim(admission.Responses)
+		if err := claim.Acquire(stream.Context(), int64(proto.Size(m))); err != nil {
+			return err
+		}
+	}
+	defer claim.Release()
+	claim.BeginTransfer(c.conn.evict)
+	return stream.SendMsg(m)
+}
 
 // callTimeout returns the maximum duration of a call. It exceeds the Replica's own timeout, whose
 // error is more specific.

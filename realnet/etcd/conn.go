@@ -38,11 +38,12 @@ func (l listener) Accept() (net.Conn, error) {
 // total size, so conn counts message bytes as they are read from and written to the socket.
 type conn struct {
 	net.Conn
-	user   string // user named by the client certificate, or command.Anonymous
-	isNode bool   // whether the peer presented a verified node certificate
-	slot   guard.Slot
-	ctx    context.Context // cancelled when the connection is closed
-	end    func()
+	user    string // user named by the client certificate, or command.Anonymous
+	isNode  bool   // whether the peer presented a verified node certificate
+	slot    guard.Slot
+	account *guard.Account
+	ctx     context.Context // cancelled when the connection is closed
+	end     func()
 
 	requests, responses share
 	received, written   dataCounter
@@ -61,7 +62,13 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	c.dryRun = make(semaphore, 1)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
-	context.AfterFunc(c.ctx, func() { s.connections.Add(-1) })
+	// A node that forwards over the link acts for many users.
+	hasRole := func() bool { return s.node.Policy().HasRole(c.user) || c.isNode && s.usesLink() }
+	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), hasRole)
+	context.AfterFunc(c.ctx, func() {
+		c.account.Close()
+		s.connections.Add(-1)
+	})
 	c.requests.budget = s.requests
 	c.requests.evict = c.evict
 	c.responses.budget = s.responses
