@@ -65,6 +65,10 @@ var restartGuards = []guard{
 // restartEffect resets the node to the state recovered from its disk. The recovered promise and
 // votes are treated as sent, even if the crash lost the original responses, because the node may
 // repeat them at any time in response to a retransmitted request.
+//
+// The commit index is written lazily, so a new voter can restart in a configuration from before it
+// joined. Such a node has a promise, unlike a learner, and repeats its responses once it has
+// entered its own configuration again.
 func restartEffect(s *State, a *Args) {
 	old := &s.nodes[a.N]
 	n := node{pro: a.Pro, dpro: a.Pro, longest: a.Period, dlongest: a.Period, com: a.I,
@@ -77,7 +81,7 @@ func restartEffect(s *State, a *Args) {
 		n.quarantined = true
 	}
 	*old = n
-	if !n.nonVoting {
+	if !n.nonVoting || n.pro != 0 && s.joins(a.N) {
 		s.mayRepeat(a)
 	}
 }
