@@ -9,6 +9,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -100,6 +101,24 @@ func (f *Files) reread() {
 		next.bundle = b
 		next.content = c
 	}
+}
+
+// CheckKeyMode returns an error if the permissions of the private key let other users read it. Read
+// access for the group is accepted if another user owns the file, because this process then depends
+// on it. That is how Kubernetes mounts a Secret.
+func (p Paths) CheckKeyMode() error {
+	info, err := os.Stat(p.Key)
+	if err != nil {
+		return nil // loading the key reports this error
+	}
+	forbidden := os.FileMode(0o004)
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok && (int(owner.Uid) == os.Geteuid() || os.Geteuid() == 0) {
+		forbidden |= 0o040
+	}
+	if mode := info.Mode().Perm(); mode&forbidden != 0 {
+		return fmt.Errorf("other users can read the private key %s (mode %04o). Next: chmod 600 %[1]s, and replace the CA if the key may have been copied", p.Key, mode)
+	}
+	return nil
 }
 
 func (p Paths) read() (c content, err error) {

@@ -27,7 +27,7 @@ func (a *app) devCommand() *cobra.Command {
 		Long: `Run a three-node cluster on this machine until Ctrl-C. Each node is a separate
 process that listens on free loopback ports. The data is kept in --dir and reused by
 the next run. Nodes are not restarted automatically, so you can kill one and watch
-the failover.
+the failover. A directory that another user owns or can write to is refused.
 
 Nodes and clients use TLS with certificates in the same directory. The admin ports
 also accept plain HTTP for browsers.
@@ -69,6 +69,9 @@ type devOptions struct {
 func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
+		return nil, err
+	}
+	if err := claimDir(o.dir); err != nil {
 		return nil, err
 	}
 	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}})

@@ -93,5 +93,5 @@ func TestKeysAreForTheirOwnerOnly(t *testing.T) {
 	require.EqualValues(t, []fs.FileMode{0o600, 0o600, 0o644}, []fs.FileMode{mode("ca.key"), mode("n0.key"), mode("n0.crt")})
 	require.NoError(t, os.Chmod(a.KeyPath("n0"), 0o640))
 	require.NoError(t, a.Issue(Subject{Name: "n0"}))
-	require.EqualValues(t, 0o640, mode("n0.key"), "the node's group can't read its new key")
+	require.EqualValues(t, 0o600, mode("n0.key"), "a new key must not inherit the permissions of the old one")
 }

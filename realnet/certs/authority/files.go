@@ -19,12 +19,14 @@ func writeCertificates(path string, all ...*x509.Certificate) error {
 	return ReplaceFile(path, text, 0o644)
 }
 
+// writeKey writes a private key that only its owner can read, regardless of the permissions of the
+// key that it replaces.
 func writeKey(path string, key crypto.Signer) error {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return err
 	}
-	return ReplaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
+	return writeAtomically(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
 }
 
 func readKey(path string) (crypto.Signer, error) {
@@ -47,6 +49,14 @@ func readKey(path string) (crypto.Signer, error) {
 // that a node running as another user can still read it. A new file gets the given mode and the
 // owner of its directory.
 func ReplaceFile(path string, content []byte, mode os.FileMode) error {
+	if old, err := os.Stat(path); err == nil {
+		mode = old.Mode().Perm()
+	}
+	return writeAtomically(path, content, mode)
+}
+
+// writeAtomically is like ReplaceFile, but also applies mode to an existing file.
+func writeAtomically(path string, content []byte, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -55,9 +65,7 @@ func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 		return err
 	}
 	like, err := os.Stat(path)
-	if err == nil {
-		mode = like.Mode().Perm()
-	} else {
+	if err != nil {
 		like, err = os.Stat(filepath.Dir(path))
 	}
 	if err == nil {
