@@ -35,14 +35,15 @@ this machine only. Copy the files to the nodes, which reload them within a secon
 	ca := &cobra.Command{
 		Use:   "ca COMMAND",
 		Short: "Replace the CA without downtime",
-		Long: `Replace the CA, for example after a key is lost or compromised. Run the three
+		Long: `Replace the CA, for example after a key is lost or compromised. Run the
 commands below in order, and copy the changed files to all nodes and clients after
-each.`,
+each. This also revokes all tokens.`,
 		Example: `  arakoon tls ca add
   arakoon tls renew
-  arakoon tls ca drop`,
+  arakoon tls ca drop
+  arakoon tls ca finish`,
 	}
-	ca.AddCommand(a.caAddCommand(), a.caDropCommand())
+	ca.AddCommand(a.caAddCommand(), a.caDropCommand(), a.caFinishCommand())
 	c.AddCommand(a.tlsInitCommand(), a.tlsIssueCommand(), a.tlsShowCommand(), a.tlsRenewCommand(), ca)
 	return c
 }
@@ -276,25 +277,94 @@ contains both CAs. The old CA's key is not needed and is overwritten.`,
 func (a *app) caDropCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "drop",
-		Short: "Stop trusting the old CA",
+		Short: "Stop trusting the old CA, and revoke all tokens",
 		Long: `Remove the old CA from ca.crt. Once a node has the new file, it rejects new
 connections that use certificates of the old CA. Existing connections stay open
-until the node is restarted.`,
+until the node is restarted.
+
+The command also revokes the tokens of all users, because the holder of a stolen key
+could have created them. This requires the admin role on all keys.`,
 		Example: "  arakoon tls ca drop",
 		Args:    cobra.NoArgs,
 	}
 	unchecked := uncheckedFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		_, ca, err := a.openAuthority(cmd.Context(), usesSigner, *unchecked)
+		cfg, ca, err := a.openAuthority(cmd.Context(), usesSigner, *unchecked)
 		if err == nil {
 			err = ca.DropCA()
 		}
 		if err != nil {
 			return err
 		}
-		return a.printFiles(ca, []string{"ca"}, "copy ca.crt to all nodes and users")
+		const next = "copy ca.crt to all nodes and users; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
+		if err := a.revokeTokens(cmd.Context(), cfg); err != nil {
+			err = fmt.Errorf("removed the old CA from %s, but %v. Next: copy ca.crt to all nodes and users, then run arakoon tls ca finish", ca.CAPath(), err)
+			if !*unchecked {
+				return err
+			}
+			a.printWarnings([]string{err.Error()})
+		}
+		return a.printFiles(ca, []string{"ca"}, next)
 	}
 	return c
+}
+
+func (a *app) caFinishCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "finish",
+		Short: "Check that no node trusts the old CA, and revoke all tokens again",
+		Long: `Check that no running node trusts the old CA, and revoke the tokens of all users.
+A stolen key can create a token until every node has the new ca.crt and has been
+restarted, so run this command after those steps. Then create new tokens with
+"arakoon user token".`,
+		Example: "  arakoon tls ca finish",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, ca, err := a.openAuthority(cmd.Context(), nil, true)
+			if err != nil {
+				return err
+			}
+			if ca.Replacing() {
+				return fmt.Errorf("%s still contains the old CA. Next: arakoon tls ca drop", ca.CAPath())
+			}
+			if err := a.awaitNodes(cmd.Context(), cfg, ca.Signer(), trustsOnlySigner); err != nil {
+				return err
+			}
+			return a.printOutcome(a.revokeTokens(cmd.Context(), cfg))
+		},
+	}
+}
+
+// revokeTokens removes the token of every user, and prints a warning for each token.
+func (a *app) revokeTokens(ctx context.Context, cfg *config.Config) error {
+	err := a.connected(cfg, func(c *client.Client, _ *config.Config) error {
+		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+		defer cancel()
+		users, err := c.Users(ctx)
+		if err != nil {
+			return err
+		}
+		// The list shows the tokens of other users only to an admin on all keys, and shows such an
+		// admin to nobody else.
+		isAdmin := func(u client.User) bool { return slices.Contains(u.Grants, client.Grant{Role: client.RoleAdmin}) }
+		if len(users) > 0 && !slices.ContainsFunc(users, isAdmin) {
+			return errors.New("the certificate in use lacks the role admin on all keys")
+		}
+		for _, u := range users {
+			if !u.HasToken {
+				continue
+			}
+			if err := c.RemoveToken(ctx, u.Name); err != nil {
+				return err
+			}
+			a.printWarnings([]string{fmt.Sprintf("revoked the token of %s. Next, once the CA is replaced: arakoon user token %[1]s", u.Name)})
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("revoking the tokens failed: %w", err)
+	}
+	return nil
 }
 
 // readiness is a function that checks whether a running node is ready for the next step of a CA
@@ -307,6 +377,13 @@ func trustsSigner(c *client.Certificate, signer string) string {
 		return ""
 	}
 	return "does not trust the new CA yet. Next: copy ca.crt to it"
+}
+
+func trustsOnlySigner(c *client.Certificate, signer string) string {
+	if slices.ContainsFunc(c.Trusts, func(name string) bool { return name != signer }) {
+		return "still trusts the old CA. Next: copy ca.crt to it"
+	}
+	return ""
 }
 
 func usesSigner(c *client.Certificate, signer string) string {
