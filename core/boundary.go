@@ -30,6 +30,7 @@ type members struct {
 	newestEpoch   Instance
 	resumedBallot Ballot // ballot in which the master seeks re-election after a change of voters
 	reportAt      Time   // when to send the next progress report to the master
+	removal       removalNotice
 }
 
 // Membership returns the membership as of this node's commit index. It returns the zero Membership

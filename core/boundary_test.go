@@ -167,7 +167,10 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	c.update()
 	m := c.elect().node
 	require.Empty(t, m.members.Joining, m.Joining())
-	c.until("all nodes catching up", 5*testLease, c.settled(m.Commit()))
+	for _, h := range c.hosts {
+		h.down = m.members.WasRemoved(h.name())
+	}
+	c.until("all nodes that were not removed catching up", 5*testLease, c.settled(m.Commit()))
 }
 
 func TestBoundary_NoPromiseToACandidateOfAnotherEpoch(t *testing.T) {

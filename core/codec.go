@@ -141,6 +141,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Renew:
 		dst = appendUint64(appendBallot(dst, m.B), m.Round)
 		return appendUint64(appendUint64(dst, uint64(m.Period)), uint64(m.Commit))
+	case *Removal:
+		return appendUint64(dst, uint64(m.Commit))
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
@@ -199,6 +201,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return decodeSnapshot(d, kind)
 	case KindRenew:
 		return &Renew{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()), Commit: d.instance()}
+	case KindRemoval:
+		return &Removal{Commit: d.instance()}
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:

@@ -31,7 +31,7 @@ func samples() []Message {
 		&SnapshotFetch{8, false, []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
 			Manifest: []byte("m"), Bytes: []byte("entries")},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
-		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3},
+		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")}},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},
 		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},

@@ -12,6 +12,10 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal(RefusedHistory)
 		return
 	}
+	if n.refusesRemoved(env) {
+		n.refuseRemoved(env)
+		return
+	}
 	n.noteVersion(env)
 	n.noteFunctions(env)
 	n.noteVote(env)
@@ -47,6 +51,10 @@ func (n *Node) dispatch(env *Envelope) {
 	case *Identity:
 		if n.addressedToThisDisk(env) {
 			n.onIdentity(env, m)
+		}
+	case *Removal:
+		if n.addressedToThisDisk(env) {
+			n.onRemoval(env, m)
 		}
 	case *Fetch:
 		if n.sameCluster(env) {

@@ -81,6 +81,7 @@
 //	rollback, damage                disks that have lost promises or entries
 //	membership, seats, boundary     membership, the peer table, changes of the voters
 //	admission, member_requests      adding voters: automatically, on request, or by configuration
+//	removal                         refusing a node that was removed
 //	quorum                          quorum rules, and the check that quorums intersect
 //	setting, locality               datacentre-aware quorums and waivers
 //	digests                         detection of diverged state machines

@@ -102,14 +102,14 @@ func (*Query) Kind() MessageKind { return KindQuery }
 func (*QueryReply) Kind() MessageKind { return KindQueryReply }
 
 // onForwardRequest relays a request from a node that serves clients. Learners serve clients too, so
-// the sender does not have to be a voter. A removed node or a replaced disk is refused, because a
+// the sender does not have to be a voter. A replaced disk is refused like a removed node, because a
 // forwarded update may act as any user.
 func (n *Node) onForwardRequest(env *Envelope) {
 	if !n.matchesClusterAndDisk(env) {
 		n.countRefusal("sender is no member")
 		return
 	}
-	if n.removed(env.From, env.FromInc) {
+	if n.replaced(env.From, env.FromInc) {
 		n.countRefusal("request forwarded by a removed node")
 		return
 	}
@@ -121,15 +121,11 @@ func (n *Node) onForwardRequest(env *Envelope) {
 
 // Removed reports whether the master refuses the requests that this node forwards, because the node
 // was removed from the cluster or another disk has taken over its vote.
-func (n *Node) Removed() bool { return n.removed(n.cfg.Self, n.cfg.Incarnation) }
+func (n *Node) Removed() bool { return n.WasRemoved() || n.replaced(n.cfg.Self, n.cfg.Incarnation) }
 
-func (n *Node) removed(seat Seat, disk Incarnation) bool {
-	if n.IsVoter(seat, disk) {
-		return false
-	}
-	name := n.NameOf(seat)
-	addedAgain := n.members.Find(name) != nil
-	return slices.Contains(n.members.Retired, disk) || n.wasRemoved(name) && !addedAgain
+// replaced reports whether another disk has taken over the vote of the given disk.
+func (n *Node) replaced(seat Seat, disk Incarnation) bool {
+	return !n.IsVoter(seat, disk) && slices.Contains(n.members.Retired, disk)
 }
 
 // onForwardResponse relays the master's response to a forwarded request. A node without a vote

@@ -50,6 +50,9 @@ type peer struct {
 	// node's.
 	epoch       Instance
 	fetchedFrom Incarnation // incarnation to which the last Fetch was addressed
+	// removalDueAt is the earliest time at which the peer is sent another Removal, or 0 if the peer
+	// has never been refused as a removed node.
+	removalDueAt Time
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when

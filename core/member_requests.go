@@ -355,7 +355,7 @@ func (n *Node) admitListed() {
 	}
 	for _, s := range n.members.configured {
 		seat := n.SeatOf(s.Name)
-		if seat == NoSeat || !n.hasApplicant(seat) || n.members.Find(s.Name) != nil || !n.isConfiguredJoiner(s.Name) || n.wasRemoved(s.Name) {
+		if seat == NoSeat || !n.hasApplicant(seat) || n.members.Find(s.Name) != nil || !n.isConfiguredJoiner(s.Name) || n.members.WasRemoved(s.Name) {
 			continue
 		}
 		if n.whyNotCaughtUp(s.Name) == "" && n.configsAgree(n.identity.voters.With(seat)) && n.proposeListed(s) {
@@ -401,12 +401,6 @@ func (n *Node) proposeListed(s SeatConfig) bool {
 	}
 	n.proposeMembers(m)
 	return true
-}
-
-// wasRemoved reports whether an operator recently removed the named node. Such a node is not added
-// again automatically, even if it has a new disk and the configuration files still list it.
-func (n *Node) wasRemoved(name string) bool {
-	return slices.Contains(n.members.Retired, removedName(name))
 }
 
 // removedPrefix marks the entries of Membership.Retired that represent removed node names rather

@@ -41,6 +41,7 @@ const (
 	KindReadIndexReply
 	KindQuery
 	KindQueryReply
+	KindRemoval
 	kindEnd
 )
 
@@ -72,7 +73,8 @@ type (
 	//
 	// From a sender that is not one of its voters, a node processes only Probe, Identity, Report,
 	// ReportReply, Fetch, Entries, and the snapshot and forwarding messages. The exception is a
-	// voter that has just been removed, which may still send Release and TimeoutNow.
+	// voter that has just been removed, which may still send Release and TimeoutNow. A removed node
+	// gets no data (see removal.go).
 	Probe struct{ ProcessID uint64 }
 
 	// Identity describes the sender's cluster membership. Blank is set if the sender is available

@@ -26,6 +26,7 @@ import "fmt"
 //	   enables one, MVCC updates, and a second tree in store files and snapshots.
 //	6  Forwarding: its messages, KindForwarded, barriers that raise the fence, and the fence in
 //	   store files and snapshots. Lanes, with Renew and Renewed. Owners of MVCC leases.
+//	   The Removal message.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.

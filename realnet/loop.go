@@ -28,6 +28,7 @@ type loop struct {
 	workers      *workers
 	setVersion   func(version byte, since core.Instance) // passes the cluster's protocol version to the transport
 	setDirectory func(peer.Directory)
+	setMembers   func(core.Membership) // passes the membership to the ports that serve clients
 	send         func([]core.Envelope)
 	respond      func([]replica.Response)
 	flushed      func() // notifies watchers after each Flush
@@ -73,7 +74,7 @@ const sampleInterval = 100 * time.Millisecond
 // always available.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time, log *slog.Logger) *loop {
 	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
-		flushed: func() {}, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
+		setMembers: func(core.Membership) {}, flushed: func() {}, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
 	l.timer = time.NewTimer(time.Hour)
 	l.timer.Stop()
 	l.sample.Store(&storeSample{})
@@ -161,6 +162,7 @@ func (l *loop) handleOutput(out *replica.Output) {
 	l.setVersion(out.Version, out.Since)
 	if out.Peers != nil {
 		l.setPeers(out.Peers)
+		l.setMembers(l.r.Members())
 	}
 	if len(out.Send) > 0 {
 		l.send(out.Send)

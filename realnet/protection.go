@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -54,6 +55,7 @@ type protection struct {
 	ports map[string]*tlslistener.Port
 
 	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
+	members     atomic.Pointer[core.Membership]
 }
 
 // certificateState is the result of the most recent inspection of the certificate files. It is
@@ -90,6 +92,9 @@ func (p *protection) wrap(ls *listeners) {
 		c.CPU = cpu
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
+		if c.Name != "messaging" { // package core decides about each message of a removed node
+			c.Removed = p.wasRemoved
+		}
 		c.Optional = t.Optional && !c.AllowPlaintext
 		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
@@ -104,6 +109,20 @@ func (p *protection) wrap(ls *listeners) {
 	if t.Service && len(ls.etcd) > 0 {
 		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
 	}
+}
+
+// setMembers records a new membership, and closes the connections of the nodes that it has removed.
+func (p *protection) setMembers(m core.Membership) {
+	p.members.Store(&m)
+	for _, port := range p.ports { // order does not matter
+		port.CloseRemoved()
+	}
+}
+
+// wasRemoved reports whether the named node was removed from the cluster. A removed node still
+// accepts its own certificate, with which an operator on its machine inspects it.
+func (p *protection) wasRemoved(node string) bool {
+	return node != p.cfg.Name && p.members.Load().WasRemoved(node)
 }
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.
@@ -148,6 +167,9 @@ func (p *protection) inspectFiles() {
 	}
 	if ignored != nil {
 		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
+	}
+	if err := p.cfg.TLS.Paths.CheckKeyMode(); err != nil {
+		st.problems = append(st.problems, err.Error())
 	}
 	p.certificate.Store(st)
 }

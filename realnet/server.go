@@ -183,10 +183,12 @@ func (s *Server) start(ls *listeners) {
 	s.backups = newBackups(s.storeDisk)
 	s.clientAddrs = addrsOf(ls.client)
 	s.peerAddrs = addrsOf(ls.peer)
+	s.protection.setMembers(s.replica.Members())
 	s.protection.wrap(ls)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
 	s.loop.store = s.store
+	s.loop.setMembers = s.protection.setMembers
 	s.loop.respond = deliverResponses
 	s.startPeers(ls.peer)
 	s.startServices(ls)

@@ -69,6 +69,7 @@ func (c *checks) Sent(env *core.Envelope) {
 	c.w.Coverage.Sent(env)
 	c.w.Report(c.Sends.Sent(env))
 	c.w.Report(c.Members.Sent(env))
+	c.w.Report(c.Ghost.CheckRecipient(env))
 	c.w.Report(c.Proposals.Sent(env))
 	c.w.Report(c.Ballots.Sent(env, c.w.Nodes[env.From].Life))
 	c.w.Report(c.Commits.Sent(env))

@@ -42,6 +42,9 @@ func (r *Replica) startExport(now core.Time) {
 func (r *Replica) exportNext(now core.Time) {
 	env := r.chunkRequests[0]
 	r.chunkRequests = append(r.chunkRequests[:0], r.chunkRequests[1:]...)
+	if r.node.Excludes(env.From) { // the peer was removed while its request was queued
+		return
+	}
 	m := env.Msg.(*core.SnapshotFetch)
 	e := r.exportAt(now, m.Instance)
 	if e == nil {

@@ -348,6 +348,9 @@ func (r *Replica) AddPeer(now core.Time, name string) core.Seat {
 // Peers returns the peer table, indexed by core.Seat.
 func (r *Replica) Peers() []core.Peer { return r.node.Peers() }
 
+// Members returns the latest membership that is known to be chosen.
+func (r *Replica) Members() core.Membership { return r.node.Membership() }
+
 // updatePeers adds the changed peer table to the next Output and grows the per-peer state to match.
 func (r *Replica) updatePeers() {
 	r.output.Peers = r.node.Peers()

@@ -53,6 +53,11 @@ type Status struct {
 	// Joining maps each node that is about to become a voter to the condition that it is waiting
 	// for. It is set only on the master.
 	Joining map[string]string
+	// WasRemoved is true if this node was removed from the cluster. Members may not show that,
+	// because a removed node receives no entries.
+	WasRemoved bool
+	// RefusedNodes lists the removed nodes that have recently contacted this node.
+	RefusedNodes []string
 
 	Counters
 	// ReplayFrom and ReplayThrough delimit the instances that had to be reapplied at startup.
@@ -118,6 +123,8 @@ func (r *Replica) Status(now core.Time) Status {
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	s.Forwarding = r.forwarder.count
 	s.ForwardingBytes = r.forwarder.bytes
+	s.WasRemoved = n.WasRemoved()
+	s.RefusedNodes = n.RefusedNodes()
 	s.Resent = r.counts.resent
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
@@ -181,6 +188,8 @@ func (r *Replica) waitingFor() string {
 	missing := strings.Join(r.node.Missing(), ", ")
 	awaited := strings.Join(r.node.Awaited(), ", ")
 	switch {
+	case r.node.WasRemoved():
+		return "this node was removed from the cluster and receives no data. Next: shut it down, or run arakoon member add " + r.cfg.nodeName()
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:

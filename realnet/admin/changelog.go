@@ -20,6 +20,11 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	}
 	logVotes(log, was, is)
 	logMembers(log, was, is)
+	for _, name := range is.RefusedNodes {
+		if !slices.Contains(was.RefusedNodes, name) {
+			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name, "next", "shut it down, or run arakoon member add "+name)
+		}
+	}
 	switch {
 	case is.DiskLow && !was.DiskLow:
 		log.Warn("the disk is nearly full (check df and df -i): updates that need space are refused", "node", is.Name, "free_mib", is.DiskFree>>20)

@@ -81,6 +81,9 @@ func versionFailing(s *Server, _ *replica.Status) string {
 }
 
 func lagFailing(s *Server, st *replica.Status) string {
+	if st.WasRemoved {
+		return "this node was removed from the cluster, so its data is no longer updated"
+	}
 	n := lag(st)
 	if n > maxReadyLag {
 		return fmt.Sprintf("%d instances behind, more than %d", n, maxReadyLag)
@@ -120,11 +123,14 @@ func voteFailing(s *Server, st *replica.Status) string {
 	return why
 }
 
-// whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either a
-// peer refuses its connections, or the node is configured as a voter but is not one in the
-// cluster's membership. A refusal is reported only while no master is known, because the refusing
-// peer may itself be out of date.
+// whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either
+// the node was removed, a peer refuses its connections, or the node is configured as a voter but is
+// not one in the cluster's membership. A refusal is reported only while no master is known, because
+// the refusing peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {
+	if st.WasRemoved {
+		return st.Waiting
+	}
 	for _, p := range s.peers.Peers() {
 		if r := p.LastRefusal(); r != nil && st.Master == "" && !r.Temporary() {
 			return r.Error()

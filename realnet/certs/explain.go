@@ -31,6 +31,7 @@ const (
 	OwnUnknownCA
 	OwnRefused
 	OwnMissing
+	NodeRemoved
 )
 
 // reasonTexts holds the description and the suggested remedy for each Reason.
@@ -48,6 +49,7 @@ var reasonTexts = [...]struct{ what, next string }{
 	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
 	OwnRefused:        {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show"},
 	OwnMissing:        {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},
+	NodeRemoved:       {"the certificate belongs to a node that was removed from the cluster", "shut that node down, or add it again with arakoon member add"},
 }
 
 // String returns a general description of the failure, which contains no data from the connection.

@@ -12,5 +12,5 @@
 // from eviction and wait for a CPU in a separate queue, as long as they hold at most a quarter of
 // the handshake slots.
 //
-// Reading order: port, handshake, conn, semaphore.
+// Reading order: port, handshake, conn, semaphore, removed.
 package tlslistener

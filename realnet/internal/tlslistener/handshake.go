@@ -76,6 +76,9 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
+		if err := p.checkRemoved(conn.Identity); err != nil {
+			return err
+		}
 		if p.cfg.Mutual {
 			return conn.Unverified
 		}

@@ -29,6 +29,9 @@ type Config struct {
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
 	Limits        guard.Limits
 	Log           *slog.Logger
+	// Removed reports whether the named node was removed from the cluster, in which case its
+	// certificate is refused. It may be nil. Call Port.CloseRemoved when its results change.
+	Removed func(node string) bool
 }
 
 // A Port holds the TLS settings, handshake limits and statistics of one port, which may listen on
@@ -38,6 +41,7 @@ type Port struct {
 	slots    *guard.Slots // limits the number of concurrent handshakes
 	queues   *queues
 	warnings *guard.Warnings
+	nodes    nodeConns
 
 	failed        atomic.Uint64
 	plaintextOpen atomic.Int64
@@ -119,7 +123,7 @@ func (l *listener) acceptLoop() {
 func (l *listener) serve(s *socket) {
 	defer s.slot.Release()
 	conn := l.port.admit(s)
-	if conn == nil {
+	if conn == nil || !l.port.track(conn) {
 		s.abort()
 		return
 	}

@@ -341,7 +341,7 @@ func (l *Liveness) present() []*Node {
 }
 
 func (n *Node) present() bool {
-	return !n.Excluded && !n.Off && n.Exemption.recoversByItself() && !n.abandoned()
+	return !n.Excluded && !n.Off && n.Exemption.recoversByItself() && !n.abandoned() && !n.wasRemoved()
 }
 
 // disagreement compares the states of the nodes, which must all have the same applied index. It

@@ -112,3 +112,11 @@ func (n *Node) abandoned() bool {
 		return (n.Voters() & g.Newest().Seats).Has(o.Seat) && o.present()
 	})
 }
+
+// wasRemoved reports whether the node was removed from the cluster and the operator is not adding it
+// again. Such a node receives no data, so it cannot catch up.
+func (n *Node) wasRemoved() bool {
+	o := n.W.Nemesis.PendingChange
+	returns := o != nil && o.Op != core.MemberOpRemove && o.Node.Name == n.Name()
+	return n.W.Truth.Ghost.Removed(n.Seat) && !returns
+}

@@ -126,3 +126,21 @@ func TestGhostCountsANewVoterFromItsBoundaryOn(t *testing.T) {
 	require.Nil(t, c.found)
 	require.Equal(t, firstNew, c.Ghost.Prefix, "no node of this majority was in the one before")
 }
+
+// disclosureCase sends data from after the change to the node that left or to the one that came.
+func disclosureCase(flaw string, msg core.Message) Case {
+	return Case{Flaw: flaw, Run: func(flawed bool) *Violation {
+		return filled().Ghost.CheckRecipient(&core.Envelope{To: Pick[core.Seat](flawed, 1, 3), Msg: msg})
+	}}
+}
+
+var removedCases = []Case{
+	disclosureCase("entries for a removed node", &core.Entries{Entries: []core.Entry{{Instance: firstNew}}}),
+	disclosureCase("a proposal for a removed node", &core.Accept{From: firstNew - 1, Values: []core.Value{{core.KindNoop}, {core.KindNoop}}}),
+	disclosureCase("a snapshot for a removed node", &core.SnapshotChunk{Instance: firstNew}),
+	disclosureCase("a digest for a removed node", &core.ReportReply{Digests: []core.Digest{{Instance: firstNew}}}),
+	{Flaw: "the first entry after the removal", Run: func(flawed bool) *Violation {
+		entries := []core.Entry{{Instance: Pick(flawed, firstNew, firstNew-1)}}
+		return filled().Ghost.CheckRecipient(&core.Envelope{To: 1, Msg: &core.Entries{Entries: entries}})
+	}},
+}

@@ -19,6 +19,7 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"commit-is-chosen":     commitCases,
 	"exact-recovery":       recoveryCases,
 	"one-configuration":    memberCases,
+	"removed-gets-nothing": removedCases,
 	"spec-step":            stepCases,
 	"told-once":            watchCases,
 	"revised-answers":      mvccResponseCases,

@@ -48,6 +48,8 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Applied, "Report")
 	case *core.ReportReply:
 		return c.claim(env.From, m.Commit, "ReportReply")
+	case *core.Removal:
+		return c.claim(env.From, m.Commit, "Removal")
 	case *core.SnapshotOffer:
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
 	case *core.Probe, *core.Identity, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:

@@ -79,6 +79,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("ReadIndexReply origin=%x number=%d commit=%d", m.Origin, m.Number, m.Commit)
 	case *core.Query:
 		return fmt.Sprintf("Query origin=%x items=%d", m.Origin, len(m.Items))
+	case *core.Removal:
+		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
 	default:
@@ -120,4 +122,4 @@ func describeEntries(entries []core.Entry) string {
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
-	"ReadIndex", "ReadIndexReply", "Query", "QueryReply"}
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal"}

@@ -29,6 +29,9 @@ type Ghost struct {
 	settings []core.Setting
 	open     []proposedMembers // membership entries that may still be chosen
 	lastID   core.MemberID     // highest member ID assigned so far
+	// removedFrom holds, for each node, the first instance at which it is no longer a member. It is 0
+	// for a node that has not been removed or was added again.
+	removedFrom [config.MaxNodes]core.Instance
 	// ballots maps each ballot to the first instance of the configuration in which it is used.
 	ballots map[core.Ballot]core.Instance
 	elected core.Ballot // highest ballot in which a master was elected

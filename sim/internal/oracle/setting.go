@@ -28,6 +28,7 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	// A membership entry is ignored if it was derived from an outdated membership.
 	if base, m, err := v.Members(); err == nil && base == s.Members.Instance {
 		found = g.applyMembership(i, &m)
+		g.noteRemovals(i, &s.Members, &m)
 		s.Members = m
 	}
 	g.settings = append(g.settings, s)

@@ -16,6 +16,8 @@ func memberScenarios() []Scenario {
 			Bug: "done-too-early", script: runReplace, opts: spares(1)},
 		{Name: "sleeper", About: "a node is down while both others are replaced: it catches up from nodes that it does not know and forms a majority with one of them",
 			Bug: "strangers-refused", script: runSleeper, opts: spares(2)},
+		{Name: "removed-returns", About: "a removed node returns with its disk and with an empty one: it gets no data and reports why, until it is added again",
+			Bug: "removed-still-fed", script: runRemovedReturns, opts: spares(0)},
 		{Name: "pending-change", About: "a change is chosen but not yet in effect: one node receives it in a snapshot, all nodes lose power, and it takes effect at its boundary",
 			Bug: "roll-not-in-snapshot", script: runPendingChange, opts: func(o *config.Options) {
 				spares(1)(o)
@@ -95,6 +97,30 @@ func runSleeper(s *sim.Stage) string {
 	awaitProgress(s, wr, "the sleeper's return")
 	took := s.Now - back
 	return fmt.Sprintf("updates_after=%s %s", cluster.FormatTime(took), verifyConverged(s, wr))
+}
+
+// runRemovedReturns removes a voter while it is down, so that its own log never shows the removal.
+// The configuration files of all nodes still list it.
+func runRemovedReturns(s *sim.Stage) string {
+	wr := bootWithLoad(s)
+	if wr == nil {
+		return ""
+	}
+	n := s.Others(s.Serving())[0]
+	s.Crash(n)
+	changeMembers(s, n.NewMemberChange(core.MemberOpRemove, nil))
+	reportsRemoval := func() bool { return n.Up && n.Replica != nil && s.Status(n).WasRemoved }
+	n.Off = false
+	s.StartNode(n)
+	s.Wait(30)
+	s.Until("the node reporting its removal", 30, reportsRemoval)
+	s.WipeDisk(n)
+	s.StartNode(n)
+	s.Wait(30)
+	s.Until("the wiped node reporting its removal", 30, reportsRemoval)
+	changeMembers(s, n.NewMemberChange(core.MemberOpAdd, nil))
+	awaitVote(s, n)
+	return verifyConverged(s, wr)
 }
 
 // runPendingChange tests snapshots and power loss while a membership change is chosen but not yet

@@ -1,0 +1,132 @@
+package core
+
+import "slices"
+
+// This file ends the authority of a node that an operator has removed. Such a node still has its
+// certificate and knows the IDs of the cluster and of its disks, and it may still be listed in
+// configuration files. Every node therefore checks each message against its own membership, which
+// also covers the connections that were open before the removal.
+//
+// A host must not close those connections instead. This node's membership may be outdated, and a
+// node that was removed and added again may be the only one from which it can catch up.
+
+// Removal informs the recipient that it is not a member as of the sender's commit index. A removed
+// node receives no entries, so it may have no other way to find out.
+type Removal struct{ Commit Instance }
+
+// Kind implements Message.
+func (*Removal) Kind() MessageKind { return KindRemoval }
+
+// RefusedRemoved is the key in the result of Node.Refused that counts messages from removed nodes.
+const RefusedRemoved = "sender was removed"
+
+// WasRemoved reports whether an operator has removed the named node and has not added it again. A
+// Membership records only the last eight removed names.
+func (m Membership) WasRemoved(name string) bool {
+	return slices.Contains(m.Retired, removedName(name)) && m.Find(name) == nil
+}
+
+// mayHaveForgottenRemovals reports whether the list of removed names is full.
+func (m Membership) mayHaveForgottenRemovals() bool {
+	names := 0
+	for _, entry := range m.Retired {
+		if isRemovedName(entry) {
+			names++
+		}
+	}
+	return names >= maxRetired
+}
+
+// Excludes reports whether the given node must not receive any data, because it was removed from
+// the cluster. Once the membership can no longer record all removed names, this applies to every
+// node that is neither a member nor in the configuration file.
+func (n *Node) Excludes(seat Seat) bool {
+	name := n.NameOf(seat)
+	switch {
+	case n.voter(seat) != nil || n.members.Find(name) != nil:
+		return false
+	case n.members.WasRemoved(name):
+		return true
+	default:
+		configured := slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == name })
+		return !configured && n.members.mayHaveForgottenRemovals()
+	}
+}
+
+// refusesRemoved reports whether env comes from a removed node and must be dropped.
+//
+// A request for data is always dropped. So is every message of a node with an empty disk, which
+// would otherwise join the cluster as a learner without data. The remaining messages can inform this
+// node of a newer membership. They are dropped only while it follows a master, which shows that its
+// membership is current.
+func (n *Node) refusesRemoved(env *Envelope) bool {
+	if !n.Excludes(env.From) {
+		return false
+	}
+	switch env.Msg.(type) {
+	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query:
+		return true
+	case *Release, *TimeoutNow:
+		if env.Epoch <= n.members.Epoch { // a master that has removed itself transfers leadership
+			return false
+		}
+	}
+	return env.Cluster.IsZero() || n.followsMaster() && n.Master() != env.From
+}
+
+// followsMaster reports whether this node is a voter that holds or has granted an unexpired lease.
+func (n *Node) followsMaster() bool { return n.votes() && n.Master() != NoSeat }
+
+// refuseRemoved counts a message from a removed node, and sends that node a Removal at most once
+// per lease period. If this node has no master, it still looks for a newer membership at the sender.
+func (n *Node) refuseRemoved(env *Envelope) {
+	n.countRefusal(RefusedRemoved)
+	if !n.followsMaster() {
+		n.noteEpoch(env)
+	}
+	p := &n.learner.peers[env.From]
+	if n.now < p.removalDueAt {
+		return
+	}
+	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
+	if env.Version >= KindRemoval.MinVersion() {
+		reply := n.envelope(env.From, &Removal{Commit: n.learner.commit})
+		reply.ToInc = env.FromInc
+		n.effects.Send = append(n.effects.Send, reply)
+	}
+}
+
+// RefusedNodes returns the names of the removed nodes that have recently contacted this node.
+func (n *Node) RefusedNodes() (names []string) {
+	// A node that gets no entries asks the voters in turn, and waits up to a disk timeout for each.
+	memory := 2 * MaxVoters * n.cfg.diskTimeout()
+	for seat := range Seat(len(n.learner.peers)) {
+		if due := n.learner.peers[seat].removalDueAt; due != 0 && n.now < due.Add(memory) && n.Excludes(seat) {
+			names = append(names, n.NameOf(seat))
+		}
+	}
+	return names
+}
+
+// removalNotice records a Removal from a peer whose commit index was higher than this node's.
+type removalNotice struct {
+	received bool
+	commit   Instance // this node's commit index at the time
+}
+
+// onRemoval records that a peer has refused this node. The notice affects only status reports and
+// client requests, because the peer's membership may itself be outdated.
+func (n *Node) onRemoval(env *Envelope, m *Removal) {
+	ownCluster := n.identity.genesis == nil || env.Cluster == n.identity.genesis.Cluster
+	if ownCluster && m.Commit > n.learner.commit {
+		n.members.removal = removalNotice{received: true, commit: n.learner.commit}
+	}
+}
+
+// WasRemoved reports whether this node was removed from the cluster, according to its own log or to
+// a peer with a longer log. A peer's notice lapses as soon as this node receives data again.
+func (n *Node) WasRemoved() bool {
+	notice := n.members.removal
+	notified := notice.received && notice.commit == n.learner.commit && !n.learner.installing
+	return notified || n.members.WasRemoved(n.NameOf(n.cfg.Self))
+}
