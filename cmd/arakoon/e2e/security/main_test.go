@@ -30,6 +30,8 @@
 //
 // TestUsersGetFairShares lets users on the two client ports compete for the same cluster.
 //
+// The tests in files_test.go cover directories and keys that other users of a machine can access.
+//
 // TestTLSMisconfigurationIsRejectedAndExplained tries each configuration mistake on each port.
 //
 // Start reading with attacks_test.go (the list of attacks), checks_test.go, attacker_test.go and

@@ -95,6 +95,11 @@ var attacksOnUsers = []attack{
 	{name: "hoarded-leases", users: true, run: hoardedLeases},
 	{name: "hoarded-streams", users: true, run: hoardedStreams, duration: defaultDuration, finite: true},
 	{name: "hoarded-watchers", users: true, run: hoardedWatchers, duration: defaultDuration, finite: true},
+
+	// Credentials that were revoked.
+	{name: "removed-member", users: true, setup: withRemovedVoter, run: removedMember, duration: defaultDuration, finite: true},
+	{name: "removed-certificate", users: true, setup: withTrustedLearner, run: removedCertificate, duration: defaultDuration, finite: true},
+	{name: "stolen-token", users: true, setup: withNewCA, run: stolenToken, duration: defaultDuration, finite: true},
 }
 
 func TestClusterWithUsersWithstandsAttack(t *testing.T) {
