@@ -117,7 +117,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	tr.voteSays(added, "")
 
 	tr.insist(core.MemberOpRemove, 0, "")
-	tr.voteSays(0, "shut it down if it was removed")
+	tr.voteSays(0, "this node was removed from the cluster")
 	tr.logged("arakoon member add a", "a learner was added", "a member has become a voter", "a member was removed", "this node was removed")
 	tr.stop(0)
 	p := tr.servers[1].peers.Peer("n0")
@@ -137,7 +137,7 @@ func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 		tr.start(i)
 	}
 	tr.start(added)
-	tr.voteSays(added, "shut it down if it was removed")
+	tr.voteSays(added, "this node was removed from the cluster")
 }
 
 func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {

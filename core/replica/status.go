@@ -189,7 +189,7 @@ func (r *Replica) waitingFor() string {
 	awaited := strings.Join(r.node.Awaited(), ", ")
 	switch {
 	case r.node.WasRemoved():
-		return "this node was removed from the cluster and receives no data. Next: shut it down, or run arakoon member add " + r.cfg.nodeName()
+		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:

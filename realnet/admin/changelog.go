@@ -22,7 +22,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {
 		if !slices.Contains(was.RefusedNodes, name) {
-			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name, "next", "shut it down, or run arakoon member add "+name)
+			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name, "next", "shut it down once the change is complete, or run arakoon member add "+name)
 		}
 	}
 	switch {

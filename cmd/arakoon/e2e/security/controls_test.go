@@ -53,8 +53,8 @@ func TestControlAttackSucceedsWithoutTLS(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 does not validate restored versions, has no lease owners, and has no admission
-// control on its etcd port.
+// Release 0.1.0 does not validate restored versions, has no lease owners, has no admission control on
+// its etcd port, and does not refuse removed members.
 func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {
 	const release = "bf408179"
 	for _, tc := range []struct {
@@ -64,6 +64,8 @@ func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {
 		{"overflowing-version", errNodeExited},
 		{"stolen-leases", errLeaseStolen},
 		{"hoarded-streams", errClientHarmed},
+		{"removed-member", errStaleAuthority},
+		{"removed-certificate", errStaleAuthority},
 	} {
 		t.Run(tc.attack, func(t *testing.T) {
 			_, violations := runAttack(t, attackNamed(t, tc.attack), localcluster.Options{Binary: harness.BinaryAt(t, release)})

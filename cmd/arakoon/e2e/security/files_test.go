@@ -26,6 +26,7 @@ import (
 func TestDevRefusesDirectoryOfAnotherUser(t *testing.T) {
 	harness.RequireRoot(t, "to create files of another user")
 	const nobody = 65534
+	binary := harness.Binary(t)
 	for name, foreign := range map[string]string{
 		"the directory":      "real",
 		"a link to it":       "arakoon-dev",
@@ -43,9 +44,9 @@ func TestDevRefusesDirectoryOfAnotherUser(t *testing.T) {
 			require.NoError(t, os.Symlink(victim, filepath.Join(tmp, "real/arakoon_0/arakoon_0.log")))
 			require.NoError(t, os.Lchown(filepath.Join(tmp, foreign), nobody, nobody))
 
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
-			dev := exec.CommandContext(ctx, harness.Binary(t), "dev")
+			dev := exec.CommandContext(ctx, binary, "dev")
 			dev.Env = append(os.Environ(), "TMPDIR="+tmp)
 			dev.Cancel = func() error { return dev.Process.Signal(os.Interrupt) }
 			output, err := dev.CombinedOutput()

@@ -62,7 +62,7 @@ func (a *attacker) formerDir() string { return filepath.Join(a.cluster.Dir(), "f
 func (a *attacker) forgetFormerMember() {
 	text, err := os.ReadFile(a.cluster.ConfigPath())
 	require.NoError(a.t, err)
-	require.NoError(a.t, os.MkdirAll(a.formerDir(), 0o755))
+	require.NoError(a.t, os.MkdirAll(filepath.Join(a.formerDir(), formerMember), 0o755))
 	require.NoError(a.t, os.WriteFile(filepath.Join(a.formerDir(), localcluster.ConfigName), text, 0o644))
 	require.NoError(a.t, a.cluster.Drop(formerMember))
 }
@@ -136,11 +136,13 @@ func containsText(path, text string) (found bool) {
 	return found
 }
 
-// withTrustedLearner adds a learner that never runs. Its name may read dataPrefix, as it could in a
-// cluster without users.
+// withTrustedLearner adds a learner and stops it. Its certificate may read dataPrefix, as it could
+// in a cluster without users.
 func withTrustedLearner(ctx context.Context, a *attacker) {
 	require.NoError(a.t, a.cluster.Add(formerMember, ""))
+	require.NoError(a.t, a.cluster.Start(formerMember))
 	a.arakoon(a.cluster.ConfigPath(), "member", "add", "--learner", formerMember)
+	require.NoError(a.t, a.cluster.Stop(formerMember))
 	a.forgetFormerMember()
 	admin := a.newClient(ctx, a.clientConfig())
 	require.NoError(a.t, admin.AddUser(ctx, formerMember))
