@@ -55,6 +55,14 @@ func (a *attacker) writeSecret(ctx context.Context) string {
 	return secret
 }
 
+// configureFormerMember adds formerMember to the configuration file.
+func (a *attacker) configureFormerMember(ctx context.Context) {
+	page, err := a.cluster.Brief(ctx, a.master(ctx))
+	require.NoError(a.t, err)
+	require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "cluster_incarnation", Value: page.Cluster}))
+	require.NoError(a.t, a.cluster.Add(formerMember, ""))
+}
+
 func (a *attacker) formerDir() string { return filepath.Join(a.cluster.Dir(), "former-machine") }
 
 // forgetFormerMember moves formerMember from the cluster's configuration file to a copy in
@@ -70,7 +78,7 @@ func (a *attacker) forgetFormerMember() {
 // withRemovedVoter adds a fourth voter and removes it while it is down. The other nodes keep running
 // with a configuration that lists it.
 func withRemovedVoter(ctx context.Context, a *attacker) {
-	require.NoError(a.t, a.cluster.Add(formerMember, ""))
+	a.configureFormerMember(ctx)
 	a.killAll()
 	startNodes(ctx, a)
 	a.master(ctx)
@@ -139,7 +147,7 @@ func containsText(path, text string) (found bool) {
 // withTrustedLearner adds a learner and stops it. Its certificate may read dataPrefix, as it could
 // in a cluster without users.
 func withTrustedLearner(ctx context.Context, a *attacker) {
-	require.NoError(a.t, a.cluster.Add(formerMember, ""))
+	a.configureFormerMember(ctx)
 	require.NoError(a.t, a.cluster.Start(formerMember))
 	a.arakoon(a.cluster.ConfigPath(), "member", "add", "--learner", formerMember)
 	require.NoError(a.t, a.cluster.Stop(formerMember))
