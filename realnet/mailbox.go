@@ -37,7 +37,6 @@ type mailbox struct {
 
 	mu        sync.Mutex
 	in        inputs
-	callBytes int
 	peerBytes int
 	drained   *sync.Cond // blocks peer readers while too many peer bytes are queued
 	closed    bool
@@ -64,20 +63,15 @@ func (m *mailbox) signal() {
 // putCalls queues either all of the calls or none of them. It returns replica.ErrBusy if they do
 // not fit and native.ErrStopped if the mailbox is closed.
 func (m *mailbox) putCalls(calls []*native.Call) error {
-	size := 0
-	for _, c := range calls {
-		size += len(c.Update)
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
 		return native.ErrStopped
 	}
-	if len(m.in.calls)+len(calls) > m.maxCalls || m.callBytes+size > m.maxBytes {
+	if len(m.in.calls)+len(calls) > m.maxCalls {
 		return replica.ErrBusy
 	}
 	m.in.calls = append(m.in.calls, calls...)
-	m.callBytes += size
 	m.signal()
 	return nil
 }
@@ -155,7 +149,6 @@ func (m *mailbox) drain(in *inputs) {
 	stop := m.in.stop
 	*in, m.in = m.in, *in
 	m.in.stop = stop // the stop flag stays set permanently
-	m.callBytes = 0
 	m.peerBytes = 0
 	if m.signalled {
 		m.signalled = false

@@ -58,9 +58,7 @@ func TestMailbox_CallsAreTakenAllOrNone(t *testing.T) {
 	var in inputs
 	m.drain(&in)
 	require.Len(t, in.calls, 10)
-	require.NoError(t, m.putCalls(callsOf(1, 600)))
-	require.ErrorIs(t, m.putCalls(callsOf(1, 401)), replica.ErrBusy, "bytes count too")
-	require.NoError(t, m.putCalls(callsOf(1, 400)))
+	require.NoError(t, m.putCalls(callsOf(10, 600)), "the gate limits the size of calls")
 }
 
 func TestMailbox_PeersWaitForCapacity(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -37,13 +38,11 @@ type TLS struct {
 // cannot be loaded.
 var ErrCertificate = errors.New("cannot load the TLS files")
 
-// tlsPorts returns the maximum number of ports on this node that can use TLS.
+// tlsPorts returns the maximum number of ports on this node that can use TLS. The client and etcd
+// ports count as one, because they share their handshake slots.
 func (c *Config) tlsPorts() int {
 	if c.TLS.Paths.Cert == "" {
 		return 0
-	}
-	if n := c.Nodes.Find(c.Name); n != nil && n.EtcdPort != 0 {
-		return 4
 	}
 	return 3
 }
@@ -79,8 +78,9 @@ func openProtection(cfg *Config) (*protection, error) {
 	return p, nil
 }
 
-// wrap replaces the listeners of the TLS-enabled ports with TLS listeners.
-func (p *protection) wrap(ls *listeners) {
+// wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
+// connection slots of the client ports.
+func (p *protection) wrap(ls *listeners, clients *guard.Slots) {
 	if p.files == nil {
 		return
 	}
@@ -103,11 +103,12 @@ func (p *protection) wrap(ls *listeners) {
 	}
 	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
 	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
+	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", p.cfg.Limits.Handshakes, clients, p.cfg.Log)
 	if t.Service {
-		wrap(ls.client, tlslistener.Config{Name: "client", Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
+		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
 	if t.Service && len(ls.etcd) > 0 {
-		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
+		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
 	}
 }
 

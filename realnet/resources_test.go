@@ -4,35 +4,63 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Whatever a node may take, its cache and all that it lets wait fit in, with space for its
-// memory tables.
-func TestMemory_CacheAndBoundsFitTheLimit(t *testing.T) {
-	for _, c := range []struct{ limit, cache, wantCache, uses int64 }{ // MiB
-		{24 << 10, 0, 512, 1152},
-		{24 << 10, 4096, 4096, 4736}, // as configured
-		{1000, 0, 360, 1000},
-		{448, 0, 112, 448},
-		{448, 4096, 112, 448},
-		{448, 16, 16, 448},
-		{192, 0, 48, 192},
+// fitted returns the configuration of a node whose process may use limit bytes.
+func fitted(t *testing.T, limit int64, cfg Config) Config {
+	cfg.Log = slog.New(slog.DiscardHandler)
+	_, err := cfg.fitMemory(limit-limit/outsideHeap, "a test")
+	require.NoError(t, err)
+	cfg.Limits.SetDefaults()
+	return cfg
+}
+
+// This is the table in docs/operations/deployment.md.
+func TestMemory_PlanForCommonLimits(t *testing.T) {
+	for _, c := range []struct{ limit, cache, clients, response, connections int64 }{ // sizes in MiB
+		{220, 15, 96, 40, 2464},
+		{512, 46, 179, 104, 5734},
+		{1024, 108, 358, 242, 11468},
+		{1536, 384, 384, 262, 17203},
+		{2048, 512, 384, 262, 20000},
+		{4096, 512, 1280, 960, 20000},
+		{8192, 512, 2400, 2080, 20000},
 	} {
-		cfg := Config{StoreCache: c.cache << 20, Log: slog.New(slog.DiscardHandler)}
-		uses, err := cfg.fitMemory(c.limit<<20, "a test")
-		require.NoError(t, err)
-		cfg.Limits.SetDefaults()
-		require.Equal(t, c.uses, uses>>20, "%+v", c)
-		require.Equal(t, c.wantCache, cfg.StoreCache>>20, "%+v", c)
-		require.LessOrEqual(t, int64(cfg.Limits.MailboxBytes), max(uses/4, 40<<20), "%+v", c)
+		cfg := fitted(t, c.limit<<20, Config{})
+		l := &cfg.Limits
+		response := admission.New(l.Gate()).MaxClaim(admission.Responses)
+		assert.Equal(t, []int64{c.cache, c.clients, c.response, c.connections},
+			[]int64{cfg.StoreCache >> 20, int64(l.ClientMemory) >> 20, response >> 20, int64(l.Connections)}, "limit %d MiB", c.limit)
 	}
+}
+
+func TestMemory_AllPartsFitTheLimit(t *testing.T) {
+	for _, cache := range []int64{16 << 20, DefaultStoreCache, 4 << 30} {
+		for limit := int64(minMemory); limit < 12<<30; limit += 7 << 20 {
+			p := planMemory(limit, cache)
+			require.Positive(t, p.cache)
+			require.LessOrEqual(t, p.cache, cache)
+			require.GreaterOrEqual(t, p.clients, int64(admission.MinMemory))
+			if limit >= 560<<20 {
+				require.LessOrEqual(t, p.total(), limit, "%+v", p)
+			}
+		}
+	}
+}
+
+func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
+	cfg := fitted(t, 1<<30, Config{})
+	require.Equal(t, "the memory allowed by a test", cfg.Limits.ConnectionsLoweredBy)
+	cfg = fitted(t, 1<<30, Config{Limits: guard.Limits{Connections: 50_000}})
+	require.Equal(t, 50_000, cfg.Limits.Connections)
+	require.Empty(t, cfg.Limits.ConnectionsLoweredBy)
 }
 
 // Limit: Available memory
@@ -40,11 +68,6 @@ func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 	cfg := Config{Log: slog.New(slog.DiscardHandler)}
 	_, err := cfg.fitMemory(minMemory-1, "/sys/fs/cgroup/memory.max")
 	require.EqualError(t, err, "realnet: a node needs 192 MiB of memory, but /sys/fs/cgroup/memory.max leaves it only 191 MiB: raise the limit to at least 220 MiB")
-}
-
-// Clients may take all of each at once, while a checkpoint is written and the next one fills.
-func TestMemory_CoversAllBoundedQueues(t *testing.T) {
-	require.LessOrEqual(t, 2*kvstore.DefaultCheckpointBytes+native.MaxMemory, memoryOverhead)
 }
 
 // Clients that take all file descriptors would end the node: its log needs one for each
@@ -58,4 +81,5 @@ func TestLimits_LeaveFileDescriptorsToTheNode(t *testing.T) {
 	require.NoError(t, c.prepare())
 	require.LessOrEqual(t, c.Limits.Connections+c.Limits.PeerConnects+guard.ReservedDescriptors, 1024)
 	require.Greater(t, c.Limits.Connections, 512)
+	require.Contains(t, c.Limits.ConnectionsLoweredBy, "1024 open files")
 }

@@ -157,7 +157,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
-		Limits:           replica.Limits{Bytes: s.cfg.Limits.Scale(replica.MaxQueuedBytes), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
+		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
 	}, s.logDisk, s.store, sys.BootClock())
 	if err != nil {
@@ -184,7 +184,8 @@ func (s *Server) start(ls *listeners) {
 	s.clientAddrs = addrsOf(ls.client)
 	s.peerAddrs = addrsOf(ls.peer)
 	s.protection.setMembers(s.replica.Members())
-	s.protection.wrap(ls)
+	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
+	s.protection.wrap(ls, s.slots)
 	s.workers = startWorkers(s.mail.putFinished)
 	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
 	s.loop.store = s.store
@@ -195,6 +196,10 @@ func (s *Server) start(ls *listeners) {
 	about := []any{"node", s.cfg.Name, "cluster", s.cfg.ClusterID, "clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs)}
 	if len(ls.etcd) > 0 {
 		about = append(about, "etcd", fmt.Sprint(addrsOf(ls.etcd)))
+	}
+	about = append(about, "max_connections", s.cfg.Limits.Connections)
+	if by := s.cfg.Limits.ConnectionsLoweredBy; by != "" {
+		about = append(about, "max_connections_lowered_by", by)
 	}
 	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod, "disk_timeout", s.cfg.DiskTimeout)...)
 	go s.watchFiles()
@@ -234,7 +239,6 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
-	s.slots = guard.NewSlots("client", c.Limits.Connections, c.logOf(LogClients))
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		Gate: s.gate, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,

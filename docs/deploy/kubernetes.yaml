@@ -154,12 +154,12 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 3
-          # The memory covers store_cache (512 MiB), 640 MiB of overhead, and some headroom. With
-          # less memory, a node shrinks its cache. There is no CPU limit, because throttling the
-          # master would delay every client, and could make it lose its lease.
+          # The memory covers store_cache (512 MiB) and 1.5 GiB for clients and the log. With less
+          # memory, a node shrinks its cache and accepts fewer connections. There is no CPU limit,
+          # because throttling the master would delay every client, and could make it lose its lease.
           resources:
-            requests: {cpu: 500m, memory: 1536Mi}
-            limits: {memory: 1536Mi}
+            requests: {cpu: 500m, memory: 2048Mi}
+            limits: {memory: 2048Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

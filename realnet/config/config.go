@@ -74,6 +74,7 @@ type Node struct {
 	Learner         bool
 	Witness         bool
 	Datacentre      string
+	MaxConnections  int   // limit on client connections, or 0 for the default
 	StoreCache      int64 // page cache size in bytes, or 0 for the default
 	NoCompression   bool  // disables compression of log segments
 	Line            int   // line number of the section header

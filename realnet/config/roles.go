@@ -51,10 +51,17 @@ func (l *loader) dirs(n *Node, s *Section) {
 	n.LogDir = first(n.Home, "log_dir")
 }
 
-// nodeStore reads a node's page cache size and log compression setting, taking the values in
-// [global] into account.
+// maxConnections is the highest value of the option max_connections.
+const maxConnections = 1 << 20
+
+// nodeStore reads a node's page cache size, connection limit and log compression setting, taking
+// the values in [global] into account.
 func (l *loader) nodeStore(n *Node, s, global *Section) {
 	n.StoreCache = l.size(s, "store_cache", minCache, maxCache, l.size(global, "store_cache", minCache, maxCache, 0))
+	n.MaxConnections = int(l.int(s, "max_connections", 1, maxConnections))
+	if n.MaxConnections == 0 {
+		n.MaxConnections = int(l.int(global, "max_connections", 1, maxConnections))
+	}
 	on := true
 	if _, set := global.Lookup("log_compression"); set {
 		on = l.bool(global, "log_compression")

@@ -12,15 +12,16 @@ import (
 
 func TestStoreAndLogOptions(t *testing.T) {
 	cfg, warnings, err := load(t, global+strings.Join([]string{"store_cache = 64 MiB", "checkpoint_entries = 1_000",
-		"checkpoint_bytes = 2MiB", "checkpoint_period = 1500ms", "log_retention = 10 MB", "log_retention_entries = 7", "history_age = 0", "history_bytes = 3 MiB", ""}, "\n")+
+		"checkpoint_bytes = 2MiB", "checkpoint_period = 1500ms", "log_retention = 10 MB", "log_retention_entries = 7", "history_age = 0", "history_bytes = 3 MiB", "max_connections = 500", ""}, "\n")+
 		node("a", 4000, "tlog_dir = /t", "tlf_dir = /f", "tlog_compression = bz2")+
-		node("b", 4020, "store_cache = 1GiB", "tlf_dir = /f", "tlx_dir = /x", "head_dir = /h", "witness = true", "tlog_compression = none"))
+		node("b", 4020, "store_cache = 1GiB", "max_connections = 70000", "tlf_dir = /f", "tlx_dir = /x", "head_dir = /h", "witness = true", "tlog_compression = none"))
 	require.NoError(t, err)
 	require.Empty(t, warnings)
 	require.Equal(t, []any{1000, int64(2 << 20), 1500 * time.Millisecond, int64(10_000_000), uint64(7)},
 		[]any{cfg.CheckpointEntries, cfg.CheckpointBytes, cfg.CheckpointPeriod, cfg.RetentionBytes, cfg.RetentionEntries})
 	require.Equal(t, []any{time.Duration(-1), int64(3 << 20)}, []any{cfg.HistoryAge, cfg.HistoryBytes})
 	a, b := cfg.Node("a"), cfg.Node("b")
+	require.Equal(t, []int{500, 70000}, []int{a.MaxConnections, b.MaxConnections})
 	require.Equal(t, []any{int64(64 << 20), "/t", "/f", "/f", "/d/a", "a.db", false},
 		[]any{a.StoreCache, a.TLogDir, a.TLXDir, a.HeadDir, a.StoreDir(), a.StoreFile(), a.NoCompression})
 	require.Equal(t, []any{int64(1 << 30), "/d/b", "/x", "/h", "/h", "head.db", true},

@@ -27,7 +27,7 @@ func (l listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := l.server.newConn(nc)
-		if l.server.cfg.Slots.Acquire(&c.slot, nc.RemoteAddr(), c.evict) {
+		if l.server.cfg.Slots.AcquireAs(&c.slot, c.user, nc.RemoteAddr(), c.evict) {
 			return c, nil
 		}
 		c.evict()

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"fmt"
 	"math"
 	"runtime"
 	"time"
@@ -13,13 +14,18 @@ import (
 // Limits bounds the connections, memory and time that a node spends on clients and peers.
 // SetDefaults replaces zero fields with their defaults.
 type Limits struct {
-	Connections int // concurrent client connections
+	Connections int // concurrent connections to all client ports together
+	// ConnectionsLoweredBy names the resource that made Connections lower than its configured or
+	// default value. It is empty if there is none.
+	ConnectionsLoweredBy string
+	// Streams is the number of concurrent etcd calls, in addition to the allowance of each connection.
+	Streams int
 	// Watchers is the maximum number of concurrent watchers, which do not count towards
 	// Connections. The same limit applies separately to concurrent etcd calls.
 	Watchers     int
 	MailboxCalls int // client calls queued for the event loop
-	// MailboxBytes is the maximum number of bytes queued for the event loop. It applies separately
-	// to client calls and to peer messages.
+	// MailboxBytes is the maximum size of the peer messages queued for the event loop. The Gate
+	// bounds the size of client calls.
 	MailboxBytes  int
 	PeerQueue     int // bytes queued for sending to one peer
 	PeerConnects  int // concurrent incoming peer connections, including those still in their handshake
@@ -27,8 +33,8 @@ type Limits struct {
 	ConnRequests  int // requests queued per client connection
 	ConnBytes     int // bytes queued per client connection
 	ClientStallMS int // milliseconds after which a client that stops reading is disconnected
-	// MemoryDivisor is the ratio of desired to available memory, rounded up. Scale divides byte
-	// limits by this value.
+	// MemoryDivisor is greater than 1 on a node with little memory. Scale divides byte limits by
+	// this value.
 	MemoryDivisor int
 	HandshakeMS   int // milliseconds for a new connection to complete its handshake, on any port
 	// ClientMemory is the budget, in bytes, for the requests and responses of all clients.
@@ -37,10 +43,11 @@ type Limits struct {
 
 // Default values for the fields of Limits.
 const (
-	DefaultConnections  = 1024
+	DefaultConnections  = 20_000 // enough for DefaultWatchers and other clients
+	DefaultStreams      = 16384
 	DefaultWatchers     = 16384
 	DefaultMailboxCalls = 1 << 16
-	DefaultMailboxBytes = 256 << 20
+	DefaultMailboxBytes = 64 << 20
 	DefaultPeerQueue    = 64 << 20 // in bytes
 	DefaultPeerConnects = 256
 	DefaultHandshakes   = 256
@@ -55,6 +62,7 @@ const (
 // must be called only once, because a second call would scale the limits again.
 func (l *Limits) SetDefaults() {
 	orDefault(&l.Connections, DefaultConnections)
+	orDefault(&l.Streams, DefaultStreams)
 	orDefault(&l.MailboxCalls, DefaultMailboxCalls)
 	orDefault(&l.MailboxBytes, DefaultMailboxBytes)
 	orDefault(&l.PeerQueue, DefaultPeerQueue)
@@ -77,7 +85,7 @@ const watcherWeight = 8
 
 // Gate returns the capacities of the node's Gate. One processor is kept free of scans.
 func (l *Limits) Gate() admission.Limits {
-	return admission.Limits{Memory: int64(l.ClientMemory), Streams: int64(l.Watchers), Watchers: watcherWeight * int64(l.Watchers),
+	return admission.Limits{Memory: int64(l.ClientMemory), Streams: int64(l.Streams), Watchers: watcherWeight * int64(l.Watchers),
 		Processors: int64(max(runtime.GOMAXPROCS(0)-1, 1))}
 }
 
@@ -119,6 +127,8 @@ func (l *Limits) ReserveDescriptors(tlsPorts int) {
 	l.PeerConnects = min(l.PeerConnects, max(all/8, 16))
 	l.Handshakes = min(l.Handshakes, max(all/24, 4))
 	left := all - l.PeerConnects - tlsPorts*l.Handshakes - ReservedDescriptors
-	l.Watchers = min(l.Watchers, max(left-l.Connections, left/8, 1))
-	l.Connections = min(l.Connections, max(left-l.Watchers, 1))
+	if left < l.Connections {
+		l.Connections = max(left, 1)
+		l.ConnectionsLoweredBy = fmt.Sprintf("the limit of %d open files (ulimit -n, or LimitNOFILE)", all)
+	}
 }

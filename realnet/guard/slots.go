@@ -8,27 +8,41 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // Slots limits the number of connections to a port, in such a way that a connection flood
 // cannot lock out clients, peers or operators. It is safe for concurrent use.
 //
-// Each connection occupies a slot. When all slots are taken, a new connection evicts the
-// longest-idle connection of the origin (source address) that has the most connections. A busy
-// connection is evicted only if its origin has no idle ones, and never in favour of a new
-// connection from the same origin. Origins marked by Slot.Trust are evicted after all others,
-// unless they hold a large share of the slots.
+// Each connection occupies a slot. When all slots are taken, a new connection evicts a connection
+// of the user that has the most. Among those, it evicts the longest-idle connection of the origin
+// (source address) that has the most. One user or origin can therefore fill the free slots, but
+// loses them to others on demand. A busy connection is never evicted in favour of a new connection
+// of the same user and origin. Origins marked by Slot.Trust are evicted after all others, unless
+// they hold a large share of the slots.
+//
+// If there are more than maxCandidates connections, these rules apply to a random sample of them.
 type Slots struct {
-	capacity int
+	reserved int    // the capacity without borrowed slots
+	lender   *Slots // nil unless the Slots was created by NewBorrowingSlots
 	warnings *Warnings
 
 	mu        sync.Mutex
+	capacity  int
 	open      map[*Slot]struct{}
+	users     map[string]*user
 	origins   map[netip.Prefix]*origin
 	trusted   map[netip.Prefix]bool
 	displaced uint64    // total number of evicted connections
 	refused   uint64    // total number of refused connections
 	refusedAt time.Time // time of the most recent refusal
+}
+
+// A user is a name under which connections are open. All unauthenticated connections share one.
+type user struct {
+	name  string
+	slots int
 }
 
 // An origin is a remote host that has open connections. See originOf for how addresses are grouped.
@@ -42,6 +56,7 @@ type origin struct {
 // use.
 type Slot struct {
 	slots  *Slots
+	user   *user
 	origin *origin
 	evict  func() // closes the connection, must not block
 	// idleSince is the time at which the connection became idle, in nanoseconds since processStart.
@@ -59,8 +74,18 @@ const busy = math.MaxInt64
 // fewSlotsDivisor sets the threshold below which a host's connection count does not affect
 // eviction. All hosts that hold at most 1/fewSlotsDivisor of the slots rank equally. Without this
 // threshold, a client with four connections would be evicted before a thousand attackers with one
-// connection each.
-const fewSlotsDivisor = 64
+// connection each. The threshold is at most maxFewSlots, so that a few dozen hosts cannot fill a
+// large port with busy connections and keep them. It applies to users in the same way.
+const (
+	fewSlotsDivisor = 64
+	maxFewSlots     = 16
+)
+
+// maxCandidates is the number of connections that are examined to select one for eviction. It
+// bounds the cost of a new connection to a full port. The selected connection is among the first
+// 3 % in eviction order, except with a probability below one in a million. The messaging port has
+// fewer slots than this, so its peers are never evicted by chance.
+const maxCandidates = 2 * DefaultPeerConnects
 
 // Limits for trusted hosts, which are hosts from which a connection has authenticated. A trusted
 // host is protected from eviction only while it holds at most 1/trustedSlotsDivisor of the slots.
@@ -73,8 +98,24 @@ const (
 // NewSlots returns a Slots with the given number of slots. The port name is included in
 // its log messages.
 func NewSlots(port string, slots int, log *slog.Logger) *Slots {
-	return &Slots{capacity: slots, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
+	return &Slots{reserved: slots, capacity: slots, users: map[string]*user{}, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
 		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
+}
+
+// NewBorrowingSlots returns a Slots for connections that will move to lender, such as those in a
+// TLS handshake. In addition to its own slots, it uses the free slots of lender, up to half of the
+// capacity of lender. The two together never have more connections than the sum of their own slots.
+func NewBorrowingSlots(port string, slots int, lender *Slots, log *slog.Logger) *Slots {
+	a := NewSlots(port, slots, log)
+	a.lender = lender
+	return a
+}
+
+// lendable returns the number of slots that a borrower may use now.
+func (a *Slots) lendable() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return min(a.capacity-len(a.open), a.capacity/2)
 }
 
 // originOf returns the origin of an address, which is the full IPv4 address or the /64 prefix of an
@@ -104,10 +145,15 @@ func originName(p netip.Prefix) string {
 // If the connection is evicted before Release, evict is called. That function must close the
 // connection and must not block.
 func (a *Slots) Acquire(p *Slot, from net.Addr, evict func()) bool {
+	return a.AcquireAs(p, command.Anonymous, from, evict)
+}
+
+// AcquireAs is like Acquire for a connection of the named user.
+func (a *Slots) AcquireAs(p *Slot, name string, from net.Addr, evict func()) bool {
 	p.slots = a
 	p.evict = evict
 	p.SetIdle()
-	switch loser := a.add(p, originOf(from)); loser {
+	switch loser := a.add(p, name, originOf(from)); loser {
 	case nil:
 	case p:
 		a.warnings.Warn("connection limit reached: refusing new connections because all open ones are busy", "connections", a)
@@ -127,9 +173,18 @@ func (a *Slots) LogValue() slog.Value {
 
 // add inserts the slot p. If this exceeds the capacity, add removes and returns the slot to evict,
 // which may be p itself. Otherwise it returns nil.
-func (a *Slots) add(p *Slot, from netip.Prefix) (loser *Slot) {
+func (a *Slots) add(p *Slot, name string, from netip.Prefix) (loser *Slot) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.lender != nil {
+		a.capacity = a.reserved + a.lender.lendable()
+	}
+	p.user = a.users[name]
+	if p.user == nil {
+		p.user = &user{name: name}
+		a.users[name] = p.user
+	}
+	p.user.slots++
 	p.origin = a.origins[from]
 	if p.origin == nil {
 		p.origin = &origin{address: from, trusted: a.trusted[from]}
@@ -141,9 +196,14 @@ func (a *Slots) add(p *Slot, from netip.Prefix) (loser *Slot) {
 		return nil
 	}
 	loser = p
-	for q := range a.open { // map iteration order only breaks ties
+	examined := 0
+	for q := range a.open { // the random order of map iteration selects the sample and breaks ties
 		if a.evictsBefore(q, loser) {
 			loser = q
+		}
+		examined++
+		if examined == maxCandidates {
+			break
 		}
 	}
 	a.remove(loser)
@@ -161,7 +221,10 @@ func (a *Slots) evictsBefore(p, q *Slot) bool {
 	if a.protects(p.origin) != a.protects(q.origin) {
 		return a.protects(q.origin)
 	}
-	few := max(a.capacity/fewSlotsDivisor, 1)
+	few := min(max(a.capacity/fewSlotsDivisor, 1), maxFewSlots)
+	if m, n := max(p.user.slots, few), max(q.user.slots, few); m != n {
+		return m > n
+	}
 	if m, n := max(p.origin.slots, few), max(q.origin.slots, few); m != n {
 		return m > n
 	}
@@ -190,6 +253,9 @@ func (p *Slot) Trust() {
 	p.origin.trusted = true
 }
 
+// Origin returns the remote host of the connection.
+func (p *Slot) Origin() netip.Prefix { return p.origin.address }
+
 // Protected reports whether the connection is among the last to be evicted. This is the case if its
 // remote host is trusted and holds at most a quarter of the slots.
 func (p *Slot) Protected() bool {
@@ -204,6 +270,10 @@ func (a *Slots) remove(p *Slot) {
 		return // already evicted or released
 	}
 	delete(a.open, p)
+	p.user.slots--
+	if p.user.slots == 0 {
+		delete(a.users, p.user.name)
+	}
 	p.origin.slots--
 	if p.origin.slots == 0 {
 		delete(a.origins, p.origin.address)

@@ -109,3 +109,40 @@ func TestSlots_RemembersABoundedNumberOfOrigins(t *testing.T) {
 	}
 	require.Len(t, v.a.trusted, maxTrusted)
 }
+
+// fill gives a user n busy connections, which are spread over the given number of addresses.
+func fill(t *testing.T, a *Slots, user string, n, addresses int) {
+	for i := range n {
+		p := &Slot{}
+		host := i % addresses
+		require.True(t, a.AcquireAs(p, user, &net.TCPAddr{IP: net.IPv4(10, user[0], byte(host>>8), byte(host))}, func() {}))
+		p.SetBusy()
+	}
+}
+
+func TestSlots_AUserWithManyAddressesGivesUpBusySlots(t *testing.T) {
+	a := NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))
+	fill(t, a, "greedy", DefaultConnections, DefaultConnections)
+	fill(t, a, "alice", 1000, 1)
+	require.Equal(t, 1000, a.users["alice"].slots)
+	require.False(t, a.AcquireAs(&Slot{}, "greedy", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
+}
+
+func TestSlots_AHundredAddressesCannotKeepALargePort(t *testing.T) {
+	a := NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))
+	fill(t, a, "all", DefaultConnections, 100)
+	require.True(t, a.AcquireAs(&Slot{}, "all", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
+}
+
+func TestSlots_BorrowsOnlyFreeSlots(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	for _, c := range []struct{ established, want int }{{0, 54}, {90, 14}, {100, 4}} {
+		lender := NewSlots("test", 100, log)
+		fill(t, lender, "alice", c.established, 1)
+		v := &visitors{t: t, a: NewBorrowingSlots("test", 4, lender, log)}
+		for range 200 {
+			v.enter("", "10.0.0.1", 0)
+		}
+		require.Equal(t, c.want, v.a.Stats().Open)
+	}
+}

@@ -184,7 +184,7 @@ func (v *Server) accept(l net.Listener) {
 // closed.
 func (v *Server) startSession(nc net.Conn) {
 	s := newSession(v, nc)
-	s.forOperators = !v.slots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
+	s.forOperators = !v.slots.AcquireAs(s.slot, s.user, nc.RemoteAddr(), s.evict)
 	admitted := !s.forOperators || v.operatorSlots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -63,8 +63,8 @@ type Transport struct {
 	wg        sync.WaitGroup
 	stats     transportStats
 
-	slots       *guard.Slots // limits the number of incoming connections
-	unprovenSem chan struct{}    // rate-limits connections not yet proven to be from cluster nodes
+	slots       *guard.Slots  // limits the number of incoming connections
+	unprovenSem chan struct{} // rate-limits connections not yet proven to be from cluster nodes
 
 	mu       sync.Mutex
 	incoming map[*incoming]struct{} // all open incoming connections

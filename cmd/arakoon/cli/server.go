@@ -211,6 +211,7 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
 			Service: t.Service, ValidateService: t.ValidateService, Admin: t.Admin, ValidateAdmin: t.ValidateAdmin}
 	}
+	c.Limits.Connections = n.MaxConnections
 	if c.StoreCache == 0 {
 		c.StoreCache = realnet.DefaultStoreCache
 	}

@@ -2,6 +2,7 @@ package sys
 
 import (
 	"fmt"
+	"math"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,4 +35,18 @@ func RaiseLimits() error {
 		}
 	}
 	return nil
+}
+
+// runtimeAddressSpace is the address space, in bytes, that the Go runtime and the threads of a node
+// reserve without using it for the heap.
+const runtimeAddressSpace = 2560 << 20
+
+// HeapAddressSpace returns the number of bytes that the address space limit leaves for the heap. It
+// is very large if there is no limit.
+func HeapAddressSpace() int64 {
+	var r unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_AS, &r) != nil {
+		return math.MaxInt64
+	}
+	return int64(min(r.Cur, math.MaxInt64)) - runtimeAddressSpace
 }

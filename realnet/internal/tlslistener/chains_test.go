@@ -29,7 +29,7 @@ func showChain(t *testing.T, p *Port, chain tls.Certificate) error {
 	caller := tls.Client(near, &tls.Config{InsecureSkipVerify: true,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &chain, nil }})
 	go func() { _, _ = caller.Read(make([]byte, 1)) }()
-	s := newSocket(far, p.queues)
+	s := newSocket(far, p)
 	require.True(t, p.slots.Acquire(&s.slot, far.RemoteAddr(), s.abort))
 	defer s.releaseCPU()
 	s.handshaking = true

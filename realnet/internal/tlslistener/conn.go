@@ -71,7 +71,9 @@ type socket struct {
 	nonBlocking atomic.Bool // set by WriteLast to make writes non-blocking
 
 	// The following fields are modified only by the goroutine that performs the handshake.
-	queues *queues
+	port      *Port
+	largeSlot *guard.Slot // nil until the handshake exceeds smallHandshakeBytes
+	deadline  time.Time   // end of the time allowed for the handshake, or zero if there is none
 	// queue is the waiting queue in which this socket holds a place while it has the CPU semaphore.
 	// It is nil at other times.
 	queue       Semaphore
@@ -83,8 +85,8 @@ type socket struct {
 	settled    chan struct{} // closed when the socket is returned by Accept or aborted
 }
 
-func newSocket(nc net.Conn, q *queues) *socket {
-	return &socket{Conn: nc, queues: q, settled: make(chan struct{})}
+func newSocket(nc net.Conn, p *Port) *socket {
+	return &socket{Conn: nc, port: p, settled: make(chan struct{})}
 }
 
 // peek blocks until the first byte arrives, and returns it without consuming it.
@@ -100,6 +102,10 @@ func (s *socket) peek() (byte, error) {
 // maxHandshakeBytes limits the amount of data read during a handshake. Without it, crypto/tls would
 // buffer and parse up to 256 KiB of certificates per connection.
 const maxHandshakeBytes = 32 << 10
+
+// smallHandshakeBytes is enough for a ClientHello and a usual certificate chain. A port may have
+// thousands of handshakes in progress, but only Limits.Handshakes of them may buffer more than this.
+const smallHandshakeBytes = 8 << 10
 
 var errLongHandshake = errors.New("the handshake exceeds 32 KiB")
 
@@ -117,7 +123,13 @@ func (s *socket) Read(b []byte) (int, error) {
 	if s.received > maxHandshakeBytes {
 		return 0, errLongHandshake
 	}
-	n, err := s.Conn.Read(b[:min(len(b), maxHandshakeBytes)])
+	if s.received >= smallHandshakeBytes && s.largeSlot == nil {
+		s.largeSlot = new(guard.Slot)
+		if !s.port.large.Acquire(s.largeSlot, s.RemoteAddr(), s.abort) {
+			return 0, net.ErrClosed
+		}
+	}
+	n, err := s.Conn.Read(b[:min(len(b), smallHandshakeBytes)])
 	s.received += n
 	if err == nil && !s.acquireCPU() {
 		return 0, net.ErrClosed

@@ -10,7 +10,10 @@
 // handshakes. When the first limit is reached, a new connection evicts a handshake from the address
 // that has the most. Addresses that have previously presented a valid certificate are protected
 // from eviction and wait for a CPU in a separate queue, as long as they hold at most a quarter of
-// the handshake slots.
+// the handshake slots. Within a queue, addresses take turns.
+//
+// The client ports also use their free connection slots for handshakes, so that a burst of
+// thousands of clients waits for the CPU instead of being evicted.
 //
 // Reading order: port, handshake, conn, semaphore, removed.
 package tlslistener

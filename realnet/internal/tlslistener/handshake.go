@@ -14,7 +14,8 @@ import (
 // admit detects whether the client uses TLS, and performs the handshake if it does. It returns the
 // resulting connection, or nil if the client is refused.
 func (p *Port) admit(s *socket) *Conn {
-	_ = s.SetDeadline(time.Now().Add(p.cfg.Limits.HandshakeTimeout())) // any error also makes the read fail
+	s.deadline = time.Now().Add(p.cfg.Limits.HandshakeTimeout())
+	_ = s.SetDeadline(s.deadline) // any error also makes the read fail
 	defer func() { _ = s.SetDeadline(time.Time{}) }()
 	first, err := s.peek()
 	switch {

@@ -27,8 +27,11 @@ type Config struct {
 	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".
 	NextProtocols []string
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
-	Limits        guard.Limits
-	Log           *slog.Logger
+	// Slots limits the handshakes in progress, and may be shared with other ports. If it is nil, the
+	// Port has Limits.Handshakes slots to itself.
+	Slots  *guard.Slots
+	Limits guard.Limits
+	Log    *slog.Logger
 	// Removed reports whether the named node was removed from the cluster, in which case its
 	// certificate is refused. It may be nil. Call Port.CloseRemoved when its results change.
 	Removed func(node string) bool
@@ -39,6 +42,7 @@ type Config struct {
 type Port struct {
 	cfg      Config
 	slots    *guard.Slots // limits the number of concurrent handshakes
+	large    *guard.Slots // limits the handshakes that have exceeded smallHandshakeBytes
 	queues   *queues
 	warnings *guard.Warnings
 	nodes    nodeConns
@@ -50,7 +54,10 @@ type Port struct {
 
 // New returns a Port with the given configuration. Call Listen to accept connections.
 func New(cfg Config) *Port {
-	return &Port{cfg: cfg, slots: guard.NewSlots(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
+	if cfg.Slots == nil {
+		cfg.Slots = guard.NewSlots(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log)
+	}
+	return &Port{cfg: cfg, slots: cfg.Slots, large: guard.NewSlots(cfg.Name+", large TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
 		queues: newQueues(cfg.CPU), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
 }
 
@@ -109,7 +116,7 @@ func (l *listener) acceptLoop() {
 			time.Sleep(acceptPause)
 			continue
 		}
-		s := newSocket(nc, l.port.queues)
+		s := newSocket(nc, l.port)
 		if !l.port.slots.Acquire(&s.slot, nc.RemoteAddr(), s.abort) {
 			s.abort()
 			continue
@@ -123,6 +130,9 @@ func (l *listener) acceptLoop() {
 func (l *listener) serve(s *socket) {
 	defer s.slot.Release()
 	conn := l.port.admit(s)
+	if s.largeSlot != nil {
+		s.largeSlot.Release()
+	}
 	if conn == nil || !l.port.track(conn) {
 		s.abort()
 		return

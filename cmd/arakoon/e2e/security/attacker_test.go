@@ -31,6 +31,9 @@ const (
 	lease = 2 * time.Second
 	// storeCache is the value of the option store_cache, in bytes.
 	storeCache = 16 << 20
+	// maxConnections is the value of the option max_connections. Attacks on the connection slots
+	// must exceed it.
+	maxConnections = 1024
 	// addressSpace limits the virtual memory of a node, in bytes. An idle node uses 2.3 GiB.
 	addressSpace = 4 << 30
 	// dialTimeout limits one attempt to connect, and one step of the peer handshake.
@@ -86,7 +89,8 @@ func newAttacker(t *testing.T, opts localcluster.Options, hasUsers bool) *attack
 	} else {
 		opts.Lease = lease
 		opts.Memory = addressSpace
-		opts.Settings = []localcluster.Setting{{Key: "store_cache", Value: strconv.Itoa(storeCache)}}
+		opts.Settings = []localcluster.Setting{{Key: "store_cache", Value: strconv.Itoa(storeCache)}, {Key: "max_connections", Value: strconv.Itoa(maxConnections)}}
+		opts.Env = append(opts.Env, "GOMEMLIMIT="+strconv.Itoa(maxMemory))
 		cluster = harness.NewCluster(t, opts)
 	}
 	a := &attacker{target: &target{t: t, cluster: cluster, clusterID: cluster.Config().ClusterID, usesTLS: opts.TLS, hasUsers: hasUsers}}

@@ -20,9 +20,8 @@ import (
 const (
 	// maxGap is the longest time for which a well-behaved client may go unserved.
 	maxGap = lease
-	// maxMemory is store_cache plus the overhead stated in docs/reference/configuration.md, plus a tenth
-	// for memory that the Go runtime does not count.
-	maxMemory = (storeCache + 640<<20) * 11 / 10
+	// maxMemory is the memory limit that nodes without users are given through GOMEMLIMIT.
+	maxMemory = 720 << 20
 	// maxDisk allows for log_retention, the store, and one copy of the store.
 	maxDisk = 2 << 30
 	// maxLog limits the size of a node's log output.

@@ -8,12 +8,14 @@ import (
 	"crypto/tls"
 	"net"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 const (
@@ -21,6 +23,9 @@ const (
 	floodDuration = 8 * time.Second
 	// floodConnections is more than a port has slots for handshakes.
 	floodConnections = 500
+	// floodMaxConnections is the value of max_connections. The client port uses up to half of these
+	// slots for handshakes, in addition to its 256 handshake slots.
+	floodMaxConnections = 400
 	// shortFloodConnections replaces floodConnections with -short where a flood has no rate limit.
 	// It still exceeds the 256 slots. The excess waits in the kernel's accept queue, in front of
 	// the workload's connections, so the delay that it causes depends on the speed of the CPU.
@@ -58,7 +63,11 @@ func floodAttack(name string, prepare flood, sources int) attack {
 			cancel()
 		}
 	}
-	return attack{name: name, run: run, duration: floodDuration, finite: true, needsTLS: true}
+	setup := func(ctx context.Context, a *attacker) {
+		require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "max_connections", Value: strconv.Itoa(floodMaxConnections)}))
+		startNodes(ctx, a)
+	}
+	return attack{name: name, setup: setup, run: run, duration: floodDuration, finite: true, needsTLS: true}
 }
 
 // flooder returns an attacker that presents cert in at most floodHandshakes concurrent handshakes.

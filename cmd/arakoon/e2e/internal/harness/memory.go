@@ -44,9 +44,8 @@ func LimitMemory(t testing.TB, c *localcluster.Cluster, binary string, limit int
 		method = "a cgroup"
 		prepare := fmt.Sprintf("echo $$ >'%s/cgroup.procs'", cgroup)
 		if err != nil {
-			// A node in a cgroup also leaves an eighth of its limit to memory outside the Go runtime.
 			method = fmt.Sprintf("GOMEMLIMIT, because no cgroup is available (%v)", err)
-			prepare = fmt.Sprint("export GOMEMLIMIT=", limit-limit/8)
+			prepare = fmt.Sprint("export GOMEMLIMIT=", limit)
 		}
 		script := filepath.Join(c.Dir(), node+".sh")
 		text := fmt.Appendf(nil, "#!/bin/sh\n%s && exec '%s' \"$@\"\n", prepare, binary)
