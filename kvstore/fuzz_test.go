@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 // FuzzStateMachine runs sequences of commands with extreme values through Admit and Apply, for both
@@ -74,6 +75,7 @@ func newFuzzedMachine(t *testing.T, seed uint64) *fuzzedMachine {
 	m.opts.Functions = WithRestore(m.opts.Functions)
 	m.opts.CheckpointEntries = oneOf[uint64](m.rng, 5, 50, 1000)
 	m.opts.CheckpointBytes = 1 << 20
+	m.opts.Cache = tree.NewCache(1 << 20)
 	m.opts.HistoryBytes = 1 << 16
 	m.opts.Revisions = lessor.Retention{Age: oneOf(m.rng, time.Second, time.Hour), Bytes: oneOf[int64](m.rng, 1, 1<<20)}
 	m.memory = New(m.opts)
@@ -182,7 +184,7 @@ func (m *fuzzedMachine) setExtreme(v reflect.Value) {
 	}
 }
 
-// restore loads a small key space, usually after emptying the current one.
+// restore loads a small key space, usually after emptying the current one, and writes to its keys.
 func (m *fuzzedMachine) restore() {
 	if !m.oneIn(4) {
 		m.endAllLeases()
@@ -207,6 +209,9 @@ func (m *fuzzedMachine) restore() {
 	m.submit(restoreCall(last))
 	last.Number = 1
 	m.submit(restoreCall(last))
+	for range m.rng.IntN(4) {
+		m.submit(envelope(mvcc.Put{Key: oneOf(m.rng, "a", "b", "c"), Lease: m.rng.Int64N(3)}))
+	}
 }
 
 var allKeys = mvcc.Span{Key: "\x00", End: mvcc.NoEnd}
@@ -289,7 +294,6 @@ func (m *fuzzedMachine) applyTo(s *Store, v core.Value) (results []any) {
 	for i, r := range results {
 		if _, isMVCC := r.(mvcc.Result); !isMVCC {
 			results[i] = fmt.Sprint(ResultOf(r))
-			core.ReleaseResult(r)
 		}
 	}
 	s.lessor.Observe(m.now)

@@ -107,9 +107,9 @@ type write struct {
 
 // conflicts reports whether w and an earlier write must not be in one request, because they could
 // modify the same key. Two deletions never conflict, because the second one finds the key already
-// deleted. As in etcd, a put may follow the deletion of all keys from a lower key on.
+// deleted. As in etcd, a put may follow the deletion of a range without an upper bound.
 func (w write) conflicts(earlier write, legacy bool) bool {
-	if w.put && earlier.span.End == NoEnd && earlier.span.Key < w.span.Key {
+	if w.put && earlier.span.End == NoEnd && earlier.span.Covers(w.span.Key) {
 		return legacy
 	}
 	return w.put && earlier.span.Covers(w.span.Key) || earlier.put && w.span.Covers(earlier.span.Key)
