@@ -194,7 +194,7 @@ func (m *fuzzedMachine) restore() {
 	content := mvcc.Part{ID: first.ID, Number: 1, Revision: first.Revision, Leases: []mvcc.Lease{{ID: 1, TTL: 2}, {ID: 2, TTL: 5}}}
 	for _, key := range []string{"a", "b", "c"} {
 		e := mvcc.Entry{Key: key, CreateRevision: 2, ModRevision: 3, Version: 2, Lease: m.rng.Int64N(3)}
-		if m.oneIn(6) {
+		if m.oneIn(8) || !m.upgraded && m.oneIn(3) {
 			e.Version = math.MaxInt64 - m.rng.Int64N(2)
 		}
 		content.Entries = append(content.Entries, e)
