@@ -61,3 +61,11 @@ func TestReplica_AFailedApplyNamesItsInstance(t *testing.T) {
 	r.finishApply(b.now, &applyJob{done: make([]appliedInstance, 2), err: errors.New("a damaged page")})
 	require.ErrorContains(t, r.Flush(b.now).Fatal, fmt.Sprintf("while applying instance %d", r.applier.applied+3))
 }
+
+func TestReplica_ABugInApplyIsNotReportedAsAnUnreadableStore(t *testing.T) {
+	b := newBench(t, 1)
+	r := b.nodes[b.elect()]
+	bug := &core.BugError{Instance: r.applier.applied + 1, Err: errors.New("an inconsistency")}
+	r.finishApply(b.now, &applyJob{err: bug})
+	require.EqualError(t, r.Flush(b.now).Fatal, bug.Error())
+}
