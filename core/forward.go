@@ -42,6 +42,8 @@ type (
 		First   uint64
 		Poll    uint64
 		Updates [][]byte
+		// Demands[k] describes Updates[k]. Missing elements are sent as zero values.
+		Demands []Demand
 	}
 	// ForwardReply reports the status of consecutive sequence numbers, starting at First, at the
 	// master of ballot B. Each status is one byte that package replica defines. Poll is that of the
@@ -268,7 +270,7 @@ func appendForwarding(dst []byte, msg Message) []byte {
 	case *Forward:
 		dst = appendUint64(appendBallot(dst, m.B), m.Origin)
 		dst = appendUint64(appendUint64(appendUint64(dst, m.Floor), m.First), m.Poll)
-		return appendUpdates(dst, m.Updates)
+		return appendDemands(appendUpdates(dst, m.Updates), m)
 	case *ForwardReply:
 		dst = appendUint64(appendBallot(dst, m.B), m.Origin)
 		return appendValue(appendUint64(appendUint64(dst, m.Poll), m.First), m.Statuses)
@@ -292,6 +294,7 @@ func decodeForwarding(d *decoder, kind MessageKind) Message {
 		for range d.count(MaxForwarded, 4) {
 			m.Updates = append(m.Updates, d.bounded(MaxValueBytes))
 		}
+		m.Demands = d.demands(len(m.Updates))
 		return m
 	case KindForwardReply:
 		return &ForwardReply{B: d.ballot(), Origin: d.U64(), Poll: d.U64(), First: d.U64(), Statuses: d.bounded(MaxForwarded)}
@@ -304,6 +307,32 @@ func decodeForwarding(d *decoder, kind MessageKind) Message {
 	default:
 		return &QueryReply{Origin: d.U64(), Items: d.queryItems()}
 	}
+}
+
+func appendDemands(dst []byte, m *Forward) []byte {
+	for k := range m.Updates {
+		var demand Demand
+		if k < len(m.Demands) {
+			demand = m.Demands[k]
+		}
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(demand.Client)))
+		dst = appendUint64(append(dst, demand.Client...), demand.Conn)
+		dst = binary.LittleEndian.AppendUint32(dst, demand.Cost)
+		dst = binary.LittleEndian.AppendUint32(dst, demand.MaxWork)
+	}
+	return dst
+}
+
+func (d *decoder) demands(count int) (demands []Demand) {
+	client := ""
+	for range count {
+		// Consecutive updates usually have the same client, and then share its name.
+		if name := d.bounded(MaxClientBytes); string(name) != client {
+			client = string(name)
+		}
+		demands = append(demands, Demand{Client: client, Conn: d.U64(), Cost: d.U32(), MaxWork: d.U32()})
+	}
+	return demands
 }
 
 func appendQueryItems(dst []byte, items []QueryItem) []byte {

@@ -44,6 +44,10 @@ type StateMachine interface {
 	// Apply must handle every possible value. An error means that the local state is unreadable,
 	// unless it is a *MissingFunctionError or a *BugError. After any error, the node must stop.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
+	// Work returns the work of the updates in the last applied instance, in batch order. It omits
+	// the work that is explained by an update's size. The values may differ between nodes, and the
+	// slice is valid until the next Apply. Only the caller of Apply may call Work.
+	Work() []UpdateWork
 	// Applied returns the last applied instance. It must not be called during Apply.
 	Applied() Instance
 	// View returns a view of the state as of the last Apply. The caller must release the view.

@@ -53,6 +53,7 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	}
 	s.freezeIfMemtableFull()
 	s.freezeIfSpaceLow()
+	s.freezeIfReplayIsLong()
 	return results, nil
 }
 
@@ -73,6 +74,7 @@ func (s *Store) freezeIfMemtableFull() {
 // returns the number of updates and, if wanted is true, their results.
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
 	s.txn.calls.beginInstance(v)
+	s.work = s.work[:0]
 	updates, err := v.Updates()
 	if !v.IsBatch() || err != nil || v.Fenced(s.fence) {
 		s.fence = core.FenceAfter(s.fence, v)
@@ -96,11 +98,13 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 	}
 	for n, encoded := range updates {
 		s.txn.longFailureText = ""
+		workBefore := s.totalWork()
 		o := s.executeUpdate(encoded)
 		var value []byte
 		if whole && o.some {
 			value = s.txn.mutable.read(&o.value)
 		}
+		s.noteWork(n, s.totalWork()-workBefore, len(encoded))
 		s.chain.hashUpdate(encoded, &o, s.txn.chainedText(&o), value, whole)
 		if wanted {
 			results[n] = s.result(&o)
@@ -192,6 +196,7 @@ func (s *Store) freeze(point bool) {
 	s.counters.memtableEntries = 0
 	s.counters.memtableBytes = 0
 	s.counters.entriesAtSpaceCheck = 0
+	s.counters.work = 0
 	for {
 		b := s.base.p.Load()
 		if s.base.p.CompareAndSwap(b, &base{immutable: imm, root: b.root, file: b.file}) {

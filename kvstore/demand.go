@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -16,9 +17,14 @@ const (
 	maxFunctionWork = 32 << 20
 )
 
-// DemandOf estimates the cost of an update of the native key space. The caller sets the fields that
-// identify the client.
+// DemandOf estimates the cost of an update. The caller sets the fields that identify the client.
 func DemandOf(u command.Update) core.Demand {
+	_, bare := command.Caller(u)
+	if envelope, isMVCC := bare.(command.MVCCUpdate); isMVCC {
+		if request, err := mvcc.Decode(envelope.Request); err == nil {
+			return MVCCDemandOf(request)
+		}
+	}
 	return core.Demand{Cost: uint32(stepCost * command.Steps(u)), MaxWork: maxWork(u)}
 }
 
@@ -40,8 +46,52 @@ func maxWork(u command.Update) (work uint32) {
 	}
 }
 
-// MVCCDemandOf is like DemandOf for an update of the MVCC store.
+// MVCCDemandOf is like DemandOf for an update of the MVCC store that is already decoded.
 func MVCCDemandOf(request mvcc.Request) core.Demand {
 	steps, maxWork := mvcc.Estimate(request)
 	return core.Demand{Cost: uint32(mvccStepCost * steps), MaxWork: uint32(maxWork)}
+}
+
+const entryWork = admission.EntryWork
+
+// The master charges an update for its size before it is applied. That charge covers workPerByte
+// times the size, plus coveredWork, so that a put costs the same in both key spaces.
+const (
+	workPerByte = 4
+	coveredWork = 4 << 10
+)
+
+// checkpointWork is the work after which a checkpoint is started. It takes about a second to repeat.
+const checkpointWork = 512 << 20
+
+// Work implements core.StateMachine.
+func (s *Store) Work() []core.UpdateWork { return s.work }
+
+// totalWork returns a running total of the work in both key spaces.
+func (s *Store) totalWork() int64 {
+	work := s.txn.mutable.work
+	if s.mvcc != nil {
+		work += s.mvcc.work + s.mvcc.mutable.work
+	}
+	return work
+}
+
+// noteWork records the work of the update at the given position in its batch.
+func (s *Store) noteWork(index int, work int64, updateBytes int) {
+	work -= workPerByte*int64(updateBytes) + coveredWork
+	if work > 0 {
+		s.work = append(s.work, core.UpdateWork{Index: index, Work: work})
+		s.counters.work += work
+	}
+}
+
+// freezeIfReplayIsLong starts a local checkpoint after updates that wrote little but did much work.
+// A restart would otherwise repeat all of that work before the node serves a request.
+func (s *Store) freezeIfReplayIsLong() {
+	if s.counters.work < checkpointWork {
+		return
+	}
+	if b := s.base.p.Load(); b.root != nil && b.immutable == nil {
+		s.freeze(false)
+	}
 }

@@ -23,6 +23,9 @@ type mutableMemtable struct {
 	changes *changefeed.Recorder
 
 	writtenEntries, writtenBytes int // entries and bytes written by the instance that is being applied
+	// work is the running total of the entries and bytes accessed (see admission.EntryWork). Unlike
+	// the counts above, it may differ between nodes.
+	work int64
 }
 
 func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
@@ -48,6 +51,7 @@ func (m *mutableMemtable) fail(err error) {
 func (m *mutableMemtable) countWrite(bytes int) {
 	m.writtenEntries++
 	m.writtenBytes += bytes
+	m.work += entryWork + int64(bytes)
 }
 
 func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte) {
@@ -58,6 +62,7 @@ func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte
 
 // find looks up key in the memtable and then in the base. A read error is recorded in m.err.
 func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
+	m.work += entryWork
 	if e, ok := m.entries.Get(key); ok {
 		return tree.ValueOf(m.values.of(e)), !e.deleted()
 	}
@@ -74,6 +79,7 @@ func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 // read returns the bytes of v, recording any read error in m.err. The caller must not modify them.
 func (m *mutableMemtable) read(v *tree.Value) []byte {
 	b, err := v.Read()
+	m.work += int64(len(b))
 	if err != nil {
 		m.fail(err)
 	}
@@ -181,6 +187,7 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 	if err != nil {
 		m.fail(err)
 	}
+	m.work += entryWork * int64(count)
 	if count > 0 {
 		m.recordChange(watch.DeletePrefix, prefix, nil)
 	}

@@ -33,6 +33,7 @@ type mapReader struct {
 	knownEmpty  *emptyRanges   // cache of key ranges without live keys, or nil when reading from a view
 	failedReads *atomic.Uint64 // counter of failed reads, or nil during Apply, which counts them itself
 	err         error
+	work        int64 // running total of the entries and bytes read
 }
 
 // succeeded records err if it is the first read error, and reports whether all reads so far have
@@ -56,6 +57,7 @@ func (r *mapReader) Get(key string) (value []byte, found bool) {
 	if found && err == nil {
 		value, err = stored.Read()
 	}
+	r.work += entryWork + int64(len(value))
 	return value, r.succeeded(err) && found
 }
 
@@ -67,6 +69,7 @@ func (r *mapReader) Ascend(from, to string, visit func(key string, value []byte)
 	r.succeeded(walkKeys(&c, func(key string) bool { return key < to }, -1, func(key string) bool {
 		stored := c.value()
 		value, err := stored.Read()
+		r.work += entryWork + int64(len(key)+len(value))
 		return r.succeeded(err) && visit(key, value)
 	}))
 }
@@ -116,6 +119,7 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 		}
 		net, err := e.netKeys(key, below)
 		n += net
+		r.work += entryWork
 		return r.succeeded(err)
 	})
 	return n

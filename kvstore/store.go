@@ -110,6 +110,7 @@ type Store struct {
 	txn          txn
 	mvcc         *mvccSpace // nil until the MVCC store is enabled
 	counters     counters
+	work         []core.UpdateWork // see Work
 	setting      atomic.Pointer[[]byte]
 	policy       atomic.Pointer[auth.Policy]
 	chainDigests []core.Digest // samples of the apply chain hash that Digests has not returned yet
@@ -132,6 +133,8 @@ type counters struct {
 	// entriesAtSpaceCheck is the number of entries that had been written to the mutable memtable
 	// when free disk space was last checked.
 	entriesAtSpaceCheck uint64
+	// work is the total of Store.Work since the memtable was last frozen.
+	work int64
 }
 
 // owner holds the state that only the node's event loop accesses. Apply never touches it.

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
@@ -51,6 +52,7 @@ type appliedInstance struct {
 	instance core.Instance
 	ballot   core.Ballot
 	results  []Result
+	work     []core.UpdateWork
 }
 
 // releaseResults releases the results that have not been delivered to a client.
@@ -130,7 +132,7 @@ func (j *applyJob) run() {
 			j.err = err
 			return
 		}
-		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results})
+		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results, work: slices.Clone(j.sm.Work())})
 		if j.sm.Full() {
 			break // the remaining entries must wait for a checkpoint to free memory
 		}
@@ -192,7 +194,10 @@ func (r *Replica) respondToProposal(e *appliedInstance) {
 	if prop == nil {
 		return
 	}
-	r.proposals.remove(prop.RequestID)
+	if prop.Ballot == e.ballot {
+		r.queue.noteApplied(prop.tickets, e.work)
+	}
+	r.endProposal(prop.RequestID)
 	if e.results == nil || prop.Ballot != e.ballot {
 		r.failProposal(prop, ErrOutcomeUnknown)
 		return

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 )
 
 // This file implements the origin's side of forwarding. The origin is the process to which the
@@ -29,8 +30,9 @@ import (
 // the results of its own updates. A response therefore cannot be lost with the master, and a read
 // on the same node observes every update that the node has acknowledged.
 
-// maxForwardedBytes limits the total size of the updates that an origin has sent and not yet
-// applied. A single update may exceed the limit.
+// maxForwardedBytes is the total cost of the updates that an origin has sent and not yet applied, at
+// which further updates wait. The origin sends them in fair order, so that one client cannot keep
+// the others from reaching the master's queue.
 const maxForwardedBytes = 16 << 20
 
 // maxForwardMessageBytes is the approximate size limit of one Forward message.
@@ -38,14 +40,14 @@ const maxForwardMessageBytes = 1 << 20
 
 // forwarder holds the updates that this node has received through Forward.
 type forwarder struct {
-	waiting []*Forwarded // updates that no master can execute yet, oldest first
+	waiting admission.Scheduler[*Forwarded] // updates that no master can execute yet
+	arrived []*Forwarded                    // updates that were received since the last Flush
 	// sent[k] is the update with sequence number floor+k, or nil if that update is finished.
 	// sent[0] is never nil. The ballots of the updates never decrease.
 	sent  []*Forwarded
 	floor uint64
 
 	count, bytes int // number and total size of all unfinished updates
-	sentBytes    int
 	// oldest is a lower bound on the arrival times of the unfinished updates. It is valid only
 	// while count is positive.
 	oldest core.Time
@@ -65,6 +67,8 @@ type forwarder struct {
 // Forwarded is an update on its origin. The host may pass it to Replica.Cancel.
 type Forwarded struct {
 	update    []byte
+	demand    core.Demand
+	ticket    admission.Ticket // set while the update is in forwarder.sent
 	tag       any
 	since     core.Time   // arrival time, or 0 until the next Flush sets it
 	ballot    core.Ballot // ballot for which the update was sent
@@ -96,11 +100,16 @@ func (r *Replica) Forward(req Request) *Forwarded {
 	if f.count == 0 {
 		f.oldest = core.Never
 	}
-	u := &Forwarded{update: req.Update, tag: req.Tag}
-	f.waiting = append(f.waiting, u)
+	u := &Forwarded{update: req.Update, demand: req.Demand, tag: req.Tag}
+	f.wait(u)
+	f.arrived = append(f.arrived, u)
 	f.count++
 	f.bytes += len(req.Update)
 	return u
+}
+
+func (f *forwarder) wait(u *Forwarded) {
+	f.waiting.Push(admission.Update{Demand: u.demand, Bytes: len(u.update)}, u)
 }
 
 // Cancel reports that the client of an update has left. The update then fails with ErrCancelled
@@ -125,6 +134,8 @@ func (r *Replica) checkForwarded(req *Request) error {
 	case version < req.NeedsVersion:
 		return ErrOldVersion
 	case f.count >= r.cfg.Limits.Updates || f.bytes+len(req.Update) > r.cfg.Limits.Bytes:
+		return ErrBusy
+	case f.waiting.OverShare(req.Demand.Client, r.cfg.Limits.backlog()):
 		return ErrBusy
 	default:
 		return nil
@@ -179,10 +190,12 @@ func (r *Replica) tickForwarder(now core.Time) {
 	if f.count == 0 {
 		return
 	}
-	for k := len(f.waiting) - 1; k >= 0 && f.waiting[k].since == 0; k-- {
-		f.waiting[k].since = now
+	for _, u := range f.arrived {
+		u.since = now
 		f.oldest = min(f.oldest, now)
 	}
+	clear(f.arrived)
+	f.arrived = f.arrived[:0]
 	if now >= f.oldest.Add(r.requestTimeout()) {
 		r.failLateForwarded(now)
 	}
@@ -222,7 +235,7 @@ func (r *Replica) forwarderDue(now core.Time) core.Time {
 	switch {
 	case f.count == 0:
 		return core.Never
-	case len(f.waiting) > 0 && (r.whyNoUpdates() != nil || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
+	case f.waiting.Waiting().Updates > 0 && (r.whyNoUpdates() != nil || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
 		return now
 	default:
 		return min(f.oldest.Add(r.requestTimeout()), max(now, r.pollDue()))
@@ -242,34 +255,31 @@ func (r *Replica) knowsBallot() bool {
 	return !f.ballot.IsZero() && f.master == r.destination() && !f.ballot.Less(r.applier.fence)
 }
 
-// maySend reports whether the first waiting update can be sent now.
+// maySend reports whether a waiting update can be sent now.
 //
 // A follower holds its updates while it is far behind. It would not learn their results for a long
 // time, and would never learn them if it caught up from a snapshot.
 func (r *Replica) maySend(now core.Time) bool {
 	f := &r.forwarder
-	if len(f.waiting) == 0 || !r.knowsBallot() || !f.hasCapacityFor(f.waiting[0]) {
+	if len(f.sent) >= core.MaxForwarded || !r.knowsBallot() || !f.waiting.Ready() {
 		return false
 	}
 	return r.Leads() || r.installer.phase == installIdle && now < r.freshUntil()
-}
-
-func (f *forwarder) hasCapacityFor(u *Forwarded) bool {
-	return len(f.sent) == 0 || len(f.sent) < core.MaxForwarded && f.sentBytes+len(u.update) <= maxForwardedBytes
 }
 
 // sendWaiting numbers as many waiting updates as the limits allow, and sends them.
 func (r *Replica) sendWaiting(now core.Time) {
 	f := &r.forwarder
 	first := len(f.sent)
-	taken := 0
-	for ; taken < len(f.waiting) && f.hasCapacityFor(f.waiting[taken]); taken++ {
-		u := f.waiting[taken]
+	for len(f.sent) < core.MaxForwarded {
+		u, ticket, ok := f.waiting.Next()
+		if !ok {
+			break
+		}
 		u.ballot = f.ballot
+		u.ticket = ticket
 		f.sent = append(f.sent, u)
-		f.sentBytes += len(u.update)
 	}
-	f.waiting = slices.Delete(f.waiting, 0, taken)
 	r.transmit(now, f.floor+uint64(first), f.sent[first:])
 }
 
@@ -284,7 +294,8 @@ func (r *Replica) transmit(now core.Time, first uint64, updates []*Forwarded) {
 			u.sentAt = now
 			u.polls = f.polls
 			m.Updates = append(m.Updates, u.update)
-			bytes += len(u.update)
+			m.Demands = append(m.Demands, u.demand)
+			bytes += len(u.update) + len(u.demand.Client)
 		}
 		first += uint64(len(m.Updates))
 		r.sendRequest(now, f.master, m)
@@ -353,7 +364,7 @@ func (f *forwarder) find(sequence uint64) *Forwarded {
 func (f *forwarder) takeSent(sequence uint64) *Forwarded {
 	u := f.sent[sequence-f.floor]
 	f.sent[sequence-f.floor] = nil
-	f.sentBytes -= len(u.update)
+	f.waiting.Done(u.ticket)
 	for len(f.sent) > 0 && f.sent[0] == nil {
 		f.sent = f.sent[1:]
 		f.floor++
@@ -391,6 +402,7 @@ func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRu
 			case r.verdict != core.VerdictNone:
 				r.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
 			default:
+				r.forwarder.waiting.Measured(r.forwarder.find(sequence).ticket, workOf(e.work, run.Index+k))
 				r.finishSent(sequence, Response{Result: e.results[run.Index+k], Instance: e.instance})
 				e.results[run.Index+k] = nil
 			}
@@ -403,15 +415,11 @@ func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRu
 // unfinished has then not been executed, and the fence ensures that this copy never will be.
 func (r *Replica) requeueFenced() {
 	f := &r.forwarder
-	var fenced []*Forwarded
 	for len(f.sent) > 0 && f.sent[0].ballot.Less(r.applier.fence) {
-		fenced = append(fenced, f.takeSent(f.floor))
-	}
-	if len(fenced) > 0 {
-		f.waiting = append(fenced, f.waiting...)
+		f.wait(f.takeSent(f.floor))
 		f.hasCancelled = true
 		f.pollAt = 0
-		r.counts.resent += uint64(len(fenced))
+		r.counts.resent++
 	}
 }
 
@@ -456,7 +464,7 @@ func (r *Replica) timeoutError(now core.Time) error {
 }
 
 func (r *Replica) failWaiting(err error, fails func(*Forwarded) bool) {
-	r.forwarder.waiting = slices.DeleteFunc(r.forwarder.waiting, func(u *Forwarded) bool {
+	r.forwarder.waiting.RemoveFunc(func(u *Forwarded) bool {
 		if !fails(u) {
 			return false
 		}
@@ -466,8 +474,9 @@ func (r *Replica) failWaiting(err error, fails func(*Forwarded) bool) {
 }
 
 func (f *forwarder) check() {
-	if f.count < len(f.waiting) || f.count > len(f.waiting)+len(f.sent) || f.count == 0 && (f.bytes != 0 || f.sentBytes != 0) {
-		assertf("inconsistent forwarder: %d updates of %d bytes, %d waiting, %d sent with %d bytes", f.count, f.bytes, len(f.waiting), len(f.sent), f.sentBytes)
+	waiting := f.waiting.Waiting().Updates
+	if f.count < waiting || f.count > waiting+len(f.sent) || f.count == 0 && (f.bytes != 0 || !f.waiting.Idle()) {
+		assertf("inconsistent forwarder: %d updates of %d bytes, %d waiting, %d sent", f.count, f.bytes, waiting, len(f.sent))
 	}
 	if len(f.sent) > core.MaxForwarded {
 		assertf("%d sequence numbers are in flight", len(f.sent))

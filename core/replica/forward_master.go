@@ -108,12 +108,7 @@ func (r *Replica) endOldSessions() {
 		return
 	}
 	r.sessions = sessions{ballot: ballot, byOrigin: map[uint64]*session{}}
-	r.queue.requests = slices.DeleteFunc(r.queue.requests, func(req Request) bool {
-		if req.session != nil {
-			r.queue.bytes -= len(req.Update)
-		}
-		return req.session != nil
-	})
+	r.queue.removeFunc(func(req Request) bool { return req.session != nil })
 }
 
 // onForward queues the updates that the master has not seen yet, or responds to a poll.
@@ -136,7 +131,7 @@ func (r *Replica) onForward(now core.Time, from origin, m *core.Forward) {
 		// This check is the only protection against a retransmitted or duplicated message. The
 		// fence does not apply, because both copies would have the current ballot.
 		if sequence := m.First + uint64(k); s.extendTo(sequence) && s.status(sequence) == statusMissing {
-			req := Request{Update: update, session: s, sequence: sequence}
+			req := Request{Update: update, Demand: demandOf(m, k), session: s, sequence: sequence}
 			r.setStatus(&req, r.enqueueForwarded(req))
 		}
 	}
@@ -147,6 +142,16 @@ func (r *Replica) onForward(now core.Time, from origin, m *core.Forward) {
 	if !slices.Contains(r.sessions.nonVoters, s) && !r.node.IsVoter(from.seat, from.disk) {
 		r.sessions.nonVoters = append(r.sessions.nonVoters, s)
 	}
+}
+
+// demandOf returns the demand of a forwarded update. It makes the connection's number distinct from
+// those of other nodes.
+func demandOf(m *core.Forward, k int) (demand core.Demand) {
+	if k < len(m.Demands) {
+		demand = m.Demands[k]
+	}
+	demand.Conn ^= m.Origin
+	return demand
 }
 
 // enqueueForwarded validates an update from another node again, because that node's limits may
@@ -226,7 +231,7 @@ func (r *Replica) tickSessions(now core.Time) {
 	for _, s := range t.nonVoters {
 		r.sendResponse(now, s.origin, &core.ReadIndexReply{Origin: s.origin.process, Commit: commit})
 	}
-	if len(r.queue.requests) == 0 && commit >= t.lastBatch {
+	if r.queue.len() == 0 && commit >= t.lastBatch {
 		t.nonVoters = nil
 	}
 }

@@ -194,7 +194,7 @@ func TestForward_IsBoundedInMemoryAndInFlight(t *testing.T) {
 	r.Forward(Request{Update: large, Tag: "one more"})
 	require.ErrorIs(t, b.await("one more").Err, ErrBusy)
 	b.pass(time.Second)
-	require.Equal(t, maxForwardedBytes, r.forwarder.sentBytes)
+	require.Len(t, r.forwarder.sent, maxForwardedBytes/len(large))
 
 	r = b.nodes[followers[1]]
 	for k := range MaxQueuedUpdates + 1 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -32,6 +33,7 @@ type journal struct {
 	spoil    bool // results and marks go wrong from now on
 	marks    []core.Digest
 	aside    []string
+	work     []core.UpdateWork
 	live     int // views not released
 	viewed   int // of them when a snapshot was adopted
 }
@@ -101,6 +103,9 @@ func (j *journal) Bind(i core.Incarnation) error {
 	return nil
 }
 
+// Work reports that every update whose text begins with "costly" has read 100 MiB.
+func (j *journal) Work() []core.UpdateWork { return j.work }
+
 func (j *journal) Admit(u []byte) error {
 	if len(u) == 0 {
 		return fmt.Errorf("empty update")
@@ -123,7 +128,11 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 	}
 	j.Fenced = core.FenceAfter(j.Fenced, v)
 	var results []any
-	for _, u := range updates {
+	j.work = nil
+	for k, u := range updates {
+		if strings.HasPrefix(string(u), "costly") {
+			j.work = append(j.work, core.UpdateWork{Index: k, Work: 100 << 20})
+		}
 		j.Updates = append(j.Updates, string(u))
 		results = append(results, len(j.Updates))
 		j.since++

@@ -43,6 +43,7 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	require.Len(t, r.queue.requests, MaxQueuedUpdates)
 
 	r.queue = queue{bytes: MaxQueuedBytes}
+	r.queue.init(&r.cfg.Limits)
 	r.Submit(Request{Update: []byte("v"), Tag: "large"})
 	require.ErrorIs(t, b.responseTo(m, "large"), ErrBusy)
 	r.queue.bytes = 0

@@ -66,10 +66,14 @@ const (
 // entries from its peers.
 type Limits struct {
 	// Updates and Bytes apply to the master's queue, and separately to the updates from Forward.
+	// One client cannot use them up (see admission.Scheduler.OverShare).
 	Updates int // number of queued updates (default MaxQueuedUpdates)
 	Bytes   int // total size of queued updates (default MaxQueuedBytes)
 	Reads   int // number of waiting reads of each kind (default MaxWaitingReads)
 	Log     int // bytes waiting to be written to the log (default MaxUnwrittenBytes)
+	// Window is the total cost, in bytes, of the updates that the master has admitted and not yet
+	// applied, at which further updates wait for their turn (default UpdateWindow).
+	Window int
 }
 
 // These are the default values of the Limits fields.
@@ -81,12 +85,16 @@ const (
 	// bounds the memory of a node with a slow disk while the other nodes keep choosing values. It
 	// is much higher than core.Config.FlightBytes, which limits only the values not yet chosen.
 	MaxUnwrittenBytes = 256 << 20
+	// UpdateWindow is enough to keep the pipeline full, and bounds the delay of an update that has
+	// just had its turn.
+	UpdateWindow = 4 << 20
 )
 
 func (l *Limits) setDefaults() {
 	l.Updates = cmp.Or(l.Updates, MaxQueuedUpdates)
 	l.Bytes = cmp.Or(l.Bytes, MaxQueuedBytes)
 	l.Reads = cmp.Or(l.Reads, MaxWaitingReads)
+	l.Window = cmp.Or(l.Window, UpdateWindow)
 	l.Log = cmp.Or(l.Log, MaxUnwrittenBytes)
 }
 
@@ -179,6 +187,8 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
 		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
 	r.proposals.init()
+	r.queue.init(&r.cfg.Limits)
+	r.forwarder.waiting.Window = maxForwardedBytes
 	r.leaderTasks.LeaderTasks = sm.LeaderTasks()
 	r.leaderTasks.observeApplied(now)
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied(), fence: sm.Fence()}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 )
 
 // Request is a client update passed to Submit or Forward. Update holds the encoded update and must
@@ -19,7 +20,8 @@ type Request struct {
 	// Demand identifies the client and estimates the cost of the update.
 	Demand core.Demand
 
-	queuedAt core.Time // arrival time, or 0 until the next Flush sets it
+	queuedAt core.Time // time from which the wait counts, or 0 until the next Flush sets it
+	ticket   admission.Ticket
 	// session and sequence identify a forwarded update in the master's queue. Such an update has no
 	// Tag, because its origin responds to the client.
 	session  *session
@@ -30,39 +32,12 @@ type Request struct {
 // goroutine that owns the Replica, because validating a large update could delay lease renewal.
 func (r *Replica) Admit(update []byte) error { return r.sm.Admit(update) }
 
-// queue holds the updates that are waiting for a free slot in the master's pipeline, oldest first.
-type queue struct {
-	requests []Request
-	bytes    int // total size of the queued updates
-	// refusing is true if an update has been refused since the last Flush. All later updates are
-	// then refused too, even if they would fit. This preserves the order on a connection, where a
-	// request must not be executed after an earlier one was refused.
-	refusing bool
-}
-
-// push appends a request to the queue. It returns false if the request is refused.
-func (q *queue) push(req Request, l *Limits) bool {
-	q.refusing = q.refusing || len(q.requests) >= l.Updates || q.bytes+len(req.Update) > l.Bytes
-	if q.refusing {
-		return false
-	}
-	q.requests = append(q.requests, req)
-	q.bytes += len(req.Update)
-	return true
-}
-
-// stamp sets queuedAt for the requests that arrived since the last Flush.
-func (q *queue) stamp(now core.Time) {
-	for k := len(q.requests) - 1; k >= 0 && q.requests[k].queuedAt == 0; k-- {
-		q.requests[k].queuedAt = now
-	}
-}
-
 // proposal is a proposed batch of updates whose clients are waiting for responses.
 type proposal struct {
 	core.Proposed
-	clients    []client  // requests from Submit, in batch order
-	proposedAt core.Time // time at which the batch was first proposed
+	clients    []client           // requests from Submit, in batch order
+	tickets    []admission.Ticket // one for each update of a client batch
+	proposedAt core.Time          // time at which the batch was first proposed
 }
 
 // client is a request from Submit, and the position of its update in a batch.
@@ -92,13 +67,17 @@ func (ps *proposals) assignInstance(p core.Proposed) {
 	}
 }
 
-// remove removes and returns the proposal with the given ID. It returns nil if the proposal has
-// already been completed.
-func (ps *proposals) remove(id core.RequestID) *proposal {
-	prop := ps.byID[id]
-	if prop != nil {
-		delete(ps.byID, id)
-		delete(ps.byInstance, prop.Instance)
+// endProposal removes and returns the proposal with the given ID, and frees its part of the window.
+// It returns nil if the proposal has already been completed.
+func (r *Replica) endProposal(id core.RequestID) *proposal {
+	prop := r.proposals.byID[id]
+	if prop == nil {
+		return nil
+	}
+	delete(r.proposals.byID, id)
+	delete(r.proposals.byInstance, prop.Instance)
+	for _, t := range prop.tickets {
+		r.queue.scheduler.Done(t)
 	}
 	return prop
 }
@@ -114,7 +93,7 @@ func (ps *proposals) oldest() *proposal {
 }
 
 // Submit queues a client update for replication. A later Flush returns its Response. Only the
-// master accepts the update. Successive updates are executed in order.
+// master accepts the update. Updates with the same Demand.Conn are executed in order.
 func (r *Replica) Submit(req Request) {
 	if err := r.enqueue(req); err != nil {
 		r.respond(Response{Tag: req.Tag, Err: err})
@@ -165,6 +144,7 @@ func (r *Replica) checkCalls(functions []string) error {
 // propose batches the queued updates into values and proposes them as long as the master's pipeline
 // has free slots. It never waits for a batch to fill up.
 func (r *Replica) propose(now core.Time) {
+	r.queue.admitWaiting(now)
 	for len(r.queue.requests) > 0 && r.mayPropose() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
 		size := core.BatchBytes(k, bytes)
@@ -191,9 +171,9 @@ func (r *Replica) propose(now core.Time) {
 // batch.
 func (r *Replica) mayPropose() bool { return r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() }
 
-// failLateQueue fails all queued updates with ErrBusy once the oldest has waited for the disk
-// timeout, so that their clients can retry. Newer updates fail too, because they must not overtake
-// the oldest one.
+// failLateQueue fails all queued updates with ErrBusy once the master has made no progress with them
+// for the disk timeout, so that their clients can retry. Newer updates fail too, because they must
+// not overtake the oldest one. An update that only waits for its turn does not time out.
 func (r *Replica) failLateQueue(now core.Time) {
 	r.queue.stamp(now)
 	if now >= r.queueDue() {
@@ -204,10 +184,10 @@ func (r *Replica) failLateQueue(now core.Time) {
 // queueDue returns the time at which the queued updates time out, or core.Never if the queue is
 // empty.
 func (r *Replica) queueDue() core.Time {
-	if len(r.queue.requests) == 0 {
+	if r.queue.len() == 0 {
 		return core.Never
 	}
-	return r.queue.requests[0].queuedAt.Add(r.node.DiskTimeout())
+	return r.queue.stalledSince().Add(r.node.DiskTimeout())
 }
 
 // failLateProposals fails proposals that are older than one and a half disk timeouts with
@@ -216,7 +196,7 @@ func (r *Replica) queueDue() core.Time {
 // for the entire backlog.
 func (r *Replica) failLateProposals(now core.Time) {
 	for now >= r.proposalsDue() {
-		r.failProposal(r.proposals.remove(r.proposals.oldest().RequestID), ErrOutcomeUnknown)
+		r.failProposal(r.endProposal(r.proposals.oldest().RequestID), ErrOutcomeUnknown)
 	}
 }
 
@@ -225,7 +205,7 @@ func (r *Replica) failLateProposals(now core.Time) {
 func (r *Replica) failCovered(through core.Instance) {
 	for t := r.proposals.firstID; t <= r.proposals.lastID; t++ {
 		if prop := r.proposals.byID[t]; prop != nil && prop.Instance != 0 && prop.Instance <= through {
-			r.failProposal(r.proposals.remove(t), ErrOutcomeUnknown)
+			r.failProposal(r.endProposal(t), ErrOutcomeUnknown)
 		}
 	}
 }
@@ -242,16 +222,14 @@ func (r *Replica) proposalsDue() core.Time {
 
 // failQueue fails all queued updates with err. None of them has been proposed.
 func (r *Replica) failQueue(err error) {
-	for k := range r.queue.requests {
-		if req := &r.queue.requests[k]; req.session != nil {
-			r.setStatus(req, err)
+	r.queue.removeFunc(func(req Request) bool {
+		if req.session != nil {
+			r.setStatus(&req, err)
 		} else {
 			r.respond(Response{Tag: req.Tag, Err: err})
 		}
-	}
-	clear(r.queue.requests)
-	r.queue.requests = r.queue.requests[:0]
-	r.queue.bytes = 0
+		return true
+	})
 }
 
 // batch returns the number and total size of the updates at the head of the queue that form the
@@ -270,12 +248,15 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 // nextProposal removes the first k updates from the queue and encodes them as one value.
 func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposal, core.Value) {
 	updates := make([][]byte, k)
+	tickets := make([]admission.Ticket, k)
 	var clients []client
 	if len(runs) == 0 {
 		clients = make([]client, 0, k)
 	}
-	for j, req := range r.queue.requests[:k] {
+	for j := range k {
+		req := &r.queue.requests[j]
 		updates[j] = req.Update
+		tickets[j] = req.ticket
 		if req.session == nil {
 			clients = append(clients, client{tag: req.Tag, index: j})
 		}
@@ -285,7 +266,7 @@ func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposa
 	clear(r.queue.requests[left:])
 	r.queue.requests = r.queue.requests[:left]
 	r.proposals.lastID++
-	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients}
+	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients, tickets: tickets}
 	if len(runs) > 0 {
 		return prop, core.ForwardedValue(r.sessions.ballot, runs, updates)
 	}

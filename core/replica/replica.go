@@ -151,7 +151,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.check()
 	r.output.Wake = min(r.nextWake(), r.forwardingDue(now))
 	r.output.Version, r.output.Since = r.node.Version()
-	r.queue.refusing = false // accept updates again, because this Output delivers the refusals
+	clear(r.queue.refusing) // accept updates again, because this Output delivers the refusals
 	out := r.output
 	r.output = r.spareOutput
 	r.spareOutput = out
@@ -196,8 +196,11 @@ func (r *Replica) nextWake() core.Time {
 }
 
 // forwardingDue returns the time at which Flush must run again for the requests that this node
-// forwards. It returns now if the end of this Flush has made more work possible.
+// forwards or schedules. It returns now if the end of this Flush has made more work possible.
 func (r *Replica) forwardingDue(now core.Time) core.Time {
+	if r.queue.scheduler.Ready() {
+		return now
+	}
 	return max(now, min(r.forwarderDue(now), r.askDue(), r.queriesDue()))
 }
 
@@ -230,7 +233,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 		r.proposals.assignInstance(p)
 	}
 	for _, f := range eff.Failed {
-		r.failProposal(r.proposals.remove(f.RequestID), failureError(f.Reason))
+		r.failProposal(r.endProposal(f.RequestID), failureError(f.Reason))
 	}
 	for _, f := range eff.Feed {
 		r.feeder.push(f)
@@ -371,6 +374,9 @@ func (r *Replica) check() {
 	}
 	if q := &r.queue; q.bytes < 0 || len(q.requests) == 0 && q.bytes != 0 {
 		assertf("inconsistent queue size: %d updates, %d bytes", len(q.requests), q.bytes)
+	}
+	if len(r.queue.requests) == 0 && len(r.proposals.byID) == 0 && !r.queue.scheduler.Idle() {
+		assertf("the window of updates is in use although no update is in flight")
 	}
 	if n := r.feeder.runningReads; n < 0 || n > maxFeedReads {
 		assertf("number of running log reads for peers is out of range: %d", n)

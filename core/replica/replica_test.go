@@ -100,7 +100,7 @@ func (b *bench) flush(k int) {
 	for {
 		out := r.Flush(b.now)
 		require.NoError(b.t, out.Fatal)
-		require.True(b.t, r.node.AcceptsRequests() || len(r.queue.requests)+len(r.leaseReads) == 0, "a node that is not master must respond at once, because the next iteration may be much later")
+		require.True(b.t, r.node.AcceptsRequests() || r.queue.len()+len(r.leaseReads) == 0, "a node that is not master must respond at once, because the next iteration may be much later")
 		b.mail = append(b.mail, out.Send...)
 		for _, a := range out.Responses {
 			if a.Progress != nil {

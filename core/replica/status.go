@@ -118,7 +118,7 @@ func (r *Replica) Status(now core.Time) Status {
 	n := r.node
 	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(), Promised: n.Promised(),
 		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		Queued: len(r.queue.requests), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
+		Queued: r.queue.len(), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
 	s.Forwarding = r.forwarder.count

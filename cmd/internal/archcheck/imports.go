@@ -53,7 +53,7 @@ var importRules = []importRule{
 	{"kvstore/auth", []string{"core/le", "kvstore/command"}, "authorization depends only on the command, never on the stored data"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file must be independent of the meaning of its entries"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crash tests of the store file require only the simulated disk"},
-	{"kvstore", []string{"core", "core/disk", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
+	{"kvstore", []string{"core", "core/admission", "core/disk", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
 	{"model", []string{"core", "kvstore/command"}, "the reference model must not share code with the implementation that it checks"},
 	{"model/revisions", []string{"kvstore/mvcc"}, "the reference model may use the MVCC types, but must not share any logic with the implementation"},
 	{"sim/internal/trace", nil, "trace events are plain data without dependencies"},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -95,12 +96,23 @@ func (f *functions) stoppedForMissingFunction(err error) bool {
 // submit passes an update to the replica.
 func (n *Node) submit(r *Request) {
 	req := replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
-		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update)}
+		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: demandOf(r)}
 	if r.AnyNode {
 		n.forward(r, req)
 		return
 	}
 	n.Replica.Submit(req)
+}
+
+// demandOf describes an update to the scheduler. The simulated clients belong to three users, so
+// that both users and their connections compete.
+func demandOf(r *Request) core.Demand {
+	demand := kvstore.DemandOf(r.Op.Update)
+	if r.Client != nil {
+		demand.Client = [...]string{"a", "b", "c"}[r.Client.Id%3]
+		demand.Conn = 1 + uint64(r.Client.Id)
+	}
+	return demand
 }
 
 // isVersionRefusal reports whether an update was rejected because some node's binary is too old or

@@ -155,7 +155,8 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 		c.ChunkBytes = 10 * max(o.Chunk, 2000)
 	}
 	if o.MaxPending > 0 {
-		c.Limits = replica.Limits{Updates: o.MaxPending, Reads: o.MaxPending, Bytes: maxPendingBytes, Log: 10 * maxPendingBytes}
+		c.Limits = replica.Limits{Updates: o.MaxPending, Reads: o.MaxPending, Bytes: maxPendingBytes, Log: 10 * maxPendingBytes,
+			Window: maxPendingBytes / 8}
 	}
 	c.MinSkippedBytes = int64(o.Skip)
 	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10

@@ -1,0 +1,140 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
+)
+
+// queue holds the updates that the master has not proposed yet, from its own clients and from other
+// nodes.
+//
+//	push --> scheduler: fair order, limited window --> requests: FIFO --> batches
+type queue struct {
+	scheduler admission.Scheduler[Request]
+	// waitingSince is the time since which updates have been waiting in the scheduler without any
+	// batch being applied. It is 0 until the next Flush sets it.
+	waitingSince core.Time
+
+	requests []Request // admitted updates that wait for a free slot in the pipeline, oldest first
+	bytes    int       // total size of requests
+	// refusing lists the connections for which an update from Submit has been refused since the
+	// last Flush. Their later updates are refused too, even if they would fit. A request must not be
+	// executed after an earlier one on the same connection was refused.
+	refusing map[uint64]bool
+}
+
+func (q *queue) init(l *Limits) {
+	q.scheduler.Window = int64(l.Window)
+	q.refusing = map[uint64]bool{}
+}
+
+func (q *queue) len() int { return len(q.requests) + q.scheduler.Waiting().Updates }
+
+// push adds a request to the queue. It returns false if the request is refused.
+func (q *queue) push(req Request, l *Limits) bool {
+	ordered := req.session == nil
+	if ordered && q.refusing[req.Demand.Conn] {
+		return false
+	}
+	bytes := q.bytes + q.scheduler.Waiting().Bytes + len(req.Update)
+	if q.len() >= l.Updates || bytes > l.Bytes || q.scheduler.OverShare(req.Demand.Client, l.backlog()) {
+		if ordered {
+			q.refusing[req.Demand.Conn] = true
+		}
+		return false
+	}
+	update := admission.Update{Demand: req.Demand, Bytes: len(req.Update), Ordered: ordered}
+	ticket, admitted := q.scheduler.TryAdmit(update)
+	if !admitted {
+		q.scheduler.Push(update, req)
+		return true
+	}
+	req.ticket = ticket
+	q.append(req)
+	return true
+}
+
+func (l *Limits) backlog() admission.Backlog {
+	return admission.Backlog{Updates: l.Updates, Bytes: l.Bytes}
+}
+
+func (q *queue) append(req Request) {
+	q.requests = append(q.requests, req)
+	q.bytes += len(req.Update)
+}
+
+// admitWaiting admits as many waiting updates as the scheduler allows.
+func (q *queue) admitWaiting(now core.Time) {
+	q.stamp(now)
+	for {
+		req, ticket, ok := q.scheduler.Next()
+		if !ok {
+			return
+		}
+		req.ticket = ticket
+		req.queuedAt = q.waitingSince
+		q.append(req)
+	}
+}
+
+// stamp starts the timeouts of the requests that arrived since the last Flush.
+func (q *queue) stamp(now core.Time) {
+	for k := len(q.requests) - 1; k >= 0 && q.requests[k].queuedAt == 0; k-- {
+		q.requests[k].queuedAt = now
+	}
+	switch {
+	case q.scheduler.Waiting().Updates == 0:
+		q.waitingSince = 0
+	case q.waitingSince == 0:
+		q.waitingSince = now
+	}
+}
+
+// stalledSince returns the time since which the queue, which must not be empty, has made no
+// progress.
+func (q *queue) stalledSince() core.Time {
+	since := core.Never
+	if len(q.requests) > 0 {
+		since = q.requests[0].queuedAt
+	}
+	if q.scheduler.Waiting().Updates > 0 {
+		since = min(since, q.waitingSince)
+	}
+	return since
+}
+
+// noteApplied charges the measured work of an applied batch to its clients.
+func (q *queue) noteApplied(tickets []admission.Ticket, work []core.UpdateWork) {
+	q.waitingSince = 0
+	for k, ticket := range tickets {
+		q.scheduler.Measured(ticket, workOf(work, k))
+	}
+}
+
+// workOf returns the work of the update at the given position in its batch.
+func workOf(work []core.UpdateWork, index int) int64 {
+	k, found := slices.BinarySearchFunc(work, index, func(w core.UpdateWork, index int) int { return w.Index - index })
+	if !found {
+		return 0
+	}
+	return work[k].Work
+}
+
+// removeFunc removes the requests for which remove returns true. It visits the requests of each
+// connection in order.
+func (q *queue) removeFunc(remove func(Request) bool) {
+	q.requests = slices.DeleteFunc(q.requests, func(req Request) bool {
+		if !remove(req) {
+			return false
+		}
+		q.bytes -= len(req.Update)
+		q.scheduler.Done(req.ticket)
+		return true
+	})
+	q.scheduler.RemoveFunc(remove)
+	if q.scheduler.Waiting().Updates == 0 {
+		q.waitingSince = 0
+	}
+}

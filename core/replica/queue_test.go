@@ -1,0 +1,139 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
+)
+
+// scan is the demand of an update that may read as much as an update can.
+func scan(client string) core.Demand {
+	return core.Demand{Client: client, Conn: uint64(client[0]), MaxWork: admission.MaxExpensiveWork / 2}
+}
+
+// put is the demand of an update that fills a tenth of the window.
+func put(client string) core.Demand {
+	return core.Demand{Client: client, Conn: uint64(client[0]), Cost: UpdateWindow / 10}
+}
+
+// route sends an update through a node.
+type route func(Request)
+
+// eachRoute runs test for each combination of ways by which two clients can reach the master.
+func eachRoute(t *testing.T, test func(t *testing.T, b *bench, master int, first, second route)) {
+	names := []string{"Submit", "Forward at the master", "Forward at a follower"}
+	for i, firstName := range names {
+		for j, secondName := range names {
+			t.Run(firstName+" and "+secondName, func(t *testing.T) {
+				b, m, followers := newForwardingBench(t, 3)
+				routes := []route{b.nodes[m].Submit,
+					func(req Request) { b.nodes[m].Forward(req) },
+					func(req Request) { b.nodes[followers[0]].Forward(req) }}
+				test(t, b, m, routes[i], routes[j])
+			})
+		}
+	}
+}
+
+func (send route) many(prefix string, count int, demand core.Demand) (last string) {
+	for k := range count {
+		last = fmt.Sprint(prefix, k)
+		send(Request{Update: []byte(last), Tag: last, Demand: demand})
+	}
+	return last
+}
+
+func countPrefix(updates []string, prefix string) (n int) {
+	for _, u := range updates {
+		if strings.HasPrefix(u, prefix) {
+			n++
+		}
+	}
+	return n
+}
+
+// Limit: Total size of updates in flight
+func TestQueue_ClientsShareTheMasterEqually(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, m int, greedy, modest route) {
+		lastGreedy := greedy.many("greedy", 1000, put("greedy"))
+		b.iterate()
+		b.iterate()
+		lastModest := modest.many("modest", 100, put("modest"))
+		require.NoError(t, b.await(lastModest).Err)
+		require.NoError(t, b.await(lastGreedy).Err)
+		updates := b.sms[m].Updates
+		require.Less(t, countPrefix(updates[:slices.Index(updates, lastModest)], "greedy"), 200)
+	})
+}
+
+// Limit: Potentially expensive updates in flight
+func TestQueue_ExpensiveUpdatesDoNotHoldUpOthers(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
+		b.hold[m] = true
+		last := attacker.many("costly", 40, scan("attacker"))
+		b.iterateWithout(JobApply, m, 100)
+		cheap := other.many("cheap", 1, core.Demand{Client: "other", Conn: 1})
+		b.iterateWithout(JobApply, m, 100)
+		b.hold[m] = false
+		require.NoError(t, b.await(cheap).Err)
+		require.NoError(t, b.await(last).Err)
+		updates := b.sms[m].Updates
+		require.Equal(t, 2, countPrefix(updates[:slices.Index(updates, cheap)], "costly"))
+	})
+}
+
+func TestQueue_MeasuredWorkDelaysTheNextTurn(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
+		lastCostly := attacker.many("costly", 40, scan("attacker"))
+		lastLight := other.many("light", 40, scan("other"))
+		require.NoError(t, b.await(lastLight).Err)
+		require.NoError(t, b.await(lastCostly).Err)
+		updates := b.sms[m].Updates
+		require.Less(t, countPrefix(updates[:slices.Index(updates, lastLight)], "costly"), 25)
+	})
+}
+
+func TestQueue_AConnectionKeepsItsOrderAcrossClasses(t *testing.T) {
+	b, m, _ := newForwardingBench(t, 3)
+	before := len(b.sms[m].Updates)
+	var want []string
+	for k := range 300 {
+		demand := []core.Demand{scan("a"), put("a"), {Client: "a", Conn: 'a'}}[k*k%7%3]
+		want = append(want, fmt.Sprint(k))
+		b.nodes[m].Submit(Request{Update: []byte(want[k]), Tag: want[k], Demand: demand})
+	}
+	require.NoError(t, b.await("299").Err)
+	require.Equal(t, want, b.sms[m].Updates[before:])
+}
+
+func TestQueue_AnUpdateTimesOutOnlyIfTheMasterMakesNoProgress(t *testing.T) {
+	b, m, _ := newForwardingBench(t, 3)
+	b.hold[m] = true
+	last := route(b.nodes[m].Submit).many("costly", 20, scan("a"))
+	for range 3 * core.DefaultDiskTimeout / time.Second / 2 {
+		b.iterateWithout(JobApply, m, 1000)
+		b.runHeld(m, JobApply)
+	}
+	require.False(t, b.responded(last))
+	b.iterateWithout(JobApply, m, int(core.DefaultDiskTimeout/time.Millisecond)+10)
+	require.ErrorIs(t, b.responses[last].Err, ErrBusy)
+}
+
+func TestQueue_OneClientCannotFillIt(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, _ int, attacker, other route) {
+		for _, r := range b.nodes {
+			r.cfg.Limits.Updates = 100
+		}
+		refused := attacker.many("costly", 200, scan("attacker"))
+		cheap := other.many("cheap", 1, core.Demand{Client: "other", Conn: 1})
+		require.ErrorIs(t, b.await(refused).Err, ErrBusy)
+		require.NoError(t, b.await(cheap).Err)
+	})
+}
