@@ -66,7 +66,13 @@ type flow[T any] struct {
 	order  uint64 // breaks ties in favour of the flow that has waited longest
 	index  int    // position in parent.active, or -1 if the flow is idle
 
-	clock    int64 // virtual time at which a child starts when it becomes active
+	served bool // true once the flow has had a turn
+
+	clock int64 // start time of the most recent turn of a child, before which no child may start
+	// entrance is the virtual time at which a new child starts, if that is later than clock. It
+	// advances with the first turn of each child. Otherwise all new connections would start at the
+	// same virtual time, and a stream of them would starve the old ones.
+	entrance int64
 	active   flowHeap[T]
 	children map[flowKey]*flow[T]
 	known    []*flow[T] // the values of children, in order of creation
@@ -80,14 +86,8 @@ type flowKey struct {
 	id   uint64
 }
 
-const (
-	// maxDrift limits the cost by which one turn advances the clock beyond the start time of the
-	// served flow. Some drift is necessary. Without it, every new connection would start at the
-	// same virtual time, and a stream of new connections would starve the old ones.
-	maxDrift = 1 << 20
-	// maxDebtors is the number of idle children whose cost a flow remembers.
-	maxDebtors = 256
-)
+// maxDebtors is the number of idle children whose cost a flow remembers.
+const maxDebtors = 256
 
 // Len returns the number of entries.
 func (q *Queue[T]) Len() int { return q.size }
@@ -161,7 +161,11 @@ func (q *Queue[T]) Take(e *Entry[T]) {
 	q.turns++
 	for f := e.lane; f.parent != nil; f = f.parent {
 		p := f.parent
-		p.clock = max(p.clock, f.start) + 1 + min(e.cost, maxDrift)/int64(len(p.active)+1)
+		p.clock = max(p.clock, f.start)
+		if !f.served {
+			f.served = true
+			p.entrance = max(p.entrance, p.clock) + 1 + e.cost/int64(len(p.active))
+		}
 		f.start += e.cost
 		f.order = q.turns
 		heap.Fix(&p.active, f.index)
@@ -230,7 +234,7 @@ func (f *flow[T]) child(key flowKey) *flow[T] {
 	if len(f.known) >= f.sweepAt {
 		f.sweep()
 	}
-	c := &flow[T]{parent: f, key: key, index: -1}
+	c := &flow[T]{parent: f, key: key, start: f.entrance, index: -1}
 	f.children[key] = c
 	f.known = append(f.known, c)
 	return c

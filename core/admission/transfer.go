@@ -88,6 +88,8 @@ func (c *Controller) Stalled(now core.Time) (stalled []*Claim) {
 			if now.Sub(max(contendedSince, claim.transferSince, claim.conn.progress[id].mark)) >= StallTime {
 				stalled = append(stalled, claim)
 				p.stalls++
+				// The client has kept others waiting as if it had used the whole pool.
+				p.waiting.Charge(claim.path(), p.capacity)
 			}
 		}
 	}
