@@ -69,7 +69,7 @@ var (
 	BugRollNotWritten      = bug("roll-not-written", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "the log record of the cluster setting omits the membership")
 	BugRollNotInSnapshot   = bug("roll-not-in-snapshot", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "installing a snapshot drops a pending membership change")
 	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre stays waived after its last voter has been removed")
-	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "removed-gets-nothing", "a removed node is still sent the log and snapshots")
+	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
 	// Datacentre-aware quorums.
