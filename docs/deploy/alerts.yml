@@ -132,3 +132,37 @@ groups:
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of its file descriptors'
           description: 'Next: run ss -tnp on its machine to see which clients are connected, and raise LimitNOFILE or ulimit -n.'
+
+  - name: arakoon-clients
+    rules:
+      # Such a request fails every time, although the node passes all health checks.
+      - alert: ArakoonMessageTooLarge
+        expr: sum without (pool) (increase(arakoon_admission_refusals_total{pool=~"large_requests|large_responses"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} refused a request or response that does not fit in its memory'
+          description: 'Its log names the client. Next: give the node more memory, or make the client request less data at a time. See "Memory" in docs/operations/deployment.md.'
+
+      - alert: ArakoonUpdateResponsesDropped
+        expr: sum by (cluster) (increase(arakoon_admission_refusals_total{pool="update_responses"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.cluster }} executed updates but dropped their responses for lack of memory'
+          description: 'A client has too many large responses pending. Next: search the logs of the nodes for "dropped the response", which names the client.'
+
+      # One stall is normal when the machine of a client fails.
+      - alert: ArakoonTransfersStalled
+        expr: sum without (pool) (increase(arakoon_admission_stalls_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} keeps ending transfers of clients that are too slow'
+          description: 'Each such transfer delays other clients by 10 s. Next: search its log for "stalled", which names the client, and check the network and load of that client.'
+
+      - alert: ArakoonClientsWaiting
+        expr: sum without (pool) (arakoon_admission_waiting) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Clients of {{ $labels.node }} of {{ $labels.cluster }} are constantly waiting for memory or CPU time'
+          description: 'Next: check which pool of arakoon_admission_waiting is above 0. See "Client admission" in docs/operations/monitoring.md.'

@@ -152,6 +152,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	m.files(c, &st, &vitals)
 	m.jobs(c, &vitals)
 	m.clients(c)
+	c.admission(m.s.cfg.Gate.Stats())
 	m.watchers(c)
 	c.etcd(m.s.etcdPage(vitals.Store))
 	m.peers(c, &st)

@@ -21,7 +21,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull,
 		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
-		Hanging: s.hanging(&vitals), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
+		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
 		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived}
 }
 

@@ -83,7 +83,7 @@ func (s *Server) BriefPage() StatusPage {
 		Waiting: cmp.Or(s.whyExcluded(&st), st.Waiting), Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.Counters(),
-		ClientsPage: ClientsPage{s.ports(), s.clients.WatchStats(), s.etcdPage(vitals.Store)},
+		ClientsPage: ClientsPage{s.ports(), s.cfg.Gate.Stats(), s.clients.WatchStats(), s.etcdPage(vitals.Store)},
 		Counters: map[string]uint64{"elections": st.Elections, "batches": st.Batches, "syncs": st.Syncs,
 			"updates": st.Updates, "checkpoint_slices": st.Slices},
 		UpSeconds: int64(time.Since(s.started).Seconds()), LongestSync: longest.Seconds(), Jobs: orEmpty(vitals.Jobs),

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -212,6 +213,7 @@ var jobDescriptions = map[string]string{
 // ClientsPage is the section of a StatusPage that describes connections, watchers and etcd clients.
 type ClientsPage struct {
 	Connections map[string]guard.PortStats `json:"connections"` // keyed by "client", "messaging" or "admin"
+	Admission   []admission.PoolStats      `json:"admission"`   // resources that all client ports share
 	Watch       native.WatchStats          `json:"watch"`
 	// Etcd is nil if the etcd key space is disabled and the node has no etcd port.
 	Etcd *EtcdPage `json:"etcd,omitempty"`

@@ -29,6 +29,8 @@ type Health struct {
 	Behind   bool   `json:"behind,omitempty"`    // the node lags or is rebuilding its state
 	Hanging  string `json:"hanging,omitempty"`   // description of an operation that is stuck
 	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	// TooLarge describes a recent request or response that did not fit in the node's memory.
+	TooLarge string `json:"too_large,omitempty"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
 	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that

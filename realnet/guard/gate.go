@@ -22,6 +22,20 @@ type Gate struct {
 	mu         sync.Mutex
 	controller *admission.Controller
 	checking   *time.Timer // non-nil while a check for stalled transfers is scheduled
+	refusal    Refusal
+}
+
+// Refusal records that a request or a response did not fit in the node's memory for clients.
+type Refusal struct {
+	Time     time.Time
+	Resource admission.Resource
+}
+
+// LastRefusal returns the most recent refusal for size. Its time is zero if there was none.
+func (g *Gate) LastRefusal() Refusal {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.refusal
 }
 
 // stallCheckInterval is the time between two checks for stalled transfers.
@@ -165,10 +179,13 @@ func (c *Claim) Acquire(ctx context.Context, size int64) error {
 	return c.unlockAndWait(ctx)
 }
 
-// refused logs a refusal for size and returns err.
+// refused records and logs a refusal for size, and returns err. The Gate's lock must not be held.
 func (c *Claim) refused(err error, size int64) error {
 	if err == admission.ErrTooLarge {
 		g := c.account.gate
+		g.mu.Lock()
+		g.refusal = Refusal{time.Now(), c.state.Resource()}
+		g.mu.Unlock()
 		g.warnings.Warn("refused a request or response that does not fit in this node's memory for clients", "client", c.account.Client(),
 			"bytes_at_least", size, "limit", g.MaxClaim(c.state.Resource()), "next", "give the node more memory, or request less data at a time")
 	}

@@ -263,6 +263,9 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 			}
 			continue
 		}
+		if !s.fromAdminPort {
+			s.page.Membership.Health = survey.Health(p.Name)
+		}
 		list = append(list, statusObject(&s))
 		if err := t.row(statusCells(&s)...); err != nil {
 			return err
@@ -355,7 +358,7 @@ func statusCells(s *nodeStatus) []string {
 		master = "-"
 	}
 	if !s.fromAdminPort {
-		return []string{p.Name, p.Role, master, "-", strconv.FormatUint(p.Applied, 10), "-", "-", "-", "-", ""}
+		return []string{p.Name, p.Role, master, "-", strconv.FormatUint(p.Applied, 10), "-", "-", "-", "-", notes(p)}
 	}
 	at, keys := "-", "-"
 	if p.Chain != "" { // empty if the node omitted its digest

@@ -161,6 +161,9 @@ func notes(p *admin.StatusPage) string {
 	}
 	add(p.Store.FailedReads > 0, "the store is corrupt")
 	add(len(p.Log.Damage) > 0, "the log is corrupt")
+	if h := p.Membership.Health; h != nil {
+		add(h.TooLarge != "", h.TooLarge)
+	}
 	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
 		c := p.Connections[port]
 		add(c.Open >= c.Slots, fmt.Sprintf("all %d connection slots of the %s port are in use, %d by %s", c.Slots, port, c.TopOriginOpen, c.TopOrigin))

@@ -44,6 +44,10 @@ var faults = []fault{
 	{"ArakoonFileDescriptors", "200 clients with a limit of 256", filesCluster, exhaustDescriptors},
 	{"ArakoonDataDamaged", "store corrupted", filesCluster, corruptStore},
 	{"ArakoonDataDamaged", "memory corrupted", filesCluster, corruptMemory},
+	{"ArakoonMessageTooLarge", "response of 70 MiB", clientsCluster, readCopies(10)},
+	{"ArakoonClientsWaiting", "responses not read", clientsCluster, readCopies(4)},
+	{"ArakoonTransfersStalled", "responses not read", clientsCluster, readCopies(4)},
+	{"ArakoonUpdateResponsesDropped", "responses not read", clientsCluster, ignoreUpdateResponses},
 }
 
 func kill(nodes ...string) func(*testing.T, *target) {

@@ -26,6 +26,7 @@ const (
 	adminCluster   = "commands"
 	diskCluster    = "disks" // the victim has a file system of its own
 	filesCluster   = "files"
+	clientsCluster = "clients" // the nodes have little memory
 )
 
 // The names of a cluster's nodes.
@@ -56,6 +57,9 @@ func startTarget(ctx context.Context, t *testing.T, name string) *target {
 	}
 	if name == idleCluster {
 		opts.Nodes = 1
+	}
+	if name == clientsCluster {
+		opts.Env = []string{clientsMemory}
 	}
 	c := &target{Cluster: harness.NewCluster(t, opts), name: name, binary: harness.Binary(t), ctx: ctx}
 	switch name {

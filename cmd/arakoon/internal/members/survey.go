@@ -325,6 +325,14 @@ func (s *Survey) LeasePeriods() map[time.Duration][]string {
 	return nodes
 }
 
+// Health returns the health that a node reported, or nil if it reported none.
+func (s *Survey) Health(name string) *client.Health {
+	if m := s.responses[name].membership; m != nil {
+		return m.Health
+	}
+	return nil
+}
+
 // leasePeriod returns the lease period of the node that reported m, or 0 if it is unknown.
 func leasePeriod(m *client.Membership) time.Duration {
 	if m.Health == nil {

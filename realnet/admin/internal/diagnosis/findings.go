@@ -44,7 +44,7 @@ type check func(c *Cluster) []Finding
 var checks = []check{
 	eachHealth(diverged), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
-	eachHealth(diskNearlyFull), certificates, eachHealth(waiting),
+	eachHealth(diskNearlyFull), eachHealth(tooLarge), certificates, eachHealth(waiting),
 	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 }
 

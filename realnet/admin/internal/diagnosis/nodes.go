@@ -60,6 +60,10 @@ func hanging(name string, h *client.Health) *Finding {
 	return when(h.Hanging != "", Warning, name+" is stalled: "+h.Hanging, "check its disk and the load on its machine")
 }
 
+func tooLarge(name string, h *client.Health) *Finding {
+	return when(h.TooLarge != "", Warning, name+" "+h.TooLarge, "give the node more memory, or request less data at a time. Its log names the client")
+}
+
 func damaged(name string, h *client.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost, Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
