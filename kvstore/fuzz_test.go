@@ -103,7 +103,8 @@ func (m *fuzzedMachine) step(step byte) {
 	case 1, 2:
 		m.submit(example(m, anyUpdate(2)), example(m, anyUpdate(2)))
 	case 3:
-		m.submit(command.AddUser{Name: "root"}, command.AddUser{Name: "alice"}, example(m, anyUserChange))
+		write := command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleWrite, Prefix: oneOf(m.rng, "", "a")}}
+		m.submit(command.AddUser{Name: "root"}, command.AddUser{Name: "alice"}, write, example(m, anyUserChange))
 	case 4, 5, 6:
 		m.runLeaderTasks()
 	case 7:
@@ -122,6 +123,8 @@ func (m *fuzzedMachine) step(step byte) {
 		m.submit(envelope(distorted(m, mvcc.Grant{ID: m.rng.Int64N(4), TTL: 2})))
 	case 13:
 		m.submit(envelope(mvcc.Compact{Revision: m.revision - m.rng.Int64N(3)}))
+	case 14:
+		m.submit(distorted(m, command.RevokeLeases{User: oneOf(m.rng, "root", "alice")}))
 	default:
 		var batch []command.Update
 		for range 1 + m.rng.IntN(4) {
@@ -192,6 +195,9 @@ func (m *fuzzedMachine) restore() {
 	}
 	first := mvcc.Part{ID: m.rng.Int64N(1000), Revision: oneOf[int64](m.rng, 9, 1000, mvcc.MaxRestoredRevision)}
 	content := mvcc.Part{ID: first.ID, Number: 1, Revision: first.Revision, Leases: []mvcc.Lease{{ID: 1, TTL: 2}, {ID: 2, TTL: 5}}}
+	if m.upgraded || m.oneIn(10) {
+		content.Leases[0].Owner = oneOf(m.rng, "", "root", "alice")
+	}
 	for _, key := range []string{"a", "b", "c"} {
 		e := mvcc.Entry{Key: key, CreateRevision: 2, ModRevision: 3, Version: 2, Lease: m.rng.Int64N(3)}
 		if m.oneIn(8) || !m.upgraded && m.oneIn(3) {
@@ -370,6 +376,7 @@ func (m *fuzzedMachine) checkEtcdKeySpace() {
 	leases := m.query(mvcc.ListLeases{}).Leases
 	require.EqualValues(m.t, len(entries), counters.Keys)
 	require.EqualValues(m.t, len(leases), counters.Leases)
+	m.checkOwners(v.MVCC(), leases)
 	for _, l := range leases {
 		var attached []mvcc.Entry
 		var bytes int
@@ -387,4 +394,18 @@ func (m *fuzzedMachine) checkEtcdKeySpace() {
 	for _, e := range entries {
 		require.Zero(m.t, e.Lease, "the lease of key %q does not exist", e.Key)
 	}
+}
+
+func (m *fuzzedMachine) checkOwners(r mvcc.Reader, leases []mvcc.Lease) {
+	want := map[string]int64{}
+	for _, l := range leases {
+		want[l.Owner]++
+	}
+	delete(want, "")
+	got := map[string]int64{}
+	require.NoError(m.t, mvcc.EachOwner(r, func(owner string, leases int64) bool {
+		got[owner] = leases
+		return true
+	}))
+	require.Equal(m.t, want, got)
 }
