@@ -50,6 +50,10 @@ func (v *View) features() []string {
 	return []string{command.FeatureRevisions}
 }
 
+// ErrResultDropped is the error of an MVCC update whose result did not fit in memory.
+var ErrResultDropped = &command.Error{Code: command.CodeUnknownFailure,
+	Message: "the update was executed, but its response was dropped because too many large responses are pending"}
+
 // MVCCResultOf converts the result that Apply returned for a command.MVCCUpdate. If the MVCC store
 // itself rejected the request, this is reported in the mvcc.Result.
 //
@@ -159,7 +163,7 @@ func (s *Store) mvccApplyResult(r *mvcc.Result) any {
 	if size := resultBytes(r); size > maxCopiedValue {
 		s.mvcc.resultBytes += size
 		if s.mvcc.resultBytes > maxInstanceResults {
-			return command.Failed(command.CodeUnknownFailure, "the update was executed, but its response was dropped because too many large responses are pending")
+			return command.Failed(ErrResultDropped.Code, ErrResultDropped.Message)
 		}
 	}
 	return *r

@@ -32,3 +32,63 @@ func Estimate(request Request) (steps int, maxWork int64) {
 	})
 	return steps, maxWork
 }
+
+// assumedEntryBytes is the size that ExpectedResultBytes assumes for an entry of a range with a limit.
+const assumedEntryBytes = 32 << 10
+
+// eachReturnedSpan calls visit for each operation of an update that may return entries, with the
+// limit on their number, or 0 if there is none.
+func eachReturnedSpan(request Request, visit func(span Span, limit int64)) {
+	walk(request, func(r Request) {
+		switch r := r.(type) {
+		case Put:
+			if r.Previous {
+				visit(Span{Key: r.Key}, 0)
+			}
+		case DeleteRange:
+			if r.Previous {
+				visit(r.Span, 0)
+			}
+		case Range:
+			if !r.CountOnly {
+				visit(r.Span, max(r.Limit, 0))
+			}
+		default:
+		}
+	})
+}
+
+// ReturnsEntries reports whether the result of an update may contain entries.
+func ReturnsEntries(request Request) (returns bool) {
+	eachReturnedSpan(request, func(Span, int64) { returns = true })
+	return returns
+}
+
+// ExpectedResultBytes estimates the size of the entries that an update will return, up to
+// MaxResultBytes. A single key is expected to be as large as it is in r, or as the largest value that
+// the update writes. A range without a limit is expected to reach the maximum. The estimate is
+// undefined if meter stops the reads.
+func ExpectedResultBytes(r Reader, request Request, meter Meter) (total int64) {
+	s := open(r, unbounded, 0)
+	s.meter = meter
+	var written int64
+	walk(request, func(r Request) {
+		if p, isPut := r.(Put); isPut {
+			written = max(written, int64(len(p.Value)))
+		}
+	})
+	eachReturnedSpan(request, func(span Span, limit int64) {
+		switch {
+		case total >= MaxResultBytes:
+		case span.End == "":
+			stored, _ := s.get(currentPrefix + span.Key)
+			// The margin covers the copies that a port makes of the key and the metadata.
+			total += max(int64(len(stored)), written) + 2*(int64(len(span.Key))+2*entryOverhead)
+		case limit > 0:
+			total += min(limit, MaxResultBytes) * assumedEntryBytes
+		default:
+			total = MaxResultBytes
+		}
+	})
+	return min(total, MaxResultBytes)
+}

@@ -136,11 +136,12 @@ func (s *state) getLease(q GetLease) Result {
 	if !q.Keys {
 		return result
 	}
-	for _, key := range s.keysOfLease(q.ID) {
-		if e := (Entry{Key: key}); s.reserve(e.size()) {
-			result.Entries = append(result.Entries, e)
-		}
-	}
+	prefix := attachedTo(q.ID)
+	s.ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool {
+		e := Entry{Key: key[len(prefix):]}
+		result.Entries = append(result.Entries, e)
+		return s.hold(e)
+	})
 	return result
 }
 
@@ -151,7 +152,7 @@ func (s *state) eachLease(visit func(Lease) bool) {
 func (s *state) listLeases() (all []Lease) {
 	s.eachLease(func(l Lease) bool {
 		all = append(all, l)
-		return s.reserve(entryOverhead + int64(len(l.Owner)))
+		return s.hold(Entry{Key: l.Owner})
 	})
 	return all
 }

@@ -6,7 +6,26 @@ import "cmp"
 // and with ErrResultTooLarge if the result would exceed maxBytes. The size of a result is the total
 // length of its keys and values, plus 128 bytes per entry or lease.
 func Query(r Reader, request Request, maxBytes int) Result {
+	return QueryMetered(r, request, maxBytes, nil)
+}
+
+// Meter observes the cost of a query while it runs. If a method returns false, the query stops and
+// fails with ErrTooMuchWork.
+type Meter interface {
+	// Work records n units of work: the bytes that are read, plus a fixed amount for each entry that
+	// is visited, counted or compared. It may block.
+	Work(n int64) bool
+	// Hold is called before an entry is copied into the result. A lease counts as an entry whose key
+	// is its owner. Hold must not retain e.
+	Hold(e Entry) bool
+	// Drop reverses Hold for an entry that a limit removes from the result.
+	Drop(e Entry)
+}
+
+// QueryMetered is like Query, and reports its cost to meter.
+func QueryMetered(r Reader, request Request, maxBytes int, meter Meter) Result {
 	s := open(r, MaxQueryReadBytes, int64(maxBytes))
+	s.meter = meter
 	s.refuse(cmp.Or(check(request, false), refuseIf(!ReadOnly(request), ErrMalformed)))
 	return s.evaluate(request)
 }

@@ -88,7 +88,7 @@ func (p *page) collect(e Entry) {
 	if !p.needsValues() {
 		e.Value = nil
 	}
-	if p.state.reserve(e.size()) {
+	if p.state.hold(e) {
 		p.entries = append(p.entries, e.clone())
 	}
 	if limit > 0 && int64(len(p.entries))/2 >= limit {
@@ -103,14 +103,28 @@ func (p *page) trim() {
 	}
 	if limit := p.query.Limit; limit > 0 && int64(len(p.entries)) > limit {
 		for _, e := range p.entries[limit:] {
-			p.state.reserve(-e.size())
+			p.state.drop(e)
 		}
 		p.entries = slices.Delete(p.entries, int(limit), len(p.entries))
 		p.more = true
 	}
 }
 
+// comparisonWork is the work that a Meter is charged for one comparison of a sort, in addition to one
+// unit for each word that is compared. The sorts of an update do not count against MaxReadBytes.
+const comparisonWork = 16
+
 func (p *page) order(a, b Entry) int {
+	if s := p.state; s.meter != nil {
+		compared := min(len(a.Key), len(b.Key))
+		if p.query.SortBy == FieldValue {
+			compared += min(len(a.Value), len(b.Value))
+		}
+		if s.refusal != 0 || !s.meter.Work(comparisonWork+int64(compared)/8) {
+			s.refuse(ErrTooMuchWork)
+			return 0 // ends the sort quickly
+		}
+	}
 	order := compareField(p.query.SortBy, a, b)
 	if p.query.Descending {
 		order = -order

@@ -18,6 +18,7 @@ const maxVersion = math.MaxInt64
 // further reads.
 type state struct {
 	reader Reader
+	meter  Meter  // nil unless the request is a metered query
 	owner  string // owner of the lease that the request grants, or empty for none
 	// counters is the request's working copy of the counters. The revision is not incremented until
 	// commit.
@@ -92,7 +93,27 @@ func (s *state) err() error { return Result{Refusal: s.outcome()}.Err() }
 func (s *state) charge(bytes int) bool {
 	s.readBudget -= int64(bytes) + entryOverhead
 	s.refuse(refuseIf(s.readBudget < 0, ErrTooMuchWork))
+	if s.meter != nil && s.refusal == 0 && !s.meter.Work(int64(bytes)+entryOverhead) {
+		s.refuse(ErrTooMuchWork)
+	}
 	return s.refusal == 0
+}
+
+// hold accounts for an entry that is about to be added to the result of a query, and reports whether
+// the request may continue.
+func (s *state) hold(e Entry) bool {
+	if s.reserve(e.size()) && s.meter != nil && !s.meter.Hold(e) {
+		s.refuse(ErrTooMuchWork)
+	}
+	return s.refusal == 0
+}
+
+// drop reverses hold.
+func (s *state) drop(e Entry) {
+	s.reserve(-e.size())
+	if s.meter != nil {
+		s.meter.Drop(e)
+	}
 }
 
 // reserve deducts bytes from the result size budget and reports whether the request may continue.

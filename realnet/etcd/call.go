@@ -2,15 +2,15 @@ package etcd
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
+	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	"google.golang.org/grpc/mem"
+	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/tap"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -18,46 +18,79 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
+// maxRequestBytes is etcd's default request size limit. The gRPC message limit is slightly higher, so
+// that a request just over the limit gets etcd's error. The margin also leaves space for the header
+// of a forwarded request.
 const (
-	// maxRequestBytes is etcd's default request size limit. The gRPC message limit is slightly
-	// higher, so that a request just over the limit gets etcd's error. The margin also leaves space
-	// for the header of a forwarded request.
 	maxRequestBytes = 3 << 19
 	maxMessageBytes = 2 << 20
-	// messagePrefixBytes is the size of the length prefix that gRPC adds to each message.
-	messagePrefixBytes = 5
-	// allowanceCalls is the number of concurrent calls that each connection may have even if the
-	// server-wide limit has been reached.
-	allowanceCalls = 8
 )
 
 // caller identifies the client that made a call.
 type caller struct {
 	conn      *conn
+	stream    *stream
 	user      string
 	forwarded bool // set if the call arrived over the link, so it must not use the link again
+	// response pays for the result of the call's latest read or update, until it is sent. It is nil
+	// if that result needs no more than freeBytes.
+	response *guard.Claim
 }
 
 type callerKey struct{}
 
 func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*caller) }
 
-// send sends a response and takes over the claim that pays for its memory. If claim is nil, send
-// first waits for the memory. The byte slices in m must not be modified afterwards.
+// send sends a response and takes over the claim that pays for its memory. The claim is released when
+// the response has been written or the stream has ended. If claim is nil, send first waits for the
+// memory. The byte slices in m must not be modified afterwards.
 func (c *caller) send(stream grpc.ServerStream, m proto.Message, claim *guard.Claim) error {
-	if claim == nil {
+	length := proto.Size(m)
+	if claim == nil && length > freeBytes {
 		claim = c.conn.account.NewClaim(admission.Responses)
-		if err := claim.Acquire(stream.Context(), int64(proto.Size(m))); err != nil {
-			return err
+		if err := claim.Acquire(stream.Context(), int64(length+queuedBytes)); err != nil {
+			return admissionError(err)
 		}
 	}
-	defer claim.Release()
-	claim.BeginTransfer(c.conn.evict)
-	return stream.SendMsg(m)
+	e, err := encode(m, length)
+	if err != nil {
+		claim.Release()
+		return err
+	}
+	return c.sendEncoded(stream, e, claim)
 }
 
-// callTimeout returns the maximum duration of a call. It exceeds the Replica's own timeout, whose
-// error is more specific.
+// respond is like send for the response that c.response pays for. It returns the part of that claim
+// that the encoded response does not need.
+func (c *caller) respond(stream grpc.ServerStream, m proto.Message) error {
+	if c.response == nil {
+		return c.send(stream, m, nil)
+	}
+	e, err := encode(m, proto.Size(m))
+	if err != nil {
+		return err
+	}
+	claim := c.response
+	c.response = nil
+	claim.Resize(min(e.memory(), claim.Size()))
+	return c.sendEncoded(stream, e, claim)
+}
+
+func (c *caller) sendEncoded(stream grpc.ServerStream, e *encoded, claim *guard.Claim) error {
+	if err := c.stream.enqueue(stream.Context(), e.length, claim); err != nil {
+		return err
+	}
+	return stream.SendMsg(e)
+}
+
+// releaseResponse releases the memory of a result that will not be sent.
+func (c *caller) releaseResponse() {
+	c.response.Release()
+	c.response = nil
+}
+
+// callTimeout returns how long a call waits for the cluster. It exceeds the Replica's own timeout,
+// whose error is more specific. Only the caller's deadline limits the wait for this node's resources.
 func (s *Server) callTimeout() time.Duration {
 	return replica.RequestTimeout(s.cfg.DiskTimeout) + time.Second
 }
@@ -70,20 +103,18 @@ func requiresMaster(ctx context.Context) bool {
 }
 
 // register registers a gRPC service, converting its unary methods to streaming methods. For a unary
-// method, gRPC reads the whole request before it calls the interceptor. A client could then bypass
-// the limit on concurrent calls by never finishing its requests.
+// method, gRPC would itself wait for the request, which never passes through it.
 func (s *Server) register(service grpc.ServiceDesc) {
 	streams := append([]grpc.StreamDesc{}, service.Streams...)
 	for _, m := range service.Methods {
 		s.methods["/"+service.ServiceName+"/"+m.MethodName] = m.Handler
 		streams = append(streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: func(_ any, stream grpc.ServerStream) error {
-			ctx, cancel := context.WithTimeout(stream.Context(), s.callTimeout())
-			defer cancel()
+			ctx := stream.Context()
 			response, err := m.Handler(s, ctx, stream.RecvMsg, nil)
 			if err != nil {
 				return err
 			}
-			return stream.SendMsg(response)
+			return callerOf(ctx).respond(stream, response.(proto.Message))
 		}})
 	}
 	service.Methods = nil
@@ -91,108 +122,99 @@ func (s *Server) register(service grpc.ServiceDesc) {
 	s.grpc.RegisterService(&service, s)
 }
 
-// intercept is the gRPC interceptor for all calls. It enforces the limit on concurrent calls,
-// records metrics, adds the caller to the context, and converts errors to etcd's status errors.
-func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) (err error) {
-	m, began := s.meters.begin(info.FullMethod)
-	defer func() { m.end(stream.Context(), began, err) }()
-	c := connOf(stream.Context())
-	defer s.endCall(c)
-	if !s.beginCall(c) {
-		return rpctypes.ErrGRPCRequestTooManyRequests
+// admit counts a new call against the limit on streams, and adds the caller to its context. gRPC
+// runs it on the goroutine that reads the connection, right after the call's headers.
+func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, error) {
+	c := connOf(ctx)
+	hasRole := c.hasRole()
+	slot := c.account.NewClaim(admission.Streams)
+	// A health check must succeed on a node that is at its limit, so each connection has a spare
+	// stream for it.
+	counted := slot.Resize(1)
+	if !counted && (info.FullMethodName != health.Health_Check_FullMethodName || c.usesSpareStream()) {
+		err := rpctypes.ErrGRPCRequestTooManyRequests
+		if !hasRole && s.needsRole(info.FullMethodName) && s.followsMaster() {
+			err = rpctypes.ErrGRPCPermissionDenied
+		}
+		m, began := s.meters.begin(info.FullMethodName)
+		m.end(ctx, began, err)
+		return ctx, err
 	}
-	if requiresMaster(stream.Context()) && !s.followsMaster() {
-		return rpctypes.ErrGRPCNoLeader
+	st := c.openStream(slot, hasRole)
+	if !counted {
+		c.spare = st
 	}
-	counted := &countedStream{ServerStream: stream, caller: caller{conn: c, user: c.user}}
-	counted.ctx = context.WithValue(stream.Context(), callerKey{}, &counted.caller)
-	defer counted.hold(0)
-	defer counted.setWorking(false)
-	return statusOf(serve(s, counted))
+	return context.WithValue(ctx, callerKey{}, &caller{conn: c, stream: st, user: c.user}), nil
 }
 
-// beginCall counts a new call and reports whether it is within the concurrency limit. The caller
-// must call endCall regardless of the result.
-func (s *Server) beginCall(c *conn) bool {
-	all := s.calls.Add(1)
-	own := c.countCalls(1)
-	return all <= int64(s.cfg.Limits.Watchers) || own <= allowanceCalls
-}
-
-func (s *Server) endCall(c *conn) {
-	s.calls.Add(-1)
-	c.countCalls(-1)
-}
-
-// countedStream charges the messages of a call to the memory budgets of its connection. A request
-// is charged until the next receive or the end of the call. A response is charged until it has been
-// written to the socket.
-type countedStream struct {
-	grpc.ServerStream
-	ctx       context.Context
-	caller    caller
-	lastBytes atomic.Int64 // size of the most recent request
-	working   atomic.Bool  // whether the most recent request is still being processed
-}
-
-// Context implements grpc.ServerStream.
-func (s *countedStream) Context() context.Context { return s.ctx }
-
-// hold releases the memory charged for the previous request and records the size of the current
-// request.
-func (s *countedStream) hold(bytes int) {
-	old := s.lastBytes.Swap(int64(bytes))
-	if old > 0 {
-		s.caller.conn.requests.adjust(-int(old))
+// needsRole reports whether a method is denied to every caller without a role.
+func (s *Server) needsRole(method string) bool {
+	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
+	switch service {
+	case pb.KV_ServiceDesc.ServiceName, pb.Watch_ServiceDesc.ServiceName, pb.Lease_ServiceDesc.ServiceName:
+		return true
+	case forwardService.ServiceName:
+		return !s.usesLink()
+	default:
+		return false
 	}
 }
 
-func (s *countedStream) setWorking(on bool) {
-	was := s.working.Swap(on)
-	if on && !was {
-		s.caller.conn.countWork(1)
-	} else if was && !on {
-		s.caller.conn.countWork(-1)
+// checkRole denies a call of a caller without a role before its request is received. The local
+// policy may be stale, so a linearizable read confirms the denial.
+func (s *Server) checkRole(ctx context.Context, c *conn, method string) error {
+	if c.hasRole() || !s.needsRole(method) || c.isNode && method == forwardMethod {
+		return nil
 	}
-}
-
-// RecvMsg implements grpc.ServerStream.
-func (s *countedStream) RecvMsg(m any) error {
-	s.hold(0)
-	s.setWorking(false)
-	if err := s.ServerStream.RecvMsg(m); err != nil {
+	view, err := s.view(ctx, false)
+	if err != nil {
 		return err
 	}
-	s.hold(messagePrefixBytes + proto.Size(m.(proto.Message)))
-	s.setWorking(true)
+	defer view.Release()
+	if !view.Policy().HasRole(c.user) {
+		return rpctypes.ErrGRPCPermissionDenied
+	}
 	return nil
 }
 
+// intercept is the gRPC interceptor for all calls. It records metrics, rejects calls that cannot
+// succeed, and converts errors to etcd's status errors.
+func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) (err error) {
+	ctx := stream.Context()
+	m, began := s.meters.begin(info.FullMethod)
+	defer func() { m.end(ctx, began, err) }()
+	c := callerOf(ctx)
+	if !c.stream.begin() {
+		return errStreamClosed
+	}
+	defer c.stream.finish()
+	defer c.releaseResponse()
+	if requiresMaster(ctx) && !s.followsMaster() {
+		return rpctypes.ErrGRPCNoLeader
+	}
+	if err := s.checkRole(ctx, c.conn, info.FullMethod); err != nil {
+		return statusOf(err)
+	}
+	return statusOf(serve(s, &admittedStream{ServerStream: stream, caller: c, oneRequest: !info.IsClientStream}))
+}
+
+// admittedStream charges the messages of a call to the account of its connection.
+type admittedStream struct {
+	grpc.ServerStream
+	caller     *caller
+	oneRequest bool
+}
+
+// RecvMsg implements grpc.ServerStream. The request is charged until the next call of RecvMsg or the
+// end of the handler.
+func (s *admittedStream) RecvMsg(m any) error {
+	return s.caller.stream.receive(s.Context(), m, s.oneRequest)
+}
+
 // SendMsg implements grpc.ServerStream.
-func (s *countedStream) SendMsg(m any) error {
-	responses := &s.caller.conn.responses
-	bytes := messagePrefixBytes + proto.Size(m.(proto.Message))
-	responses.adjust(bytes)
-	s.setWorking(false)
-	err := s.ServerStream.SendMsg(m)
-	if err != nil {
-		responses.adjust(-bytes)
+func (s *admittedStream) SendMsg(m any) error {
+	if _, charged := m.(*encoded); charged {
+		return s.ServerStream.SendMsg(m)
 	}
-	return err
-}
-
-// codec is a protobuf codec that decodes only one large message at a time. This limits peak memory
-// use, because a message that consists of empty operations expands to fifty times its encoded size.
-type codec struct {
-	encoding.CodecV2
-	mu sync.Mutex
-}
-
-// Unmarshal implements encoding.CodecV2.
-func (c *codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if data.Len() > allowanceBytes {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-	}
-	return c.CodecV2.Unmarshal(data, v)
+	return s.caller.send(s.ServerStream, m.(proto.Message), nil)
 }

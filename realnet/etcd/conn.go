@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/peer"
@@ -34,10 +35,11 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// conn wraps a client connection beneath gRPC. gRPC limits the size of each message but not their
-// total size, so conn counts message bytes as they are read from and written to the socket.
+// conn wraps a client connection beneath gRPC. It receives the requests itself and observes the
+// responses (see frames.go), so that each stream can wait for its memory separately.
 type conn struct {
 	net.Conn
+	server  *Server
 	user    string // user named by the client certificate, or command.Anonymous
 	isNode  bool   // whether the peer presented a verified node certificate
 	slot    guard.Slot
@@ -45,57 +47,34 @@ type conn struct {
 	ctx     context.Context // cancelled when the connection is closed
 	end     func()
 
-	requests, responses share
-	received, written   dataCounter
-	dryRun              semaphore // allows only one stream per connection to wait for Server.dryRunReads
+	// Only gRPC's reading goroutine uses reader and spare.
+	reader frameReader
+	spare  *stream // latest stream that was admitted beyond the limit
+	writer frameWriter
 
-	mu      sync.Mutex
-	calls   int // number of calls in flight
-	working int // number of received requests that the node is processing
+	mu          sync.Mutex
+	streams     map[uint32]*stream // streams that are not closed
+	aborted     []uint32           // streams that gRPC has yet to be told to reset
+	interrupted atomic.Bool        // whether aborted is not empty
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
 	guard.SetUserTimeout(nc, time.Duration(s.cfg.Limits.ClientStallMS)*time.Millisecond)
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
-	c := &conn{Conn: nc, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, received: dataCounter{skip: prefaceBytes}}
-	c.dryRun = make(semaphore, 1)
+	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, streams: map[uint32]*stream{}}
+	c.reader.passing = prefaceBytes
+	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
-	// A node that forwards over the link acts for many users.
-	hasRole := func() bool { return s.node.Policy().HasRole(c.user) || c.isNode && s.usesLink() }
-	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), hasRole)
-	context.AfterFunc(c.ctx, func() {
-		c.account.Close()
-		s.connections.Add(-1)
-	})
-	c.requests.budget = s.requests
-	c.requests.evict = c.evict
-	c.responses.budget = s.responses
-	c.responses.evict = c.evict
+	context.AfterFunc(c.ctx, c.release)
 	return c
 }
 
-// Read implements net.Conn. It blocks while the request memory budget is exhausted and the
-// connection is over its allowance.
-func (c *conn) Read(b []byte) (int, error) {
-	if err := c.requests.await(c.ctx); err != nil {
-		return 0, net.ErrClosed
-	}
-	n, err := c.Conn.Read(b)
-	if data := c.received.count(b[:n]); data > 0 {
-		c.requests.adjust(data)
-	}
-	return n, err
-}
-
-// Write implements net.Conn.
-func (c *conn) Write(b []byte) (int, error) {
-	n, err := c.Conn.Write(b)
-	if data := c.written.count(b[:n]); data > 0 {
-		c.responses.adjust(-data)
-	}
-	return n, err
+// hasRole reports whether the client may use more than a minimum of the node's resources. A node
+// that forwards over the link acts for many users.
+func (c *conn) hasRole() bool {
+	return c.server.node.Policy().HasRole(c.user) || c.isNode && c.server.usesLink()
 }
 
 // Close implements net.Conn.
@@ -105,39 +84,62 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// evict closes the socket and immediately releases the connection's share of the memory budgets. It
-// does not block.
+// evict closes the socket. It does not block.
 func (c *conn) evict() {
 	c.end()
-	c.requests.clear(true)
-	c.responses.clear(true)
 	_ = c.Conn.Close() // the socket may already be closed
 }
 
-// countCalls adds n, which may be negative, to the number of calls in flight on the connection and
-// returns the new count.
-func (c *conn) countCalls(n int) int {
+// release frees the resources of a closed connection.
+func (c *conn) release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.calls += n
-	if c.calls == 0 {
-		c.requests.clear(false) // any remaining bytes belong to cancelled calls
+	for _, st := range c.streams { // order does not matter
+		st.closeLocked()
 	}
-	return c.calls
+	c.account.Close()
+	c.server.connections.Add(-1)
 }
 
-// countWork adds n, which may be negative, to the number of requests that are being processed. The
-// connection counts as busy only while this number is positive. Otherwise connections with idle
-// open streams could occupy all slots and lock out new clients.
-func (c *conn) countWork(n int) {
+// openStream registers the stream whose headers gRPC has just read. The connection is busy while it
+// has open streams, unless the client has no role. Such clients could otherwise occupy all slots.
+func (c *conn) openStream(slot *guard.Claim, hasRole bool) *stream {
+	r := &c.reader
+	st := &stream{conn: c, id: r.frame.stream, slot: slot, window: streamWindowBytes, ended: r.endsWithHeaders}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.working += n
-	if c.working > 0 {
+	c.streams[st.id] = st
+	if hasRole {
 		c.slot.SetBusy()
 	} else {
-		c.slot.SetIdle()
+		c.slot.KeepIdle()
 	}
+	if c.ctx.Err() != nil {
+		st.closeLocked()
+	}
+	return st
+}
+
+func (c *conn) usesSpareStream() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.spare != nil && !c.spare.closed
+}
+
+// closeIfFlushed closes a stream that the client has reset. It returns false instead if gRPC still
+// holds responses for the stream.
+func (c *conn) closeIfFlushed(id uint32) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	st := c.streams[id]
+	if st == nil {
+		return true
+	}
+	if len(st.unsent) > 0 {
+		return false
+	}
+	st.closeLocked()
+	return true
 }
 
 // localAddr embeds the conn in its local address. This lets handlers retrieve the conn, because
@@ -154,41 +156,4 @@ func (c *conn) LocalAddr() net.Addr { return localAddr{c.Conn.LocalAddr(), c} }
 func connOf(ctx context.Context) *conn {
 	p, _ := peer.FromContext(ctx)
 	return p.LocalAddr.(localAddr).conn
-}
-
-// HTTP/2 constants from RFC 9113: the size of the client connection preface, the size of a frame
-// header, and the type of a DATA frame.
-const (
-	prefaceBytes     = 24
-	frameHeaderBytes = 9
-	dataFrame        = 0
-)
-
-// dataCounter parses the HTTP/2 frames in one direction of a connection to count payload bytes.
-type dataCounter struct {
-	header [frameHeaderBytes]byte
-	filled int  // number of header bytes received so far
-	skip   int  // bytes remaining before the next frame header
-	isData bool // whether the current frame is a DATA frame
-}
-
-// count consumes the next bytes of the stream and returns how many of them are DATA frame payload.
-func (d *dataCounter) count(b []byte) (data int) {
-	for len(b) > 0 {
-		n := min(d.skip, len(b))
-		d.skip -= n
-		b = b[n:]
-		if d.isData {
-			data += n
-		}
-		n = copy(d.header[d.filled:], b)
-		d.filled += n
-		b = b[n:]
-		if d.filled == frameHeaderBytes {
-			d.skip = int(d.header[0])<<16 | int(d.header[1])<<8 | int(d.header[2])
-			d.filled = 0
-			d.isData = d.header[3] == dataFrame
-		}
-	}
-	return data
 }

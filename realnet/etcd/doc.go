@@ -9,7 +9,7 @@
 //
 // Any node accepts any request. Package replica finds the master, forwards the request and repeats
 // it after a change of master, so those rules run under the simulator. This package converts
-// messages, authorizes callers and limits their resources. If the outcome of an update is unknown,
+// messages, authorizes callers and charges them at the guard.Gate. If the outcome of an update is unknown,
 // the client receives the status code UNKNOWN.
 //
 // # Reading order
@@ -18,9 +18,8 @@
 //	kv, convert, errors             the KV service, and conversion of messages and errors
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
 //	watch, watchstream, hub         single watchers, watch streams, and waking watchers
-//	dryrun                          letting small watch responses skip the memory queue
 //	lease, cluster                  the Lease, Cluster and Maintenance services
-//	conn, budget                    connection slots and memory limits
+//	conn, frames, stream, codec     connections, flow control, the claims of a call, and encoding
 //	link, link_client, link_server  forwarding during a rolling upgrade from release 0.1.0
 //	stats                           metrics for the admin port
 package etcd

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -91,6 +92,21 @@ func statusOf(err error) error {
 		return status.Error(codes.InvalidArgument, "arakoon: "+err.Error())
 	}
 	return status.Error(codes.Unknown, "arakoon: "+err.Error())
+}
+
+// admissionError converts the failure of a claim into an error which indicates that the request had
+// no effect.
+func admissionError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, admission.ErrTooLarge):
+		return mvcc.ErrResultTooLarge
+	case errors.Is(err, admission.ErrRestricted):
+		return rpctypes.ErrGRPCPermissionDenied
+	default:
+		return replica.ErrBusy
+	}
 }
 
 // mailboxError converts a failure to submit a call to the event loop into an error which indicates

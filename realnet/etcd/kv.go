@@ -76,12 +76,12 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 			response.Count = page.Count
 			response.More = page.More
 		}
-		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
+		return callerOf(stream.Context()).respond(stream, &pb.RangeStreamResponse{RangeResponse: response})
 	}
 	if q.SortBy == mvcc.FieldKey && !q.Descending {
 		return s.eachPage(stream.Context(), q, r.Serializable, send)
 	}
-	whole, err := s.readPage(stream.Context(), q, r.Serializable) // pagination requires ascending key order
+	whole, err := s.query(stream.Context(), q, r.Serializable) // pagination requires ascending key order
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, 
 		if left > 0 {
 			q.Limit = min(keys, left)
 		}
-		page, err := s.readPage(ctx, q, serializable)
+		page, err := s.queryUpTo(ctx, q, serializable, pageBytes)
 		if errors.Is(err, mvcc.ErrResultTooLarge) && keys > 1 {
 			keys /= 4
 			continue
@@ -123,15 +123,11 @@ func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, 
 		page.Count = count
 		left -= int64(len(page.Entries))
 		last := !page.More || left == 0
+		if !last {
+			q.Span.Key = page.Entries[len(page.Entries)-1].Key + "\x00"
+		}
 		if err := visit(page, last); err != nil || last {
 			return err
 		}
-		q.Span.Key = page.Entries[len(page.Entries)-1].Key + "\x00"
 	}
-}
-
-func (s *Server) readPage(ctx context.Context, q mvcc.Range, serializable bool) (mvcc.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
-	defer cancel()
-	return s.queryUpTo(ctx, q, serializable, pageBytes)
 }

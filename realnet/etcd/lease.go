@@ -57,9 +57,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 		} else if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(stream.Context(), s.callTimeout())
-		response, err := atMaster(ctx, s, keepAliveMethod, r, s.keepAlive)
-		cancel()
+		response, err := atMaster(stream.Context(), s, keepAliveMethod, r, s.keepAlive)
 		if err != nil {
 			return readError(err)
 		}

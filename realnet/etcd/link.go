@@ -39,18 +39,32 @@ func atMaster[Request, Response proto.Message](ctx context.Context, s *Server, m
 	if proto.Size(request) > maxRequestBytes {
 		return response, rpctypes.ErrGRPCRequestTooLarge
 	}
-	for {
-		response, err = serve(ctx, request)
-		if errors.Is(err, replica.ErrNotMaster) && !callerOf(ctx).forwarded {
-			response = response.ProtoReflect().Type().New().Interface().(Response)
-			err = s.forward(ctx, method, request, response)
-		}
-		if !errors.Is(err, replica.ErrNotMaster) || callerOf(ctx).forwarded {
-			return response, err
+	response, err = serve(ctx, request)
+	if !errors.Is(err, replica.ErrNotMaster) || callerOf(ctx).forwarded {
+		return response, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
+	defer cancel()
+	for errors.Is(err, replica.ErrNotMaster) {
+		response = response.ProtoReflect().Type().New().Interface().(Response)
+		err = s.forward(ctx, method, request, response)
+		if !errors.Is(err, replica.ErrNotMaster) {
+			break
 		}
 		if requiresMaster(ctx) && !s.followsMaster() || sleep(ctx, retryPause) != nil {
 			return response, rpctypes.ErrGRPCNoLeader
 		}
+		response, err = serve(ctx, request)
+	}
+	return response, err
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -81,6 +95,9 @@ func (s *Server) forward(ctx context.Context, method string, request, response p
 		wait, cancel := context.WithTimeout(ctx, catchUpWait)
 		defer cancel()
 		_ = s.awaitApplied(wait, applied)
+		if err == nil {
+			err = callerOf(ctx).settleResult(int64(proto.Size(response)))
+		}
 	}
 	return err
 }

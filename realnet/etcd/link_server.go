@@ -8,11 +8,14 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // forwardMethod is the gRPC method of the stream on which nodes forward requests. The other two
@@ -88,6 +91,12 @@ func receiveForwardMessage(stream interface{ RecvMsg(any) error }) (r forwardMes
 	return r, nil
 }
 
+// forwardedRequest is a request that has arrived on a forwarding stream.
+type forwardedRequest struct {
+	forwardMessage
+	claim *guard.Claim // pays for the request, and is nil if it is small
+}
+
 // serveForwardStream serves the requests that another node forwards. Requests run concurrently, and
 // each response is sent as soon as it is ready. Any client can open such a stream, so its calls and
 // bytes count towards the same limits as those of other clients.
@@ -96,19 +105,18 @@ func (s *Server) serveForwardStream(stream grpc.ServerStream) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx := stream.Context()
-	c := callerOf(ctx).conn
+	own := callerOf(ctx)
+	c := own.conn
 	trusted := c.isNode && s.member(c.user).Name != ""
-	serve := func(r forwardMessage) {
-		defer s.endCall(c)
-		c.countWork(1)
-		response := s.respondToForwarded(ctx, trusted, r)
-		c.countWork(-1)
-		c.requests.adjust(-len(r.body))
-		c.responses.adjust(len(response.Value)) // charge the response while it waits to be sent
-		defer c.responses.adjust(-len(response.Value))
+	serve := func(r *forwardedRequest, slot *guard.Claim) {
+		defer slot.Release()
+		defer func() { r.claim.Release() }()
+		forwarded := &caller{conn: c, stream: own.stream, user: r.text, forwarded: true}
+		defer forwarded.releaseResponse()
+		response := s.respondToForwarded(context.WithValue(ctx, callerKey{}, forwarded), trusted, r)
 		sending.Lock()
 		defer sending.Unlock()
-		_ = stream.SendMsg(response) // the next receive reports any error
+		_ = forwarded.respond(stream, response) // the next receive reports any error
 	}
 	if err := stream.SendMsg(wrapperspb.Bytes(s.greeting())); err != nil {
 		return err
@@ -118,11 +126,12 @@ func (s *Server) serveForwardStream(stream grpc.ServerStream) error {
 		if err != nil {
 			return err
 		}
-		c.requests.adjust(len(r.body))
-		if s.beginCall(c) {
-			running.Go(func() { serve(r) })
+		request := &forwardedRequest{forwardMessage: r, claim: own.stream.takeRequest()}
+		slot := c.account.NewClaim(admission.Streams)
+		if slot.Resize(1) {
+			running.Go(func() { serve(request, slot) })
 		} else {
-			serve(r) // over the call limit: serve synchronously to apply backpressure
+			serve(request, slot) // over the call limit: serve synchronously to apply backpressure
 		}
 	}
 }
@@ -130,13 +139,20 @@ func (s *Server) serveForwardStream(stream grpc.ServerStream) error {
 // respondToForwarded executes a forwarded request and returns the encoded response. The request may
 // act on behalf of another user only if trusted is set, which requires the certificate of a cluster
 // member.
-func (s *Server) respondToForwarded(ctx context.Context, trusted bool, r forwardMessage) *wrapperspb.BytesValue {
+func (s *Server) respondToForwarded(ctx context.Context, trusted bool, r *forwardedRequest) *wrapperspb.BytesValue {
 	var body proto.Message
 	response, err := s.serveForwarded(ctx, trusted, r)
 	if err == nil {
 		body = response.(proto.Message)
 	}
 	st := status.Convert(statusOf(err))
+	if claim := callerOf(ctx).response; claim != nil && body != nil {
+		// Unlike other responses, this one is copied, so its claim must cover the copy.
+		if !claim.Overdraw(claim.Size() + int64(proto.Size(body))) {
+			st = status.Convert(statusOf(kvstore.ErrResultDropped))
+			body = nil
+		}
+	}
 	message, err := forwardMessage{id: r.id, code: st.Code(), text: st.Message(), instance: uint64(s.node.Reads().Applied())}.encode(body)
 	if err != nil {
 		// Encoding cannot fail without a body.
@@ -145,18 +161,19 @@ func (s *Server) respondToForwarded(ctx context.Context, trusted bool, r forward
 	return message
 }
 
-func (s *Server) serveForwarded(ctx context.Context, trusted bool, r forwardMessage) (any, error) {
+func (s *Server) serveForwarded(ctx context.Context, trusted bool, r *forwardedRequest) (any, error) {
 	own := callerOf(ctx)
 	method := s.methods[r.method]
 	switch {
 	case method == nil:
 		return nil, status.Errorf(codes.Unimplemented, "arakoon: the version running on the master does not support method %.64q", r.method)
-	case !trusted && r.method != readIndexMethod && r.text != own.user:
+	case !trusted && r.method != readIndexMethod && r.text != own.conn.user:
 		return nil, rpctypes.ErrGRPCPermissionDenied
 	case !s.usesLink(): // the sender retries, and stops using the link once it has caught up
 		return nil, rpctypes.ErrGRPCNotLeader
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, callerKey{}, &caller{conn: own.conn, user: r.text, forwarded: true}), s.callTimeout())
-	defer cancel()
-	return method(s, ctx, func(v any) error { return s.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(r.body)}, v) }, nil)
+	return method(s, ctx, func(v any) (err error) {
+		r.claim, err = decode(ctx, own.conn.account, r.body, v, r.claim)
+		return err
+	}, nil)
 }

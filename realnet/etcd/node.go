@@ -10,9 +10,11 @@ import (
 )
 
 // callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
-// done first, it returns ctx.Err(). If the response then arrives late and holds a view of the state
-// machine, that view is released.
+// done or callTimeout passes first, it returns the error of a context. If the response then arrives
+// late and holds a view of the state machine, that view is released.
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
+	defer cancel()
 	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool
 	err := s.node.CallReplica(call, func(a replica.Response) {

@@ -3,18 +3,16 @@ package etcd
 import (
 	"context"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	grpcproto "google.golang.org/grpc/encoding/proto"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
@@ -33,19 +31,11 @@ type Server struct {
 	warnings            *guard.Warnings
 
 	grpc    *grpc.Server
-	codec   *codec
 	methods map[string]grpc.MethodHandler // handlers that can be invoked by forwarded requests
 
-	requests, responses    *budget
-	calls                  atomic.Int64 // number of calls in flight
-	largeReads, watchReads semaphore
-	// dryRunReads limits how many watch streams may concurrently bypass the queue for response
-	// memory. A stream that has waited too long in that queue may read its events anyway if a dry
-	// run shows that they are small.
-	dryRunReads semaphore
-
 	meters      methodMeters
-	connections atomic.Int64 // number of open connections
+	connections atomic.Int64  // number of open connections
+	evicted     atomic.Uint64 // connections that were closed to end a stalled response
 
 	applied applied
 	hub     hub
@@ -59,14 +49,11 @@ type Server struct {
 }
 
 const (
-	// maxStreams is the maximum number of concurrent calls per connection. The client queues any
-	// further calls.
-	maxStreams = 8192
-	// The HTTP/2 flow control windows have fixed sizes, which avoids the ping that gRPC would send
-	// after most requests to size them dynamically.
-	streamWindowBytes = 256 << 10
-	connWindowBytes   = 4 << 20
-	maxHeaderBytes    = 8 << 10
+	// minStreams and maxStreams bound the number of concurrent calls per connection. RFC 9113
+	// recommends the minimum.
+	minStreams     = 100
+	maxStreams     = 8192
+	maxHeaderBytes = 8 << 10
 	// streamWorkers is the number of pooled goroutines that serve calls. Reusing goroutines avoids
 	// growing a new stack for every call.
 	streamWorkers = 128
@@ -75,9 +62,7 @@ const (
 // Start implements backend.Start.
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
-		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), codec: &codec{CodecV2: encoding.GetCodecV2(grpcproto.Name)},
-		requests: newBudget(cfg.Limits.Scale(requestBytes)), responses: newBudget(cfg.Limits.Scale(responseBytes)),
-		largeReads: make(semaphore, 2), dryRunReads: make(semaphore, 1), watchReads: make(semaphore, runtime.GOMAXPROCS(0)), forwarders: map[string]*forwarder{}}
+		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.grpc = grpc.NewServer(s.options()...)
@@ -101,13 +86,21 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 
 func (s *Server) options() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.StreamInterceptor(s.intercept), grpc.ForceServerCodecV2(s.codec), grpc.WaitForHandlers(true), grpc.NumStreamWorkers(streamWorkers),
+		grpc.InTapHandle(s.admit), grpc.StreamInterceptor(s.intercept), grpc.ForceServerCodecV2(codec{}),
+		grpc.WaitForHandlers(true), grpc.NumStreamWorkers(streamWorkers),
 		grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return errNoService }),
-		grpc.MaxRecvMsgSize(maxMessageBytes), grpc.MaxHeaderListSize(maxHeaderBytes), grpc.MaxConcurrentStreams(maxStreams),
-		grpc.StaticStreamWindowSize(streamWindowBytes), grpc.StaticConnWindowSize(connWindowBytes),
+		grpc.MaxHeaderListSize(maxHeaderBytes), grpc.MaxConcurrentStreams(s.connStreams()),
+		// A conn sets the windows and buffers its reads. gRPC must do neither.
+		grpc.StaticStreamWindowSize(defaultWindowBytes), grpc.StaticConnWindowSize(defaultWindowBytes), grpc.ReadBufferSize(0),
 		grpc.ConnectionTimeout(s.cfg.Limits.HandshakeTimeout()),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 	}
+}
+
+// connStreams returns the number of concurrent calls per connection. It is within the share of a
+// client that is alone, whose further calls then wait in its own queue instead of being rejected.
+func (s *Server) connStreams() uint32 {
+	return uint32(min(max(s.cfg.Gate.MaxClaim(admission.Streams)*3/4, minStreams), maxStreams))
 }
 
 // Published implements backend.Port.

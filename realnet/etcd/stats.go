@@ -87,7 +87,14 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
 	st := backend.Stats{Connections: s.connections.Load(), Watchers: int(s.hub.watchers.Load()), Methods: []backend.MethodStats{},
-		RequestBytes: s.requests.used.Load(), ResponseBytes: s.responses.used.Load(), Evicted: s.requests.evicted.Load() + s.responses.evicted.Load()}
+		Evicted: s.evicted.Load()}
+	for _, pool := range s.cfg.Gate.Stats() {
+		if strings.HasSuffix(pool.Name, "_requests") {
+			st.RequestBytes += pool.Held
+		} else if strings.HasSuffix(pool.Name, "_responses") {
+			st.ResponseBytes += pool.Held
+		}
+	}
 	for method, m := range s.meters { // the result is sorted below
 		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)

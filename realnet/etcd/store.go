@@ -3,12 +3,15 @@ package etcd
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // spaceOf returns the MVCC store of a view, or errFeatureOff if it is not enabled.
@@ -33,50 +36,83 @@ func (s *Server) counters(ctx context.Context) (mvcc.Counters, error) {
 	return mvcc.ReadCounters(space)
 }
 
+// maxResultBytes is the size of the largest result whose response fits in a gRPC message.
+const maxResultBytes = math.MaxInt32 - 1<<20
+
 // query executes a read-only request.
 func (s *Server) query(ctx context.Context, q mvcc.Request, serializable bool) (mvcc.Result, error) {
-	return s.queryUpTo(ctx, q, serializable, int(s.responses.capacity))
+	result, err := s.queryUpTo(ctx, q, serializable, maxResultBytes)
+	if result.Refusal == mvcc.ErrResultTooLarge {
+		s.warnings.Warn("refused a response that exceeds gRPC's limit of 2 GiB", "client", callerOf(ctx).conn.account.Client(), "next", "request less data at a time")
+	}
+	return result, err
 }
 
-// queryUpTo executes a read-only request whose result may be up to maxBytes long. It first tries
-// with a small size limit. If the result is larger, it releases its view of the store, waits for a
-// large-read slot and for response memory, and runs the query again. The second attempt needs no
-// new read index, because its view is at least as recent as the first.
-func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
+// queryUpTo authorizes and executes a read-only request whose result may be up to maxBytes long.
+func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (result mvcc.Result, err error) {
 	if err := mvcc.Check(q); err != nil {
 		return mvcc.Result{}, err
 	}
-	if err := callerOf(ctx).conn.responses.await(ctx); err != nil {
-		return mvcc.Result{}, replica.ErrBusy
-	}
-	result, err := s.evaluate(ctx, q, serializable, allowanceBytes)
-	if !errors.Is(err, mvcc.ErrResultTooLarge) {
-		return result, err
-	}
-	if err := s.largeReads.acquire(ctx, s.responses); err != nil {
-		return result, replica.ErrBusy
-	}
-	defer s.largeReads.release()
-	return s.evaluate(ctx, q, true, maxBytes)
+	err = s.read(ctx, serializable, func(view *kvstore.View, m meter) error {
+		if err := view.CheckMVCC(callerOf(ctx).user, q); err != nil {
+			return err
+		}
+		m.Meter.Hold(resultOverhead(q))
+		result = mvcc.QueryMetered(view.MVCC(), q, maxBytes, m)
+		return result.Err()
+	})
+	return result, err
 }
 
-// evaluate authorizes and executes a query on a view. It skips the read if ctx is already done,
-// because otherwise a client could cause expensive reads at almost no cost by sending and
-// cancelling requests.
-func (s *Server) evaluate(ctx context.Context, q mvcc.Request, serializable bool, maxBytes int) (mvcc.Result, error) {
-	view, err := s.view(ctx, serializable)
+// read charges a read to the caller, and leaves the claim for its result in caller.response. If
+// attempt has to wait for memory or for its turn, it is repeated on a new view. That view needs no
+// new read index, because it is at least as recent as the first.
+func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvstore.View, meter) error) (err error) {
+	c := callerOf(ctx)
+	c.releaseResponse()
+	claim, refused := c.conn.account.Read(ctx, freeBytes, func(m *guard.Meter) {
+		var view *kvstore.View
+		view, err = s.view(ctx, serializable)
+		if err != nil {
+			return
+		}
+		defer view.Release()
+		serializable = true
+		err = attempt(view, meter{m})
+	})
+	if refused != nil {
+		return admissionError(refused)
+	}
 	if err != nil {
-		return mvcc.Result{}, err
+		claim.Release()
+		return err
 	}
-	defer view.Release()
-	if ctx.Err() != nil {
-		return mvcc.Result{}, readError(ctx.Err())
+	c.response = claim
+	return nil
+}
+
+// meter implements mvcc.Meter.
+type meter struct{ *guard.Meter }
+
+// Hold implements mvcc.Meter.
+func (m meter) Hold(e mvcc.Entry) bool { return m.Meter.Hold(entryMemory(e)) }
+
+// Drop implements mvcc.Meter.
+func (m meter) Drop(e mvcc.Entry) { m.Meter.Hold(-entryMemory(e)) }
+
+// resultOverhead returns the memory that the result of a request needs apart from its entries.
+func resultOverhead(request mvcc.Request) int64 {
+	txn, ok := request.(mvcc.Txn)
+	if !ok {
+		return 0
 	}
-	if err := view.CheckMVCC(callerOf(ctx).user, q); err != nil {
-		return mvcc.Result{}, err
+	branch := func(operations []mvcc.Request) (memory int64) {
+		for _, operation := range operations {
+			memory += stepBytes + resultOverhead(operation)
+		}
+		return memory
 	}
-	result := mvcc.Query(view.MVCC(), q, maxBytes)
-	return result, result.Err()
+	return max(branch(txn.Then), branch(txn.Else))
 }
 
 // authorize checks the caller's permissions before a request is proposed, so that unauthorized
@@ -115,18 +151,25 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := s.authorize(ctx, request, usesLeases); err != nil {
 		return mvcc.Result{}, err
 	}
+	if err := s.reserveResult(ctx, request); err != nil {
+		return mvcc.Result{}, err
+	}
+	c := callerOf(ctx)
 	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
-	if user := callerOf(ctx).user; user != command.Anonymous {
-		update = command.UpdateAs{User: user, Update: update}
+	if c.user != command.Anonymous {
+		update = command.UpdateAs{User: c.user, Update: update}
 	}
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
+	proposal.Demand = kvstore.MVCCDemandOf(request)
+	proposal.Demand.Client = c.conn.account.Client()
+	proposal.Demand.Conn = c.conn.account.ID()
 	var forwarded *replica.Forwarded // accessed only on the event loop
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		proposal.Tag = tag
 		forwarded = r.Forward(proposal)
 	})
-	if err != nil && ctx.Err() != nil {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		// If the event loop is too busy for this call, the update still times out by itself.
 		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
 	}
@@ -137,5 +180,47 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err != nil {
 		return result, err
 	}
+	if err := c.settleResult(resultMemory(result)); err != nil {
+		return mvcc.Result{}, err
+	}
 	return result, result.Err()
+}
+
+// reserveResult waits for the memory that the result of an update is expected to need, and leaves
+// the claim in caller.response. A client that does not read its responses therefore waits before its
+// next update is executed.
+func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error {
+	overhead := resultOverhead(request)
+	if overhead <= freeBytes && !mvcc.ReturnsEntries(request) {
+		return nil
+	}
+	err := s.read(ctx, true, func(view *kvstore.View, m meter) error {
+		space, err := spaceOf(view)
+		if err == nil {
+			m.Meter.Hold(overhead + mvcc.ExpectedResultBytes(space, request, m))
+		}
+		return err
+	})
+	if errors.Is(err, errStarting) || errors.Is(err, errNoState) || errors.Is(err, replica.ErrNoView) {
+		// A node that cannot serve reads can still forward updates.
+		c := callerOf(ctx)
+		c.response = c.conn.account.NewClaim(admission.Responses)
+		return admissionError(c.response.Acquire(ctx, mvcc.MaxResultBytes))
+	}
+	return err
+}
+
+// settleResult adjusts c.response to the memory that the result of an update really needs.
+func (c *caller) settleResult(memory int64) error {
+	if memory <= freeBytes {
+		c.releaseResponse()
+		return nil
+	}
+	if c.response == nil {
+		c.response = c.conn.account.NewClaim(admission.Responses)
+	}
+	if !c.response.Overdraw(memory) {
+		return kvstore.ErrResultDropped
+	}
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -37,23 +38,15 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 
 func TestWatch_SmallEventsPassWhileMemoryIsExhausted(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
-	conn, responses := c.dial(0, "root"), c.ports[0].responses
+	conn := c.dial(0, "root")
 	small, large := c.watch(conn), c.watch(conn)
-	responses.used.Add(2 * responses.capacity)
+	release := c.exhaust(admission.Responses, 1<<20)
 	small.create(&pb.WatchCreateRequest{Key: []byte("small")})
 	large.create(&pb.WatchCreateRequest{Key: []byte("large")})
-	c.put(conn, "large", strings.Repeat("v", 2*allowanceBytes))
+	c.put(conn, "large", strings.Repeat("v", 1<<20))
 	c.put(conn, "small", "v")
 	require.Len(t, small.next().Events, 1)
-	nettest.Eventually(t, "the large event waits for memory", func() bool { return len(responses.waiter) == 1 })
-	responses.used.Add(-2 * responses.capacity)
+	nettest.Eventually(t, "the large event waits for memory", func() bool { return c.pool(0, "medium_responses").Waiting == 1 })
+	release()
 	require.Len(t, large.next().Events, 1)
-}
-
-func TestConnection_WithOnlyOpenStreamsMakesWayForANewOne(t *testing.T) {
-	const slots = 8
-	c := newCluster(t, 1, guard.Limits{Connections: slots})
-	for range 2 * slots {
-		c.watch(c.dial(0, "root")).create(&pb.WatchCreateRequest{Key: []byte("k")})
-	}
 }

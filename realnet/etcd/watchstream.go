@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,9 +21,6 @@ const (
 	// roundBytes is the number of bytes of events that a watch stream reads before it sends its
 	// responses. The stream may exceed it to reach the end of a revision.
 	roundBytes = 512 << 10
-	// briefWait is how long a watch stream waits for response memory before it checks whether its
-	// pending events are small enough to skip the queue.
-	briefWait = 100 * time.Millisecond
 )
 
 // watchStream holds the watchers of one Watch call. A single goroutine reads their events and sends
@@ -172,47 +168,17 @@ func (ws *watchStream) round() error {
 	if ws.progressWanted {
 		s.hub.schedule(ws, slices.Collect(maps.Values(ws.watchers))...)
 	}
-	responses, err := ws.acquireAndRead()
+	responses, err := ws.read(s.hub.poll(ws))
 	if err = cmp.Or(err, ws.check()); err != nil {
 		return err
 	}
 	return ws.send(responses)
 }
 
-// acquireAndRead waits for a read slot and for response memory, and then reads the pending events.
-// If the wait exceeds briefWait, small responses that fit within the connection's memory allowance
-// are read without waiting further. This prevents slow consumers from delaying watchers that keep
-// up.
-func (ws *watchStream) acquireAndRead() ([]*pb.WatchResponse, error) {
-	s := ws.server
-	marked := sync.OnceValue(func() []*watcher { return s.hub.poll(ws) })
-	read := func(ctx context.Context, t semaphore, b *budget) ([]*pb.WatchResponse, error) {
-		if t.acquire(ctx, b) != nil {
-			return nil, cmp.Or(ws.ctx.Err(), errMustWait)
-		}
-		defer t.release()
-		return ws.read(marked(), b == nil)
-	}
-	brief, cancel := context.WithTimeout(ws.ctx, briefWait)
-	defer cancel()
-	responses, err := read(brief, s.watchReads, s.responses)
-	if c := ws.caller.conn; errors.Is(err, errMustWait) && c.dryRun.acquire(ws.ctx, nil) == nil {
-		if c.responses.held() <= allowanceBytes {
-			responses, err = read(ws.ctx, s.dryRunReads, nil)
-		}
-		c.dryRun.release()
-	}
-	if errors.Is(err, errMustWait) {
-		return read(ws.ctx, s.watchReads, s.responses)
-	}
-	return responses, err
-}
-
 // read reads events for the given watchers from one view, up to about roundBytes, and returns the
 // responses. Watchers that were not reached are scheduled again, ahead of those that were read but
-// have more events. If onlySmall is set, read returns errMustWait unless the responses fit within
-// the connection's memory allowance.
-func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.WatchResponse, err error) {
+// have more events.
+func (ws *watchStream) read(marked []*watcher) (responses []*pb.WatchResponse, err error) {
 	if len(marked) == 0 {
 		return nil, nil
 	}
@@ -224,9 +190,6 @@ func (ws *watchStream) read(marked []*watcher, onlySmall bool) (responses []*pb.
 	space, err := spaceOf(view)
 	if err != nil {
 		return nil, err
-	}
-	if onlySmall && !isSmall(marked, space) {
-		return nil, errMustWait
 	}
 	var again []*watcher
 	var batch mvcc.Batch
@@ -273,24 +236,13 @@ func (ws *watchStream) appendProgress(responses []*pb.WatchResponse, revision in
 	return append(responses, &pb.WatchResponse{Header: ws.server.header(revision), WatchId: noWatcher})
 }
 
-// send sends the responses in order. Responses that are waiting to be sent are charged to the
-// connection's memory budget.
-func (ws *watchStream) send(responses []*pb.WatchResponse) (err error) {
-	if len(responses) == 0 {
-		return nil
-	}
-	ws.caller.conn.countWork(0) // reset the connection's idle time, because it is delivering events
-	share := &ws.caller.conn.responses
-	sizes := each(responses, func(r *pb.WatchResponse) int { return proto.Size(r) })
-	for _, size := range sizes {
-		share.adjust(size)
-	}
+// send sends the responses in order.
+func (ws *watchStream) send(responses []*pb.WatchResponse) error {
 	for i, r := range responses {
-		share.adjust(-sizes[i])
-		if err == nil {
-			err = ws.stream.Send(r)
+		if err := ws.caller.send(ws.stream, r, nil); err != nil {
+			return err
 		}
 		responses[i] = nil
 	}
-	return err
+	return nil
 }

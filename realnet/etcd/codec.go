@@ -1,0 +1,277 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/codes"
+	grpcproto "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+// stepBytes is the memory for one decoded comparison or operation of a transaction, or for its
+// result, apart from keys and values. Its encoding can be as short as two bytes.
+const stepBytes = 384
+
+// decode unmarshals a request into m. claim pays for the encoded request, and is nil if that has at
+// most freeBytes. decode returns the claim that pays for m, also if it fails.
+func decode(ctx context.Context, account *guard.Account, body []byte, m any, claim *guard.Claim) (*guard.Claim, error) {
+	size := int64(len(body))
+	switch m.(type) {
+	case *pb.TxnRequest:
+		steps := countSteps(body, mvcc.MaxSteps)
+		if steps > mvcc.MaxSteps {
+			return claim, mvcc.ErrTooManyOperations
+		}
+		size += int64(steps) * stepBytes
+	case *pb.WatchRequest:
+		size *= 4 // a filter of one byte is decoded to an int32
+	}
+	switch {
+	case size <= freeBytes || claim != nil && size == int64(len(body)):
+	case claim == nil:
+		claim = account.NewClaim(admission.Requests)
+		if err := claim.Acquire(ctx, size); err != nil {
+			return claim, admissionError(err)
+		}
+	case !claim.Resize(size):
+		// Waiting while holding a claim for the same memory could deadlock. The memory for large
+		// requests is separate, and its holders never wait for smaller claims.
+		larger := account.NewClaim(admission.Requests)
+		if err := larger.Acquire(ctx, max(size, admission.MediumBytes+1)); err != nil {
+			return claim, admissionError(err)
+		}
+		claim.Release()
+		claim = larger
+		claim.Resize(size)
+	}
+	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, m.(proto.Message)); err != nil {
+		return claim, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
+	}
+	return claim, nil
+}
+
+// Field numbers in etcd's messages.
+const (
+	txnCompareField = 1
+	txnFailureField = 3
+	nestedTxnField  = 4 // in a RequestOp
+)
+
+// countSteps returns the number of comparisons and operations in an encoded TxnRequest, including
+// nested ones. It stops counting above limit, and at malformed input, which also ends decoding.
+func countSteps(txn []byte, limit int) (steps int) {
+	eachMessageField(txn, func(number protowire.Number, step []byte) bool {
+		if number > txnFailureField {
+			return true
+		}
+		steps++
+		if number != txnCompareField && steps <= limit {
+			eachMessageField(step, func(number protowire.Number, nested []byte) bool {
+				if number == nestedTxnField {
+					steps += countSteps(nested, limit-steps)
+				}
+				return steps <= limit
+			})
+		}
+		return steps <= limit
+	})
+	return steps
+}
+
+// eachMessageField calls visit for each length-delimited field of an encoded message, until visit
+// returns false or the input is malformed.
+func eachMessageField(b []byte, visit func(protowire.Number, []byte) bool) {
+	for {
+		number, kind, tag := protowire.ConsumeTag(b)
+		if tag < 0 {
+			return
+		}
+		b = b[tag:]
+		n := protowire.ConsumeFieldValue(number, kind, b)
+		if n < 0 {
+			return
+		}
+		if kind == protowire.BytesType {
+			if value, _ := protowire.ConsumeBytes(b); !visit(number, value) {
+				return
+			}
+		}
+		b = b[n:]
+	}
+}
+
+const (
+	// chunkBytes is the size up to which a response is encoded into one buffer. A larger response is
+	// encoded into several, and refers to its values instead of copying them.
+	chunkBytes = 16 << 10
+	// minSharedBytes is the size below which a copy of a value takes less memory than a reference.
+	minSharedBytes = 256
+	// partBytes is the memory for one element of a mem.BufferSlice.
+	partBytes = 48
+	// entryBytes is the memory that one entry of a result needs apart from its key and value, at the
+	// time when it exists both as a message and as an mvcc.Entry or an encoding.
+	entryBytes = 256
+)
+
+// entryMemory returns the most memory that an entry needs on its way from the store to gRPC.
+func entryMemory(e mvcc.Entry) int64 {
+	memory := entryBytes + 2*len(e.Key) + len(e.Value)
+	if len(e.Value) < minSharedBytes {
+		memory += len(e.Value)
+	}
+	return int64(memory)
+}
+
+// resultMemory is like entryMemory for a whole result.
+func resultMemory(r mvcc.Result) (memory int64) {
+	for _, e := range r.Entries {
+		memory += entryMemory(e)
+	}
+	for _, nested := range r.Results {
+		memory += stepBytes + resultMemory(nested)
+	}
+	return memory
+}
+
+// encoded is a response in its wire format.
+type encoded struct {
+	parts  mem.BufferSlice
+	length int
+}
+
+// memory returns the memory that e occupies while it waits to be written.
+func (e *encoded) memory() int64 { return int64(e.length + partBytes*len(e.parts) + queuedBytes) }
+
+// cachedSizes marshals a message on which proto.Size has been called.
+var cachedSizes = proto.MarshalOptions{UseCachedSize: true}
+
+// encode encodes a response for which proto.Size has just returned length. The result may refer to
+// the values in m.
+func encode(m proto.Message, length int) (*encoded, error) {
+	e := encoder{chunk: make([]byte, 0, min(length, chunkBytes))}
+	if length <= chunkBytes {
+		e.copy(m, length)
+	} else {
+		e.message(m)
+	}
+	e.cut()
+	return &encoded{parts: e.parts, length: length}, e.err
+}
+
+type encoder struct {
+	parts mem.BufferSlice
+	chunk []byte // bytes that follow parts
+	err   error
+}
+
+// cut moves the bytes of the current chunk to parts. Its remaining capacity stays in use.
+func (e *encoder) cut() {
+	if len(e.chunk) > 0 {
+		e.parts = append(e.parts, mem.SliceBuffer(e.chunk))
+		e.chunk = e.chunk[len(e.chunk):]
+	}
+}
+
+// reserve makes space for n more bytes in the current chunk.
+func (e *encoder) reserve(n int) {
+	if cap(e.chunk)-len(e.chunk) < n {
+		e.cut()
+		e.chunk = make([]byte, 0, max(n, chunkBytes))
+	}
+}
+
+func (e *encoder) copy(m proto.Message, length int) {
+	e.reserve(length)
+	if e.err == nil {
+		e.chunk, e.err = cachedSizes.MarshalAppend(e.chunk, m)
+	}
+}
+
+func (e *encoder) varint(number protowire.Number, kind protowire.Type, value uint64) {
+	e.reserve(protowire.SizeTag(number) + protowire.SizeVarint(value))
+	e.chunk = protowire.AppendVarint(protowire.AppendTag(e.chunk, number, kind), value)
+}
+
+func (e *encoder) bytes(number protowire.Number, b []byte) {
+	if len(b) == 0 {
+		return
+	}
+	e.varint(number, protowire.BytesType, uint64(len(b)))
+	if len(b) < minSharedBytes {
+		e.reserve(len(b))
+		e.chunk = append(e.chunk, b...)
+		return
+	}
+	e.cut()
+	e.parts = append(e.parts, mem.SliceBuffer(b))
+}
+
+func (e *encoder) message(m proto.Message) {
+	if kv, ok := m.(*mvccpb.KeyValue); ok {
+		e.keyValue(kv)
+		return
+	}
+	// The scalar fields follow the nested messages. Protobuf allows fields in any order.
+	scalars := m.ProtoReflect().New()
+	m.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		switch {
+		case field.Kind() != protoreflect.MessageKind || field.IsMap():
+			scalars.Set(field, value)
+		case field.IsList():
+			for i := range value.List().Len() {
+				e.nested(field.Number(), value.List().Get(i).Message().Interface())
+			}
+		default:
+			e.nested(field.Number(), value.Message().Interface())
+		}
+		return true
+	})
+	e.copy(scalars.Interface(), proto.Size(scalars.Interface()))
+}
+
+func (e *encoder) nested(number protowire.Number, m proto.Message) {
+	length := cachedSizes.Size(m)
+	e.varint(number, protowire.BytesType, uint64(length))
+	if length < minSharedBytes {
+		e.copy(m, length)
+	} else {
+		e.message(m)
+	}
+}
+
+func (e *encoder) keyValue(kv *mvccpb.KeyValue) {
+	integer := func(number protowire.Number, value int64) {
+		if value != 0 {
+			e.varint(number, protowire.VarintType, uint64(value))
+		}
+	}
+	e.bytes(1, kv.Key)
+	integer(2, kv.CreateRevision)
+	integer(3, kv.ModRevision)
+	integer(4, kv.Version)
+	e.bytes(5, kv.Value)
+	integer(6, kv.Lease)
+}
+
+// codec passes encoded responses on to gRPC. Requests do not pass through gRPC (see frames.go).
+type codec struct{}
+
+// Name implements encoding.CodecV2.
+func (codec) Name() string { return grpcproto.Name }
+
+// Marshal implements encoding.CodecV2.
+func (codec) Marshal(v any) (mem.BufferSlice, error) { return v.(*encoded).parts, nil }
+
+// Unmarshal implements encoding.CodecV2.
+func (codec) Unmarshal(mem.BufferSlice, any) error { return errors.ErrUnsupported }

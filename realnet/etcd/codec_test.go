@@ -1,0 +1,65 @@
+package etcd
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
+	require.Equal(t, 6, (&mvccpb.KeyValue{}).ProtoReflect().Descriptor().Fields().Len(), "encoder.keyValue must write every field")
+	var kvs []*mvccpb.KeyValue
+	for size := range 600 {
+		kvs = append(kvs, &mvccpb.KeyValue{Key: make([]byte, 600-size), Value: slices.Repeat([]byte{byte(size)}, size),
+			CreateRevision: int64(size), ModRevision: 2, Version: 3, Lease: int64(-size)})
+	}
+	last := kvs[len(kvs)-1]
+	list := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 7}, Kvs: kvs, More: true, Count: 9}
+	for _, m := range []proto.Message{
+		list,
+		&pb.TxnResponse{Succeeded: true, Responses: []*pb.ResponseOp{{}, {Response: &pb.ResponseOp_ResponseRange{ResponseRange: list}}}},
+		&pb.WatchResponse{WatchId: 4, Events: each(kvs, func(kv *mvccpb.KeyValue) *mvccpb.Event {
+			return &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: last}
+		})},
+	} {
+		e, err := encode(m, proto.Size(m))
+		require.NoError(t, err)
+		require.Equal(t, e.length, e.parts.Len())
+		decoded := m.ProtoReflect().New().Interface()
+		require.NoError(t, proto.Unmarshal(e.parts.Materialize(), decoded))
+		require.True(t, proto.Equal(m, decoded), "%T", m)
+		require.True(t, slices.ContainsFunc(e.parts, func(b mem.Buffer) bool { return &b.ReadOnlyData()[0] == &last.Value[0] }), "%T", m)
+	}
+}
+
+func TestDecode_ATransactionPaysForItsStepsBeforeTheyAreDecoded(t *testing.T) {
+	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
+	account := gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
+	decodeSteps := func(steps int) (*pb.TxnRequest, *guard.Claim, error) {
+		nested := &pb.TxnRequest{Failure: slices.Repeat([]*pb.RequestOp{{}}, steps-2)}
+		body, err := proto.Marshal(&pb.TxnRequest{Compare: []*pb.Compare{{}}, Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: nested}}}})
+		require.NoError(t, err)
+		txn := &pb.TxnRequest{}
+		claim, err := decode(context.Background(), account, body, txn, nil)
+		return txn, claim, err
+	}
+	_, claim, err := decodeSteps(mvcc.MaxSteps)
+	require.NoError(t, err)
+	require.Greater(t, claim.Size(), int64(mvcc.MaxSteps*stepBytes))
+
+	txn, _, err := decodeSteps(mvcc.MaxSteps + 1)
+	require.ErrorIs(t, err, mvcc.ErrTooManyOperations)
+	require.Empty(t, txn.Success)
+}

@@ -1,0 +1,371 @@
+package etcd
+
+import (
+	"context"
+	"encoding/binary"
+	"io"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+const (
+	// messagePrefixBytes is the size of the prefix of a gRPC message: a flag for compression and
+	// the length.
+	messagePrefixBytes = 5
+	// freeBytes is the request memory, and also the response memory, that a stream may use without a
+	// claim. The limit on streams bounds the total. Keep-alives and health checks fit in it, so they
+	// never wait behind other calls.
+	freeBytes = 2 << 10
+	// queuedBytes is the memory that gRPC needs for a queued response in addition to its bytes.
+	queuedBytes = 192
+	// resetTime is how long gRPC may take to reset a stream before its connection is closed. It takes
+	// that long only if the client does not read from the socket.
+	resetTime = 2 * time.Second
+)
+
+var (
+	errStreamClosed   = status.Error(codes.Canceled, "arakoon: the stream is closed")
+	errStalledRequest = status.Error(codes.Unavailable, "arakoon: the request was not executed: it arrived too slowly while others waited for its memory")
+	errCompressed     = status.Error(codes.Unimplemented, "arakoon: compressed requests are not supported")
+	errTruncated      = status.Error(codes.Internal, "arakoon: the stream ended without a complete request")
+	errManyRequests   = status.Error(codes.Internal, "arakoon: the method takes only one request")
+)
+
+// stream is the HTTP/2 stream of one call, and owns the call's claims. One goroutine may receive
+// while another one sends.
+type stream struct {
+	conn *conn
+	id   uint32
+	slot *guard.Claim // for admission.Streams, held while the stream is open or its handler runs
+
+	// The remaining fields are guarded by conn.mu.
+	running bool  // whether the handler is running
+	closed  bool  // whether gRPC has dropped the stream and its responses
+	err     error // set when the stream can no longer be used
+
+	// window is the amount that the client may still send. The sum of window and len(early) exceeds
+	// streamWindowBytes only by the missing part of body.
+	window    int
+	early     []byte       // received bytes that have not been admitted
+	body      []byte       // admitted request, which is complete when its length reaches its capacity
+	receiving *guard.Claim // pays for body
+	ended     bool         // whether the client has sent all its requests
+	request   *guard.Claim // pays for the last request, until the next one is received
+	readable  signal
+
+	unsent    []unsent // responses that gRPC has yet to write, in order
+	unclaimed int      // memory of those that have no claim
+	writable  signal
+}
+
+// unsent is a response in gRPC's queue.
+type unsent struct {
+	left      int // bytes that remain to be written
+	unclaimed int // memory of the response if it has no claim, and 0 otherwise
+	claim     *guard.Claim
+}
+
+// signal wakes the one goroutine that waits in stream.awaitLocked.
+type signal struct{ c chan struct{} }
+
+func (s *signal) raise() {
+	select {
+	case s.c <- struct{}{}:
+	default:
+	}
+}
+
+// awaitLocked waits until ready returns true. It releases conn.mu while it waits.
+func (st *stream) awaitLocked(ctx context.Context, s *signal, ready func() bool) error {
+	for st.err == nil && !ready() {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if s.c == nil {
+			s.c = make(chan struct{}, 1)
+		}
+		raised := s.c
+		st.conn.mu.Unlock()
+		select {
+		case <-raised:
+		case <-ctx.Done():
+		}
+		st.conn.mu.Lock()
+	}
+	return st.err
+}
+
+// begin records the start of the handler. It returns false if the stream is already closed.
+func (st *stream) begin() bool {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	st.running = !st.closed
+	return st.running
+}
+
+// finish records that the handler has returned.
+func (st *stream) finish() {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	st.running = false
+	st.failLocked(errStreamClosed)
+	st.request.Release()
+	st.request = nil
+	if st.closed {
+		st.slot.Release()
+	}
+}
+
+func (st *stream) failLocked(err error) {
+	if st.err == nil {
+		st.err = err
+	}
+	st.early = nil
+	st.body = nil
+	st.readable.raise()
+	st.writable.raise()
+}
+
+// closeLocked records that gRPC has dropped the stream and its responses.
+func (st *stream) closeLocked() {
+	c := st.conn
+	st.closed = true
+	st.failLocked(errStreamClosed)
+	for _, response := range st.unsent {
+		response.claim.Release()
+	}
+	st.unsent = nil
+	if !st.running {
+		st.slot.Release()
+	}
+	delete(c.streams, st.id)
+	delete(c.writer.increments, st.id)
+	if len(c.streams) == 0 {
+		c.slot.KeepIdle()
+	}
+}
+
+// deliverLocked adds the payload of a DATA frame.
+func (st *stream) deliverLocked(payload []byte) {
+	if st.err != nil {
+		return
+	}
+	n := min(len(payload), st.missingLocked())
+	if n > 0 {
+		st.body = append(st.body, payload[:n]...)
+		st.receiving.Moved(n)
+	}
+	st.early = append(st.early, payload[n:]...)
+	if st.missingLocked() == 0 {
+		st.readable.raise()
+	}
+}
+
+func (st *stream) missingLocked() int { return cap(st.body) - len(st.body) }
+
+func (st *stream) endRequestsLocked() {
+	st.ended = true
+	st.readable.raise()
+}
+
+// refillWindowLocked lets the client send the rest of the admitted request, and streamWindowBytes
+// beyond it. It omits updates that the client does not need yet.
+func (st *stream) refillWindowLocked() {
+	missing := st.missingLocked()
+	if st.ended || st.err != nil || missing > 0 && st.window >= missing+maxPaddingBytes {
+		return
+	}
+	if increment := missing + streamWindowBytes - len(st.early) - st.window; increment >= streamWindowBytes/4 {
+		st.window += increment
+		st.conn.openWindowLocked(st.id, increment)
+	}
+}
+
+// receive waits until the next request has been admitted and received, and decodes it into m. It
+// releases the memory of the previous request. If only is true, the client must end the stream after
+// this request. Otherwise receive returns io.EOF at the end of the stream.
+func (st *stream) receive(ctx context.Context, m any, only bool) error {
+	size, err := st.awaitPrefix(ctx)
+	if err == io.EOF && only {
+		return errTruncated
+	}
+	if err != nil {
+		return err
+	}
+	var claim *guard.Claim
+	if size > freeBytes {
+		claim = st.conn.account.NewClaim(admission.Requests)
+		if err := claim.Acquire(ctx, int64(size)); err != nil {
+			return admissionError(err)
+		}
+	}
+	body, err := st.awaitBody(ctx, size, claim, only)
+	if err == nil {
+		claim, err = decode(ctx, st.conn.account, body, m, claim)
+	}
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	if err == nil {
+		err = st.err
+	}
+	if err != nil {
+		claim.Release()
+		return err
+	}
+	st.request = claim
+	return nil
+}
+
+// takeRequest returns the claim of the last request, which the caller must then release.
+func (st *stream) takeRequest() *guard.Claim {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	claim := st.request
+	st.request = nil
+	return claim
+}
+
+// awaitPrefix returns the length of the next request.
+func (st *stream) awaitPrefix(ctx context.Context) (size int, err error) {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	st.request.Release()
+	st.request = nil
+	st.refillWindowLocked()
+	err = st.awaitLocked(ctx, &st.readable, func() bool { return st.ended || len(st.early) >= messagePrefixBytes })
+	switch {
+	case err != nil:
+		return 0, err
+	case len(st.early) == 0:
+		return 0, io.EOF
+	case len(st.early) < messagePrefixBytes:
+		return 0, errTruncated
+	case st.early[0] != 0:
+		return 0, errCompressed
+	}
+	length := binary.BigEndian.Uint32(st.early[1:])
+	if length > maxMessageBytes {
+		// Clients know this text from etcd's gRPC server.
+		return 0, status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, maxMessageBytes)
+	}
+	return int(length), nil
+}
+
+// awaitBody opens the window for a request that has been admitted, and returns the request.
+func (st *stream) awaitBody(ctx context.Context, size int, claim *guard.Claim, only bool) ([]byte, error) {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	if st.err != nil {
+		return nil, st.err
+	}
+	arrived := st.early[messagePrefixBytes:]
+	st.early = nil
+	if len(arrived) < size {
+		st.body = append(make([]byte, 0, size), arrived...)
+		st.refillWindowLocked()
+	} else {
+		st.body = arrived[:size:size]
+		st.early = arrived[size:]
+	}
+	done := func() bool { return st.ended || st.missingLocked() == 0 && (!only || len(st.early) > 0) }
+	if !done() {
+		st.receiving = claim
+		claim.BeginTransfer(st.abortRequest)
+		err := st.awaitLocked(ctx, &st.readable, done)
+		claim.EndTransfer()
+		st.receiving = nil
+		if err != nil {
+			st.failLocked(err)
+			return nil, err
+		}
+	}
+	body := st.body
+	st.body = nil
+	switch {
+	case len(body) < size:
+		return nil, errTruncated
+	case len(st.early) == 0:
+		st.early = nil // an idle stream keeps no buffer
+	case only:
+		return nil, errManyRequests
+	}
+	return body, nil
+}
+
+// abortRequest ends a call whose request has stalled.
+func (st *stream) abortRequest() {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	if st.receiving != nil {
+		st.failLocked(errStalledRequest)
+	}
+}
+
+// enqueue records a response of the given length that is about to be passed to gRPC, and takes over
+// its claim. If there is no claim, enqueue waits until the response fits in freeBytes or is the only
+// one without a claim.
+func (st *stream) enqueue(ctx context.Context, length int, claim *guard.Claim) error {
+	response := unsent{left: messagePrefixBytes + length, claim: claim}
+	if claim == nil {
+		response.unclaimed = length + queuedBytes
+	}
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	fits := func() bool { return claim != nil || st.unclaimed == 0 || st.unclaimed+response.unclaimed <= freeBytes }
+	if err := st.awaitLocked(ctx, &st.writable, fits); err != nil {
+		claim.Release()
+		return err
+	}
+	st.unsent = append(st.unsent, response)
+	st.unclaimed += response.unclaimed
+	if claim != nil {
+		claim.BeginTransfer(st.abortResponse)
+	}
+	return nil
+}
+
+// wroteLocked records that n bytes of the stream's responses have been written.
+func (st *stream) wroteLocked(n int) {
+	for n > 0 && len(st.unsent) > 0 {
+		response := &st.unsent[0]
+		part := min(n, response.left)
+		n -= part
+		response.left -= part
+		response.claim.Moved(part)
+		if response.left == 0 {
+			response.claim.Release()
+			st.unclaimed -= response.unclaimed
+			*response = unsent{}
+			st.unsent = st.unsent[1:]
+			st.writable.raise()
+		}
+	}
+}
+
+// abortResponse ends a call whose response has stalled. The other calls on the connection continue
+// if the client still reads from the socket.
+func (st *stream) abortResponse() {
+	c := st.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(st.unsent) == 0 {
+		return
+	}
+	c.aborted = append(c.aborted, st.id)
+	c.interrupted.Store(true)
+	_ = c.Conn.SetReadDeadline(time.Now()) // wakes conn.Read, unless the socket is already closed
+	time.AfterFunc(resetTime, func() {
+		c.mu.Lock()
+		closed := st.closed
+		c.mu.Unlock()
+		if !closed {
+			c.server.evicted.Add(1)
+			c.evict()
+		}
+	})
+}
