@@ -171,6 +171,12 @@ var (
 	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "events for a slow watch stream are queued without a limit")
 	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "a watch stream sends while holding a lock that the node needs to publish new state")
 
+	// Admission control.
+	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
+	BugExpensiveUnbounded = bug("expensive-unbounded", "test TestQueue_ExpensiveUpdatesDoNotHoldUpOthers core/replica", "", "the master proposes any number of potentially expensive updates at a time")
+	BugWorkNotCharged     = bug("work-not-charged", "test TestQueue_MeasuredWorkDelaysTheNextTurn core/replica", "", "the measured work of an update does not delay its client's next turn")
+	BugLargeClaimPassed   = bug("large-claim-passed", "test TestController_SeededOverload core/admission", "", "claims that fit are granted while a larger claim waits for memory, so that claim starves")
+
 	// Determinism of the simulator.
 	BugMapRange = bug("map-range", "fuzz smoke:1 --seeds 20 --again 1 --out=", "deterministic", "the simulator processes a node's inputs in map iteration order")
 
