@@ -3,6 +3,7 @@ package admission
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ type habit struct {
 	maxBytes    int64
 	bytesPerSec int64 // 0 for a client that neither sends nor reads
 	impatient   bool  // the client cancels requests at random
+	steady      bool  // all requests and responses have maxBytes
 	reconnects  bool  // each request uses a new connection
 }
 
@@ -40,12 +42,11 @@ type world struct {
 	c        *Controller
 	now      core.Time
 	requests []*request
-	longest  time.Duration // duration of the slowest request of a client that makes progress
 }
 
 func (w *world) size(h *habit, r Resource) int64 {
 	limit := min(h.maxBytes, w.c.MaxClaim(r))
-	if w.rng.IntN(4) == 0 {
+	if h.steady || w.rng.IntN(4) == 0 {
 		return limit
 	}
 	return 1 + w.rng.Int64N(limit)>>w.rng.IntN(12)
@@ -129,9 +130,6 @@ func (w *world) run(d time.Duration, repeat bool) {
 		w.rng.Shuffle(len(w.requests), func(i, j int) { w.requests[i], w.requests[j] = w.requests[j], w.requests[i] })
 		var open []*request
 		for _, r := range w.requests {
-			if r.habit.bytesPerSec > 0 {
-				w.longest = max(w.longest, w.now.Sub(r.began))
-			}
 			r.stalled = r.stalled || !repeat && r.habit.bytesPerSec == 0
 			if !w.advance(r) {
 				open = append(open, r)
@@ -143,6 +141,12 @@ func (w *world) run(d time.Duration, repeat bool) {
 		w.requests = open
 		w.checkAccounts()
 	}
+}
+
+// waitsSince reports whether a request that began before mark is still open, although its client
+// makes progress.
+func (w *world) waitsSince(mark core.Time) bool {
+	return slices.ContainsFunc(w.requests, func(r *request) bool { return r.began < mark && r.habit.bytesPerSec > 0 })
 }
 
 // end releases the claims of a request, and returns its successor.
@@ -201,11 +205,11 @@ func (w *world) checkAccounts() {
 }
 
 // Clients of all kinds keep the controller overloaded. Its budget is never exceeded, every request
-// of a client that makes progress ends in a time that does not grow with the length of the run, and
+// of a client that makes progress ends while the overload continues, and
 // nothing is left afterwards. Run one seed with -run 'Seeded/SEED$'.
 func TestController_SeededOverload(t *testing.T) {
-	const duration, starved = 40 * time.Minute, 20 * time.Minute
-	for seed := range uint64(24) {
+	const warmUp, horizon = 5 * time.Minute, 2 * time.Hour
+	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			limits := Limits{Memory: MinMemory << rng.IntN(3), Processors: 8 + rng.Int64N(8)}
@@ -224,9 +228,18 @@ func TestController_SeededOverload(t *testing.T) {
 					}
 				}
 			}
-			w.run(duration, true)
-			require.Less(t, w.longest, starved, "a request starved")
-			w.run(duration, false)
+			if seed%2 == 0 { // a client whose transfers overlap, so that the large pools never become empty by themselves
+				for k := range int64(5) {
+					h := &habit{conn: w.c.Open("steady"), maxBytes: MediumBytes + 1, bytesPerSec: 200_000 + 37_000*k, steady: true}
+					habits = append(habits, h)
+					w.requests = append(w.requests, &request{habit: h})
+				}
+			}
+			w.run(warmUp, true)
+			for mark := w.now; w.waitsSince(mark); w.run(time.Second, true) {
+				require.Less(t, w.now.Sub(mark), horizon, "a request starves")
+			}
+			w.run(horizon, false)
 			require.Empty(t, w.requests, "deadlock")
 			for _, h := range habits {
 				w.c.Close(h.conn)
