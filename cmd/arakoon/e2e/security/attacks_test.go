@@ -45,6 +45,8 @@ type attack struct {
 	// users selects the cluster and the stricter checks that users_test.go describes. The nodes are
 	// already running when setup is called.
 	users bool
+	// settings are added to the configuration file of a cluster with users.
+	settings []localcluster.Setting
 	// needsTLS means that the attack is aimed at TLS, or that only TLS stops it.
 	needsTLS bool
 	// manyConnections means that the attack needs handshakeAllowance with TLS.

@@ -53,6 +53,7 @@ var (
 func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *localcluster.Cluster, violations error) {
 	opts.Etcd = at.etcd || at.users
 	opts.TLS = opts.TLS || at.users
+	opts.Settings = at.settings
 	a := newAttacker(t, opts, at.users)
 	duration := at.durationWith(opts.TLS)
 	ctx, cancel := context.WithTimeout(t.Context(), duration+2*harness.Timeout)

@@ -5,6 +5,7 @@ package security
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -176,4 +178,14 @@ func hoardedWatchers(ctx context.Context, a *attacker) {
 	})
 	times(4, func(int) { reader.openStreams(ctx, master, 8192) })
 	a.checkNewcomer(ctx, master)
+}
+
+var fewConnections = []localcluster.Setting{{Key: "max_connections", Value: strconv.Itoa(maxConnections)}}
+
+// hoardedConnections opens more connections than the master has slots, each with a watch so that it
+// is not idle. They come from many addresses, each with fewer connections than the workload's.
+func hoardedConnections(ctx context.Context, a *attacker) {
+	watch := message(field(1, field(1, []byte(dataPrefix+"quiet"))))
+	connections := pool{size: 2 * maxConnections, sources: 1000, perSecond: 400, payload: openCalls(1, methodWatch, watch, nil)}
+	a.withKeyOf(readerUser).hold(ctx, a.etcdAddress(a.master(ctx)), connections)
 }

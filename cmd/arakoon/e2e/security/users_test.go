@@ -95,6 +95,7 @@ var attacksOnUsers = []attack{
 	{name: "hoarded-leases", users: true, run: hoardedLeases},
 	{name: "hoarded-streams", users: true, run: hoardedStreams, duration: defaultDuration, finite: true},
 	{name: "hoarded-watchers", users: true, run: hoardedWatchers, duration: defaultDuration, finite: true},
+	{name: "hoarded-connections", users: true, settings: fewConnections, run: hoardedConnections},
 
 	// Credentials that were revoked.
 	{name: "removed-member", users: true, setup: withRemovedVoter, run: removedMember, duration: defaultDuration, finite: true},
