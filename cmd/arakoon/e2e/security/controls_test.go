@@ -53,6 +53,21 @@ func TestControlAttackSucceedsWithoutTLS(t *testing.T) {
 	}
 }
 
+func TestControlFIFOQueueIsUnfair(t *testing.T) {
+	for _, c := range contests {
+		t.Run(c.name, func(t *testing.T) {
+			f := measureFairness(t, withBug(t, "fifo-queue"), c, etcdPort, nativePort)
+			require.Less(t, 1-f.greedyShare(), minShare, "share of the modest user")
+		})
+	}
+}
+
+func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
+	_, violations := runAttack(t, attackNamed(t, "costly-transactions"), withBug(t, "expensive-unbounded"))
+	require.ErrorIs(t, violations, errClientHarmed)
+	t.Logf("expected violations:\n%v", violations)
+}
+
 // Release 0.1.0 does not validate restored versions, has no lease owners, has no admission control on
 // its etcd port, and does not refuse removed members.
 func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {

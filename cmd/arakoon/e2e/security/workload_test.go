@@ -29,7 +29,7 @@ const (
 	stallTimeout = 300 * time.Millisecond
 	// workloadKey is a key of the workload, and the prefix of its other keys.
 	workloadKey = "workload"
-	// lockSeconds is the time to live of the leases of well-behaved clients.
+	// lockSeconds is the time to live of a lease that a well-behaved client keeps alive.
 	lockSeconds = 5
 )
 
@@ -168,13 +168,31 @@ func (w *workload) addLeaseWorkers(ctx context.Context, a *attacker, node string
 	stream, err := cl.LeaseKeepAlive(ctx)
 	require.NoError(a.t, err)
 	w.add(ctx, "the lease holder at "+node, slowPace, func(context.Context) error { return renew(stream, held) })
-	w.add(ctx, "the lock user at "+node, slowPace, func(ctx context.Context) error {
-		id, err := cl.lock(ctx, workloadKey+"/lock/"+node)
-		if err == nil {
-			_, err = cl.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: id})
+	w.add(ctx, "the lock user at "+node, slowPace, cl.cycleLock(workloadKey+"/lock/"+node))
+}
+
+// cycleLock returns a function that grants a lease, attaches key to it, and revokes it, in turn. Each
+// call sends one request, so that a gap is the wait for a single response.
+func (c etcdClient) cycleLock(key string) func(context.Context) error {
+	var lease int64
+	var attached bool
+	return func(ctx context.Context) (err error) {
+		switch {
+		case lease == 0:
+			// Nobody keeps this lease alive, so it must outlast the three requests.
+			var granted *pb.LeaseGrantResponse
+			granted, err = c.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(3 * operationTimeout.Seconds())})
+			lease = granted.GetID()
+		case !attached:
+			_, err = c.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: lease})
+			attached = true
+		default:
+			_, err = c.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease})
+			lease = 0
+			attached = false
 		}
 		return err
-	})
+	}
 }
 
 // lock grants a lease of lockSeconds, attaches key to it, and returns its ID.
