@@ -229,8 +229,8 @@ func TestController_SeededOverload(t *testing.T) {
 				}
 			}
 			if seed%2 == 0 { // a client whose transfers overlap, so that the large pools never become empty by themselves
-				for k := range int64(5) {
-					h := &habit{conn: w.c.Open("steady"), maxBytes: MediumBytes + 1, bytesPerSec: 200_000 + 37_000*k, steady: true}
+				for k := range int64(30) {
+					h := &habit{conn: w.c.Open("steady"), maxBytes: MediumBytes + 1, bytesPerSec: 400_000 + 37_000*k, steady: true}
 					habits = append(habits, h)
 					w.requests = append(w.requests, &request{habit: h})
 				}
