@@ -18,9 +18,9 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 	}
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
-		Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Limits: c.Limits, Log: c.Log}, s, listeners)
+		Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log}, s, listeners)
 	s.loop.flushed = func() {
-		s.native.Published()
+		s.watchers.Published()
 		s.etcd.Published()
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // Server is a running Arakoon node. Its methods are safe for concurrent use.
@@ -41,6 +42,7 @@ type Server struct {
 	admin   *admin.Server // listens only if the node has an admin port
 	etcd    backend.Port  // nil if the node has no etcd port
 
+	watchers   *watchers.Registry // shared by all client ports
 	protection *protection
 
 	logDisk      disk.Disk
@@ -239,17 +241,19 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
+	s.watchers = watchers.New(s)
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
-		Gate: s.gate, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
+		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
-	s.loop.flushed = s.native.Published
+	s.loop.flushed = s.watchers.Published
 	s.native.Start()
 	s.startEtcd(ls.etcd)
+	s.watchers.Start()
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])
 	}
@@ -268,6 +272,7 @@ func (s *Server) finish(cause error) {
 		s.etcd.Close()
 	}
 	s.admin.Close()
+	s.watchers.Close()
 	s.workers.stop()
 	s.loop.finishLastJobs()
 	s.err = errors.Join(cause, s.replica.Close())

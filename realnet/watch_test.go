@@ -151,9 +151,9 @@ func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
 }
 
 // Limit: Watchers per node
-func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
+func TestWatch_OneClientHasALimitedNumberOfWatchers(t *testing.T) {
 	tr := newTrio(t, 1, func(_ int, c *Config) {
-		c.Limits.Connections, c.Limits.Watchers = 1, 3
+		c.Limits.Watchers = 3
 	})
 	s := tr.servers[0]
 	nettest.Eventually(t, "a master", func() bool { return s.Reads().Freshness().Until > s.Clock() })
@@ -166,7 +166,7 @@ func TestWatch_HasSlotsOfItsOwn(t *testing.T) {
 		require.Nil(t, ask())
 	}
 	require.ErrorContains(t, ask(), "has reached its limit of 3 watchers")
-	writer := nettest.Connect(t, s.ClientAddrs()[0]) // a Client opens several connections, which would evict each other
+	writer := nettest.Connect(t, s.ClientAddrs()[0])
 	writer.Send(wire.AppendUpdate(nil, command.Set{Key: "key"}))
 	require.Nil(t, writer.Receive(wire.OpSet).Err)
 	require.Equal(t, 3, s.native.WatchStats().Watchers)

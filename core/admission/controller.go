@@ -175,6 +175,14 @@ func (c *Controller) Resize(claim *Claim, size int64) bool {
 	return grown
 }
 
+// Split moves up to size from a granted claim to an empty claim of the same connection and resource.
+// The part stays in the pool of the whole, so it never has to wait.
+func (c *Controller) Split(whole, part *Claim, size int64) {
+	size = min(size, whole.size)
+	c.move(part, whole.pool, size)
+	c.move(whole, whole.pool, whole.size-size)
+}
+
 // Overdraw is like Resize for the response to an update, which already exists and cannot wait. It
 // falls back on a part of the budget that is set aside for this purpose. If Overdraw fails, the
 // host must discard the response.

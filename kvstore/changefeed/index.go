@@ -17,7 +17,17 @@ type Index struct {
 	through core.Instance // last instance that has been scanned
 	groups  []*group      // sorted by prefix
 	round   uint64        // incremented each time Advance scans new instances
+	credit  int           // steps that the current call to Advance may still take
 }
+
+// Prefixes that are nested or nearly equal make a change expensive to match. These constants limit
+// the work of one call to Advance, which wakes every watcher when it has run out of steps. A step is
+// a visit to one group, or the comparison of bytesPerStep bytes.
+const (
+	stepsPerAdvance = 1 << 16
+	stepsPerChange  = 16
+	bytesPerStep    = 64
+)
 
 // group holds all subscriptions to one prefix.
 type group struct {
@@ -104,9 +114,15 @@ func (x *Index) Advance(h *History, published core.Instance) {
 		x.markExtensionsOf("", after+1)
 		return
 	}
+	x.credit = stepsPerAdvance + len(x.groups)
 	for _, r := range h.between(after, through) {
 		for rest := r.changes; len(rest) > 0; {
 			kind, key, _, size := watch.CutChange(rest)
+			x.credit += stepsPerChange + len(key)/bytesPerStep
+			if x.credit < 0 {
+				x.markExtensionsOf("", r.instance)
+				return
+			}
 			x.markPrefixesOf(key, r.instance)
 			if kind == watch.DeletePrefix {
 				x.markExtensionsOf(string(key), r.instance)
@@ -131,6 +147,7 @@ func (x *Index) markPrefixesOf(key []byte, i core.Instance) {
 		for common < min(len(key), len(g.prefix)) && key[common] == g.prefix[common] {
 			common++
 		}
+		x.credit -= 1 + common/bytesPerStep
 		if common == len(g.prefix) {
 			x.mark(g, i)
 		}
@@ -143,6 +160,7 @@ func (x *Index) markPrefixesOf(key []byte, i core.Instance) {
 // instance i.
 func (x *Index) markExtensionsOf(prefix string, i core.Instance) {
 	for k, _ := x.search(prefix); k < len(x.groups) && strings.HasPrefix(x.groups[k].prefix, prefix); k++ {
+		x.credit -= 1 + len(prefix)/bytesPerStep
 		x.mark(x.groups[k], i)
 	}
 }

@@ -1,6 +1,7 @@
 package changefeed
 
 import (
+	"math"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -11,8 +12,15 @@ import (
 // changes match the watched prefix. The limit is checked only between instances.
 const maxScanBytes = 1 << 20
 
-// Watcher holds the server-side state of one watch. It is not safe for concurrent use.
+// Watcher holds the server-side state of one watch. It is not safe for concurrent use. A copy of a
+// Watcher is independent of the original, so a caller can undo a call to Next.
 type Watcher struct {
+	// Charge, if not nil, is called for each change that Next examines, with the number of its bytes
+	// that will be added to the message. If it returns false, Next returns a shorter message.
+	Charge func(bytes int) bool
+	// WholeInstances makes Next exceed maxBytes instead of splitting the changes of an instance.
+	WholeInstances bool
+
 	prefix      string
 	cluster     core.Incarnation
 	sentThrough core.Instance // all changes up to and including this instance have been sent
@@ -95,7 +103,7 @@ func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, max
 		whole := false
 		n := firstAbove(runs, i)
 		changes, whole = w.filter(changes[:0], runs[:n], maxBytes-len(b))
-		if len(changes) > 0 || w.next.begun {
+		if len(changes) > 0 || w.next.begun || !whole {
 			b = watch.AppendPart(b, watch.Part{Token: w.tokenAt(i), More: !whole, Changes: changes})
 		}
 		if !whole {
@@ -115,6 +123,9 @@ func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, max
 // filter appends the changes of one instance that affect the watched prefix, starting at w.next,
 // until b reaches maxBytes. It reports whether it reached the end of the instance.
 func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bool) {
+	if w.WholeInstances {
+		maxBytes = math.MaxInt
+	}
 	skip := w.next.passed
 	for _, r := range runs {
 		rest := r.changes[min(skip, len(r.changes)):]
@@ -122,7 +133,11 @@ func (w *Watcher) filter(b []byte, runs []run, maxBytes int) (_ []byte, whole bo
 		for len(rest) > 0 {
 			change, size := w.cut(rest)
 			change = change[w.next.sent:]
-			if free := maxBytes - len(b); len(change) > free {
+			free := maxBytes - len(b)
+			if w.Charge != nil && !w.Charge(min(len(change), free)) {
+				return b, false
+			}
+			if len(change) > free {
 				w.next.sent += free
 				return append(b, change[:free]...), false
 			}

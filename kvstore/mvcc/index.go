@@ -1,32 +1,20 @@
 package mvcc
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // Index reads each new event once on behalf of all watchers on a node, and wakes the watchers whose
 // span contains the event's key. If it cannot read all new events, it wakes every watcher. The zero
 // value is ready to use. An Index is not safe for concurrent use.
+//
+// An event costs time logarithmic in the number of spans, plus the time to wake the watchers that it
+// is the first to match since their last Poll.
 //
 // After subscribing, a watcher repeats these steps: call Poll, obtain the node's latest state, call
 // Watcher.Next, and wait to be woken unless Batch.More is set.
 type Index struct {
 	through int64 // last revision whose events have been processed
 	groups  map[Span]*group
-	// ranges holds the groups that watch a key range, sorted by start key. The slice is an implicit
-	// interval tree whose root is the middle element.
-	ranges []*group
-	stale  bool   // true if the interval tree's maxEnd values must be recomputed
-	round  uint64 // incremented whenever Advance processes new revisions
-}
-
-// group holds all subscriptions to the same span.
-type group struct {
-	span    Span
-	members []*Subscription
-	round   uint64 // value of Index.round when the group was last woken
-	maxEnd  string // highest end key in this group's subtree of the interval tree
+	tree    *group // root of the tree of all groups
 }
 
 // Subscription represents a watcher's registration in an Index.
@@ -58,6 +46,7 @@ func (x *Index) Subscribe(span Span, wake func()) *Subscription {
 	}
 	s := &Subscription{group: g, index: len(g.members), wake: wake, polled: x.through}
 	g.members = append(g.members, s)
+	x.tree.arm(g)
 	return s
 }
 
@@ -67,10 +56,7 @@ func (x *Index) addGroup(span Span) *group {
 	}
 	g := &group{span: span}
 	x.groups[span] = g
-	if span.End != "" {
-		x.ranges = slices.Insert(x.ranges, x.search(span), g)
-		x.stale = true
-	}
+	x.tree = x.tree.insert(g)
 	return g
 }
 
@@ -90,16 +76,7 @@ func (x *Index) Unsubscribe(s *Subscription) {
 		return
 	}
 	delete(x.groups, g.span)
-	if g.span.End != "" {
-		k := x.search(g.span)
-		x.ranges = slices.Delete(x.ranges, k, k+1)
-		x.stale = true
-	}
-}
-
-func (x *Index) search(span Span) int {
-	k, _ := slices.BinarySearchFunc(x.ranges, span, func(g *group, span Span) int { return compareSpans(g.span, span) })
-	return k
+	x.tree = x.tree.remove(g)
 }
 
 // Poll returns the revisions since the previous Poll that are known to have no events for s. It
@@ -111,6 +88,9 @@ func (x *Index) Poll(s *Subscription) QuietRange {
 	}
 	s.polled = x.through
 	s.first = 0
+	if s.group != nil && !s.group.armed {
+		x.tree.arm(s.group)
+	}
 	return quiet
 }
 
@@ -124,9 +104,8 @@ func (x *Index) Advance(r Reader) error {
 	if s.err() == nil && newest <= from {
 		return nil
 	}
-	x.round++
 	if len(x.groups) > 0 && (from+1 < s.counters.oldest || x.markEvents(s) < newest || s.err() != nil) {
-		x.markAll(from + 1)
+		x.tree.wakeAll(from + 1)
 	}
 	if s.err() == nil {
 		x.through = newest
@@ -137,17 +116,16 @@ func (x *Index) Advance(r Reader) error {
 // markEvents wakes the watchers that match new events, and returns the last revision that it
 // processed.
 func (x *Index) markEvents(s *state) (through int64) {
-	if x.stale {
-		computeMaxEnd(x.ranges)
-		x.stale = false
-	}
 	through = x.through
 	budget := eventsPerAdvance
 	for _, r := range s.runsFrom(through + 1) {
-		through = s.eachEvent(r, through, budget, func(e storedEvent) {
+		through = s.eachEvent(r, through, budget, func(e storedEvent) bool {
 			budget--
-			x.mark(x.groups[Span{Key: e.key}], e.revision)
-			x.markRanges(x.ranges, e)
+			if g := x.groups[Span{Key: e.key}]; g != nil && g.armed {
+				g.wake(e.revision)
+			}
+			x.tree.wakeRanges(e)
+			return true
 		})
 		if through < r.last {
 			break
@@ -155,63 +133,3 @@ func (x *Index) markEvents(s *state) (through int64) {
 	}
 	return through
 }
-
-// computeMaxEnd sets maxEnd for every node of the interval tree and returns the value at the root.
-func computeMaxEnd(tree []*group) string {
-	if len(tree) == 0 {
-		return ""
-	}
-	middle := len(tree) / 2
-	ends := []string{computeMaxEnd(tree[:middle]), tree[middle].span.End, computeMaxEnd(tree[middle+1:])}
-	tree[middle].maxEnd = slices.Max(ends)
-	if slices.Contains(ends, NoEnd) {
-		tree[middle].maxEnd = NoEnd
-	}
-	return tree[middle].maxEnd
-}
-
-func (x *Index) markRanges(tree []*group, e storedEvent) {
-	middle := len(tree) / 2
-	if len(tree) == 0 || !(Span{End: tree[middle].maxEnd}).Covers(e.key) {
-		return
-	}
-	x.markRanges(tree[:middle], e)
-	if g := tree[middle]; g.span.Key <= e.key {
-		if g.span.Covers(e.key) {
-			x.mark(g, e.revision)
-		}
-		x.markRanges(tree[middle+1:], e)
-	}
-}
-
-func (x *Index) mark(g *group, revision int64) {
-	if g != nil && g.round != x.round {
-		g.round = x.round
-		g.wake(revision)
-	}
-}
-
-// markAll wakes all watchers. It is used when events were not read and could therefore match any
-// watcher.
-func (x *Index) markAll(revision int64) {
-	all := make([]*group, 0, len(x.groups))
-	for _, g := range x.groups { // map order does not matter, because the groups are sorted below
-		all = append(all, g)
-	}
-	slices.SortFunc(all, func(a, b *group) int { return compareSpans(a.span, b.span) })
-	for _, g := range all {
-		g.wake(revision)
-	}
-}
-
-func (g *group) wake(revision int64) {
-	for _, s := range g.members {
-		if s.first == 0 {
-			s.first = revision
-			s.wake()
-		}
-		s.first = min(s.first, revision)
-	}
-}
-
-func compareSpans(a, b Span) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.End, b.End)) }

@@ -36,7 +36,16 @@ type Batch struct {
 	// Compacted is the oldest available revision if the watch has ended because of a compaction,
 	// and 0 otherwise.
 	Compacted int64
+	// Bytes is the memory that Events uses.
+	Bytes int64
+	// Needs is non-zero if the batch is empty for lack of memory. It is the memory for the events of
+	// the next matching revision. See Watcher.NextWithin.
+	Needs int64
 }
+
+// eventMemory estimates the memory for an event and for its message to the client, without keys and
+// values.
+const eventMemory = 384
 
 // eventsPerBatch limits the number of events that one call to Next scans, whether or not they
 // match. Next always finishes the current revision. An event with a long key counts as several.
@@ -50,12 +59,47 @@ const eventsPerBatch = 1024
 // zero QuietRange is always valid. If Next returns ErrUnreadable, the cursor has not moved past any
 // undelivered event.
 func (w *Watcher) Next(r Reader, quiet QuietRange, maxBytes int) (Batch, error) {
-	s := open(r, unbounded, 0)
-	n := s.counters
-	w.Cursor = max(w.Cursor, 0)
+	w.Skip(quiet)
+	return w.NextWithin(r, maxBytes, Budget{})
+}
+
+// Skip moves the cursor past a range from Index.Poll, if the cursor has reached that range.
+func (w *Watcher) Skip(quiet QuietRange) {
 	if w.begun && w.Cursor >= quiet.After {
 		w.Cursor = max(w.Cursor, quiet.Through)
 	}
+}
+
+// Budget limits a call to Watcher.NextWithin. A nil function sets no limit.
+type Budget struct {
+	// Work is like Meter.Work.
+	Work func(n int64) bool
+	// Fits is called before an event is added, with the value that Batch.Bytes would then have. If it
+	// returns false, the batch ends before that event's revision. If this leaves the batch empty,
+	// Batch.Needs is set.
+	Fits func(bytes int64) bool
+}
+
+// workMeter is a Meter that observes only work.
+type workMeter func(n int64) bool
+
+// Work implements Meter.
+func (f workMeter) Work(n int64) bool { return f(n) }
+
+// Hold implements Meter.
+func (workMeter) Hold(Entry) bool { return true }
+
+// Drop implements Meter.
+func (workMeter) Drop(Entry) {}
+
+// NextWithin is like Next for a caller that has a budget and has called Skip itself.
+func (w *Watcher) NextWithin(r Reader, maxBytes int, budget Budget) (Batch, error) {
+	s := open(r, unbounded, 0)
+	if budget.Work != nil {
+		s.meter = workMeter(budget.Work)
+	}
+	n := s.counters
+	w.Cursor = max(w.Cursor, 0)
 	// A watcher that has already started may read compacted events for as long as they are stored,
 	// so that a compaction immediately after a write does not cancel it.
 	if next := min(w.Cursor, n.Revision) + 1; next < n.oldest || !w.begun && next < n.Compacted {
@@ -63,7 +107,7 @@ func (w *Watcher) Next(r Reader, quiet QuietRange, maxBytes int) (Batch, error) 
 	}
 	batch := Batch{Revision: n.Revision}
 	if w.Cursor <= n.Revision {
-		batch.Events, batch.Progress = w.read(s, int64(maxBytes))
+		w.read(s, &batch, int64(maxBytes), budget.Fits)
 		batch.More = batch.Progress < n.Revision
 	}
 	if err := s.err(); err != nil {
@@ -81,25 +125,46 @@ type storedEvent struct {
 	revision int64
 }
 
-// read returns the next batch of matching events after the cursor, and the last revision that the
-// batch covers.
-func (w *Watcher) read(s *state, maxBytes int64) (events []Event, through int64) {
+// read fills a batch with the matching events after the cursor, and sets its Progress.
+func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes int64) bool) {
 	runs := s.runsFrom(w.Cursor + 1)
-	var wanted []storedEvent
-	through = s.eachEvent(runs[0], w.Cursor, eventsPerBatch, func(e storedEvent) {
-		if w.Span.Covers(e.key) && (e.deleted && !w.NoDelete || !e.deleted && !w.NoPut) {
-			wanted = append(wanted, e)
+	var revision int64 // revision of the last matching event
+	var before Batch   // the batch without the events of that revision
+	refused := false
+	batch.Progress = s.eachEvent(runs[0], w.Cursor, eventsPerBatch, func(e storedEvent) bool {
+		if !w.wants(e) {
+			return true
 		}
-	})
-	for i, e := range wanted {
-		if maxBytes <= 0 && i > 0 && e.revision != wanted[i-1].revision {
-			return events, e.revision - 1
+		if e.revision != revision {
+			if refused || maxBytes <= 0 && revision != 0 {
+				return false
+			}
+			revision = e.revision
+			before = *batch
 		}
 		event := w.loadEvent(s, e, runs)
-		events = append(events, event)
 		maxBytes -= event.Entry.size() + event.Previous.bytes()
+		batch.Bytes += event.Entry.bytes() + event.Previous.bytes() + eventMemory
+		refused = refused || fits != nil && !fits(batch.Bytes)
+		if !refused {
+			batch.Events = append(batch.Events, event)
+		}
+		return !refused || len(before.Events) == 0 // measure the rest of the first revision
+	})
+	if !refused {
+		return
 	}
-	return events, through
+	if len(before.Events) == 0 {
+		before.Needs = batch.Bytes
+	}
+	clear(batch.Events[len(before.Events):])
+	before.Events = batch.Events[:len(before.Events)]
+	before.Progress = revision - 1
+	*batch = before
+}
+
+func (w *Watcher) wants(e storedEvent) bool {
+	return w.Span.Covers(e.key) && (e.deleted && !w.NoDelete || !e.deleted && !w.NoPut)
 }
 
 // loadEvent builds an Event by loading the new and previous versions of the key. The first history
@@ -116,27 +181,53 @@ func (w *Watcher) loadEvent(s *state, e storedEvent, runs []run) Event {
 	return event
 }
 
-// eachEvent calls visit for each event in r with a revision greater than cursor. After about budget
-// events, it stops at the next revision boundary. It returns the last revision that it covered
-// completely.
-func (s *state) eachEvent(r run, cursor int64, budget int, visit func(storedEvent)) (through int64) {
+// eventsPerChunk is the number of events that eachEvent reads ahead. An event with a long key counts
+// as several.
+const eventsPerChunk = 64
+
+// eachEvent calls visit for each event in r with a revision greater than cursor, until visit returns
+// false. After about budget events, it stops at the next revision boundary. It returns the last
+// revision that it covered completely. visit may read from s.
+func (s *state) eachEvent(r run, cursor int64, budget int, visit func(storedEvent) bool) (through int64) {
 	if cursor >= r.last {
 		return cursor
 	}
-	through = r.last
-	s.ascend(eventKey(r.first, cursor+1, 0), prefixEnd(eventsPrefix(r.first)), func(key string, stored []byte) bool {
-		revision := numberAt(key, 2)
-		if budget <= 0 && revision != cursor {
-			through = cursor
+	var chunk []storedEvent
+	for from := eventKey(r.first, cursor+1, 0); from != ""; {
+		chunk, from = s.appendEvents(chunk[:0], from, prefixEnd(eventsPrefix(r.first)))
+		for _, e := range chunk {
+			if budget <= 0 && e.revision != cursor {
+				return cursor
+			}
+			if s.outcome() != 0 || !visit(e) {
+				return e.revision - 1
+			}
+			cursor = e.revision
+			budget -= e.weight()
+		}
+	}
+	return r.last
+}
+
+func (e storedEvent) weight() int { return 1 + (1+len(e.key))/entryOverhead }
+
+// appendEvents appends one chunk of the events that are stored under the map keys in [from, to). It
+// returns the map key of the following event, or "" if there is none.
+func (s *state) appendEvents(chunk []storedEvent, from, to string) (_ []storedEvent, next string) {
+	left := eventsPerChunk
+	s.ascend(from, to, func(key string, stored []byte) bool {
+		s.expect(len(stored) > 1)
+		if s.refusal != 0 {
 			return false
 		}
-		s.expect(len(stored) > 1)
-		if s.refusal == 0 {
-			visit(storedEvent{string(stored[1:]), stored[0] == eventDelete, revision})
+		if left <= 0 {
+			next = key
+			return false
 		}
-		cursor = revision
-		budget = budget - 1 - len(stored)/entryOverhead
+		e := storedEvent{string(stored[1:]), stored[0] == eventDelete, numberAt(key, 2)}
+		chunk = append(chunk, e)
+		left -= e.weight()
 		return true
 	})
-	return through
+	return chunk, next
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // follower is the Backend of a healthy node that knows a master and has no state.
@@ -56,7 +57,7 @@ func adminOf(t *testing.T, handshakeMS int) *Server {
 	cfg.Audit = guard.NewAudit(cfg.Log)
 	peers := peer.NewTransport(&peer.Config{Name: cfg.Name, Nodes: cfg.Nodes, Log: cfg.Log}, core.Incarnation{},
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
-	clients := native.New(native.Config{Log: cfg.Log}, unchanged{}, nil)
+	clients := native.New(native.Config{Watchers: watchers.New(unchanged{}), Log: cfg.Log}, unchanged{}, nil)
 	clients.Start()
 	s := New(cfg, follower{}, peers, clients)
 	s.Start(nettest.Listen(t, "127.0.0.1:0"))

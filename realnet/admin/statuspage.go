@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // APIVersion is the version of the admin port's JSON format, and is included in its JSON responses.
@@ -214,7 +214,7 @@ var jobDescriptions = map[string]string{
 type ClientsPage struct {
 	Connections map[string]guard.PortStats `json:"connections"` // keyed by "client", "messaging" or "admin"
 	Admission   []admission.PoolStats      `json:"admission"`   // resources that all client ports share
-	Watch       native.WatchStats          `json:"watch"`
+	Watch       watchers.Stats             `json:"watch"`
 	// Etcd is nil if the etcd key space is disabled and the node has no etcd port.
 	Etcd *EtcdPage `json:"etcd,omitempty"`
 }

@@ -40,10 +40,11 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := &watchResponse{w: w, conn: connectionOf(r), token: from}
-	out.end(s.clients.Watch(r.Context(), out.conn.Conn, user, prefix, from, func(batches []watch.Batch) error {
+	out.end(s.clients.Watch(r.Context(), out.conn.Conn, user, prefix, from, func(batches []watch.Batch, written func(int)) error {
 		if _, err := s.authorizeRead(r); err != nil { // recheck, because the token may have been revoked
 			return &command.Error{Code: command.CodeDenied, Message: err.Error()}
 		}
+		out.written = written
 		return out.write(batches)
 	}))
 }
@@ -69,8 +70,16 @@ type watchResponse struct {
 	conn *connection
 	// body buffers the response body. It is nil until the first batch is written. Write errors are
 	// sticky and are returned by Flush.
-	body  *bufio.Writer
-	token watch.ResumeToken // resume token of the last batch written
+	body    *bufio.Writer
+	token   watch.ResumeToken // resume token of the last batch written
+	written func(bytes int)   // reports the progress of the current batches
+}
+
+// Write implements io.Writer for watchResponse.body.
+func (l *watchResponse) Write(b []byte) (int, error) {
+	n, err := l.w.Write(b)
+	l.written(n)
+	return n, err
 }
 
 func (l *watchResponse) write(batches []watch.Batch) error {
@@ -78,7 +87,7 @@ func (l *watchResponse) write(batches []watch.Batch) error {
 		l.w.Header().Set("Content-Type", "application/x-ndjson")
 		l.w.Header().Set("Cache-Control", "no-store")
 		l.w.Header().Set("X-Content-Type-Options", "nosniff")
-		l.body = bufio.NewWriter(l.w)
+		l.body = bufio.NewWriter(l)
 	}
 	for _, b := range batches {
 		writeBatch(l.body, b)

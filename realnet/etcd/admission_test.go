@@ -416,15 +416,3 @@ func TestUpdate_ThatItsCallerAbandonsIsCancelled(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, got.Kvs)
 }
-
-// Limit: etcd watchers
-func TestLimits_OneClientCannotTakeAllWatchers(t *testing.T) {
-	c := newCluster(t, 1, guard.Limits{Watchers: 2})
-	key := &pb.WatchCreateRequest{Key: []byte("k")}
-	first := c.watch(c.dial(0, "root"))
-	for range 2 * weightPerCall {
-		require.False(t, first.create(key).Canceled)
-	}
-	require.Equal(t, reasonTooMany, first.create(key).CancelReason)
-	require.False(t, c.watch(c.dial(0, "root")).create(key).Canceled)
-}

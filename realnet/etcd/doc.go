@@ -5,7 +5,7 @@
 //	client --> conn --> call --+-- update ------> Replica.Forward
 //	                           +-- keep-alive --> Replica.QueryLeader
 //	                           +-- read --------> Replica.ReadAnywhere --> local view
-//	                           +-- watch -------> local views, woken by the hub
+//	                           +-- watch -------> local views, woken by package watchers
 //
 // Any node accepts any request. Package replica finds the master, forwards the request and repeats
 // it after a change of master, so those rules run under the simulator. This package converts
@@ -17,7 +17,7 @@
 //	server, call                    the gRPC server and the interceptor for all calls
 //	kv, convert, errors             the KV service, and conversion of messages and errors
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
-//	watch, watchstream, hub         single watchers, watch streams, and waking watchers
+//	watch, watchstream, watchround  single watchers, watch streams, and reading their events
 //	lease, cluster                  the Lease, Cluster and Maintenance services
 //	conn, frames, stream, codec     connections, flow control, the claims of a call, and encoding
 //	link, link_client, link_server  forwarding during a rolling upgrade from release 0.1.0

@@ -38,7 +38,6 @@ type Server struct {
 	evicted     atomic.Uint64 // connections that were closed to end a stalled response
 
 	applied applied
-	hub     hub
 
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name
@@ -77,7 +76,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 		s.register(service)
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
-	s.wg.Go(s.runHub)
+	cfg.Watchers.ServeSpans(s.localView, max(cfg.LeasePeriod, cfg.DiskTimeout/3))
 	for _, l := range listeners {
 		s.wg.Go(func() { _ = s.grpc.Serve(listener{l, s}) }) // Serve returns when the listener is closed
 	}

@@ -86,7 +86,7 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
-	st := backend.Stats{Connections: s.connections.Load(), Watchers: int(s.hub.watchers.Load()), Methods: []backend.MethodStats{},
+	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), Methods: []backend.MethodStats{},
 		Evicted: s.evicted.Load()}
 	for _, pool := range s.cfg.Gate.Stats() {
 		if strings.HasSuffix(pool.Name, "_requests") {

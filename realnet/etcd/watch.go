@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // noWatcher is the watch ID used in responses that apply to the whole stream, and in responses that
@@ -22,34 +25,36 @@ var (
 	reasonDuplicate  = "mvcc: duplicate watch ID provided on the WatchStream"
 	reasonDenied     = rpctypes.ErrGRPCPermissionDenied.Error()
 	reasonTooMany    = "arakoon: this node has too many watchers: try another node"
+	reasonTooLarge   = "arakoon: the events of one revision do not fit in this node's memory for clients: give the node more memory, or watch without prev_kv"
 )
 
 // watcher is a single watch on a watch stream. It keeps a revision cursor instead of a queue of
 // events.
 type watcher struct {
-	mvcc.Watcher
+	watchers.SpanWatcher
 	id                 int64
 	fragment, progress bool  // whether the client requested fragmentation and progress notifications
 	compactedAtStart   int64 // compacted revision at the time the watcher was created
-	subscription       *mvcc.Subscription
-	quiet              mvcc.QuietRange // revisions without matching events, as of the last hub.poll
 
-	marked      bool // whether the watcher is in watchStream.marked, guarded by hub.mu
+	// needs is the memory for the watcher's next response if an attempt to read it lacked memory, and
+	// 0 otherwise.
+	needs int64
+	queue *[]*watcher // watchStream.ready or the queue of a lane if the watcher is in one, or nil
+
 	sentEvents  bool // whether events were sent in the current progress interval
 	progressDue bool
 }
 
 func newWatcher(r *pb.WatchCreateRequest) *watcher {
-	w := &watcher{id: r.WatchId, fragment: r.Fragment, progress: r.ProgressNotify, Watcher: mvcc.Watcher{
-		Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv, Cursor: r.StartRevision - 1,
-		NoPut: slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT), NoDelete: slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE)}}
+	w := &watcher{id: r.WatchId, fragment: r.Fragment, progress: r.ProgressNotify}
+	w.Owner = w
+	w.Watcher = mvcc.Watcher{Span: spanOf(r.Key, r.RangeEnd), Previous: r.PrevKv, Cursor: r.StartRevision - 1,
+		NoPut: slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT), NoDelete: slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE)}
 	if w.Span.Key == "" {
 		w.Span.Key = "\x00" // smallest valid key
 	}
 	return w
 }
-
-func (w *watcher) weight() int { return 1 + (len(w.Span.Key)+len(w.Span.End))/weightBytes }
 
 // create handles a request to create a watcher. The returned response either confirms or rejects
 // the watcher.
@@ -86,7 +91,7 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 // admit validates a watcher and adds it to the stream. It returns the reason for rejecting the
 // watcher, or "" on success.
 func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore.View, space mvcc.Reader) (reason string) {
-	switch s := ws.server; {
+	switch {
 	case r.StartRevision < 0:
 		return rpctypes.ErrCompacted.Error()
 	case !ws.mayRead(view, w):
@@ -95,7 +100,7 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 		return reasonEmptyRange
 	case w.id != 0 && ws.watchers[w.id] != nil:
 		return reasonDuplicate
-	case !s.hub.subscribe(ws, w, space, weightPerCall*s.cfg.Limits.Watchers):
+	case !ws.consumer.AddSpan(&w.SpanWatcher, space):
 		return reasonTooMany
 	}
 	if w.id == 0 {
@@ -105,7 +110,13 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 		w.id = ws.nextID
 		ws.nextID++
 	}
+	if len(ws.watchers) == 0 {
+		ws.policy = view.Policy()
+	}
 	ws.watchers[w.id] = w
+	if w.progress && ws.progressTicker == nil {
+		ws.progressTicker = time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod))
+	}
 	return ""
 }
 
@@ -115,32 +126,12 @@ func (ws *watchStream) mayRead(view *kvstore.View, w *watcher) bool {
 
 // cancel removes a watcher and returns the cancellation response for the client.
 func (ws *watchStream) cancel(w *watcher, revision int64) *pb.WatchResponse {
-	ws.server.hub.unsubscribe(ws, w)
+	ws.consumer.RemoveSpan(&w.SpanWatcher)
+	if w.queue != nil {
+		*w.queue = slices.DeleteFunc(*w.queue, func(other *watcher) bool { return other == w })
+	}
 	delete(ws.watchers, w.id)
 	return &pb.WatchResponse{Header: ws.server.header(revision), WatchId: w.id, Canceled: true}
-}
-
-// next reads a watcher's next batch of events and returns the response to send, or nil if there is
-// nothing to send. Permissions and events are read from the same view, so the user never receives
-// an event that occurred after access was revoked.
-func (ws *watchStream) next(w *watcher, view *kvstore.View, space mvcc.Reader, maxBytes int) (*pb.WatchResponse, mvcc.Batch, error) {
-	batch, err := w.Next(space, w.quiet, maxBytes)
-	var response *pb.WatchResponse
-	switch {
-	case err != nil:
-	case !ws.mayRead(view, w):
-		response = ws.cancel(w, batch.Revision)
-		response.CancelReason = reasonDenied
-	case batch.Compacted != 0:
-		response = ws.cancel(w, batch.Revision)
-		response.CompactRevision = batch.Compacted
-	case len(batch.Events) > 0 || w.progressDue && batch.Progress != 0:
-		w.dropCompacted(batch.Events)
-		response = &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
-		w.sentEvents = len(batch.Events) > 0
-		w.progressDue = false
-	}
-	return response, batch, err
 }
 
 // dropCompacted clears the previous values that were compacted before the watcher was created, even

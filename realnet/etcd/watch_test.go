@@ -2,14 +2,18 @@ package etcd
 
 import (
 	"context"
+	"fmt"
+	"iter"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -36,17 +40,138 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 	}
 }
 
-func TestWatch_SmallEventsPassWhileMemoryIsExhausted(t *testing.T) {
+// Limit: Memory for watch messages
+func TestWatch_SmallEventsPassWhileLargeOnesOnTheSameStreamWaitForMemory(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")
-	small, large := c.watch(conn), c.watch(conn)
-	release := c.exhaust(admission.Responses, 1<<20)
-	small.create(&pb.WatchCreateRequest{Key: []byte("small")})
-	large.create(&pb.WatchCreateRequest{Key: []byte("large")})
-	c.put(conn, "large", strings.Repeat("v", 1<<20))
-	c.put(conn, "small", "v")
-	require.Len(t, small.next().Events, 1)
-	nettest.Eventually(t, "the large event waits for memory", func() bool { return c.pool(0, "medium_responses").Waiting == 1 })
+	const small, medium, large = 1, 2, 3
+	stream := c.watch(conn)
+	start := c.put(conn, "large", strings.Repeat("v", 200<<10))
+	c.put(conn, "medium", strings.Repeat("v", 20<<10))
+	release := c.exhaust(admission.Responses, admission.SmallBytes+1, admission.SmallBytes, admission.AllowanceBytes+1)
+	stream.create(&pb.WatchCreateRequest{WatchId: large, Key: []byte("large"), StartRevision: start})
+	stream.create(&pb.WatchCreateRequest{WatchId: medium, Key: []byte("medium"), StartRevision: start})
+	nettest.Eventually(t, "both events wait for memory", func() bool {
+		return c.pool(0, "small_responses").Waiting == 1 && c.pool(0, "medium_responses").Waiting == 1
+	})
+	const backlog = 50
+	for range backlog {
+		c.put(conn, "small", strings.Repeat("v", 500))
+	}
+	stream.create(&pb.WatchCreateRequest{WatchId: small, Key: []byte("small"), StartRevision: start})
+	require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}))
+	for version := int64(1); version <= backlog; {
+		response := stream.next()
+		require.EqualValues(t, small, response.WatchId)
+		for _, e := range response.Events {
+			require.Equal(t, version, e.Kv.Version)
+			version++
+		}
+	}
 	release()
-	require.Len(t, large.next().Events, 1)
+	require.ElementsMatch(t, []int64{medium, large}, []int64{stream.next().WatchId, stream.next().WatchId})
+	require.EqualValues(t, noWatcher, stream.next().WatchId, "the progress notification follows all events")
+}
+
+// deleteLargeKeys writes megabytes of values, and returns the revision that deletes them all.
+func (c *cluster) deleteLargeKeys(conn *grpc.ClientConn, megabytes int) (revision int64) {
+	for i := range megabytes {
+		c.put(conn, fmt.Sprint("k", i), strings.Repeat("v", 1<<20))
+	}
+	response, err := pb.NewKVClient(conn).DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
+	require.NoError(c.t, err)
+	return response.Header.Revision
+}
+
+func TestWatch_WatchersTakeTurnsWithARevisionThatFitsInMemoryOnce(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{ClientMemory: admission.MinMemory})
+	gate := c.ports[0].cfg.Gate
+	keys := int(gate.MaxClaim(admission.Responses)>>20)/2 + 1
+	revision := c.deleteLargeKeys(c.dial(0, "root"), keys)
+	const watchers = 8
+	results := make(chan error, watchers)
+	for i := range watchers {
+		stream, err := pb.NewWatchClient(c.dial(0, "root")).Watch(c.ctx, grpc.MaxCallRecvMsgSize(1<<30))
+		require.NoError(t, err)
+		watching{t, stream}.create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), StartRevision: revision, PrevKv: true, Fragment: i%2 == 0})
+		receive := func() error {
+			for events := 0; events < keys; {
+				response, err := stream.Recv()
+				if err != nil {
+					return err
+				}
+				events += len(response.Events)
+				if response.Canceled || response.Fragment != (events < keys) {
+					return fmt.Errorf("unexpected response after %d events: %q", events, response.CancelReason)
+				}
+			}
+			return nil
+		}
+		go func() { results <- receive() }()
+	}
+	for range watchers {
+		require.NoError(t, <-results)
+	}
+	nettest.Eventually(t, "the memory is free", func() bool { return c.pool(0, "large_responses").Held == 0 })
+}
+
+func TestWatch_ARevisionThatCannotFitInMemoryCancelsOnlyItsWatcher(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{ClientMemory: admission.MinMemory})
+	conn := c.dial(0, "root")
+	keys := int(c.ports[0].cfg.Gate.MaxClaim(admission.Responses)>>20) + 1
+	request := &pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), StartRevision: c.deleteLargeKeys(conn, keys), PrevKv: true}
+	stream := c.watch(conn)
+	stream.create(request)
+	require.Equal(t, reasonTooLarge, stream.next().CancelReason)
+	request.PrevKv = false
+	stream.create(request)
+	require.Len(t, stream.next().Events, keys)
+}
+
+// The rounds of this stream exceed admission.FreeWork, and the first is repeated when it gets its turn.
+func TestWatch_ManyWatchersWaitForTheirTurnAndMissNothing(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	conn := c.dial(0, "root")
+	stream := c.watch(conn)
+	const count = 1500
+	for i := range count {
+		stream.create(&pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: fmt.Append(nil, "z", i)})
+	}
+	release := c.exhaust(admission.ShortScans, 1)
+	revision := c.put(conn, "k", "v")
+	nettest.Eventually(t, "the stream waits for its turn", func() bool { return c.pool(0, "short_scans").Waiting == 1 })
+	release()
+	seen := map[int64]bool{}
+	for range count {
+		response := stream.next()
+		require.Len(t, response.Events, 1)
+		seen[response.WatchId] = true
+	}
+	require.Len(t, seen, count)
+	require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}))
+	progress := stream.next()
+	require.EqualValues(t, noWatcher, progress.WatchId)
+	require.Equal(t, revision, progress.Header.Revision)
+}
+
+// Limit: Watchers per node
+func TestWatch_AllPortsShareOneLimitThatLeavesAShareForOtherClients(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{Watchers: 2})
+	key := &pb.WatchCreateRequest{Key: []byte("k")}
+	next, stop := iter.Pull2(c.root.Watch(c.ctx, "", client.ResumeToken{}))
+	defer stop()
+	_, err, _ := next()
+	require.NoError(t, err)
+
+	greedy := c.watch(c.dial(0, "root"))
+	long := greedy.create(&pb.WatchCreateRequest{Key: make([]byte, (guard.NativeWatcherWeight-2)*256)})
+	require.False(t, long.Canceled)
+	require.False(t, greedy.create(key).Canceled)
+	require.Equal(t, reasonTooMany, greedy.create(key).CancelReason)
+	require.Equal(t, reasonTooMany, c.watch(c.dial(0, "root")).create(key).CancelReason)
+	require.False(t, c.watch(c.dial(0, "alice")).create(key).Canceled)
+
+	require.NoError(t, greedy.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: long.WatchId}}}))
+	require.True(t, greedy.next().Canceled)
+	require.False(t, greedy.create(key).Canceled)
 }

@@ -218,6 +218,20 @@ func (c *Claim) Resize(size int64) bool {
 	return c.account.gate.controller.Resize(&c.state, size)
 }
 
+// Split moves up to size from the claim to a new claim, which it returns. This lets several
+// responses that were built together be released one by one. It returns nil for a nil Claim.
+func (c *Claim) Split(size int64) *Claim {
+	if c == nil {
+		return nil
+	}
+	g := c.account.gate
+	part := c.account.NewClaim(c.state.Resource())
+	g.mu.Lock()
+	defer g.unlock()
+	g.controller.Split(&c.state, &part.state, size)
+	return part
+}
+
 // Overdraw is like Resize for the response to an update. See admission.Controller.Overdraw.
 func (c *Claim) Overdraw(size int64) bool {
 	g := c.account.gate

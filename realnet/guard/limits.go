@@ -20,8 +20,8 @@ type Limits struct {
 	ConnectionsLoweredBy string
 	// Streams is the number of concurrent etcd calls, in addition to the allowance of each connection.
 	Streams int
-	// Watchers is the maximum number of concurrent watchers, which do not count towards
-	// Connections. The same limit applies separately to concurrent etcd calls.
+	// Watchers is the number of native watchers that one client may have. Each also needs one of
+	// Connections. The watchers of all ports draw on the same capacity, weighted by their cost.
 	Watchers     int
 	MailboxCalls int // client calls queued for the event loop
 	// MailboxBytes is the maximum size of the peer messages queued for the event loop. The Gate
@@ -80,8 +80,13 @@ func (l *Limits) SetDefaults() {
 	l.ConnBytes = l.Scale(l.ConnBytes)
 }
 
-// watcherWeight is the weight that the Gate allows for each of Limits.Watchers.
-const watcherWeight = 8
+// NativeWatcherWeight is the weight in admission.Watchers of a watcher that has its own connection
+// and goroutines. An etcd watcher has a weight of 1.
+const NativeWatcherWeight = 7
+
+// watcherWeight is the capacity of admission.Watchers for each of Limits.Watchers. One client may
+// use seven eighths of it, which is enough for exactly Limits.Watchers native watchers.
+const watcherWeight = NativeWatcherWeight * 8 / 7
 
 // Gate returns the capacities of the node's Gate. One processor is kept free of scans.
 func (l *Limits) Gate() admission.Limits {

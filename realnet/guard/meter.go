@@ -138,6 +138,20 @@ func (m *Meter) Hold(n int64) bool {
 	return m.err == nil
 }
 
+// TryHold is like Hold for memory that the read can do without. If the memory is not available at
+// once, TryHold records nothing and returns false, and the attempt continues.
+func (m *Meter) TryHold(n int64) bool {
+	if m.err != nil {
+		return false
+	}
+	if !m.Hold(n) {
+		m.bytes -= n
+		m.err = nil
+		return false
+	}
+	return true
+}
+
 // Work records n units of work (see admission.EntryWork). It returns false if the attempt must
 // stop, which includes the case that the caller has left. It may block while other reads have
 // their turn.

@@ -11,7 +11,7 @@ import (
 )
 
 // Backend is the interface through which a Server accesses its node. Its methods must be safe for
-// concurrent use. The node must call Server.Published after each Replica.Flush.
+// concurrent use.
 type Backend interface {
 	// Submit queues calls for the node loop. It queues either all of them or none, and in the
 	// latter case returns replica.ErrBusy or ErrStopped. The node loop must call HandTo on each

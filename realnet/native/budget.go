@@ -39,8 +39,8 @@ const (
 )
 
 // MaxMemory is the maximum number of bytes that all clients together may use for requests,
-// responses, watch messages and updates in flight.
-const MaxMemory = requestBudgetBytes + responseBudgetBytes + backlogBudgetBytes + watchBudgetBytes + maxCostInFlight
+// responses and updates in flight.
+const MaxMemory = requestBudgetBytes + responseBudgetBytes + backlogBudgetBytes + maxCostInFlight
 
 var errRequestMemory = errors.New("too many concurrent large requests")
 

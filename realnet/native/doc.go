@@ -33,7 +33,7 @@
 //	reads                        consistent and local reads
 //	access                       authorization and audit logging
 //	commands, maintenance        informational commands such as PING, and collapse and backup
-//	watch, watcher, hub          the WATCH command, message generation, and change notification
+//	watch, watcher               the WATCH command, and the generation of its messages
 //	budget                       memory limits for requests and responses
 //	fairqueue, quota             fair scheduling of updates, and limits on expensive reads
 //	counters, statistics         the STATISTICS command and metrics

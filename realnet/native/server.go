@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/epoll"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // Config holds the settings of a Server.
@@ -25,8 +26,9 @@ type Config struct {
 	ReadOnly  bool   // reject updates, and serve all reads from local state
 	Witness   bool   // the node is a witness and cannot serve reads
 	Functions command.Functions
-	Limits    guard.Limits // resource limits, with defaults already filled in
-	Gate      *guard.Gate  // admits the work of all client ports
+	Limits    guard.Limits       // resource limits, with defaults already filled in
+	Gate      *guard.Gate        // admits the work of all client ports
+	Watchers  *watchers.Registry // holds the watchers of all client ports
 	Log       *slog.Logger
 	Audit     *guard.Audit
 
@@ -62,7 +64,6 @@ type Server struct {
 	responseBudget *budget // memory for responses that are being built or written
 	long           longReads
 	backlogBudget  *budget // memory for update responses that are queued for writing
-	watchBudget    *budget // memory for watch messages that are being built or written
 	fairQueue      fairQueue
 	period         atomic.Pointer[period] // the current reporting period of the statistics
 	stopReports    context.CancelFunc
@@ -71,14 +72,10 @@ type Server struct {
 	// operatorSlots holds extra connection slots for admin commands, which are used once the
 	// regular slots are full.
 	operatorSlots *guard.Slots
-	watcherSlots  *guard.Slots
 
 	loops     []*eventLoop // started by the first connection that supports the fast path
 	loopsOnce sync.Once
 	tokens    uint32 // last epoll token assigned to a session, guarded by mu
-
-	hub             *hub
-	stalledWatchers atomic.Uint64
 
 	mu            sync.Mutex
 	sessions      map[*session]struct{}
@@ -111,7 +108,7 @@ const operatorSlots = 32
 // New returns a Server for the given listeners. It does not accept connections until Start is
 // called. The fast path is available only for listeners that are wrapped with epoll.Listen.
 func New(cfg Config, backend Backend, listeners []net.Listener) *Server {
-	return &Server{cfg: cfg, backend: backend, listeners: listeners, hub: newHub(backend)}
+	return &Server{cfg: cfg, backend: backend, listeners: listeners}
 }
 
 // Start begins accepting connections in the background.
@@ -121,7 +118,6 @@ func (v *Server) Start() {
 	v.requestBudget = newBudget(v.cfg.Limits.Scale(requestBudgetBytes))
 	v.responseBudget = newBudget(v.cfg.Limits.Scale(responseBudgetBytes))
 	v.backlogBudget = newBudget(v.cfg.Limits.Scale(backlogBudgetBytes))
-	v.watchBudget = newWatchBudget()
 	v.long = newLongReads()
 	v.warnings = guard.NewWarnings(v.cfg.Log)
 	v.slots = v.cfg.Slots
@@ -131,8 +127,6 @@ func (v *Server) Start() {
 	// The operator slots do not log, because v.slots already logs that the connection limit was
 	// reached.
 	v.operatorSlots = guard.NewSlots("", operatorSlots, slog.New(slog.DiscardHandler))
-	v.watcherSlots = guard.NewSlots("client (watchers)", v.cfg.Limits.Watchers, v.cfg.Log)
-	v.wg.Go(v.hub.run)
 	for _, l := range v.listeners {
 		v.wg.Go(func() { v.accept(l) })
 	}
@@ -149,9 +143,6 @@ func (v *Server) Close() {
 		_ = l.Close() // unblocks Accept
 	}
 	v.mu.Lock()
-	if !v.closed {
-		close(v.hub.closed)
-	}
 	v.closed = true
 	for s := range v.sessions { // order does not matter: all sessions are closed
 		s.kill()

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"net"
 	"os"
-	"slices"
 	"syscall"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -22,6 +21,7 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	if err != nil {
 		return s.failWatch(err)
 	}
+	defer w.consumer.Close()
 	if !s.flushReplies() {
 		return false
 	}
@@ -29,6 +29,7 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	s.consumed = 0
 	s.replies = nil
 	s.server.requestBudget.releaseAll(s)
+	s.slot.SetBusy() // a watching connection is never idle
 	s.server.wg.Go(s.awaitEnd)
 	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
 		s.failWatch(err)
@@ -47,27 +48,13 @@ func (s *session) awaitEnd() {
 	s.kill()
 }
 
-// admitWatcher creates the watcher for a WATCH request and moves the connection from the client
-// slots to the watcher slots. The separate limits prevent watchers and other clients from starving
-// each other.
+// admitWatcher creates the watcher for a WATCH request.
 func (s *session) admitWatcher(r *wire.Request) (*watcher, error) {
 	from, err := watch.ParseResumeToken(r.ResumeToken)
 	if err != nil {
 		return nil, &command.Error{Code: command.CodeBadInput, Message: err.Error()}
 	}
-	w, err := s.newWatcher(r.Prefix, from)
-	if err != nil {
-		return nil, err
-	}
-	s.slot.Release()
-	s.slot = new(guard.Slot)
-	if !s.server.watcherSlots.Acquire(s.slot, s.nc.RemoteAddr(), s.kill) {
-		return nil, command.Errorf(command.CodeMaxConnections, "this node has reached its limit of %d watchers: try another node", s.server.cfg.Limits.Watchers)
-	}
-	// Mark the connection as permanently busy, so that a new connection from the same host cannot
-	// evict this watcher.
-	s.slot.SetBusy()
-	return w, nil
+	return s.newWatcher(r.Prefix, from)
 }
 
 // failWatch sends err as the final response and closes the connection. It always returns false.
@@ -80,69 +67,60 @@ func (s *session) failWatch(err error) bool {
 
 // sendMessage writes one WATCH response. A small message is copied after its header so that both
 // are sent in a single write. A large message is written separately to avoid the copy.
-func (s *session) sendMessage(message []byte) error {
+func (s *session) sendMessage(message []byte, claim *guard.Claim) error {
 	head := wire.AppendWatchHeader(nil, s.server.backend.Reads().Freshness().LeasePeriod, len(message))
 	if len(message) <= smallMessage {
 		head = append(head, message...)
 		message = nil
 	}
-	err := s.write(head)
+	err := s.transfer(claim, head)
 	if err == nil {
-		err = s.write(message)
+		err = s.transfer(claim, message)
 	}
 	s.server.countStall(err)
 	return err
 }
 
-// write writes b to a watcher's connection. Unlike send, it leaves the connection slot marked as
-// busy.
-func (s *session) write(b []byte) error {
-	for piece := range slices.Chunk(b, writeChunk) {
-		_ = s.nc.SetWriteDeadline(time.Now().Add(s.stall)) // any error is reported by Write
-		if _, err := s.nc.Write(piece); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// WatchStats returns the current statistics about the node's watchers.
+func (v *Server) WatchStats() watchers.Stats { return v.cfg.Watchers.Stats(v.cfg.Limits.Watchers) }
 
 // countStall increments the count of stalled watchers if err indicates that the client stopped
 // reading.
 func (v *Server) countStall(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT) {
-		v.stalledWatchers.Add(1)
+		v.cfg.Watchers.CountStall()
 	}
 }
 
 // Watch runs a watch on behalf of user for a client that is connected to another port, such as the
 // admin port. It passes each group of batches to deliver until deliver fails, ctx is done, or the
 // node ends the watch. It returns the reason, which is a *command.Error if the node ended the
-// watch.
+// watch. deliver must report its progress to written.
 //
 // nc is the client's connection. Watch closes it when ctx is done, or if the client stalls while
 // holding memory that other clients need.
-func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.ResumeToken, deliver func([]watch.Batch) error) error {
+func (v *Server) Watch(ctx context.Context, nc net.Conn, user, prefix string, from watch.ResumeToken, deliver func(batches []watch.Batch, written func(bytes int)) error) error {
 	s := newSession(v, nc)
 	s.user = user
 	s.openAccount()
 	defer s.account.Close()
 	defer context.AfterFunc(ctx, s.kill)()
-	defer v.responseBudget.releaseAll(s)
 	w, err := s.newWatcher(prefix, from)
 	if err != nil {
 		return err
 	}
+	defer w.consumer.Close()
+	// A batch is decoded as a whole, so the memory for all its parts must be claimed at once.
+	w.cursor.WholeInstances = true
+	w.expansion = decodedSize
 	receiver := watch.NewReceiver(from)
-	return w.run(func(message []byte) error {
-		if err := v.responseBudget.acquire(s, decodedSize*len(message)); err != nil {
-			return &command.Error{Code: command.CodeMaxConnections, Message: err.Error()}
-		}
+	return w.run(func(message []byte, claim *guard.Claim) error {
 		batches, err := receiver.Receive(message)
 		if err != nil || len(batches) == 0 {
 			return err
 		}
-		defer v.responseBudget.releaseAll(s)
-		err = deliver(batches)
+		claim.BeginTransfer(s.kill)
+		err = deliver(batches, claim.Moved)
 		v.countStall(err)
 		return err
 	})

@@ -2,74 +2,73 @@ package native
 
 import (
 	"cmp"
-	"container/list"
+	"errors"
 	"fmt"
 	"runtime"
-	"sync/atomic"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // Sizes of watch messages, in bytes. Each watcher buffers one message at a time. A small message
-// does not use the shared memory budget. If slow consumers exhaust that budget, other watchers
-// therefore still receive their changes, only in smaller messages.
+// needs no claim. If slow consumers exhaust the memory for responses, other watchers therefore still
+// receive their changes, only in smaller messages.
 const (
-	smallMessage     = 2 << 10
-	largeMessage     = 32 << 10
-	watchBudgetBytes = 32 << 20 // shared by all watchers
+	smallMessage = 2 << 10
+	largeMessage = 32 << 10
 )
 
-func newWatchBudget() *budget {
-	b := newBudget(watchBudgetBytes)
-	b.allowance = smallMessage
-	return b
-}
-
-// watcher produces the messages for one watch. It drives a changefeed.Watcher and implements
-// changefeed.Store for it.
+// watcher produces the messages for one watch.
 type watcher struct {
-	session      *session
-	prefix       string
-	cursor       *changefeed.Watcher
-	subscription *changefeed.Subscription
-	entry        *list.Element // position in hub.watchers
-	doubts       uint64        // digest mismatches with other replicas when the watch started
-	wake         chan struct{} // signalled when the watcher may have work to do
-	quota        quota         // resources held for the current message
-
-	// The fields below are read by WatchStats.
-	busySince atomic.Int64  // core.Time at which the watcher became busy, or core.Never if idle
-	written   atomic.Uint64 // last instance whose changes have been written
+	session  *session
+	prefix   string
+	cursor   changefeed.Watcher
+	consumer *watchers.Consumer
+	// expansion is the memory that a message needs until it has been sent, as a multiple of its size.
+	expansion int
 }
 
 // newWatcher returns a watcher for prefix that starts at from, or an error if this node cannot
-// serve the watch.
+// serve the watch. The caller must close its consumer.
 func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, error) {
 	v := s.server
 	if len(prefix) > wire.MaxWatchPrefix {
 		return nil, command.Errorf(command.CodeBadInput, "a watch prefix must not exceed %d bytes", wire.MaxWatchPrefix)
 	}
+	w := &watcher{session: s, prefix: prefix, consumer: v.cfg.Watchers.Open(s.account), expansion: 1}
+	if err := w.begin(from); err != nil {
+		w.consumer.Close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// begin positions the cursor and subscribes the watcher.
+func (w *watcher) begin(from watch.ResumeToken) error {
+	v := w.session.server
 	// Check the lease before reading the node's progress into f. If this node is the master, f.Last
 	// then covers every instance that was chosen before the request.
 	master := v.serving()
 	f := v.backend.Reads().Freshness()
-	w := &watcher{session: s, prefix: prefix, cursor: changefeed.NewWatcher(prefix, from, f.Cluster), doubts: f.Mismatches, wake: make(chan struct{}, 1)}
-	w.busySince.Store(int64(core.Never))
+	w.cursor = *changefeed.NewWatcher(w.prefix, from, f.Cluster)
 	switch err, reported := w.check(), w.cursor.SentThrough(); {
 	case err != nil:
-		return nil, err
+		return err
 	case master && reported > f.Last:
-		return nil, command.Errorf(command.CodeBadInput, "the resume token refers to instance %d, which the cluster has not reached: restart the watch without a token", reported)
+		return command.Errorf(command.CodeBadInput, "the resume token refers to instance %d, which the cluster has not reached: restart the watch without a token", reported)
 	case reported > f.Applied:
-		return nil, command.Errorf(command.CodeInconsistentRead, "this node is at instance %d, which is behind the resume token: try another node", f.Applied)
+		return command.Errorf(command.CodeInconsistentRead, "this node is at instance %d, which is behind the resume token: try another node", f.Applied)
+	case !w.consumer.WatchPrefix(w.prefix):
+		return command.Errorf(command.CodeMaxConnections, "this node has reached its limit of %d watchers: try another node", v.cfg.Limits.Watchers)
 	}
-	return w, nil
+	return nil
 }
 
 // check returns an error if this node can no longer serve the watch. It runs after each message is
@@ -84,7 +83,7 @@ func (w *watcher) check() error {
 	switch f := v.backend.Reads().Freshness(); {
 	case v.cfg.Witness:
 		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
-	case f.Mismatches != w.doubts:
+	case w.consumer.InDoubt():
 		return &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgInDoubt}
 	case v.backend.Clock() >= f.Until:
 		return &command.Error{Code: command.CodeInconsistentRead, Message: "this node has lost contact with the master or lags behind it: try another node"}
@@ -94,12 +93,13 @@ func (w *watcher) check() error {
 	return policy.Require(w.session.user, command.Grant{Role: command.RoleRead, Prefix: w.prefix})
 }
 
+// sender sends a message. claim pays for its memory, and is nil if the message is small.
+type sender func(message []byte, claim *guard.Claim) error
+
 // run passes watch messages to send until send fails or the watch must end, and returns the reason.
 // The first message is sent immediately, and later messages at least twice per lease period.
-func (w *watcher) run(send func(message []byte) error) error {
+func (w *watcher) run(send sender) error {
 	v := w.session.server
-	v.hub.subscribe(w)
-	defer v.hub.unsubscribe(w)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for tokenDue := time.Now(); ; {
@@ -115,10 +115,10 @@ func (w *watcher) run(send func(message []byte) error) error {
 			runtime.Gosched()
 			continue
 		}
-		w.busySince.Store(int64(core.Never))
+		w.consumer.Idle()
 		timer.Reset(min(time.Until(tokenDue), f.Until.Sub(v.backend.Clock())))
 		select {
-		case <-w.wake:
+		case <-w.consumer.Woken():
 		case <-timer.C:
 		case <-w.session.closed:
 			return errConnectionClosed
@@ -129,60 +129,83 @@ func (w *watcher) run(send func(message []byte) error) error {
 // step builds the next message and sends it. If there are no changes, it sends a message only if
 // tokenDue is set, to deliver the current resume token. more reports whether further changes are
 // ready.
-func (w *watcher) step(send func([]byte) error, tokenDue bool) (sent, more bool, err error) {
-	v := w.session.server
-	progress := v.hub.poll(w)
-	if w.busySince.CompareAndSwap(int64(core.Never), int64(v.backend.Clock())) {
-		w.written.Store(uint64(progress.QuietThrough))
-	}
-	maxBytes := w.reserveMessage()
-	defer w.quota.release()
-	message, more, err := w.cursor.Next(w, progress, maxBytes)
-	w.quota.releaseSlot()
-	if err := cmp.Or(w.check(), w.readError(err)); err != nil {
+func (w *watcher) step(send sender, tokenDue bool) (sent, more bool, err error) {
+	progress := w.consumer.PollPrefix()
+	w.consumer.Busy(progress.QuietThrough)
+	var r watchRead
+	claim, refused := w.session.account.Read(w.session.ctx, int64(2*smallMessage*w.expansion), func(m *guard.Meter) {
+		r = watchRead{watcher: w, meter: m, cursor: w.cursor}
+		err = r.next(progress)
+	})
+	defer claim.Release()
+	if err := cmp.Or(w.check(), w.readError(cmp.Or(refused, err))); err != nil {
 		return false, false, err
 	}
+	w.cursor = r.cursor
+	message := r.message
 	if len(message) == 0 && tokenDue {
 		message = w.cursor.AppendResumeToken(nil)
 	}
+	if len(message) <= smallMessage {
+		claim.Release()
+		claim = nil
+	}
 	sent = len(message) > 0 || tokenDue
 	if sent {
-		err = send(message)
+		err = send(message, claim)
 	}
-	w.written.Store(uint64(w.cursor.SentThrough()))
-	return sent, more, err
-}
-
-// reserveMessage tries to reserve memory for a large message, and returns the maximum size of the
-// next message in bytes.
-func (w *watcher) reserveMessage() int {
-	w.quota = quota{budget: w.session.server.watchBudget, session: w.session}
-	if !w.quota.budget.tryAcquire(w.session, largeMessage) {
-		return smallMessage
-	}
-	w.quota.reserved = largeMessage
-	return largeMessage
+	w.consumer.Sent(w.cursor.SentThrough())
+	return sent, r.more, err
 }
 
 // readError converts a failure to read the watched entries into the error that ends the watch. It
 // returns nil if there was no failure.
 func (w *watcher) readError(err error) error {
 	switch {
-	case w.quota.err != nil:
-		return &command.Error{Code: command.CodeMaxConnections, Message: w.quota.err.Error()}
-	case err != nil && codeOf(err) == command.CodeOK:
-		return &command.Error{Code: command.CodeUnknownFailure, Message: fmt.Sprint("this node cannot read its store: ", err)}
-	default:
+	case err == nil || codeOf(err) != command.CodeOK:
 		return err
+	case w.session.ctx.Err() != nil:
+		return errConnectionClosed
+	case errors.Is(err, admission.ErrTooLarge) || errors.Is(err, admission.ErrRestricted):
+		return &command.Error{Code: command.CodeMaxConnections, Message: fmt.Sprint("this node cannot send the next changes: ", err)}
+	default:
+		return &command.Error{Code: command.CodeUnknownFailure, Message: fmt.Sprint("this node cannot read its store: ", err)}
 	}
 }
 
+// watchRead is one attempt to build a message. It works on a copy of the cursor, so that the attempt
+// can be repeated. It implements changefeed.Store.
+type watchRead struct {
+	watcher *watcher
+	meter   *guard.Meter
+	cursor  changefeed.Watcher
+	// held is the message size for which the meter holds memory, and used is the size so far.
+	held, used int
+
+	message []byte
+	more    bool
+}
+
+func (r *watchRead) next(progress changefeed.Progress) (err error) {
+	expansion := r.watcher.expansion
+	maxBytes := smallMessage
+	if r.meter.TryHold(int64(largeMessage * expansion)) {
+		maxBytes = largeMessage
+		r.held = largeMessage
+	}
+	r.cursor.Charge = r.Reserve
+	r.message, r.more, err = r.cursor.Next(r, progress, maxBytes)
+	r.cursor.Charge = nil
+	r.meter.Hold(int64(min(len(r.message)-r.held, 0) * expansion))
+	return err
+}
+
 // History implements changefeed.Store.
-func (w *watcher) History() *changefeed.History { return w.session.server.backend.History() }
+func (r *watchRead) History() *changefeed.History { return r.watcher.session.server.backend.History() }
 
 // View implements changefeed.Store.
-func (w *watcher) View() (changefeed.View, error) {
-	switch view, _, refusal := w.session.localView(); {
+func (r *watchRead) View() (changefeed.View, error) {
+	switch view, _, refusal := r.watcher.session.localView(); {
 	case view != nil:
 		return view, nil
 	case refusal != nil:
@@ -192,17 +215,15 @@ func (w *watcher) View() (changefeed.View, error) {
 	}
 }
 
-// Reserve implements changefeed.Store.
-//
-// Before waiting for the memory for a large entry, the watcher releases its current reservation.
-// Otherwise many watchers that start at the same time could deadlock. Copying a large entry also
-// counts as a long read, because the copy cannot be preempted and would delay the node loop if it
-// ran on all processors at once.
-func (w *watcher) Reserve(bytes int) bool {
-	if bytes <= largeMessage {
-		return w.quota.charge(bytes)
+// Reserve implements changefeed.Store. It also charges the changes that the cursor examines.
+func (r *watchRead) Reserve(bytes int) bool {
+	if bytes == kvstore.ReserveLongScan {
+		return r.meter.Work(kvstore.LongScanEntries * admission.EntryWork)
 	}
-	w.quota.release()
-	w.quota.reserved = 0
-	return w.quota.charge(bytes) && w.quota.charge(kvstore.ReserveLongScan)
+	r.used += bytes
+	if r.used > r.held {
+		r.meter.Hold(int64((r.used - r.held) * r.watcher.expansion))
+		r.held = r.used
+	}
+	return r.meter.Work(int64(bytes) + admission.EntryWork) // also fails if Hold has failed
 }

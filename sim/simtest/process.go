@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -40,11 +41,12 @@ func (n *node) running() bool { return n.Up && n.Replica != nil }
 // the real server for the native protocol, for which it implements both native.Backend and
 // net.Listener.
 type process struct {
-	c       *Cluster
-	node    *node
-	replica *replica.Replica
-	store   *kvstore.Store
-	service *native.Server
+	c        *Cluster
+	node     *node
+	replica  *replica.Replica
+	store    *kvstore.Store
+	service  *native.Server
+	watchers *watchers.Registry
 	// published describes how up to date the replica was when the server was last notified of new
 	// state.
 	published replica.Freshness
@@ -66,7 +68,7 @@ func (c *Cluster) syncProcesses() {
 		}
 		if p := n.process; p != nil && p.published != *p.Reads().Freshness() {
 			p.published = *p.Reads().Freshness()
-			c.wake(p.service.Published)
+			c.wake(p.watchers.Published)
 		}
 	}
 }
@@ -78,16 +80,24 @@ func (c *Cluster) startProcess(n *node) {
 		Singleton: func() bool { return c.cfg.Nodes == 1 }, Members: p.members}
 	cfg.Limits.SetDefaults()
 	cfg.Gate = guard.NewGate(cfg.Limits.Gate(), log)
+	p.watchers = watchers.New(p)
+	cfg.Watchers = p.watchers
 	p.service = native.New(cfg, p, []net.Listener{p})
 	n.process = p
 	n.poweredOff = false
-	c.wake(p.service.Start)
+	c.wake(func() {
+		p.watchers.Start()
+		p.service.Start()
+	})
 }
 
 func (c *Cluster) endProcess(n *node) {
 	if n.process != nil {
-		closeService := n.process.service.Close
-		c.wake(func() { c.closing.Go(closeService) }) // Close may block in virtual time
+		p := n.process
+		c.wake(func() { // Close may block in virtual time
+			c.closing.Go(p.service.Close)
+			c.closing.Go(p.watchers.Close)
+		})
 		n.process = nil
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
 
 // Start is a function that serves the etcd API on the listeners until the returned Port is closed.
@@ -69,10 +70,11 @@ type Config struct {
 	Dialer         certs.Dialer // connects to the etcd ports of other nodes
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
-	Slots  *guard.Slots
-	Gate   *guard.Gate  // admits the work of all client ports
-	Limits guard.Limits // resource limits, with defaults already filled in
-	Log    *slog.Logger
+	Slots    *guard.Slots
+	Gate     *guard.Gate        // admits the work of all client ports
+	Watchers *watchers.Registry // holds the watchers of all client ports, and must not be started yet
+	Limits   guard.Limits       // resource limits, with defaults already filled in
+	Log      *slog.Logger
 }
 
 // Node is the interface through which a Port accesses its node. Its methods are safe for concurrent
