@@ -23,6 +23,7 @@ type cursor struct {
 	// reserve is an optional callback that can cancel a long scan by returning false. It is called
 	// with ReserveLongScan each time the cursor has skipped LongScanEntries deleted entries.
 	reserve func(bytes int) bool
+	skipped int // deleted entries skipped since the last such call
 }
 
 // memtableCursor is a position in a memtable.
@@ -132,7 +133,8 @@ func (c *cursor) skipInvisible() {
 			c.skipInvisibleCached()
 			return
 		}
-		if passed%LongScanEntries == LongScanEntries-1 && c.reserve != nil && !c.reserve(ReserveLongScan) {
+		c.skipped = (c.skipped + 1) % LongScanEntries
+		if c.skipped == 0 && c.reserve != nil && !c.reserve(ReserveLongScan) {
 			c.skipTo(tree.Bound{}) // exhaust all inputs to end the scan
 		}
 	}
@@ -140,11 +142,12 @@ func (c *cursor) skipInvisible() {
 
 // These constants let the caller of View.QueryWithin detect a long-running query. Such a query
 // calls the reserve callback with ReserveLongScan instead of a size in bytes. This happens each
-// time a scan skips LongScanEntries consecutive deleted entries. It also happens before a key count
-// that must look up more than LongScanEntries keys of the mutable memtable.
+// time a scan has skipped LongScanEntries deleted entries, a key count has looked up that many keys,
+// or a query has read longReadBytes of values from the store file.
 const (
 	LongScanEntries = 1000
 	ReserveLongScan = -1
+	longReadBytes   = 256 << 10
 )
 
 // skipsBeforeCaching is the number of deleted entries that a scan skips one by one before it starts
@@ -417,9 +420,9 @@ func seekLast(c *cursor, high command.Bound) {
 	}
 }
 
-// listItemOverhead is the memory, in bytes, that one item of a result list needs in addition to its
+// ListItemOverhead is the memory, in bytes, that one item of a result list needs in addition to its
 // key and value.
-const listItemOverhead = 48
+const ListItemOverhead = 48
 
 // visitor holds the callbacks of a scan. For each entry, the scan calls reserve with the entry's
 // size and then passes the entry to fn. A large value has not been read from the file at that
@@ -470,7 +473,7 @@ func descend(m *memtable, b *base, high, low command.Bound, limit int, r visitor
 func (r visitor) boundTo(c *cursor) func(string) bool {
 	return func(key string) bool {
 		v := c.value()
-		return (r.reserve == nil || r.reserve(listItemOverhead+len(key)+v.Len())) && r.fn(key, v)
+		return (r.reserve == nil || r.reserve(ListItemOverhead+len(key)+v.Len())) && r.fn(key, v)
 	}
 }
 
@@ -483,7 +486,7 @@ func ascendKeys(m *memtable, b *base, first, last command.Bound, limit int, rese
 	c.reserve = reserve
 	seekFirst(&c, first)
 	return walkKeys(&c, last.AdmitsAsUpper, limit, func(key string) bool {
-		if !reserve(listItemOverhead + len(key)) {
+		if !reserve(ListItemOverhead + len(key)) {
 			return false
 		}
 		fn(key)

@@ -44,7 +44,7 @@ func (v *View) leaseOwners(reserve func(int) bool) (command.QueryResult, error) 
 	if r := v.MVCC(); r != nil {
 		err = mvcc.EachOwner(r, func(owner string, leases int64) bool {
 			owners = append(owners, command.LeaseOwner{User: owner, Leases: int(leases)})
-			return reserve(listItemOverhead + len(owner))
+			return reserve(ListItemOverhead + len(owner))
 		})
 	}
 	return command.QueryResult{Value: command.EncodeLeaseOwners(owners)}, err

@@ -156,9 +156,17 @@ func (l *deferredValues) bytes(index int, stored *tree.Value) []byte {
 	return b
 }
 
-// read reads each queued value and passes it to fn along with its index in the result.
-func (l *deferredValues) read(fn func(index int, value []byte)) error {
+// read reads each queued value and passes it to fn along with its index in the result. It stops
+// early if reserve returns false.
+func (l *deferredValues) read(reserve func(int) bool, fn func(index int, value []byte)) error {
+	unreported := 0
 	for i, index := range l.indexes {
+		for ; unreported >= longReadBytes; unreported -= longReadBytes {
+			if !reserve(ReserveLongScan) {
+				return nil
+			}
+		}
+		unreported += l.values[i].Len()
 		value, err := l.values[i].Read()
 		if err != nil {
 			return err
@@ -171,7 +179,7 @@ func (l *deferredValues) read(fn func(index int, value []byte)) error {
 // options reads the values of keys. missing is the index of the last key that does not exist, or -1
 // if all exist.
 func (v *View) options(keys []string, reserve func(int) bool) (options []command.Option, missing int, err error) {
-	if !reserve(listItemOverhead * len(keys)) {
+	if !reserve(ListItemOverhead * len(keys)) {
 		return nil, -1, nil
 	}
 	options = make([]command.Option, len(keys))
@@ -189,7 +197,7 @@ func (v *View) options(keys []string, reserve func(int) bool) (options []command
 			missing = i
 		}
 	}
-	return options, missing, v.countFailure(large.read(func(i int, value []byte) { options[i].Bytes = value }))
+	return options, missing, v.countFailure(large.read(reserve, func(i int, value []byte) { options[i].Bytes = value }))
 }
 
 // multiGet returns the values of keys. If any keys do not exist, it fails with CodeNotFound and the
@@ -250,7 +258,7 @@ func (v *View) entries(w walk, from, to command.Bound, limit int32, reserve func
 		return true
 	}})
 	if err == nil && more {
-		err = large.read(func(i int, value []byte) { entries[i].Value = value })
+		err = large.read(reserve, func(i int, value []byte) { entries[i].Value = value })
 	}
 	return command.QueryResult{Entries: entries}, v.countFailure(err)
 }

@@ -171,7 +171,7 @@ func (s *Store) mvccApplyResult(r *mvcc.Result) any {
 
 func resultBytes(r *mvcc.Result) (n int) {
 	for i := range r.Entries {
-		n += listItemOverhead + len(r.Entries[i].Key) + len(r.Entries[i].Value)
+		n += ListItemOverhead + len(r.Entries[i].Key) + len(r.Entries[i].Value)
 	}
 	for i := range r.Results {
 		n += resultBytes(&r.Results[i])

@@ -62,14 +62,22 @@ func (v *View) Chain() Chain { return v.chain }
 func (v *View) KeyCount() (int, error) { return v.keyCount(func(int) bool { return true }) }
 
 func (v *View) keyCount(reserve func(int) bool) (int, error) {
-	if v.memtable.unresolved > LongScanEntries {
-		reserve(ReserveLongScan)
-	}
 	below, err := v.base.keyCount()
 	if err != nil {
 		return 0, v.countFailure(err)
 	}
-	net, err := v.memtable.netKeys(v.base.ascendingLookup())
+	lookup := v.base.ascendingLookup()
+	lookups := 0
+	net, err := v.memtable.netKeys(func(key string) (bool, error) {
+		lookups++
+		if lookups%LongScanEntries == 0 && !reserve(ReserveLongScan) {
+			return false, ErrNotReserved
+		}
+		return lookup(key)
+	})
+	if errors.Is(err, ErrNotReserved) {
+		return 0, err
+	}
 	return below + net, v.countFailure(err)
 }
 

@@ -187,11 +187,14 @@ func (c *Controller) Split(whole, part *Claim, size int64) {
 // falls back on a part of the budget that is set aside for this purpose. If Overdraw fails, the
 // host must discard the response.
 func (c *Controller) Overdraw(claim *Claim, size int64) bool {
-	if c.Resize(claim, size) {
-		return true
-	}
+	return c.Resize(claim, size) || c.SetAside(claim, size)
+}
+
+// SetAside is like Overdraw, but uses only the part of the budget that is set aside. No claim waits
+// for that part, so its holder may wait for other response memory without causing a deadlock.
+func (c *Controller) SetAside(claim *Claim, size int64) bool {
 	p := &c.pools[overdraft]
-	if !p.admits(claim.conn, size-claim.heldIn(overdraft)) {
+	if more := size - claim.heldIn(overdraft); more > 0 && !p.admits(claim.conn, more) {
 		p.refusals++
 		return false
 	}

@@ -19,6 +19,9 @@
 // starts again with a larger one. The holder of a resource therefore waits only for later resources
 // or for its client, and Controller.Stalled reports the clients that do not make progress.
 //
+// Small, medium and large claims draw on separate pools. A request of unknown length may therefore
+// hold a claim for request memory while it waits for one in a pool for larger claims.
+//
 // # Reading order
 //
 //	queue                 hierarchical fair queueing

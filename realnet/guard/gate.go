@@ -244,6 +244,13 @@ func (c *Claim) Overdraw(size int64) bool {
 	return ok
 }
 
+// SetAside is like Overdraw, but logs nothing. See admission.Controller.SetAside.
+func (c *Claim) SetAside(size int64) bool {
+	c.account.lock()
+	defer c.account.gate.unlock()
+	return c.account.gate.controller.SetAside(&c.state, size)
+}
+
 // Size returns the amount that the claim holds.
 func (c *Claim) Size() int64 {
 	c.account.gate.mu.Lock()

@@ -27,6 +27,33 @@ func RoundTrip(c net.Conn) (d time.Duration) {
 	return d
 }
 
+// RemoteState is the state of the remote end of a connection, as far as the local kernel knows it.
+type RemoteState uint8
+
+// These are the values of RemoteState.
+const (
+	RemoteOpen RemoteState = iota
+	// RemoteFinished means that the remote end sends nothing more. It may still be reading, or it may
+	// have closed its socket. TCP reveals the difference only when data is sent to it.
+	RemoteFinished
+	RemoteGone // the connection was reset or has timed out
+)
+
+// StateOfRemote returns the state of the remote end of c, without consuming input.
+func StateOfRemote(c *net.TCPConn) RemoteState {
+	state := RemoteGone // if c is closed
+	control(c, func(fd int) {
+		switch {
+		case disconnected(fd):
+		case HungUp(uintptr(fd)):
+			state = RemoteFinished
+		default:
+			state = RemoteOpen
+		}
+	})
+	return state
+}
+
 // unsentBytes limits the data that the kernel buffers for a client that is not reading. By default
 // the kernel buffers several MiB per connection, so many such clients could exhaust the socket
 // memory that peer connections also need.

@@ -23,6 +23,14 @@ func HungUp(fd uintptr) bool {
 	return err == nil && info.State != tcpEstablished
 }
 
+// tcpClosed is TCPS_CLOSED, the state of a connection that was reset or has timed out.
+const tcpClosed = 0
+
+func disconnected(fd int) bool {
+	info, err := unix.GetsockoptTCPConnectionInfo(fd, unix.IPPROTO_TCP, unix.TCP_CONNECTION_INFO)
+	return err == nil && info.State == tcpClosed
+}
+
 func roundTrip(fd int) time.Duration {
 	info, err := unix.GetsockoptTCPConnectionInfo(fd, unix.IPPROTO_TCP, unix.TCP_CONNECTION_INFO)
 	if err != nil {

@@ -21,6 +21,11 @@ func HungUp(fd uintptr) bool {
 	return err == nil && n > 0
 }
 
+func disconnected(fd int) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd)}}, 0) // POLLHUP and POLLERR are always reported
+	return err == nil && n > 0
+}
+
 func roundTrip(fd int) time.Duration {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {

@@ -144,9 +144,7 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 	}
 	c, alive := s.newCall(r)
 	if c != nil {
-		s.batch = append(s.batch, c)
-		s.batchBytes = len(c.Update)
-		alive = s.submitUpdates() && s.waitIdle()
+		alive = s.enqueue(c) && s.submitUpdates() && s.waitIdle()
 		s.failure = s.outcome(c)
 	}
 	if codeOf(s.failure) != command.CodeNotMaster { // redirected requests are audited by the master instead

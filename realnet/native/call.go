@@ -16,11 +16,9 @@ import (
 type Call struct {
 	// Update is the encoded update, or nil if the call requests a view. It is cleared when the
 	// response arrives.
-	Update []byte
-	size   int // length of the encoded update in bytes
-	// cost is the scheduling weight of the update. It is charged to the fair queue until the
-	// response arrives.
-	cost         int
+	Update       []byte
+	size         int // length of the encoded update in bytes
+	demand       core.Demand
 	needsVersion byte     // minimum cluster protocol version, or 0 for any
 	functions    []string // names of the user functions that the update calls
 	admitErr     error    // result of Backend.Admit, non-nil if the update must be rejected
@@ -35,9 +33,10 @@ type Call struct {
 	// The fields below are guarded by session.mu. They are set by the node loop, or by the
 	// submitter if the call could not be queued.
 	response replica.Response
-	// responseBytes is the memory charged to Server.backlogBudget for the response until it is
-	// written.
-	responseBytes int
+	// Until the response arrives, the update uses either a credit or unclaimed bytes.
+	credit        *credit
+	unclaimed     int
+	responseBytes int // part of the session's backlog, until the response is written
 	done          bool
 	abandoned     bool // the session has stopped waiting for the view
 }
@@ -55,20 +54,19 @@ func (c *Call) HandTo(r *replica.Replica) {
 	case c.Update == nil:
 		r.Read(c)
 	default:
-		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Functions: c.functions, Tag: c})
+		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Functions: c.functions, Demand: c.demand, Tag: c})
 	}
 }
 
 // cancelled reports whether the call must be skipped because the response to an earlier request
-// closes the connection. If so, it also releases the call's cost in the fair queue. It must
-// therefore be called only once per call, by the node loop.
+// closes the connection. If so, it also releases the call's memory.
 func (c *Call) cancelled() bool {
 	s := c.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	void := c.Update != nil && s.pipeline.Void(c.position)
 	if void {
-		s.server.fairQueue.leave(c.cost)
+		s.refundLocked(c)
 	}
 	return void
 }
@@ -80,16 +78,19 @@ func (c *Call) pending() *kvstore.Pending {
 	return p
 }
 
-// responseSize returns the number of bytes to charge for an update's response while it is queued
-// for writing.
+// pinsPages reports whether the call's result contains a value that is still in the store file.
+func (c *Call) pinsPages() bool {
+	p := c.pending()
+	return p != nil && p.Memory() == nil
+}
+
+// responseSize returns the number of bytes that the result of an update keeps in memory.
 func responseSize(a *replica.Response) int {
 	switch r := a.Result.(type) {
 	case command.Result:
 		return len(r.Message) + len(r.Option.Bytes)
 	case *kvstore.Pending:
-		// A value that is still on disk uses no memory, but it pins pages of the store. Charge at
-		// least one byte so that maxResponseWait applies to it.
-		return max(len(r.Memory()), 1)
+		return len(r.Memory())
 	default:
 		return 0
 	}
@@ -152,10 +153,6 @@ func DeliverResponses(responses []replica.Response) {
 			continue
 		}
 		s := c.session
-		c.responseBytes = responseSize(&responses[i])
-		if c.responseBytes > 0 {
-			s.server.backlogBudget.force(s, c.responseBytes)
-		}
 		s.settle(c, responses[i])
 		if !s.touched {
 			s.touched = true
@@ -168,6 +165,7 @@ func DeliverResponses(responses []replica.Response) {
 		s.touched = false
 		s.next = nil
 		if n >= maxDirectWrites || !s.respondParked() {
+			s.coverBacklog()
 			s.wakeWriter()
 		}
 		s = next
@@ -190,7 +188,12 @@ func (s *session) settleLocked(c *Call, a replica.Response) {
 		// Free the encoded update now, because the response may be queued for a long time.
 		c.size = len(c.Update)
 		c.Update = nil
-		s.server.fairQueue.leave(c.cost)
+		s.refundLocked(c)
+		c.responseBytes = callOverhead + responseSize(&a)
+		s.backlog.bytes += c.responseBytes
+		if c.pinsPages() {
+			s.backlog.pinning++
+		}
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {
 			c.drop()

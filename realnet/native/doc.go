@@ -5,7 +5,7 @@
 // writer goroutine the first time that the response to an update cannot be written directly. In
 // this package, "the node loop" is the goroutine that drives the node's replica.Replica.
 //
-//	socket --> reader --updates--> fair queue --> Backend.Submit --> node loop: Call.HandTo
+//	socket --> reader -----------updates--------> Backend.Submit --> node loop: Call.HandTo
 //	             |                                                     |
 //	             | reads: evaluated on a view from Backend.Reads       | chosen, applied
 //	socket <-----+                                                     v
@@ -15,6 +15,12 @@
 // written, so responses are always in request order. Reads are evaluated on views, which are
 // reference-counted snapshots that pin pages of the store. The reader releases its views before it
 // writes to the socket.
+//
+// # Admission
+//
+// The Server has no limits of its own on memory or work. Each session has an account at the node's
+// guard.Gate, and claims from it whatever exceeds a few KiB. The order of updates from different
+// connections is decided by the replica, from the core.Demand of each Call.
 //
 // # Fast path
 //
@@ -34,7 +40,7 @@
 //	access                       authorization and audit logging
 //	commands, maintenance        informational commands such as PING, and collapse and backup
 //	watch, watcher               the WATCH command, and the generation of its messages
-//	budget                       memory limits for requests and responses
-//	fairqueue, quota             fair scheduling of updates, and limits on expensive reads
+//	large, memory, buffers       memory for large requests, for updates and their responses, and for output
+//	departure                    noticing that a client has left during a read
 //	counters, statistics         the STATISTICS command and metrics
 package native

@@ -109,8 +109,7 @@ func (l *eventLoop) handle(s *session, request []byte) bool {
 }
 
 func (l *eventLoop) handleUpdate(s *session, r *wire.Request) bool {
-	v := l.server
-	if _, _, audited := auditOf(r.Update); audited || v.checkUpdate(r.Update) != nil || v.backend.Policy().CheckUpdate(s.user, r.Update) != nil {
+	if !s.acceptsAtOnce(r.Update) {
 		return false
 	}
 	c := s.buildCall(r)
@@ -135,7 +134,7 @@ func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 		return false
 	}
 	s.counters.query(r.Op, &a, time.Since(from))
-	s.replies = wire.AppendQueryResult(s.replies, r.Op, a)
+	s.replies = wire.AppendQueryResult(reserveOutput(s.replies, len(a.Value)+framingBytes), r.Op, a)
 	s.updateBias = max(s.updateBias-1, -maxBias)
 	return true
 }

@@ -70,7 +70,7 @@ func (s *session) park() bool {
 		s.slowReadsLeft--
 		return false
 	}
-	if s.loop == nil || s.consumed < len(s.buf) || s.reserved > 0 || cap(s.buf) > maxBuffer {
+	if s.loop == nil || s.consumed < len(s.buf) {
 		return false
 	}
 	s.buf = s.buf[:0]
@@ -183,7 +183,7 @@ func (s *session) nothingQueued() bool {
 func (s *session) beginParked(c *Call) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.parked || !s.pipeline.MayBegin(false) || !s.canQueueLocked(len(c.Update)) || !s.server.fairQueue.tryEnter(s, c.cost) {
+	if !s.parked || !s.pipeline.MayBegin(false) || !s.admitLocked(c) {
 		return false
 	}
 	s.beginLocked(c)
@@ -202,7 +202,7 @@ func (s *session) flushRepliesParked() bool {
 	defer s.mu.Unlock()
 	if s.parked {
 		s.writeLocked(s.replies)
-		s.replies = s.replies[:0]
+		s.replies = resetOutput(s.replies)
 	}
 	return s.parked
 }
@@ -225,16 +225,18 @@ func (s *session) respondParkedLocked() bool {
 	c, last, ok := s.pipeline.Peek()
 	for ; ok && !last && c.pending() == nil && len(buf)+c.responseBytes < fastResponseBytes; c, last, ok = s.pipeline.Peek() {
 		s.pipeline.Next()
-		r, _ := s.loadResult(c)
+		r := c.result()
 		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
-		buf = wire.AppendResult(buf, c.op, r)
+		buf = wire.AppendResult(reserveOutput(buf, c.responseBytes), c.op, r)
 		s.queued--
 		s.queuedBytes -= c.size
+		s.backlog.bytes -= c.responseBytes
 	}
 	if len(buf) > 0 {
 		s.writeLocked(buf)
 	}
-	s.responseBuf = buf
+	s.responseBuf = resetOutput(buf)
+	s.coverBacklogLocked()
 	if ok { // the next response is too large for the fast path or closes the connection
 		s.unparkLocked()
 	}

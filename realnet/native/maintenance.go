@@ -246,7 +246,7 @@ func (s *session) backup() bool {
 			s.server.warnings.Warn("backup aborted", "client", s.nc.RemoteAddr().String(), "reason", err)
 			return false
 		}
-		if s.send(piece[:n]) != nil {
+		if s.send(nil, piece[:n]) != nil {
 			return false
 		}
 		size -= int64(n)

@@ -3,20 +3,13 @@ package native
 import (
 	"errors"
 	"os"
+	"runtime"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
-)
-
-// Sizes of a session's receive buffer. The buffer starts small because there may be many
-// connections, and grows for clients that send a lot of data at once.
-const (
-	minBuffer = 4 << 10
-	maxBuffer = 64 << 10 // exceeded only to hold a single larger request
 )
 
 // readLoop is the main function of the reader goroutine. It handles requests until the connection
@@ -26,10 +19,9 @@ func (s *session) readLoop() {
 	defer s.account.Close()
 	defer func() {
 		s.kill()
-		s.leaveLarge()
-		s.leaveLargeRead()
+		s.releaseLarge()
+		s.discardBatch()
 		s.dropResponses()
-		s.server.requestBudget.releaseAll(s)
 		s.slot.Release()
 		s.server.forget(s)
 	}()
@@ -41,6 +33,8 @@ func (s *session) readLoop() {
 	ending := s.ending
 	s.mu.Unlock()
 	if ending {
+		s.buf = nil
+		s.releaseLarge()
 		s.server.linger(s.nc)
 	}
 }
@@ -48,6 +42,7 @@ func (s *session) readLoop() {
 // prologue reads and validates the protocol prologue, which must arrive within the handshake
 // timeout.
 func (s *session) prologue() bool {
+	s.buf = make([]byte, 0, minBuffer)
 	s.setReadTimeout(s.server.cfg.Limits.HandshakeTimeout())
 	defer s.setReadTimeout(0)
 	for {
@@ -91,11 +86,11 @@ func (s *session) consume() bool {
 		if n == 0 {
 			break
 		}
-		large := n > smallRequest || wire.Keys(s.buf[s.consumed:s.consumed+n]) > kvstore.LongScanEntries
-		// Wait for admission before decoding a large request, because the decoded form uses several
-		// times as much memory.
-		if large && !s.enterLarge(s.buf[s.consumed:s.consumed+n]) {
-			return false
+		if s.large.claim != nil {
+			if !s.handleLarge(n) {
+				return false
+			}
+			continue
 		}
 		s.yield(1 + n/bytesPerStep)
 		r, err := wire.DecodeRequest(s.buf[s.consumed : s.consumed+n])
@@ -103,31 +98,36 @@ func (s *session) consume() bool {
 			return s.protocolError(err)
 		}
 		s.consumed += n
-		if !s.handle(&r) || large && !(s.submitUpdates() && s.serveReads()) {
+		if !s.handle(&r) {
 			return false
 		}
-		s.leaveLarge()
-		s.leaveLargeRead()
 	}
 	return s.submitUpdates() && s.serveReads() && s.flushReplies()
 }
 
-// fill reads more data from the socket into s.buf. It returns false at the end of the input, or if
-// no memory is available to grow the buffer.
+// fill reads more data from the socket into s.buf. It returns false at the end of the input.
 func (s *session) fill() bool {
-	if !s.growBuffer() {
+	if s.consumed > 0 {
+		s.buf = s.buf[:copy(s.buf, s.buf[s.consumed:])]
+		s.consumed = 0
+	}
+	if len(s.buf) == cap(s.buf) && !s.growBuffer() {
 		return false
 	}
-	if s.reserved > 0 {
+	end := cap(s.buf)
+	if s.large.claim != nil {
+		// The input after a large request must fit in the session's own buffer.
+		end = min(end, s.scanner.Need()+minBuffer)
 		s.setReadTimeout(s.stall)
 	}
 	if s.steps < fewSteps {
 		s.steps = 0
 	}
 	s.setReceiving(true)
-	n, err := s.nc.Read(s.buf[len(s.buf):cap(s.buf)])
+	n, err := s.nc.Read(s.buf[len(s.buf):end])
 	ended := s.setReceiving(false)
-	if s.reserved > 0 {
+	if s.large.claim != nil {
+		s.large.claim.Moved(n)
 		s.setReadTimeout(0)
 	}
 	s.buf = s.buf[:len(s.buf)+n]
@@ -174,65 +174,12 @@ func (s *session) setReadTimeout(d time.Duration) {
 	_ = s.nc.SetReadDeadline(at) // any error is reported by the next read
 }
 
-// growBuffer discards the consumed bytes and resizes the receive buffer for the next read. A small
-// request gets its full size immediately. For a large request, the buffer grows in proportion to
-// the data received so far, so that a client cannot reserve memory just by sending a large length
-// field.
-func (s *session) growBuffer() bool {
-	rest := len(s.buf) - s.consumed
-	full := len(s.buf) == cap(s.buf)
-	want := max(minBuffer, cap(s.buf))
-	switch {
-	case want > maxBuffer && rest == 0:
-		want = maxBuffer
-	case full:
-		want = max(want, min(2*want, maxBuffer))
-	}
-	need := s.scanner.Need()
-	// The total size of a list is unknown until its last element arrives. Grow geometrically to
-	// avoid copying the buffer for every key.
-	if rest == cap(s.buf) {
-		need = max(need, rest+rest/2)
-	}
-	if need > smallRequest {
-		need = min(need, s.largeBufferSize(rest))
-	}
-	if need <= smallRequest && s.reserved > 0 { // the large request has been processed
-		s.largeReceived.Store(false)
-		s.server.requestBudget.release(s, s.reserved)
-		s.reserved = 0
-		want = maxBuffer
-	}
-	if need > smallRequest && need > s.reserved {
-		if s.server.requestBudget.acquire(s, need-s.reserved) != nil {
-			return s.fail(command.CodeMaxConnections, errRequestMemory.Error())
-		}
-		s.reserved = need
-	}
-	want = max(want, need, rest+1)
-	if want != cap(s.buf) {
-		s.buf = append(make([]byte, 0, want), s.buf[s.consumed:]...)
-	} else {
-		s.buf = s.buf[:copy(s.buf, s.buf[s.consumed:])]
-	}
-	s.consumed = 0
-	return true
-}
-
-// largeBufferSize returns the maximum buffer size for a large request, given the number of bytes
-// received so far.
-func (s *session) largeBufferSize(received int) int {
-	size := max(s.reserved, smallRequest)
-	if received >= size {
-		size *= 4
-	}
-	return size
-}
-
 // endOfFile handles a failed read, typically because the client has closed its side of the
 // connection. It waits for the outstanding responses to be written and then closes the connection.
 func (s *session) endOfFile(err error) {
 	pending := len(s.buf) - s.consumed
+	s.buf = nil
+	s.releaseLarge()
 	if pending > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
 		s.protocolError(s.scanner.EOF(pending))
 		return
@@ -259,4 +206,25 @@ func (s *session) protocolError(err error) bool {
 		s.closeGracefully()
 	}
 	return false
+}
+
+// A reader goroutine yields the processor after yieldSteps units of work, where a unit is one entry
+// or one small request. With hundreds of busy connections, the scheduler's 10 ms time slices would
+// otherwise add up to delay the node loop by seconds.
+const (
+	yieldSteps   = 64
+	bytesPerStep = 128 // request bytes that count as one unit of work
+	// A count of work below fewSteps is reset at the next socket read, because that read yields the
+	// processor anyway.
+	fewSteps = 8
+)
+
+// yield records units of work done by the reader, and yields the processor when they reach
+// yieldSteps.
+func (s *session) yield(steps int) {
+	s.steps += steps
+	if s.steps >= yieldSteps {
+		s.steps = 0
+		runtime.Gosched()
+	}
 }

@@ -2,14 +2,16 @@ package native
 
 import (
 	"errors"
+	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -46,7 +48,7 @@ func (s *session) serveReads() bool {
 	if len(s.reads) == 0 {
 		return true
 	}
-	defer func() { clear(s.reads); s.reads = s.reads[:0] }()
+	defer s.resetReads()
 	if !s.waitIdle() {
 		return false
 	}
@@ -58,30 +60,157 @@ func (s *session) serveReads() bool {
 			return false
 		}
 		s.yield(1)
-		r := &s.reads[i]
-		q := quota{budget: s.server.responseBudget, session: s}
-		r.Query = s.signQuery(r.Query)
-		a := s.server.evaluate(r, &views, &q)
-		// Release the query before writing, because it may be large and the client may be slow to
-		// read.
-		r.Query = nil
-		s.counters.query(r.Op, &a, time.Since(from)/time.Duration(len(s.reads)))
-		alive := false
-		switch {
-		case a.Code != command.CodeOK:
-			alive = s.fail(a.Code, a.Message)
-		case q.used > keepBuffer/2:
-			views.release()
-			alive = s.sendLargeResponse(r.Op, a)
-		default:
-			alive = s.appendResponse(r.Op, a, views.release)
+		op := s.reads[i].Op
+		e := evaluation{session: s, views: &views, run: s.reads[i:]}
+		claim, alive := e.evaluate()
+		if !alive {
+			return false
 		}
-		q.release()
+		s.reads[i].Query = nil // the query may be large, and the client may be slow to read
+		a := &e.result
+		s.counters.query(op, a, time.Since(from)/time.Duration(len(s.reads)))
+		if a.Code == command.CodeOK {
+			s.releaseLarge()
+			alive = s.respondToRead(op, a, int(e.bytes), claim, views.release)
+			claim.Release()
+		} else {
+			claim.Release()
+			alive = s.failRead(a, views.release)
+		}
 		if !alive {
 			return false
 		}
 	}
 	return true
+}
+
+// keptReads is the capacity of the largest batch of reads that an idle session retains.
+const keptReads = 8
+
+func (s *session) resetReads() {
+	clear(s.reads)
+	s.reads = s.reads[:0]
+	if cap(s.reads) > keptReads {
+		s.reads = nil
+	}
+}
+
+// evaluation is one read that is being evaluated within the limits of the Gate.
+type evaluation struct {
+	session *session
+	views   *readViews
+	run     []wire.Request // the read, and the later ones that share its views
+
+	result command.QueryResult
+	bytes  int64 // memory of the result
+	closed bool  // the connection was closed while the read waited for a view
+
+	meter     *guard.Meter
+	work      int64
+	stopped   bool            // the meter has stopped the current attempt
+	departure *departureCheck // started when the read turns out to be long or has to wait
+}
+
+// evaluate sets e.result, and returns the claim for its memory, which is nil for a small result.
+// alive is false if the connection is closed.
+func (e *evaluation) evaluate() (claim *guard.Claim, alive bool) {
+	s := e.session
+	claim, err := s.account.Read(s.ctx, freeResponseBytes, e.attempt)
+	e.departure.stop()
+	switch {
+	case errors.Is(err, admission.ErrTooLarge):
+		limit := min(s.server.cfg.Gate.MaxClaim(admission.Responses), wire.MaxReply)
+		e.result = command.Refused(command.CodeBadInput, fmt.Sprintf("the response would exceed %d MiB: request less data at a time", limit>>20))
+	case errors.Is(err, admission.ErrRestricted):
+		e.result = command.Refused(command.CodeDenied, s.restriction(command.RoleRead).Message)
+	case err != nil || e.closed:
+		claim.Release()
+		return nil, false
+	}
+	return claim, true
+}
+
+// attempt evaluates the read once. See guard.Account.Read.
+func (e *evaluation) attempt(m *guard.Meter) {
+	s := e.session
+	e.meter = m
+	e.bytes = 0
+	e.stopped = false
+	if !e.views.acquired && !s.acquireViews(e.views, e.run) {
+		e.closed = true
+		return
+	}
+	view, refusal := s.server.viewFor(&e.run[0], e.views)
+	if view == nil {
+		e.result = command.Refused(refusal.Code, refusal.Message)
+		return
+	}
+	if q := e.query(); q != nil {
+		e.result = view.QueryWithin(s.signQuery(q), e.reserve)
+	}
+	if e.stopped {
+		e.result = command.QueryResult{}
+		e.views.release()
+		e.expectDelay()
+	}
+}
+
+// query returns the query of the read, or nil if the attempt must stop.
+//
+// A large list of keys is decoded again for each attempt, because its decoded form is up to five
+// times as large as the request. That form exists only while the read holds the memory for the
+// result list, which is larger still.
+func (e *evaluation) query() command.Query {
+	large := &e.session.large
+	if large.frame == nil {
+		return e.run[0].Query
+	}
+	list := int64(kvstore.ListItemOverhead * large.keys)
+	e.stopped = !e.meter.Hold(list) || !e.charge(int64(len(large.frame)))
+	if e.stopped {
+		return nil
+	}
+	e.meter.Hold(-list)                     // the claim keeps its size, and the query reserves the list again
+	r, _ := wire.DecodeRequest(large.frame) // cannot fail, because the Scanner has validated the list
+	return r.Query
+}
+
+// reserve is the callback of kvstore.View.QueryWithin.
+func (e *evaluation) reserve(bytes int) bool {
+	n := int64(bytes)
+	work := admission.EntryWork + n
+	switch {
+	case bytes == kvstore.ReserveLongScan:
+		n = 0
+		work = kvstore.LongScanEntries * admission.EntryWork
+	case e.run[0].Op == wire.OpGet:
+		// The fair queue for memory orders these reads. As scans, they would hold a processor while
+		// they wait for the disk.
+		work = admission.EntryWork
+	}
+	e.bytes += n
+	if e.bytes > wire.MaxReply {
+		n = e.session.server.cfg.Gate.MaxClaim(admission.Responses) // clients accept no more, so have the Gate refuse it
+	}
+	e.stopped = !e.meter.Hold(n) || !e.charge(work)
+	return !e.stopped
+}
+
+// charge records work, and returns false if the attempt must stop.
+func (e *evaluation) charge(work int64) bool {
+	e.work += work
+	if e.work > admission.Quantum {
+		e.expectDelay()
+	} else if e.work <= admission.FreeWork {
+		e.session.yield(1) // the meter makes only scans yield
+	}
+	return e.meter.Work(work)
+}
+
+func (e *evaluation) expectDelay() {
+	if e.departure == nil {
+		e.departure = e.session.checkDeparture()
+	}
 }
 
 // acquireViews acquires the consistent view, the local view, or both, as required by the reads in
@@ -112,15 +241,6 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 // needsLease reports whether r is a linearizable read, which must be served under the master lease.
 func (v *Server) needsLease(r wire.Request) bool {
 	return r.Consistency.Strictness == wire.Consistent && !v.cfg.ReadOnly
-}
-
-// evaluate executes the read r on the appropriate view, within the limits of quota q.
-func (v *Server) evaluate(r *wire.Request, views *readViews, q *quota) command.QueryResult {
-	view, refusal := v.viewFor(r, views)
-	if view == nil {
-		return command.Refused(refusal.Code, refusal.Message)
-	}
-	return q.query(view, r.Query)
 }
 
 // viewFor selects the view on which to serve r, or returns the error with which r must be rejected.
@@ -205,41 +325,36 @@ func (s *session) abandon(c *Call) {
 	}
 }
 
-// appendResponse appends a read response to s.replies and flushes the buffer whenever it grows
-// large. The callback writing runs before each flush, so that the caller can release its views of
-// the store.
-func (s *session) appendResponse(op wire.Op, a command.QueryResult, writing func()) bool {
-	s.replies = wire.StreamQueryResult(s.replies, op, a, func(b []byte) []byte {
-		writing()
-		s.replies = b
-		if !s.flushReplies() {
-			return nil
-		}
-		return s.replies[:0:cap(s.replies)]
-	})
-	if len(s.replies) <= keepBuffer {
-		return s.replies != nil
+// failRead sends the error response to a read. See respondToRead for the callback.
+func (s *session) failRead(a *command.QueryResult, writing func()) bool {
+	if !a.Code.Closes() && len(s.replies)+len(a.Message) < freeResponseBytes {
+		return s.fail(a.Code, a.Message)
 	}
 	writing()
-	return s.flushReplies()
+	return s.fail(a.Code, a.Message) && s.flushReplies()
 }
 
-// responseBuffers is a pool of buffers for large responses. The buffers never need to grow, because
-// wire.StreamQueryResult appends at most keepBuffer bytes between checks for a flush.
-var responseBuffers = sync.Pool{New: func() any { return new([2*keepBuffer + minBuffer]byte) }}
-
-// sendLargeResponse writes the contents of s.replies followed by a large read response, using a
-// pooled buffer.
-func (s *session) sendLargeResponse(op wire.Op, a command.QueryResult) bool {
-	buf := responseBuffers.Get().(*[2*keepBuffer + minBuffer]byte)
-	defer responseBuffers.Put(buf)
-	b := append(buf[:0], s.replies...)
-	s.replies = s.replies[:0]
-	b = wire.StreamQueryResult(b, op, a, func(b []byte) []byte {
-		if !s.sendReplies(b) {
+// respondToRead sends the result of a read, which uses size bytes of memory. A result without a
+// claim is appended to s.replies, which is written once it is large. The callback writing runs
+// before any write, so that the caller can release its views of the store.
+func (s *session) respondToRead(op wire.Op, a *command.QueryResult, size int, claim *guard.Claim, writing func()) bool {
+	if claim == nil {
+		s.replies = wire.AppendQueryResult(reserveOutput(s.replies, size+framingBytes), op, *a)
+		if len(s.replies) < freeResponseBytes {
+			return true
+		}
+		writing()
+		return s.flushReplies()
+	}
+	writing()
+	buf := append(borrowBuffer(min(len(s.replies)+size+framingBytes, streamBuffer)), s.replies...)
+	defer returnBuffer(buf)
+	s.replies = resetOutput(s.replies)
+	rest := wire.StreamQueryResult(buf, op, *a, func(b []byte) []byte {
+		if !s.sendReplies(claim, b) {
 			return nil
 		}
 		return b[:0]
 	})
-	return b != nil && s.sendReplies(b)
+	return rest != nil && s.sendReplies(claim, rest)
 }

@@ -32,7 +32,7 @@ func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		ok := s.appendResponse(wire.OpRangeEntries, command.QueryResult{Entries: entries}, func() { released.Store(true) }) && s.flushReplies()
+		ok := s.respondToRead(wire.OpRangeEntries, &command.QueryResult{Entries: entries}, 0, nil, func() { released.Store(true) }) && s.flushReplies()
 		_ = near.Close() // the reader below sees the end
 		done <- ok
 	}()
@@ -73,8 +73,8 @@ func TestServer_GathersNoLargeValues(t *testing.T) {
 	s := newSession(v, near)
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	for range 50 {
-		require.True(t, s.appendResponse(wire.OpGet, command.QueryResult{Value: make([]byte, 1<<20)}, func() {}))
-		require.Less(t, cap(s.replies), 2<<20)
+		require.True(t, s.respondToRead(wire.OpGet, &command.QueryResult{Value: make([]byte, freeResponseBytes)}, freeResponseBytes, nil, func() {}))
+		require.LessOrEqual(t, cap(s.replies), minBuffer)
 	}
 	require.NoError(t, near.Close())
 }
@@ -99,5 +99,13 @@ func TestServer_ManySmallReadsTakeLittleMemory(t *testing.T) {
 		defer v.mu.Unlock()
 		return len(v.sessions) == 0
 	})
-	require.LessOrEqual(t, cap(open[0].reads), 2*maxReadBatch)
+	require.LessOrEqual(t, cap(open[0].reads), keptReads)
+}
+
+// What was received of a list must not be copied for each key that comes: this one would take minutes.
+func TestServer_LongListsOfKeysComeAtOnce(t *testing.T) {
+	const keys = 500_000
+	p := nettest.Connect(t, newFakeBackend(t).serve(nil))
+	p.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, keys)}))
+	require.Len(t, p.Receive(wire.OpMultiGetOption).Options, keys)
 }

@@ -7,13 +7,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // maxReadBatch is the maximum number of reads that are served as one batch. It limits memory use,
 // because a decoded read is larger than its encoding.
-const maxReadBatch = 256
+const maxReadBatch = 64
 
 // handle dispatches one request. Consecutive updates are batched, as are consecutive reads. To
 // preserve request order, the current batch is completed before a request of a different kind is
@@ -28,7 +29,8 @@ func (s *session) handle(r *wire.Request) bool {
 		s.reads = append(s.reads, *r)
 		return s.submitUpdates() && (len(s.reads) < maxReadBatch || s.serveReads())
 	default:
-		return s.submitUpdates() && s.serveReads() && s.waitIdle() && s.handleCommand(r)
+		return s.submitUpdates() && s.serveReads() && s.waitIdle() && s.handleCommand(r) &&
+			(len(s.replies) < freeResponseBytes || s.flushReplies())
 	}
 }
 
@@ -51,12 +53,20 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 	return s.buildCall(r), true
 }
 
+// acceptsAtOnce reports whether u can be submitted without an audit or a further check.
+func (s *session) acceptsAtOnce(u command.Update) bool {
+	_, _, audited := auditOf(u)
+	return !audited && s.server.checkUpdate(u) == nil && s.server.backend.Policy().CheckUpdate(s.user, u) == nil
+}
+
 // buildCall encodes an accepted update and returns the Call that submits it.
 func (s *session) buildCall(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
 	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
-	c.cost = len(c.Update) + stepCost*(1+command.Steps(r.Update))
+	c.demand = kvstore.DemandOf(r.Update)
+	c.demand.Client = s.account.Client()
+	c.demand.Conn = s.account.ID()
 	r.Update = nil // release the much larger decoded form before the call is queued
 	c.admitErr = s.server.backend.Admit(c.Update)
 	return c
@@ -85,8 +95,7 @@ func (v *Server) checkUpdate(u command.Update) error {
 	return limitErr
 }
 
-// queueUpdate adds an update to the current batch, or sends an error response if it is rejected. It
-// blocks while the connection's queue is full.
+// queueUpdate adds an update to the current batch, or sends an error response if it is rejected.
 func (s *session) queueUpdate(r *wire.Request) bool {
 	if verb, object, audited := auditOf(r.Update); audited {
 		return s.auditedUpdate(r, verb, object)
@@ -95,28 +104,56 @@ func (s *session) queueUpdate(r *wire.Request) bool {
 	if c == nil {
 		return alive
 	}
-	if !s.canQueue(len(c.Update)) && (!s.submitUpdates() || !s.wait(func() bool { return s.canQueueLocked(len(c.Update)) })) {
-		return false
+	return s.enqueue(c)
+}
+
+// enqueue adds c to the current batch. It blocks while the connection's queue is full or the update
+// has no memory.
+func (s *session) enqueue(c *Call) bool {
+	if claim := s.large.claim; claim != nil {
+		c.credit = &credit{claim: claim, calls: 1}
+		s.large.claim = nil
+	} else if !s.admit(c) {
+		if !s.submitUpdates() || !s.wait(func() bool { return s.admitLocked(c) }) {
+			return false
+		}
 	}
 	s.batch = append(s.batch, c)
 	s.batchBytes += len(c.Update)
 	return !c.mayClose || s.submitUpdates()
 }
 
-// canQueue reports whether an update of the given size can be added to the current batch without
-// exceeding the per-connection limits.
-func (s *session) canQueue(bytes int) bool {
+// admit charges the memory of the small update c if it can be added to the current batch now, and
+// reports whether it did.
+func (s *session) admit(c *Call) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.canQueueLocked(bytes)
+	return s.admitLocked(c)
 }
 
-// canQueueLocked is like canQueue, but requires s.mu to be held. An update of any size is allowed
-// if the queue is empty.
+// admitLocked is like admit, but requires s.mu to be held.
+func (s *session) admitLocked(c *Call) bool {
+	return s.canQueueLocked(len(c.Update)) && s.chargeLocked(c)
+}
+
+// canQueueLocked reports whether an update of the given size can be added to the current batch
+// without exceeding the per-connection limits. An update of any size is allowed if the queue is
+// empty. s.mu must be held.
 func (s *session) canQueueLocked(bytes int) bool {
 	l := &s.server.cfg.Limits
 	requests := s.queued + len(s.batch)
-	return requests == 0 || requests < l.ConnRequests && s.queuedBytes+s.batchBytes+bytes <= l.ConnBytes
+	total := s.queuedBytes + s.batchBytes + bytes
+	return requests == 0 || requests < l.ConnRequests && total <= l.ConnBytes && s.backlog.bytes <= l.ConnBytes && !s.backlog.overdrawn
+}
+
+// discardBatch releases the memory of the updates that a closed session has not submitted.
+func (s *session) discardBatch() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.batch {
+		s.refundLocked(c)
+	}
+	s.batch = nil
 }
 
 // submitUpdates submits the current batch of updates to the node loop. It returns false if the
@@ -136,11 +173,7 @@ func (s *session) submitUpdates() bool {
 	batch := s.batch
 	s.batch = nil
 	s.batchBytes = 0
-	err := s.waitTurn(batch)
-	if err == nil {
-		err = s.server.backend.Submit(batch)
-	}
-	if err != nil {
+	if err := s.server.backend.Submit(batch); err != nil {
 		s.reject(batch, err)
 		// The error response closes the connection. Wait for that, so that no later request is
 		// submitted.

@@ -57,16 +57,11 @@ type Config struct {
 // precede it on the connection and none that follow it, and no request is executed after one whose
 // response closes the connection.
 type Server struct {
-	backend        Backend
-	cfg            Config
-	warnings       *guard.Warnings
-	requestBudget  *budget // memory for large requests that are being received
-	responseBudget *budget // memory for responses that are being built or written
-	long           longReads
-	backlogBudget  *budget // memory for update responses that are queued for writing
-	fairQueue      fairQueue
-	period         atomic.Pointer[period] // the current reporting period of the statistics
-	stopReports    context.CancelFunc
+	backend     Backend
+	cfg         Config
+	warnings    *guard.Warnings
+	period      atomic.Pointer[period] // the current reporting period of the statistics
+	stopReports context.CancelFunc
 
 	slots *guard.Slots // connection slots for regular clients
 	// operatorSlots holds extra connection slots for admin commands, which are used once the
@@ -115,10 +110,6 @@ func New(cfg Config, backend Backend, listeners []net.Listener) *Server {
 func (v *Server) Start() {
 	v.period.Store(&period{start: time.Now()})
 	v.sessions = map[*session]struct{}{}
-	v.requestBudget = newBudget(v.cfg.Limits.Scale(requestBudgetBytes))
-	v.responseBudget = newBudget(v.cfg.Limits.Scale(responseBudgetBytes))
-	v.backlogBudget = newBudget(v.cfg.Limits.Scale(backlogBudgetBytes))
-	v.long = newLongReads()
 	v.warnings = guard.NewWarnings(v.cfg.Log)
 	v.slots = v.cfg.Slots
 	if v.slots == nil {

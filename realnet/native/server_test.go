@@ -3,12 +3,10 @@ package native
 import (
 	"bytes"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"testing"
 	"time"
@@ -375,6 +373,8 @@ func (s *session) waits() bool {
 }
 
 // Beyond 256 requests the server stops reading, and goes on when they complete.
+//
+// Limit: Updates in flight on one connection
 func TestServer_QueuePerConnectionIsBounded(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -620,37 +620,6 @@ func TestSeries_MergesLikeOne(t *testing.T) {
 	require.Equal(t, whole.max, a.max)
 	require.InDelta(t, whole.avg, a.avg, 1e-9)
 	require.InDelta(t, whole.m2, a.m2, 1e-9)
-}
-
-// Limit: Memory for large requests being received
-func TestServer_HalfSentRequestsHoldUpNobody(t *testing.T) {
-	d := newFakeBackend(t)
-	addr := d.serve(nil)
-	const size = 7 << 20
-	request := nettest.Set("k", string(make([]byte, size)))
-	var half []*nettest.RawClient
-	for range requestBudgetBytes/size + 1 {
-		p := nettest.Connect(t, addr)
-		p.Send(request[:size/3])
-		half = append(half, p)
-	}
-	countClosed := func() (closed int) {
-		for _, p := range half {
-			_ = p.SetReadDeadline(time.Now().Add(10 * time.Millisecond)) // a failure also fails the read
-			if _, err := p.Reader.ReadByte(); !errors.Is(err, os.ErrDeadlineExceeded) {
-				closed++
-			}
-		}
-		return closed
-	}
-	// Send returns once the kernel has buffered the data, possibly before the server has reserved
-	// memory for the request. The first eviction shows that the budget is exhausted.
-	nettest.Eventually(t, "a stalled sender is evicted", func() bool { return countClosed() > 0 })
-
-	p := nettest.Connect(t, addr)
-	p.Send(request)
-	require.Nil(t, p.Receive(wire.OpSet).Err, "a client that sends a whole request is served")
-	require.Less(t, countClosed(), 5, "senders are evicted only to make memory available to others")
 }
 
 func onlyVoter() bool { return true }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/connorder"
@@ -27,12 +26,8 @@ type session struct {
 	ctx        context.Context // done when dead is set
 	cancel     context.CancelFunc
 	account    *guard.Account // nil until openAccount is called
-	// largeReceived is set while a large update has been fully received and is waiting to be
-	// processed. The client is not responsible for that delay, so the memory budgets do not treat
-	// the connection as stalled.
-	largeReceived atomic.Bool
-	counters      counters
-	slot          *guard.Slot
+	counters   counters
+	slot       *guard.Slot
 	// forOperators is true if the connection limit was reached and the session uses one of the
 	// overflow slots reserved for operators.
 	forOperators bool
@@ -45,10 +40,6 @@ type session struct {
 	touched bool
 	next    *session
 
-	// virtualFinish is the virtual finish time of the session's latest updates in the fair queue.
-	// It is guarded by fairQueue.mu.
-	virtualFinish int
-
 	mu          sync.Mutex
 	cond        *sync.Cond // wakes the reader goroutine
 	readerWaits bool
@@ -56,6 +47,9 @@ type session struct {
 	pipeline    connorder.Pipeline[*Call] // submitted updates whose responses have not been taken for writing
 	queued      int                       // number of updates in the pipeline or being written
 	queuedBytes int
+	unclaimed   int     // request memory that updates use without a claim
+	credit      *credit // covers the latest small updates, or nil
+	backlog     backlog
 	writing     bool // the writer is writing a batch of responses
 	ending      bool // the final response has been written
 	dead        bool // the socket is closed
@@ -71,12 +65,10 @@ type session struct {
 type readerState struct {
 	buf        []byte // receive buffer
 	consumed   int    // buf[:consumed] has been processed
-	reserved   int    // bytes reserved in Server.requestBudget
+	large      largeRequest
 	scanner    wire.Scanner
 	batch      []*Call // updates that will be submitted together
 	batchBytes int
-	largeCost  int            // estimated cost of a large update admitted by the fair queue, or 0
-	largeRead  bool           // the session holds a slot for decoding a large read
 	steps      int            // units of work done since the reader last yielded the processor
 	reads      []wire.Request // reads that will be served together
 	// replies buffers the encoded responses that the reader goroutine writes itself. These are all
@@ -141,12 +133,11 @@ func (s *session) evict() {
 // them.
 func (s *session) dropResponses() {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for c := range s.pipeline.InFlight {
 		c.drop()
 	}
-	s.mu.Unlock()
-	s.server.backlogBudget.releaseAll(s)
-	s.server.responseBudget.releaseAll(s)
+	s.coverBacklogLocked()
 }
 
 // closeGracefully shuts down the write side of the connection. The reader closes the socket after
@@ -193,20 +184,16 @@ func (s *session) flushReplies() bool {
 	if len(s.replies) == 0 {
 		return true
 	}
-	alive := s.sendReplies(s.replies)
-	s.replies = s.replies[:0]
-	if cap(s.replies) > keepBuffer {
-		s.replies = make([]byte, 0, minBuffer)
-	}
+	// An error response can repeat the key of a large request, whose claim then covers it.
+	alive := s.sendReplies(s.large.claim, s.replies)
+	s.large.claim.EndTransfer()
+	s.replies = resetOutput(s.replies)
 	return alive
 }
 
-// sendReplies writes b from the reader goroutine, and closes the connection if that fails. It first
-// releases any slots held for a large request, because the write may block on a slow client.
-func (s *session) sendReplies(b []byte) bool {
-	s.leaveLarge()
-	s.leaveLargeRead()
-	if s.send(b) != nil {
+// sendReplies writes b from the reader goroutine, and closes the connection if that fails.
+func (s *session) sendReplies(claim *guard.Claim, b []byte) bool {
+	if s.send(claim, b) != nil {
 		s.kill()
 		return false
 	}
@@ -220,7 +207,6 @@ func (s *session) wait(ready func() bool) bool {
 	defer s.mu.Unlock()
 	s.readerWaits = true
 	for !s.dead && !s.ending && !ready() {
-		s.leaveLarge()
 		s.cond.Wait()
 	}
 	s.readerWaits = false
@@ -230,5 +216,11 @@ func (s *session) wait(ready func() bool) bool {
 // waitIdle blocks until the responses to all earlier updates have been written. It returns false if
 // the connection is closed or closing.
 func (s *session) waitIdle() bool {
+	if s.large.claim != nil {
+		// A large update that is rejected holds its memory until the client has read the earlier
+		// responses.
+		s.large.claim.BeginTransfer(s.kill)
+		defer s.large.claim.EndTransfer()
+	}
 	return s.wait(func() bool { return s.pipeline.MayBegin(true) && !s.writing })
 }

@@ -3,6 +3,7 @@ package native
 import (
 	"io"
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -134,4 +135,62 @@ func TestServer_ASlotIsIdleAfterItsLastResponse(t *testing.T) {
 	s.setReceiving(true)
 	s.finishWrite([]*Call{{}}, false)
 	require.False(t, s.slot.Busy())
+}
+
+// anyConn returns a connection that nobody uses.
+func anyConn() net.Conn {
+	nc, _ := net.Pipe()
+	return nc
+}
+
+// flood is a connection whose client sends without end.
+type flood struct {
+	net.Conn
+	read int
+}
+
+func (f *flood) Read(b []byte) (int, error) {
+	f.read += len(b)
+	return len(b), nil
+}
+
+func (f *flood) CloseWrite() error { return nil }
+
+// A connection that is refused, and goes on sending, takes the processors from nobody: one at a time is
+// read out.
+func TestServer_DrainsOneClientAtATime(t *testing.T) {
+	v := &Server{}
+	first := &flood{Conn: anyConn()}
+	v.linger(first)
+	require.Greater(t, first.read, 32<<20, "its last request may be as large as that")
+	v.drainMu.Lock()
+	began := time.Now()
+	second := &flood{Conn: anyConn()}
+	v.linger(second)
+	require.LessOrEqual(t, second.read, 2*lingerBytes)
+	require.GreaterOrEqual(t, time.Since(began), lingerTime*9/10, "it has a moment to take its response")
+}
+
+// The kernel must buffer little for a client that does not read, because all connections share its memory.
+//
+// Limit: Unsent response data in the kernel's socket buffer
+func TestServer_TheSystemKeepsLittleOfResponses(t *testing.T) {
+	var v *Server
+	addr := newFakeBackend(t).serve(func(s *Server) { v = s })
+	nc, err := net.Dial("tcp", addr.String())
+	require.NoError(t, err)
+	defer func() { _ = nc.Close() }() // it says nothing
+	require.NoError(t, nc.(*net.TCPConn).SetReadBuffer(4<<10))
+	var session *session
+	nettest.Eventually(t, "a session", func() bool {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		for session = range v.sessions { // the only one
+		}
+		return session != nil
+	})
+	require.NoError(t, session.nc.SetWriteDeadline(time.Now().Add(200*time.Millisecond)))
+	n, err := session.nc.Write(make([]byte, 16<<20))
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+	require.Less(t, n, 1<<20)
 }

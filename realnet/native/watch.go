@@ -28,7 +28,6 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	s.buf = nil
 	s.consumed = 0
 	s.replies = nil
-	s.server.requestBudget.releaseAll(s)
 	s.slot.SetBusy() // a watching connection is never idle
 	s.server.wg.Go(s.awaitEnd)
 	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {

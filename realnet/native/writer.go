@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -16,8 +16,13 @@ import (
 // Progress is reported after each write, so the value must be well below admission.StallBytes.
 const writeChunk = 128 << 10
 
-// keepBuffer is the capacity in bytes of the largest output buffer that an idle connection retains.
-const keepBuffer = 64 << 10
+const (
+	// streamBuffer is the size of a buffer that never grows while package wire streams a response
+	// through it.
+	streamBuffer = 128 << 10
+	// framingBytes is the most that the encoding of a response adds to the memory of its result.
+	framingBytes = 16
+)
 
 // writeLoop is the main function of the writer goroutine. It writes the responses to updates in
 // request order, combining responses that are ready at the same time into one write.
@@ -48,9 +53,7 @@ func (s *session) writeLoop() {
 				return
 			}
 			clear(batch)
-			if cap(buf) > keepBuffer {
-				buf = nil
-			}
+			buf = resetOutput(buf)
 		}
 	}
 }
@@ -76,60 +79,102 @@ func (s *session) popCompleted(batch []*Call) (_ []*Call, closes bool) {
 // writeResponses encodes and writes the responses for batch, using buf as scratch space. It returns
 // the emptied buffer for reuse.
 func (s *session) writeResponses(buf []byte, batch []*Call) ([]byte, error) {
-	var err error
-	flush := func(b []byte) []byte {
-		err = s.send(b)
-		if err == nil && s.server.backlogBudget.overdue(s) {
-			err = errSlow
-		}
-		if err != nil {
-			return nil
-		}
-		return b[:0]
-	}
 	for i, c := range batch {
-		r, taken := s.loadResult(c)
-		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
-		buf = wire.StreamResult(buf, c.op, r, flush)
-		if len(buf) >= keepBuffer {
-			buf = flush(buf)
+		var err error
+		if c.pending() == nil {
+			r := c.result()
+			s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
+			buf = wire.AppendResult(reserveOutput(buf, c.responseBytes), c.op, r)
 		}
-		if taken > 0 {
-			s.server.responseBudget.release(s, taken)
+		if c.pending() != nil || len(buf) >= freeResponseBytes || i == len(batch)-1 {
+			err = s.sendResponses(nil, buf, time.Now())
+			buf = buf[:0]
+		}
+		if err == nil && c.pending() != nil {
+			err = s.writePending(c)
 		}
 		if err != nil {
-			for _, c := range batch[i+1:] {
+			for _, c := range batch[i:] {
 				c.drop()
 			}
 			return nil, err
 		}
 	}
-	return flush(buf), err
+	return buf, nil
 }
 
-// loadResult returns the result of c, loading its value from the store if necessary. taken is the
-// number of bytes reserved in responseBudget for the value, which the caller must release.
-func (s *session) loadResult(c *Call) (r command.Result, taken int) {
+// writePending writes a response whose value has not been loaded yet.
+func (s *session) writePending(c *Call) error {
 	p := c.pending()
-	if p == nil {
-		r = c.result()
-	} else {
-		if n := p.Len(); n > smallResponse && s.server.responseBudget.acquire(s, n) == nil {
-			taken = n
+	pinned := c.pinsPages()
+	var claim *guard.Claim
+	if pinned && p.Len() > freeResponseBytes {
+		claim = s.account.NewClaim(admission.Responses)
+		defer claim.Release()
+		if err := s.awaitMemory(claim, int64(p.Len())); err != nil {
+			return err
 		}
-		// There is no memory for the value. Close the connection instead of returning an error,
-		// because the update has been executed.
-		if p.Len() > smallResponse && taken == 0 {
-			s.kill()
-			c.drop()
-			return command.Result{}, 0
+	}
+	r := kvstore.ResultOf(p)
+	s.mu.Lock()
+	c.response.Result = nil
+	if pinned {
+		s.backlog.pinning--
+	}
+	s.mu.Unlock()
+	s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
+
+	began := time.Now()
+	buf := borrowBuffer(min(len(r.Option.Bytes)+framingBytes, streamBuffer))
+	defer returnBuffer(buf)
+	var err error
+	flush := func(b []byte) []byte {
+		if err = s.sendResponses(claim, b, began); err != nil {
+			return nil
 		}
-		r = kvstore.ResultOf(p)
+		return b[:0]
 	}
-	if c.responseBytes > 0 {
-		s.server.backlogBudget.release(s, c.responseBytes)
+	if rest := wire.StreamResult(buf, c.op, r, flush); rest != nil {
+		flush(rest)
 	}
-	return r, taken
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.backlog.bytes -= c.responseBytes
+	c.responseBytes = 0
+	s.coverBacklogLocked()
+	return err
+}
+
+// awaitMemory blocks the writer until claim has the given size.
+func (s *session) awaitMemory(claim *guard.Claim, size int64) error {
+	if claim.Resize(size) {
+		return nil
+	}
+	s.setLoading(true)
+	defer s.setLoading(false)
+	return claim.Acquire(s.ctx, size)
+}
+
+// sendResponses is like send for the writer goroutine, whose progress also counts for the backlog.
+// began is the time at which the writer started with the response to which b belongs.
+func (s *session) sendResponses(claim *guard.Claim, b []byte, began time.Time) error {
+	for chunk := range slices.Chunk(b, writeChunk) {
+		if err := s.send(claim, chunk); err != nil {
+			return err
+		}
+		s.mu.Lock()
+		if s.backlog.claimed > 0 {
+			s.backlog.claim.Moved(len(chunk))
+		}
+		pinning := s.backlog.pinning > 0
+		s.mu.Unlock()
+		if pinning && time.Since(began) > maxPinTime {
+			s.server.warnings.Warn("closing a connection: "+guard.Cause(errSlow.Error()), "client", s.account.Client(), "remote", s.nc.RemoteAddr().String())
+			return errSlow
+		}
+	}
+	return nil
 }
 
 // finishWrite removes a batch from the session's queue after its responses have been written.
@@ -144,7 +189,9 @@ func (s *session) finishWrite(batch []*Call, closes bool) {
 	s.ending = s.ending || closes
 	for _, c := range batch {
 		s.queuedBytes -= c.size
+		s.backlog.bytes -= c.responseBytes
 	}
+	s.coverBacklogLocked()
 	s.queued -= len(batch)
 	if s.queued > 0 {
 		s.slot.SetBusy()
@@ -160,12 +207,12 @@ func (s *session) finishWrite(batch []*Call, closes bool) {
 
 var errSlow = errors.New("the client is reading its responses too slowly")
 
-// send is like transfer for bytes that need no claim. The time that it spends waiting for the client
-// counts as idle, so the connection can be evicted.
-func (s *session) send(b []byte) error {
+// send is like transfer, but the time that it spends waiting for the client counts as idle, so the
+// connection can be evicted.
+func (s *session) send(claim *guard.Claim, b []byte) error {
 	for chunk := range slices.Chunk(b, writeChunk) {
 		s.slot.SetIdle()
-		if err := s.transfer(nil, chunk); err != nil {
+		if err := s.transfer(claim, chunk); err != nil {
 			return err
 		}
 	}

@@ -56,8 +56,8 @@ func DecodeRequest(frame []byte) (Request, error) {
 	return r, nil
 }
 
-// IsUpdate reports whether frame contains a command that is replicated through the log. The frame
-// must have been validated by a Scanner.
+// IsUpdate reports whether frame contains a command that is replicated through the log. It
+// reads only the opcode, so the rest of the frame may be missing.
 func IsUpdate(frame []byte) bool {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
 	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser, OpEnableFeature:
@@ -67,28 +67,17 @@ func IsUpdate(frame []byte) bool {
 	}
 }
 
-// MaxSteps returns an upper bound on the number of steps in the update in frame. The bound is
-// derived from the length of the frame, without decoding it.
-func MaxSteps(frame []byte) int {
-	const shortest = 4 // the smallest step consists of only a 4-byte tag
-	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
-	case OpSequence, OpSyncedSequence:
-		return min(len(frame)/shortest, command.MaxSteps)
-	default:
-		return 1
+// PeekKeys returns the number of keys in a MULTI_GET or MULTI_GET_OPTION command, and a Request that
+// lacks only the Query. It returns 0 for any other command. The frame must have been validated by a
+// Scanner.
+func PeekKeys(frame []byte) (r Request, keys int) {
+	c := requestReader{b: frame}
+	r.Op = Op(uint32(c.int32()))
+	if r.Op != OpMultiGet && r.Op != OpMultiGetOption {
+		return Request{}, 0
 	}
-}
-
-// Keys returns the number of keys in a MULTI_GET or MULTI_GET_OPTION command, and 0 for any other
-// command. The frame must have been validated by a Scanner.
-func Keys(frame []byte) int {
-	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
-	case OpMultiGet, OpMultiGetOption:
-		c.consistency()
-		return int(c.int32())
-	default:
-		return 0
-	}
+	r.Consistency = c.consistency()
+	return r, int(c.int32())
 }
 
 func (c *requestReader) update(op Op) command.Update {

@@ -37,6 +37,7 @@ type Scanner struct {
 	elementsLeft int     // remaining elements, if the current field is a list
 	off          int     // number of bytes scanned so far
 	need         int     // input length required for scanning to make progress
+	exact        bool    // need is the size of the whole command
 }
 
 // Scan returns the size of the command at the start of buf, or 0 if the command is incomplete.
@@ -65,7 +66,14 @@ func (s *Scanner) Scan(buf []byte) (int, error) {
 }
 
 // Need returns a lower bound on the size of the incomplete command, in bytes.
-func (s *Scanner) Need() int { return s.need }
+func (s *Scanner) Need() int {
+	const shortestElement = 4
+	return s.need + shortestElement*max(s.elementsLeft-1, 0)
+}
+
+// Exact reports whether Need returns the exact size of the incomplete command. The size is known
+// once the length of a final string has been scanned.
+func (s *Scanner) Exact() bool { return s.exact }
 
 // EOF returns the error for a stream that ended in the middle of a command. pending is the number
 // of bytes of that command that were received.
@@ -172,6 +180,7 @@ func (s *Scanner) str(buf []byte, skip int) (bool, error) {
 		return false, s.malformed(fmt.Sprintf("invalid string length %d", size))
 	}
 	if !s.has(buf, skip+4+size) {
+		s.exact = s.fieldIndex == len(s.layout.fields)-1 && s.elementsLeft <= 1
 		return false, nil
 	}
 	s.off += skip + 4 + size
