@@ -50,6 +50,22 @@ func ownersOf(t *testing.T, s *Store) []command.LeaseOwner {
 	return owners
 }
 
+// requireOwnersCounted checks the stored number of leases of each owner against the leases.
+func requireOwnersCounted(t *testing.T, r mvcc.Reader) {
+	owned := map[string]int64{}
+	require.NoError(t, mvcc.EachLease(r, func(l mvcc.Lease) bool {
+		owned[l.Owner]++
+		return true
+	}))
+	delete(owned, "")
+	counted := map[string]int64{}
+	require.NoError(t, mvcc.EachOwner(r, func(owner string, leases int64) bool {
+		counted[owner] = leases
+		return true
+	}))
+	require.Equal(t, owned, counted)
+}
+
 func TestOwners_DecideWhoMayUseALease(t *testing.T) {
 	ownKey := map[string]string{"root": "r", "alice": "a-new", "bob": "b-new", "both": "a-new", "idle": "a-new", "unknown": "a-new"}
 	for _, c := range []struct {

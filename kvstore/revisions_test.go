@@ -93,6 +93,7 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 		return true
 	})
 	require.EqualValues(t, m.totals.Keys, r.Count("", "\xff"))
+	requireOwnersCounted(t, r)
 	s.lessor.Observe(1)
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))

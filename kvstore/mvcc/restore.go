@@ -46,6 +46,9 @@ func CheckPart(encoded []byte) error {
 		if refusal := checkRestoredLease(l); refusal != 0 {
 			return fmt.Errorf("%w: lease %d has TTL %d, but the ID must not be 0 and the TTL must be at most %d", refusal, l.ID, l.TTL, int64(MaxTTL))
 		}
+		if strings.ContainsFunc(l.Owner, func(r rune) bool { return r < ' ' || r > '~' }) {
+			return fmt.Errorf("%w: the owner %.40q of lease %d is not a valid user name", ErrMalformed, l.Owner, l.ID)
+		}
 	}
 	for _, e := range p.Entries {
 		if refusal := checkOperation(Put{Key: e.Key, Value: e.Value}, 0); refusal != 0 {

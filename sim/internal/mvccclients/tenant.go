@@ -1,8 +1,6 @@
 package mvccclients
 
 import (
-	"fmt"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -12,11 +10,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Tenants use few leases and keys, so that they often meet those of another user.
-const (
-	tenantLeases = 3
-	tenantKeys   = 4
-)
+// tenantLeases is small, so that a user often meets the lease of another user.
+const tenantLeases = 3
+
+// tenantKeys lists the keys that tenants attach. Most users may write all but the last.
+var tenantKeys = [...]string{"k0", "k1", "k2", "x"}
 
 // shareLeases acts as a random user of the native workload, which changes the users and their roles
 // meanwhile. Its updates skip the check before the log, so that they are authorized only when they
@@ -30,7 +28,7 @@ func (c *client) shareLeases() {
 	user := workload.UserNames[c.Below(len(workload.UserNames))]
 	id := int64(1 + c.Below(tenantLeases))
 	c.inspect(user, id)
-	key := fmt.Sprint("k", c.Below(tenantKeys))
+	key := tenantKeys[c.Below(len(tenantKeys))]
 	put := mvcc.Put{Key: key, Lease: id}
 	grant := mvcc.Grant{ID: id}
 	requests := [...]mvcc.Request{grant, grant, put, put, put, mvcc.DeleteRange{Span: mvcc.Span{Key: key}}, mvcc.Revoke{ID: id}}

@@ -167,6 +167,8 @@ var (
 	BugFenceReadsOldView   = bug("fence-reads-old-view", "seed 110000000000002", "fence-holds", "a comparison of create revisions also succeeds if it was true at an earlier revision")
 	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000001", "fence-holds", "a key's create revision is set to its version")
 	BugReadIndexApplied    = bug("read-index-applied", "seed 110000000000003", "fresh-reads", "a read index covers only the master's applied index, although a follower may have applied more")
+	BugEmptyLeaseShared    = bug("empty-lease-shared", "seed 140000000000002", "revised-answers", "any user may use another user's lease while it has no keys")
+	BugOneKeySuffices      = bug("one-key-suffices", "test TestOwners_DecideWhoMayUseALease kvstore", "", "write access to one key of another user's lease suffices to use the lease")
 	BugRunByCheckpoint     = bug("run-by-checkpoint", "seed 110000000000001", "same-state", "a node closes the open block of history early while it writes a checkpoint")
 	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "events for a slow watch stream are queued without a limit")
 	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "a watch stream sends while holding a lock that the node needs to publish new state")
