@@ -32,6 +32,8 @@ func maxWork(u command.Update) (work uint32) {
 	switch u := u.(type) {
 	case command.DeletePrefix:
 		return mvcc.MaxReadBytes // the work has no limit, so assume that of the largest MVCC update
+	case command.RevokeLeases:
+		return mvcc.MaxReadBytes
 	case command.UserFunction:
 		return maxFunctionWork
 	case command.UpdateAs:

@@ -98,7 +98,9 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
 		status, _ := s.lessor.Query(1, lessor.Query{ID: int64(i + 1), Policy: s.fingerprints.of(s.Policy())}.Encode())
-		require.Equal(t, m.leases[i], lessor.DecodeStatus(status).Lease)
+		want := m.leases[i]
+		want.Owner = "" // a status does not include it
+		require.Equal(t, want, lessor.DecodeStatus(status).Lease)
 	}
 	require.NoError(t, r.Err())
 	return m

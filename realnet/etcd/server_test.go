@@ -94,7 +94,7 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	require.Equal(t, codes.PermissionDenied, c.forwardPut(c.dial(master, "alice"), "root"), "a user's forwarding stream acts for another")
 	require.Equal(t, codes.FailedPrecondition, c.forwardPut(c.dial(master, "root"), "root"), "the link still works after the upgrade")
 
-	c.leasesAreThoseOfTheirKeys(alice, c.dial(master, "root"))
+	c.leasesBelongToTheirOwners(alice, c.dial(master, "root"))
 
 	w := c.watch(alice)
 	require.Equal(t, reasonDenied, w.create(&pb.WatchCreateRequest{Key: []byte("k")}).CancelReason)
@@ -106,7 +106,7 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	require.Equal(t, reasonDenied, last.CancelReason)
 }
 
-func (c *cluster) leasesAreThoseOfTheirKeys(alice, root *grpc.ClientConn) {
+func (c *cluster) leasesBelongToTheirOwners(alice, root *grpc.ClientConn) {
 	attach := func(conn *grpc.ClientConn, key string) error {
 		_, err := pb.NewKVClient(conn).Put(c.ctx, &pb.PutRequest{Key: []byte(key), Lease: 9})
 		return err
@@ -120,11 +120,24 @@ func (c *cluster) leasesAreThoseOfTheirKeys(alice, root *grpc.ClientConn) {
 	}
 	_, err := pb.NewLeaseClient(root).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: 9, TTL: 600})
 	require.NoError(c.t, err)
+	require.ErrorIs(c.t, attach(alice, "a/2"), rpctypes.ErrGRPCPermissionDenied)
+	require.ErrorIs(c.t, keepAlive(), rpctypes.ErrGRPCPermissionDenied)
 	require.NoError(c.t, attach(root, "a lock"))
 	require.ErrorIs(c.t, attach(alice, "a/2"), rpctypes.ErrGRPCPermissionDenied)
 	require.ErrorIs(c.t, keepAlive(), rpctypes.ErrGRPCPermissionDenied)
 	require.NoError(c.t, attach(root, "a/2"))
-	require.NoError(c.t, keepAlive(), "another's key on her lease ends it")
+	require.ErrorIs(c.t, keepAlive(), rpctypes.ErrGRPCPermissionDenied, "she may write only one of the keys")
+
+	owners, err := c.root.LeaseOwners(c.ctx)
+	require.NoError(c.t, err)
+	require.Equal(c.t, []command.LeaseOwner{{User: "root", Leases: 1}}, owners)
+	require.NoError(c.t, c.root.RevokeLeases(c.ctx, "root"))
+	_, err = pb.NewLeaseClient(alice).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: 9, TTL: 600})
+	require.NoError(c.t, err)
+	require.NoError(c.t, keepAlive())
+	require.NoError(c.t, attach(alice, "a/2"))
+	require.NoError(c.t, attach(root, "a lock"))
+	require.NoError(c.t, keepAlive(), "an admin's key on her lease locks her out")
 }
 
 // A wrong port in one configuration file leads to a node of the same name in another cluster.

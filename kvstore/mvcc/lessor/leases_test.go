@@ -1,6 +1,7 @@
 package lessor
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +39,7 @@ func TestRestart_SetsDeadlinesInSlicesAndAllAsOfItsMoment(t *testing.T) {
 func TestQuery_HasNoEffectUnlessItIsWellFormedAndAuthorizedUnderTheMastersPolicy(t *testing.T) {
 	const policy = 7
 	le := New(Retention{}, func() uint64 { return policy })
-	lease := mvcc.Lease{ID: -1, Serial: 2, TTL: 10, GrantedAt: 4, Renewed: true, Keys: 5, Bytes: 6}
+	lease := mvcc.Lease{ID: -1, Serial: 2, TTL: 10, GrantedAt: 4, Renewed: true, Keys: 5, Bytes: 6, Owner: strings.Repeat("u", mvcc.MaxOwnerBytes)}
 	le.leases.observe(0, lease)
 	le.Lead(0, core.Ballot{Round: 1})
 	now := core.Time(0).Add(3 * time.Second)
@@ -48,10 +49,12 @@ func TestQuery_HasNoEffectUnlessItIsWellFormedAndAuthorizedUnderTheMastersPolicy
 		require.LessOrEqual(t, len(result), core.MaxQueryBytes)
 		return DecodeStatus(result)
 	}
-	keepAlive := Query{ID: -1, KeepAlive: true, Policy: policy}.Encode()
-	for _, bad := range [][]byte{nil, keepAlive[1:], append(keepAlive[:len(keepAlive):len(keepAlive)], 0), Query{ID: -1, KeepAlive: true}.Encode()} {
+	keepAlive := Query{ID: -1, KeepAlive: true, Policy: policy, Serial: 2}.Encode()
+	earlierGrant := Query{ID: -1, KeepAlive: true, Policy: policy, Serial: 1}.Encode()
+	for _, bad := range [][]byte{nil, keepAlive[1:], append(keepAlive[:len(keepAlive):len(keepAlive)], 0), Query{ID: -1, KeepAlive: true, Serial: 2}.Encode(), earlierGrant} {
 		require.Equal(t, LeaseStatus{Rejected: true}, ask(bad))
 	}
 	require.Equal(t, 7*time.Second, ask(Query{ID: -1, Policy: policy}.Encode()).Remaining)
+	lease.Owner = ""
 	require.Equal(t, LeaseStatus{Found: true, Lease: lease, Remaining: 10 * time.Second}, ask(keepAlive))
 }

@@ -31,7 +31,7 @@ type LeaseStatus struct {
 	// Found is false if the lease has ended or was never granted. In that case, only Revision is
 	// set.
 	Found     bool
-	Lease     mvcc.Lease
+	Lease     mvcc.Lease    // without its Owner, which may not fit in core.MaxQueryBytes
 	Remaining time.Duration // minimum remaining lifetime, measured from when the query was sent
 	Revision  int64         // current revision of the key space
 }
@@ -50,9 +50,8 @@ func decodeQuery(b []byte) (q Query, ok bool) {
 // encode returns the wire form of s, which is empty for a rejected query.
 func (s LeaseStatus) encode() []byte {
 	l := &s.Lease
-	b := appendNumbers(nil, numberOf(s.Found), int64(s.Remaining), s.Revision,
+	return appendNumbers(nil, numberOf(s.Found), int64(s.Remaining), s.Revision,
 		l.ID, l.Serial, l.TTL, l.GrantedAt, numberOf(l.Renewed), l.Keys, l.Bytes)
-	return append(b, l.Owner...)
 }
 
 // DecodeStatus decodes the result of a Query. A malformed result counts as a rejection.
@@ -61,8 +60,6 @@ func DecodeStatus(b []byte) LeaseStatus {
 	next := func() int64 { return int64(r.U64()) }
 	s := LeaseStatus{Found: next() != 0, Remaining: time.Duration(next()), Revision: next()}
 	s.Lease = mvcc.Lease{ID: next(), Serial: next(), TTL: next(), GrantedAt: next(), Renewed: next() != 0, Keys: next(), Bytes: next()}
-	s.Lease.Owner = string(r.Rest)
-	r.Rest = nil
 	if !r.Done() {
 		return LeaseStatus{Rejected: true}
 	}
