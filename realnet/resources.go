@@ -82,9 +82,10 @@ const (
 )
 
 // A node allows one connection and one watcher for each memoryPerConnection bytes of its memory, and
-// one additional stream for each memoryPerStream bytes. An open stream uses up to 25 KiB.
+// one additional stream for each memoryPerStream bytes. An etcd connection with a lease and a
+// watch uses about 70 KiB, and a further stream up to 25 KiB.
 const (
-	memoryPerConnection = 80 << 10
+	memoryPerConnection = 88 << 10
 	memoryPerStream     = 160 << 10
 )
 

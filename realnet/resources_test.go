@@ -25,10 +25,10 @@ func fitted(t *testing.T, limit int64, cfg Config) Config {
 // This is the table in docs/operations/deployment.md.
 func TestMemory_PlanForCommonLimits(t *testing.T) {
 	for _, c := range []struct{ limit, cache, clients, response, connections int64 }{ // sizes in MiB
-		{220, 15, 96, 40, 2464},
-		{512, 46, 179, 104, 5734},
-		{1024, 108, 358, 242, 11468},
-		{1536, 384, 384, 262, 17203},
+		{220, 15, 96, 40, 2240},
+		{512, 46, 179, 104, 5213},
+		{1024, 108, 358, 242, 10426},
+		{1536, 384, 384, 262, 15639},
 		{2048, 512, 384, 262, 20000},
 		{4096, 512, 1280, 960, 20000},
 		{8192, 512, 2400, 2080, 20000},

@@ -2,12 +2,10 @@ package admin
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
-	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 // Metrics of the admission controller, which covers all client ports.
@@ -29,22 +27,6 @@ func (c scrape) admission(pools []admission.PoolStats) {
 		c.value(mPoolWaits, float64(p.Waits), p.Name)
 		c.value(mPoolRefusals, float64(p.Refusals), p.Name)
 		c.value(mPoolStalls, float64(p.Stalls), p.Name)
-	}
-}
-
-// setMemoryStats fills in the fields of st that describe the memory shared by all client ports.
-func setMemoryStats(st *backend.Stats, pools []admission.PoolStats) {
-	st.RequestBytes = 0
-	st.ResponseBytes = 0
-	st.Evicted = 0
-	for _, p := range pools {
-		st.Evicted += p.Stalls
-		switch {
-		case strings.HasSuffix(p.Name, "_requests"):
-			st.RequestBytes += p.Held
-		case strings.HasSuffix(p.Name, "_responses"):
-			st.ResponseBytes += p.Held
-		}
 	}
 }
 

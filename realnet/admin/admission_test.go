@@ -11,7 +11,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 func smallGate() (*guard.Gate, *guard.Account) {
@@ -30,14 +29,4 @@ func TestStatus_MentionsARecentRefusalForSize(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Empty(t, s.tooLarge())
 	})
-}
-
-func TestStatus_EtcdMemoryIsThatOfTheGate(t *testing.T) {
-	gate, account := smallGate()
-	require.True(t, account.NewClaim(admission.Requests).Resize(1<<20))
-	require.True(t, account.NewClaim(admission.Responses).Resize(40<<20))
-	require.True(t, account.NewClaim(admission.Responses).Overdraw(3<<20))
-	var st backend.Stats
-	setMemoryStats(&st, gate.Stats())
-	require.Equal(t, backend.Stats{RequestBytes: 1 << 20, ResponseBytes: 43 << 20}, st)
 }

@@ -26,7 +26,6 @@ func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
 	p := &EtcdPage{Revision: n.Revision, Compacted: n.Compacted, Keys: n.Keys, Leases: n.Leases, HistoryBytes: n.HistoryBytes, Restoring: n.Restoring}
 	if s.cfg.EtcdStats != nil {
 		p.Port = new(s.cfg.EtcdStats())
-		setMemoryStats(p.Port, s.cfg.Gate.Stats())
 	} else if p.Revision == 0 {
 		return nil
 	}
@@ -64,7 +63,7 @@ var (
 	mEtcdOpen     = gauge("etcd_connections", "Number of open connections to etcd_port. They count towards the connection limit of the client port.")
 	mEtcdWatchers = gauge("etcd_watchers", "Number of watchers across all streams on etcd_port.")
 	mEtcdBuffered = gauge("etcd_buffered_bytes", "Memory for requests and responses on all client ports. See arakoon_admission_held for details.", "kind")
-	mEtcdEvicted  = counter("etcd_connections_evicted", "Number of stalled transfers that were ended on all client ports. See arakoon_admission_stalls_total for details.")
+	mEtcdEvicted  = counter("etcd_connections_evicted", "Number of connections to etcd_port that were closed because a transfer had stalled. See arakoon_admission_stalls_total for details.")
 )
 
 // etcd emits the etcd metrics. It does nothing if p is nil.

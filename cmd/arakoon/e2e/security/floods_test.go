@@ -26,11 +26,6 @@ const (
 	// floodMaxConnections is the value of max_connections. The client port uses up to half of these
 	// slots for handshakes, in addition to its 256 handshake slots.
 	floodMaxConnections = 400
-	// shortFloodConnections replaces floodConnections with -short where a flood has no rate limit.
-	// It still exceeds the 256 slots. The excess waits in the kernel's accept queue, in front of
-	// the workload's connections, so the delay that it causes depends on the speed of the CPU.
-	// The full form is known to exceed its limit on a slow machine with two cores.
-	shortFloodConnections = 280
 	// floodRate is the number of new handshakes per port and second, and floodHandshakes is the
 	// number that the attacker computes concurrently. Higher values would only take CPU time from
 	// the nodes and the workload, which share the machine with the attacker.
@@ -112,7 +107,6 @@ func clientHellos(ctx context.Context, a *attacker, p pool) func(string) {
 		p := p
 		if p.sources > 0 && slices.Contains(masterAddresses, address) {
 			p.perSecond = 0
-			p.size = harness.Size(p.size, shortFloodConnections)
 		}
 		a.withoutTLS().hold(ctx, address, p)
 	}
