@@ -35,7 +35,7 @@ type Server struct {
 
 	meters      methodMeters
 	connections atomic.Int64  // number of open connections
-	evicted     atomic.Uint64 // connections that were closed to end a stalled response
+
 
 	applied applied
 

@@ -364,7 +364,6 @@ func (st *stream) abortResponse() {
 		closed := st.closed
 		c.mu.Unlock()
 		if !closed {
-			c.server.evicted.Add(1)
 			c.evict()
 		}
 	})

@@ -40,8 +40,8 @@ func slowEtcdConsumers(ctx context.Context, a *attacker) {
 		pool{size: 50, payload: openCalls(20, methodRange, message(allKeys), endCall)})
 }
 
-// idleEtcdStreams watches a key that never changes, and starts calls without sending a request. An
-// open stream must not let a connection keep its slot, which the client port needs too.
+// idleEtcdStreams watches a key that never changes, and starts calls without sending a request. Such
+// connections must not keep other clients from getting a slot, which the client port needs too.
 func idleEtcdStreams(ctx context.Context, a *attacker) {
 	const perSecond = 250
 	watch := message(field(1, field(1, []byte("quiet"))))
