@@ -165,6 +165,16 @@ func TestFrames_TheDefaultWindowHoldsOnlyUntilTheSettingsCanHaveArrived(t *testi
 	c.awaitAllReleased(0)
 }
 
+func TestFrames_AStreamCannotBeResetBeforeItsCall(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	for _, reset := range [][]byte{appendReset(nil, 1), frame(headersFrame, endHeadersFlag, 1, []byte("\x00\x01A\x01a"))} {
+		raw := c.dialRaw(0)
+		raw.send(reset, callHeaders(1, pb.KV_Range_FullMethodName))
+		_, _ = io.Copy(io.Discard, raw)
+		require.NoError(t, c.ctx.Err(), "the node has kept the connection")
+	}
+}
+
 // Limit: Memory for etcd requests
 func TestRequests_WaitForMemoryWhileTheirConnectionGoesOn(t *testing.T) {
 	c := newCluster(t, 1, leastMemory)
@@ -377,6 +387,22 @@ func TestConnection_WithAnOpenStreamIsNotIdle(t *testing.T) {
 	raw.send(frame(dataFrame, endStreamFlag, 1, nil))
 	raw.await(headersFrame, 1)
 	require.False(t, conn.slot.Busy())
+}
+
+func TestConnection_IsClosedIfItKeepsStreamsAfterLosingItsRole(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	raw, conn := c.dialObserved()
+	raw.send(callHeaders(1, pb.Lease_LeaseKeepAlive_FullMethodName), frame(dataFrame, 0, 1, raw.message(&pb.LeaseKeepAliveRequest{ID: 1})))
+	raw.await(dataFrame, 1)
+	conn.recheckRole()
+	conn.recheckRole()
+	require.NoError(t, conn.ctx.Err())
+
+	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !conn.hasRole() })
+	conn.recheckRole()
+	conn.recheckRole()
+	require.Error(t, conn.ctx.Err())
 }
 
 // heldNode keeps the calls for the event loop instead of running them.

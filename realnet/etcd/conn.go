@@ -56,6 +56,8 @@ type conn struct {
 	streams     map[uint32]*stream // streams that are not closed
 	aborted     []uint32           // streams that gRPC has yet to be told to reset
 	interrupted atomic.Bool        // whether aborted is not empty
+	roleCheck   *time.Timer        // non-nil while a call of recheckRole is scheduled
+	lostRole    bool               // whether the last recheckRole found no role
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
@@ -97,6 +99,9 @@ func (c *conn) release() {
 	for _, st := range c.streams { // order does not matter
 		st.closeLocked()
 	}
+	if c.roleCheck != nil {
+		c.roleCheck.Stop()
+	}
 	c.account.Close()
 	c.server.connections.Add(-1)
 }
@@ -105,12 +110,15 @@ func (c *conn) release() {
 // has open streams, unless the client has no role. Such clients could otherwise occupy all slots.
 func (c *conn) openStream(slot *guard.Claim, hasRole bool) *stream {
 	r := &c.reader
-	st := &stream{conn: c, id: r.frame.stream, slot: slot, window: streamWindowBytes, ended: r.endsWithHeaders}
+	st := &stream{conn: c, id: r.lastStream, slot: slot, window: streamWindowBytes, ended: r.endsWithHeaders}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.streams[st.id] = st
 	if hasRole {
 		c.slot.SetBusy()
+		if c.roleCheck == nil {
+			c.roleCheck = time.AfterFunc(roleCheckPeriod, c.recheckRole)
+		}
 	} else {
 		c.slot.KeepIdle()
 	}
@@ -118,6 +126,29 @@ func (c *conn) openStream(slot *guard.Claim, hasRole bool) *stream {
 		st.closeLocked()
 	}
 	return st
+}
+
+// roleCheckPeriod is the time between two checks that a client with open streams still has a role.
+const roleCheckPeriod = 5 * time.Second
+
+// recheckRole closes a connection whose client has lost its last role but keeps its streams open. The
+// calls that were in flight have one period to end with their proper result.
+func (c *conn) recheckRole() {
+	hasRole := c.hasRole()
+	c.mu.Lock()
+	inUse := len(c.streams) > 0
+	overdue := inUse && !hasRole && c.lostRole
+	c.lostRole = inUse && !hasRole
+	if inUse {
+		c.roleCheck.Reset(roleCheckPeriod)
+	} else {
+		c.roleCheck = nil
+	}
+	c.mu.Unlock()
+	if overdue {
+		c.server.warnings.Warn("closing a connection whose user no longer has a role", "client", c.account.Client())
+		c.evict()
+	}
 }
 
 func (c *conn) usesSpareStream() bool {

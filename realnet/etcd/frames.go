@@ -54,7 +54,7 @@ const (
 var bulkBuffers = sync.Pool{New: func() any { return new([bulkBufferBytes]byte) }}
 
 var (
-	errBadFrame    = errors.New("the client sent an invalid HTTP/2 DATA frame")
+	errBadFrame    = errors.New("the client sent an invalid HTTP/2 frame")
 	errOverflow    = errors.New("the client exceeded the flow control window of a stream")
 	errInterrupted = errors.New("the read was interrupted")
 )
@@ -127,8 +127,8 @@ type frameReader struct {
 	received int64   // total length of all DATA frames
 	refunded int64   // part of received for which the connection's window has been opened again
 
-	// endsWithHeaders is true if the last HEADERS frame ended its stream.
-	endsWithHeaders bool
+	lastStream      uint32 // stream of the last HEADERS frame
+	endsWithHeaders bool   // whether that frame ended its stream
 }
 
 // Read implements net.Conn. It never returns bytes of more than one frame, so the frame that gRPC
@@ -207,6 +207,10 @@ func (c *conn) parse() error {
 			return errBadFrame
 		}
 		return c.beginData(h)
+	case h.kind == headersFrame && h.stream <= r.lastStream || h.kind == windowUpdateFrame && h.stream > r.lastStream:
+		// gRPC may reset such a stream and then still accept a call on it. The late RST_STREAM would
+		// release the claims of that call while gRPC holds its responses.
+		return errBadFrame
 	case h.kind == resetFrame && h.length == 4 && !inHeaders && !c.closeIfFlushed(h.stream):
 		r.composed = appendReset(r.scratch[:0], h.stream)
 		r.taking = h.length
@@ -216,6 +220,7 @@ func (c *conn) parse() error {
 		r.composed = h.appendTo(r.scratch[:0])
 		r.passing = h.length
 		if h.kind == headersFrame {
+			r.lastStream = h.stream
 			r.endsWithHeaders = h.has(endStreamFlag)
 		}
 	}

@@ -34,8 +34,7 @@ type Server struct {
 	methods map[string]grpc.MethodHandler // handlers that can be invoked by forwarded requests
 
 	meters      methodMeters
-	connections atomic.Int64  // number of open connections
-
+	connections atomic.Int64 // number of open connections
 
 	applied applied
 
