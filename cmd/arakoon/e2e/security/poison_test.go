@@ -37,11 +37,10 @@ func (a *attacker) restore(ctx context.Context, revision int64, parts ...mvcc.Pa
 		return err
 	}
 	require.NoError(a.t, send(mvcc.Part{}))
-	for i, part := range parts {
-		if err := send(part); err != nil {
-			a.t.Logf("part %d of the restore was refused: %v", i+1, err)
-		}
+	for _, part := range parts {
+		_ = send(part)
 	}
+	a.t.Logf("the cluster accepted %d of %d parts of the restore", accepted-1, len(parts))
 	require.NoError(a.t, send(mvcc.Part{Last: true}))
 	_, err := a.cluster.WaitEqual(ctx)
 	require.NoError(a.t, err)
@@ -84,9 +83,11 @@ func withExtremeRestore(ctx context.Context, a *attacker) {
 		parts = append(parts, mvcc.Part{Leases: []mvcc.Lease{{ID: n, TTL: n}}})
 	}
 	for i, key := range extremeKeys {
-		version := extremeNumbers[len(extremeNumbers)-1-i]
-		entry := mvcc.Entry{Key: key, CreateRevision: 1, ModRevision: revision - 1, Version: version, Lease: extremeNumbers[i]}
-		parts = append(parts, mvcc.Part{Entries: []mvcc.Entry{entry}})
+		// The last version is the highest that these revisions can explain.
+		for _, version := range []int64{math.MaxInt64 - int64(i), revision - 1} {
+			entry := mvcc.Entry{Key: key, CreateRevision: 1, ModRevision: revision - 1, Version: version, Lease: extremeNumbers[i]}
+			parts = append(parts, mvcc.Part{Entries: []mvcc.Entry{entry}})
+		}
 	}
 	a.restore(ctx, revision, parts...)
 }
