@@ -5,15 +5,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -170,6 +174,39 @@ func TestWatch_OneClientHasALimitedNumberOfWatchers(t *testing.T) {
 	writer.Send(wire.AppendUpdate(nil, command.Set{Key: "key"}))
 	require.Nil(t, writer.Receive(wire.OpSet).Err)
 	require.Equal(t, 3, s.native.WatchStats().Watchers)
+}
+
+// Limit: Memory for watch messages
+func TestWatch_ChangesPassWithoutMemoryAndLargeContentWaits(t *testing.T) {
+	tr, ctx := newTrio(t, 1, nil), testContext(t)
+	gate := tr.servers[0].gate
+	large := bytes.Repeat([]byte("x"), 100<<10)
+	following := follow(t, tr.client, "", client.ResumeToken{})
+	require.Equal(t, "reset", following.next())
+	var claims []*guard.Claim
+	for _, size := range []int64{admission.SmallBytes + 1, admission.AllowanceBytes + 1} {
+		for granted := true; granted; {
+			account := gate.Open(fmt.Sprint("other", len(claims)), &net.TCPAddr{}, func() bool { return true })
+			claims = append(claims, account.NewClaim(admission.Responses))
+			granted = claims[len(claims)-1].Resize(size)
+			account.Close()
+		}
+	}
+	require.NoError(t, tr.client.Set(ctx, "a", nil))
+	require.NoError(t, tr.client.Set(ctx, "b", large))
+	require.Equal(t, "set a", following.next())
+	require.Equal(t, "set b xxxxxxxx", following.next())
+
+	content := make(chan string)
+	starting := follow(t, tr.client, "", client.ResumeToken{})
+	go func() { content <- starting.next() }()
+	nettest.Eventually(t, "the contents wait for memory", func() bool {
+		return slices.ContainsFunc(gate.Stats(), func(p admission.PoolStats) bool { return p.Name == "medium_responses" && p.Waiting > 0 })
+	})
+	for _, claim := range claims {
+		claim.Release()
+	}
+	require.Equal(t, "reset, set a, set b xxxxxxxx", <-content)
 }
 
 // Limit: Watchers on the admin port

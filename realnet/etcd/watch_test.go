@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -174,4 +175,19 @@ func TestWatch_AllPortsShareOneLimitThatLeavesAShareForOtherClients(t *testing.T
 	require.NoError(t, greedy.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: long.WatchId}}}))
 	require.True(t, greedy.next().Canceled)
 	require.False(t, greedy.create(key).Canceled)
+}
+
+func TestWatch_AnIdleWatcherEndsWithItsRole(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	grant := command.Grant{Role: command.RoleRead, Prefix: "a/"}
+	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.AddUser(c.ctx, "alice"))
+	require.NoError(t, c.root.GrantRole(c.ctx, "alice", grant))
+	stream := c.watch(c.dial(0, "alice"))
+	require.False(t, stream.create(&pb.WatchCreateRequest{Key: []byte("a/1")}).Canceled)
+	c.put(c.dial(0, "root"), "a/1", "v")
+	require.Len(t, stream.next().Events, 1)
+	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", grant))
+	require.Equal(t, reasonDenied, stream.next().CancelReason)
+	require.Zero(t, c.pool(0, "watchers").Held)
 }

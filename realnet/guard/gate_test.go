@@ -136,3 +136,20 @@ func TestRead_AShortScanPassesEndlessScansOfTheSameConnection(t *testing.T) {
 	wg.Wait()
 	requireNothingHeld(t, g)
 }
+
+func TestClaim_ItsPartsStayInItsPoolAndAreReleasedSeparately(t *testing.T) {
+	g, _ := newTestGate()
+	all := g.MaxClaim(admission.Responses)
+	whole := openAs(g, "alice").NewClaim(admission.Responses)
+	other := openAs(g, "bob").NewClaim(admission.Responses)
+	require.True(t, whole.Resize(all))
+	first := whole.Split(100)
+	rest := whole.Split(all)
+	require.Equal(t, []int64{100, all - 100, 0}, []int64{first.Size(), rest.Size(), whole.Size()})
+	rest.Release()
+	require.False(t, other.Resize(all))
+	first.Release()
+	require.True(t, other.Resize(all))
+	other.Release()
+	requireNothingHeld(t, g)
+}

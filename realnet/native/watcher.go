@@ -137,7 +137,7 @@ func (w *watcher) step(send sender, tokenDue bool) (sent, more bool, err error) 
 		r = watchRead{watcher: w, meter: m, cursor: w.cursor}
 		err = r.next(progress)
 	})
-	defer claim.Release()
+	defer func() { claim.Release() }()
 	if err := cmp.Or(w.check(), w.readError(cmp.Or(refused, err))); err != nil {
 		return false, false, err
 	}
