@@ -147,8 +147,8 @@ groups:
         expr: sum by (cluster) (increase(arakoon_admission_refusals_total{pool="update_responses"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.cluster }} executed updates but dropped their responses for lack of memory'
-          description: 'A client has too many large responses pending. Next: search the logs of the nodes for "dropped the response", which names the client.'
+          summary: '{{ $labels.cluster }} had no memory for the responses to executed updates'
+          description: 'etcd clients lose such responses, and native clients are disconnected if it persists. Next: search the logs of the nodes for "dropped the response" and "unread responses", which name the client.'
 
       # One stall is normal when the machine of a client fails.
       - alert: ArakoonTransfersStalled
