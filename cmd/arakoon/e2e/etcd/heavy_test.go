@@ -194,7 +194,9 @@ func (l heavyLoad) measure(t *testing.T, c cluster, member int) time.Duration {
 		assert.NoError(t, runAll(len(conns), len(conns), func(i int) error { return l.run(ctx, pb.NewKVClient(conns[i])) }))
 		took = time.Since(start)
 	}
+	start = time.Now()
 	assert.NoError(t, sessions.verify(ctx), "leases and watches on the connections of the load")
+	t.Logf("the load took %s, and the final event reached all watchers in %s", harness.Format(took), harness.Format(time.Since(start)))
 	return took
 }
 
