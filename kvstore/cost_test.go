@@ -3,6 +3,7 @@ package kvstore
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -229,6 +230,45 @@ func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 		})
 		require.Negative(t, left, "%T reserved no memory", q)
 		require.Less(t, took, uint64(large), "bytes allocated by %T without a reservation", q)
+	}
+}
+
+// longScanReports returns how often a query reports a long scan if the callback returns more.
+func longScanReports(s *Store, q command.Query, more bool) (reports int) {
+	v := view(s)
+	defer v.Release()
+	v.QueryWithin(q, func(bytes int) bool {
+		if bytes != ReserveLongScan {
+			return true
+		}
+		reports++
+		return more
+	})
+	return reports
+}
+
+func TestQueryWithin_ReportsAllWorkAndStopsOnRequest(t *testing.T) {
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
+	var sets, deletes, added command.Sequence
+	for i := range 10 * LongScanEntries {
+		key := fmt.Sprintf("k%05d", i)
+		sets.Updates = append(sets.Updates, command.Set{Key: key})
+		added.Updates = append(added.Updates, command.Set{Key: "new" + key})
+		if i%100 != 0 {
+			deletes.Updates = append(deletes.Updates, command.Delete{Key: key})
+		}
+	}
+	apply(s, [][]byte{command.Encode(sets), command.Encode(command.Set{Key: "large", Value: make([]byte, longReadBytes)})})
+	s.Freeze()
+	settle(s)
+	apply(s, [][]byte{command.Encode(deletes), command.Encode(added)})
+	for _, q := range []command.Query{
+		command.PrefixKeys{Prefix: "k", Max: -1}, // skips many short runs of deleted keys
+		command.KeyCount{},
+		command.MultiGet{Keys: slices.Repeat([]string{"large"}, 10)},
+	} {
+		require.GreaterOrEqual(t, longScanReports(s, q, true), 9, "%T", q)
+		require.Equal(t, 1, longScanReports(s, q, false), "%T", q)
 	}
 }
 

@@ -97,3 +97,12 @@ func (s *Store) freezeIfReplayIsLong() {
 		s.freeze(false)
 	}
 }
+
+// CostOf returns the memory and the work (see admission.EntryWork) for which an argument of the
+// callback of View.QueryWithin stands.
+func CostOf(reserved int) (memory, work int64) {
+	if reserved == ReserveLongScan {
+		return 0, LongScanEntries * admission.EntryWork
+	}
+	return int64(reserved), admission.EntryWork + int64(reserved)
+}

@@ -1,6 +1,9 @@
 package admin
 
 import (
+	"context"
+	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -10,6 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -83,20 +91,42 @@ func TestKeys_AreRefusedWhileThePolicyIsPending(t *testing.T) {
 }
 
 func TestKeys_AWitnessHasNone(t *testing.T) {
-	_, err := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0", Witness: true}}}, follower{}, nil, nil).readKeys(keylist.Request{})
+	_, err := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0", Witness: true}}}, follower{}, nil, nil).readKeys(t.Context(), nil, keylist.Request{})
 	require.ErrorContains(t, err, "witness")
 }
 
+// withKeys is a follower that has a store.
+type withKeys struct {
+	follower
+	store *kvstore.Store
+}
+
+func (b withKeys) LocalView() (*kvstore.View, core.Instance) {
+	return b.store.View().(*kvstore.View), 1
+}
+
+func (b withKeys) Policy() *auth.Policy { return b.store.Policy() }
+
 // Limit: Concurrent key browser requests
-func TestKeys_OnePageIsReadAtATime(t *testing.T) {
+func TestKeys_AScanWaitsAtTheGate(t *testing.T) {
+	store := kvstore.New(kvstore.Options{})
+	update := command.Encode(command.Set{Key: "k", Value: make([]byte, 2*admission.FreeWork)})
+	_, err := store.Apply(1, core.EncodeBatch([][]byte{update}), false)
+	require.NoError(t, err)
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}}, follower{}, nil, nil)
-		s.listing <- struct{}{}
-		var d keysData
-		require.Equal(t, http.StatusServiceUnavailable, s.listKeys(&d, keylist.Request{}))
-		require.Contains(t, d.Refusal, "busy")
-		<-s.listing
-		s.listKeys(&d, keylist.Request{})
-		require.Contains(t, d.Refusal, "no state")
+		gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory, Processors: 1}, slog.New(slog.DiscardHandler))
+		s := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Gate: gate}, withKeys{store: store}, nil, nil)
+		remote := &net.TCPAddr{}
+		other := gate.Open("other", remote, func() bool { return true }).NewClaim(admission.Processors)
+		require.NoError(t, other.Acquire(t.Context(), 1))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := s.readKeys(ctx, remote, keylist.Request{})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+
+		other.Release()
+		page, err := s.readKeys(t.Context(), remote, keylist.Request{})
+		require.NoError(t, err)
+		require.Len(t, page.Rows, 1)
 	})
 }

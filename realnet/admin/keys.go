@@ -1,17 +1,18 @@
 package admin
 
 import (
+	"context"
 	"errors"
+	"net"
 	"net/http"
-	"time"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
-
-// listingWait is how long a key browser request waits for a concurrent one to finish.
-const listingWait = time.Second
 
 // keysData is the input of the key browser template.
 type keysData struct {
@@ -36,7 +37,7 @@ func (s *Server) keys(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		explainToken(w, &d, err)
 	default:
-		code := s.listKeys(&d, keylist.Request{User: user, Prefix: r.URL.Query().Get("prefix"), Start: r.URL.Query().Get("start")})
+		code := s.listKeys(r.Context(), connectionOf(r).RemoteAddr(), &d, keylist.Request{User: user, Prefix: r.URL.Query().Get("prefix"), Start: r.URL.Query().Get("start")})
 		writePage(w, code, render("keys.html", &d))
 	}
 }
@@ -56,9 +57,9 @@ func explainToken(w http.ResponseWriter, d *keysData, why error) {
 
 // listKeys stores the requested page of keys, or an error message, in d. It returns the HTTP status
 // code of the response.
-func (s *Server) listKeys(d *keysData, q keylist.Request) int {
+func (s *Server) listKeys(ctx context.Context, remote net.Addr, d *keysData, q keylist.Request) int {
 	var err error
-	d.Page, err = s.readKeys(q)
+	d.Page, err = s.readKeys(ctx, remote, q)
 	if err == nil {
 		return http.StatusOK
 	}
@@ -71,21 +72,40 @@ func (s *Server) listKeys(d *keysData, q keylist.Request) int {
 	return http.StatusServiceUnavailable
 }
 
-// readKeys reads a page of keys from the node's latest view. Only one page is read at a time.
-func (s *Server) readKeys(q keylist.Request) (keylist.Page, error) {
+// readKeys reads a page of keys from the node's latest view. The read is charged to its client at
+// the Gate, like a read on the client port.
+func (s *Server) readKeys(ctx context.Context, remote net.Addr, q keylist.Request) (page keylist.Page, err error) {
 	if s.cfg.Nodes.Find(s.cfg.Name).Witness {
-		return keylist.Page{}, errors.New("a witness does not serve keys: use another node")
+		return page, errors.New("a witness does not serve keys: use another node")
 	}
-	select {
-	case s.listing <- struct{}{}:
-		defer func() { <-s.listing }()
-	case <-time.After(listingWait):
-		return keylist.Page{}, errors.New("this node is busy with other key browser requests: try again")
+	account := s.cfg.Gate.Open(q.User, remote, func() bool { return s.backend.Policy().HasRole(q.User) })
+	defer account.Close()
+	claim, refused := account.Read(ctx, admission.AllowanceBytes, func(m *guard.Meter) {
+		view, _ := s.backend.LocalView()
+		if view == nil {
+			err = errors.New("this node has no state to read from at the moment: use another node")
+			return
+		}
+		defer view.Release()
+		page, err = keylist.Read(meteredView{view, m}, q)
+	})
+	claim.Release() // the page contains only the beginning of each key and value
+	if refused != nil {
+		return keylist.Page{}, refused
 	}
-	view, _ := s.backend.LocalView()
-	if view == nil {
-		return keylist.Page{}, errors.New("this node has no state to read from at the moment: use another node")
-	}
-	defer view.Release()
-	return keylist.Read(view, q)
+	return page, err
+}
+
+// meteredView is a keylist.View whose queries report to a Meter.
+type meteredView struct {
+	*kvstore.View
+	meter *guard.Meter
+}
+
+// QueryWithin implements keylist.View.
+func (v meteredView) QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult {
+	return v.View.QueryWithin(q, func(bytes int) bool {
+		memory, work := kvstore.CostOf(bytes)
+		return reserve(bytes) && v.meter.Hold(memory) && v.meter.Work(work)
+	})
 }

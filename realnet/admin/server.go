@@ -39,7 +39,7 @@ type Config struct {
 	DiskTimeout        time.Duration
 	Dialer             certs.Dialer // used to connect to the client ports of other nodes
 	Limits             guard.Limits // resource limits, with defaults already filled in
-	Gate               *guard.Gate  // used for metrics
+	Gate               *guard.Gate  // admits the reads of the key browser, and provides metrics
 	ClientSlots        *guard.Slots // connection slots of the client ports, used for metrics and readiness
 	Rules              Rules
 	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
@@ -68,8 +68,7 @@ type Server struct {
 
 	history     chart.History
 	indexPage   pageCache
-	listing     chan struct{} // semaphore that allows one key browser read at a time
-	watchers    atomic.Int32  // number of active /watch requests
+	watchers    atomic.Int32 // number of active /watch requests
 	lastPending atomic.Pointer[pendingRequest]
 	profiling   sync.Mutex // held while a profile is being collected
 }
@@ -77,7 +76,7 @@ type Server struct {
 // New returns a Server that does not listen until Start is called. The Server queries peers and
 // clients but does not start or close them.
 func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Server) *Server {
-	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now(), listing: make(chan struct{}, 1)}
+	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
 }
 
 // Addr returns the address of the admin port, or nil before Start.

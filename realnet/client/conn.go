@@ -489,6 +489,9 @@ func (c *conn) end(err error) {
 	close(c.done)
 	c.watchdog.disarm()
 	c.mu.Unlock()
+	if c.stall == stallCloses && len(sent) > 0 {
+		resetOnClose(c.nc)
+	}
 	_ = c.nc.Close()
 	for _, k := range sent {
 		if k.abandoned {
@@ -503,4 +506,15 @@ func (c *conn) end(err error) {
 		close(k.done)
 	}
 	c.pending.Store(0)
+}
+
+// resetOnClose makes closing nc reset the connection, so that the node stops its pending reads at
+// once. The node cannot distinguish an ordinary close from a client that still waits for responses.
+func resetOnClose(nc net.Conn) {
+	switch nc := nc.(type) {
+	case *net.TCPConn:
+		_ = nc.SetLinger(0) // if this fails, the node stops the reads a few seconds later
+	case interface{ NetConn() net.Conn }:
+		resetOnClose(nc.NetConn())
+	}
 }

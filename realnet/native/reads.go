@@ -177,13 +177,8 @@ func (e *evaluation) query() command.Query {
 
 // reserve is the callback of kvstore.View.QueryWithin.
 func (e *evaluation) reserve(bytes int) bool {
-	n := int64(bytes)
-	work := admission.EntryWork + n
-	switch {
-	case bytes == kvstore.ReserveLongScan:
-		n = 0
-		work = kvstore.LongScanEntries * admission.EntryWork
-	case e.run[0].Op == wire.OpGet:
+	n, work := kvstore.CostOf(bytes)
+	if e.run[0].Op == wire.OpGet {
 		// The fair queue for memory orders these reads. As scans, they would hold a processor while
 		// they wait for the disk.
 		work = admission.EntryWork
