@@ -57,10 +57,12 @@ func readCopies(n int) func(*testing.T, *target) {
 	}
 }
 
-// ignoreUpdateResponses sends updates that return the large value, and reads no response.
+// ignoreUpdateResponses sends updates that return the large value, and reads no response. Each
+// update replaces the value, because a value that is already in the store file is loaded on demand.
 func ignoreUpdateResponses(t *testing.T, c *target) {
 	storeLargeValue(t, c)
 	master, err := harness.WaitMaster(c.ctx, c.Cluster)
 	require.NoError(t, err)
-	sendRepeatedly(t, c, master, 250*time.Millisecond, wire.AppendUpdate(nil, command.TestAndSet{Key: largeKey}))
+	replace := command.Replace{Key: largeKey, Wanted: command.Some(make([]byte, largeValueBytes))}
+	sendRepeatedly(t, c, master, 500*time.Millisecond, wire.AppendUpdate(nil, replace))
 }
