@@ -151,7 +151,7 @@ func (at attack) runsWith(useTLS bool) bool {
 
 func (at attack) durationWith(useTLS bool) time.Duration {
 	if at.users {
-		return harness.Duration(cmp.Or(at.duration, durationWithUsers), cmp.Or(at.shortDuration, defaultDuration))
+		return harness.Duration(cmp.Or(at.duration, durationWithUsers), cmp.Or(at.duration, shortDurationWithUsers))
 	}
 	full := cmp.Or(at.duration, defaultDuration)
 	if useTLS && at.manyConnections {

@@ -53,13 +53,10 @@ func TestControlAttackSucceedsWithoutTLS(t *testing.T) {
 	}
 }
 
+// This control uses puts, because the modest user keeps its share of the reads with a FIFO queue.
 func TestControlFIFOQueueIsUnfair(t *testing.T) {
-	for _, c := range contests {
-		t.Run(c.name, func(t *testing.T) {
-			f := measureFairness(t, withBug(t, "fifo-queue"), c, etcdPort, nativePort)
-			require.Less(t, 1-f.greedyShare(), minShare, "share of the modest user")
-		})
-	}
+	f := measureFairness(t, withBug(t, "fifo-queue"), putContest, etcdPort, nativePort)
+	require.Less(t, 1-f.greedyShare(), minShare, "share of the modest user")
 }
 
 func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {

@@ -48,10 +48,10 @@ type contest struct {
 	large, small requestKind
 }
 
-var contests = []contest{
-	{"puts", requestKind{valueBytes: 100_000}, requestKind{valueBytes: 100}},
-	{"reads", requestKind{keys: 10_000, valueBytes: 16}, requestKind{keys: 1, valueBytes: 16}},
-}
+var (
+	putContest  = contest{"puts", requestKind{valueBytes: 100_000}, requestKind{valueBytes: 100}}
+	readContest = contest{"reads", requestKind{keys: 10_000, valueBytes: 16}, requestKind{keys: 1, valueBytes: 16}}
+)
 
 // port is one of the two ports that serve clients.
 type port struct {
@@ -169,7 +169,7 @@ func repeatUntilFailure(recorder *load.Recorder, caller int, call func() error) 
 }
 
 func TestUsersGetFairShares(t *testing.T) {
-	for _, c := range contests {
+	for _, c := range []contest{putContest, readContest} {
 		for _, ports := range [][2]port{{etcdPort, nativePort}, {nativePort, etcdPort}} {
 			t.Run(c.name+"/greedy-on-"+ports[0].name, func(t *testing.T) {
 				f := measureFairness(t, localcluster.Options{}, c, ports[0], ports[1])

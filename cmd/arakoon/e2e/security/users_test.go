@@ -33,8 +33,10 @@ const (
 	memoryLimit = 1 << 30
 	// targetGap is the target for the longest time for which a well-behaved client goes unserved.
 	targetGap = time.Second
-	// durationWithUsers replaces defaultDuration.
-	durationWithUsers = 15 * time.Second
+	// durationWithUsers and shortDurationWithUsers are longer than operationTimeout, so that the
+	// checks notice a client that is locked out.
+	durationWithUsers      = 15 * time.Second
+	shortDurationWithUsers = 7 * time.Second
 )
 
 // Each of these names has a certificate. Use attacker.withKeyOf to act in that name.
