@@ -16,7 +16,9 @@
 // The ports share package guard (limits, connection slots, rate-limited warnings and the audit log)
 // and package metrics (histograms). Package tlslistener wraps each port that uses TLS and
 // provides the caller's identity. Package epoll allows a few goroutines to serve the small requests
-// of all clients. An optional fourth port serves the etcd API. The main program supplies its
+// of all clients. Package watchers wakes the watchers of all ports.
+//
+// An optional fourth port serves the etcd API. The main program supplies its
 // implementation, package etcd, through the interfaces in package backend.
 //
 // # Write path

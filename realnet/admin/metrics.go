@@ -117,7 +117,7 @@ var (
 	mProgress   = gauge("job_progress_ratio", "Progress of a background job, from 0 to 1.", "kind")
 	mSessions   = gauge("client_connections", "Number of open client connections.")
 	mWatchers   = gauge("watchers", "Number of clients watching a prefix on this node.")
-	mWatchLimit = gauge("watchers_max", "Maximum number of concurrent watchers on the client port.")
+	mWatchLimit = gauge("watchers_max", "Maximum number of concurrent native watchers of one client.")
 	mWatchLag   = gauge("watcher_behind_instances", "Number of instances not yet sent to the slowest watcher.")
 	mWatchWait  = gauge("watcher_behind_seconds", "Time for which the slowest watcher has had undelivered changes.")
 	mWatchKept  = gauge("watch_history_instances", "Number of instances whose changes are retained so that watchers can resume.")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"net"
 	"strings"
 	"testing"
 
@@ -190,4 +191,26 @@ func TestWatch_AnIdleWatcherEndsWithItsRole(t *testing.T) {
 	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", grant))
 	require.Equal(t, reasonDenied, stream.next().CancelReason)
 	require.Zero(t, c.pool(0, "watchers").Held)
+}
+
+func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	conn, gate := c.dial(0, "root"), c.ports[0].cfg.Gate
+	start := c.put(conn, "k", "")
+	for range 8 {
+		c.put(conn, "k", strings.Repeat("v", roundBytes))
+	}
+	stream := c.watch(conn)
+	stream.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: start})
+	nettest.Eventually(t, "the stream cannot send", func() bool { return c.pool(0, "medium_responses").Held > 2*roundBytes })
+	large := &pb.WatchCreateRequest{Key: make([]byte, 1<<20)}
+	require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: large}}))
+	nettest.Eventually(t, "the request is admitted", func() bool { return c.pool(0, "large_requests").Held > 0 })
+
+	other := gate.Open("other", &net.TCPAddr{}, func() bool { return true })
+	defer other.Close()
+	claim := other.NewClaim(admission.Requests)
+	require.NoError(t, claim.Acquire(c.ctx, gate.MaxClaim(admission.Requests)))
+	claim.Release()
+	require.EqualValues(t, 1, c.pool(0, "large_requests").Stalls)
 }

@@ -8,6 +8,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -17,6 +19,8 @@ import (
 
 const defaultProgressPeriod = 5 * time.Second
 
+var errStalledWatch = status.Error(codes.Unavailable, "arakoon: the watch stream was ended: the client did not read its responses while others waited for memory")
+
 // watchStream holds the watchers of one Watch call. A single goroutine reads their events and sends
 // all responses, so a progress notification can never overtake an event. The goroutine works in
 // rounds: it reads events from one view, releases the view, and then sends the responses. It never
@@ -25,6 +29,7 @@ type watchStream struct {
 	server   *Server
 	stream   pb.Watch_WatchServer
 	ctx      context.Context
+	end      context.CancelCauseFunc // cancels ctx
 	caller   *caller
 	consumer *watchers.Consumer
 
@@ -42,13 +47,17 @@ type watchStream struct {
 
 // Watch serves a watch stream from this node's applied state.
 func (s *Server) Watch(stream pb.Watch_WatchServer) error {
-	ctx, cancel := context.WithCancel(stream.Context())
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(stream.Context())
+	defer cancel(nil)
 	c := callerOf(ctx)
-	ws := &watchStream{server: s, stream: stream, ctx: ctx, caller: c, consumer: s.cfg.Watchers.Open(c.conn.account),
+	ws := &watchStream{server: s, stream: stream, ctx: ctx, end: cancel, caller: c, consumer: s.cfg.Watchers.Open(c.conn.account),
 		watchers: map[int64]*watcher{}, grants: make(chan grant)}
 	defer ws.close()
-	return readError(ws.run())
+	err := ws.run()
+	if errors.Is(context.Cause(ctx), errStalledWatch) {
+		return errStalledWatch
+	}
+	return readError(err)
 }
 
 func (ws *watchStream) close() {
@@ -97,10 +106,17 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 		} else if err != nil {
 			return err
 		}
+		// The request waits for the client to read earlier responses. That must count as a transfer,
+		// or a client that never reads could keep the request's memory forever.
+		claim := ws.caller.stream.takeRequest()
+		claim.BeginTransfer(func() { ws.end(errStalledWatch) })
 		select {
 		case requests <- r:
 		case <-ws.ctx.Done():
-			return ws.ctx.Err()
+		}
+		claim.Release()
+		if err := ws.ctx.Err(); err != nil {
+			return err
 		}
 	}
 }
