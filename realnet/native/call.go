@@ -189,11 +189,7 @@ func (s *session) settleLocked(c *Call, a replica.Response) {
 		c.size = len(c.Update)
 		c.Update = nil
 		s.refundLocked(c)
-		c.responseBytes = callOverhead + responseSize(&a)
-		s.backlog.bytes += c.responseBytes
-		if c.pinsPages() {
-			s.backlog.pinning++
-		}
+		s.backlog.add(c)
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {
 			c.drop()

@@ -230,7 +230,7 @@ func (s *session) respondParkedLocked() bool {
 		buf = wire.AppendResult(reserveOutput(buf, c.responseBytes), c.op, r)
 		s.queued--
 		s.queuedBytes -= c.size
-		s.backlog.bytes -= c.responseBytes
+		s.backlog.remove(c)
 	}
 	if len(buf) > 0 {
 		s.writeLocked(buf)

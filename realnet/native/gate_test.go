@@ -312,6 +312,25 @@ func TestGate_UnreadResponsesWithoutMemoryCloseTheConnection(t *testing.T) {
 	g.awaitAllReleased()
 }
 
+func TestGate_ResponsesThatShareAValueAreChargedOnce(t *testing.T) {
+	const updates = 20
+	g := newGated(t)
+	g.set("k", 4<<20)
+	p := g.connect()
+	p.Send(bytes.Repeat(wire.AppendUpdate(nil, command.TestAndSet{Key: "k"}), updates))
+	nettest.Eventually(t, "all responses have arrived", func() bool {
+		return slices.ContainsFunc(g.server.openSessions(&counters{}), func(s *session) bool {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.backlog.claimed == 4<<20+updates*callOverhead
+		})
+	})
+	for range updates {
+		require.Len(t, p.Receive(wire.OpTestAndSet).Option.Bytes, 4<<20)
+	}
+	g.awaitAllReleased()
+}
+
 // While the writer waits, the backlog must not hold the memory that the writer is waiting for.
 func TestGate_AStoredValueWaitsForMemoryBeforeItIsLoaded(t *testing.T) {
 	g := newGated(t)

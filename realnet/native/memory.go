@@ -79,6 +79,10 @@ type backlog struct {
 	pinning int          // number of responses that pin pages of the store
 	claim   *guard.Claim // nil until the backlog first exceeds freeResponseBytes
 	claimed int          // size of claim
+	// latest is the newest unwritten response with a large value in memory, and latestValue is that
+	// value.
+	latest      *Call
+	latestValue []byte
 	// loading is true while the writer waits for the memory to read a value from the store.
 	loading bool
 	// overdrawn is set when the ordinary response memory does not cover the backlog. The session then
@@ -86,6 +90,38 @@ type backlog struct {
 	overdrawn bool
 	// uncovered is non-nil while no memory at all covers the backlog. It closes the connection.
 	uncovered *time.Timer
+}
+
+// add counts the response that c has just received. Consecutive responses that return the same
+// large value share its memory, so only the last of them is charged for it.
+func (b *backlog) add(c *Call) {
+	c.responseBytes = callOverhead + responseSize(&c.response)
+	b.bytes += c.responseBytes
+	p := c.pending()
+	if p == nil {
+		return
+	}
+	value := p.Memory()
+	if value == nil {
+		b.pinning++
+		return
+	}
+	if b.latest != nil && &value[0] == &b.latestValue[0] {
+		b.latest.responseBytes -= len(b.latestValue)
+		b.bytes -= len(b.latestValue)
+	}
+	b.latest = c
+	b.latestValue = value
+}
+
+// remove stops counting the response to c. Further calls do nothing.
+func (b *backlog) remove(c *Call) {
+	b.bytes -= c.responseBytes
+	c.responseBytes = 0
+	if b.latest == c {
+		b.latest = nil
+		b.latestValue = nil
+	}
 }
 
 const (

@@ -140,8 +140,7 @@ func (s *session) writePending(c *Call) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backlog.bytes -= c.responseBytes
-	c.responseBytes = 0
+	s.backlog.remove(c)
 	s.coverBacklogLocked()
 	return err
 }
@@ -189,7 +188,7 @@ func (s *session) finishWrite(batch []*Call, closes bool) {
 	s.ending = s.ending || closes
 	for _, c := range batch {
 		s.queuedBytes -= c.size
-		s.backlog.bytes -= c.responseBytes
+		s.backlog.remove(c)
 	}
 	s.coverBacklogLocked()
 	s.queued -= len(batch)
