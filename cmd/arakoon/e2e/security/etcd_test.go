@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
 // allKeys encodes the fields key and range_end that select all keys, in a read or a watch.
@@ -16,6 +18,11 @@ var allKeys = slices.Concat(field(1, []byte{0}), field(2, []byte{0}))
 
 // withEtcdKeys starts the nodes, and stores 4 MiB in the etcd key space.
 func withEtcdKeys(ctx context.Context, a *attacker) {
+	if a.usesTLS {
+		ca, err := a.cluster.Authority()
+		require.NoError(a.t, err)
+		require.NoError(a.t, ca.Issue(authority.Subject{Name: otherUser}))
+	}
 	startNodes(ctx, a)
 	_, err := a.cluster.EnableEtcd(ctx)
 	require.NoError(a.t, err)
@@ -25,6 +32,9 @@ func withEtcdKeys(ctx context.Context, a *attacker) {
 		require.NoError(a.t, err)
 	}
 }
+
+// otherUser has a certificate after withEtcdKeys, and is not the user of the workload.
+const otherUser = "mallory"
 
 func (a *attacker) holdEtcdPorts(ctx context.Context, pools ...pool) {
 	forEach(a.cluster.Names(), func(name string) { a.hold(ctx, a.etcdAddress(name), pools...) })
@@ -41,22 +51,23 @@ func slowEtcdConsumers(ctx context.Context, a *attacker) {
 }
 
 // idleEtcdStreams watches a key that never changes, and starts calls without sending a request. Such
-// connections must not keep other clients from getting a slot, which the client port needs too.
+// connections are not idle, but must make way for clients at other addresses.
 func idleEtcdStreams(ctx context.Context, a *attacker) {
 	const perSecond = 250
 	watch := message(field(1, field(1, []byte("quiet"))))
 	a.holdEtcdPorts(ctx,
-		pool{size: 750, perSecond: perSecond, payload: openCalls(4, methodWatch, watch, nil)},
-		pool{size: 750, perSecond: perSecond, payload: openCalls(4, methodPut, nil, nil)})
+		pool{size: 750, sources: 1, perSecond: perSecond, payload: openCalls(4, methodWatch, watch, nil)},
+		pool{size: 750, sources: 1, perSecond: perSecond, payload: openCalls(4, methodPut, nil, nil)})
 }
 
 // manyEtcdStreams opens thousands of streams per connection. Each announces a large message, or
-// reads all keys and is reset at once. The streams must not each cost memory or CPU time.
+// reads all keys and is reset at once. The streams must not each cost memory or CPU time. The
+// announced messages use up the attacker's share of the memory, so it is a client of its own.
 func manyEtcdStreams(ctx context.Context, a *attacker) {
 	truncated := message(make([]byte, 2<<20))[:64]
-	a.holdEtcdPorts(ctx,
-		pool{size: 3, payload: openCalls(8000, methodPut, truncated, nil)},
-		pool{size: 3, payload: openCalls(8000, methodRange, message(allKeys), resetCall)})
+	a.withKeyOf(otherUser).holdEtcdPorts(ctx,
+		pool{size: 3, sources: 1, payload: openCalls(8000, methodPut, truncated, nil)},
+		pool{size: 3, sources: 1, payload: openCalls(8000, methodRange, message(allKeys), resetCall)})
 }
 
 // hugeEtcdMessages sends messages of 8 MiB, and transactions with a million empty operations.
