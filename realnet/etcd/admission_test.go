@@ -335,13 +335,11 @@ func TestStalledResponse_KeepsItsMemoryUntilGRPCHasDroppedIt(t *testing.T) {
 	raw.call(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
 	st := c.transferring(conn, 1)
 	conn.writer.writing.Lock() // as if the socket were full
+	defer conn.writer.writing.Unlock()
 	raw.send(frame(resetFrame, 0, 1, make([]byte, 4)), callHeaders(3, pb.KV_Put_FullMethodName), frame(dataFrame, 0, 3, []byte{0, 0, 0x10, 0, 0}))
 	c.transferring(conn, 3)
-	held := c.pool(0, "large_responses").Held
+	require.Greater(t, c.pool(0, "large_responses").Held, int64(16<<20))
 	st.abortResponse()
-	<-conn.ctx.Done()
-	conn.writer.writing.Unlock()
-	require.Greater(t, held, int64(16<<20))
 	c.awaitAllReleased(0)
 }
 
