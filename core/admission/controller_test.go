@@ -58,6 +58,22 @@ func TestController_NoClientOrConnectionTakesEverything(t *testing.T) {
 	}
 }
 
+func TestController_AClientWithOneConnectionGetsItsTurns(t *testing.T) {
+	c := New(testLimits)
+	var greedy, modest []*Claim
+	for range 500 {
+		greedy = append(greedy, acquire(t, c, 0, c.Open("greedy"), Requests, 100_000))
+	}
+	conn := c.Open("modest")
+	for range 16 {
+		modest = append(modest, acquire(t, c, 0, conn, Requests, 100_000))
+	}
+	for _, claim := range greedy[:32] {
+		c.Release(claim)
+	}
+	require.False(t, modest[15].Waiting())
+}
+
 func TestController_ALoneClientCanUseAllMemoryForLargeResponses(t *testing.T) {
 	c := New(testLimits)
 	conn := c.Open("a")

@@ -83,7 +83,7 @@ const fewDivisor = 64
 // must not get more.
 //
 // A client may hold seven eighths of what the other clients have left, and a connection three
-// quarters of what remains for its client. Some capacity is therefore free for a newcomer even if
+// quarters of what its client's other connections have left. Some capacity is therefore free for a newcomer even if
 // the present holders never release anything. See Choudhury and Hahne, "Dynamic Queue Length
 // Thresholds for Shared-Memory Packet Switches", IEEE/ACM Transactions on Networking 6(2), 1998.
 //
@@ -102,19 +102,26 @@ func (p *pool) overShare(conn *Conn) Skip {
 		return SkipNothing
 	}
 	few := p.capacity / fewDivisor
-	clientShare := (p.capacity - p.held + byClient) * 7 / 8
-	if p.id == mediumRequests || p.id == mediumResponses {
-		// One claim can take a large part of these pools, so more must be left.
-		clientShare = min(clientShare, p.capacity-p.held+byClient-2*MediumBytes)
-	}
-	if byClient > few && byClient >= clientShare {
+	if byClient > few && byClient >= p.clientShare(p.held-byClient) {
 		return SkipClient
 	}
-	connShare := (clientShare - byClient + byConn) * 3 / 4
+	// Other clients do not count here. A client with one connection would otherwise always reach its
+	// limit before a client with many connections does.
+	connShare := (p.clientShare(0) - byClient + byConn) * 3 / 4
 	if p.id > watchers && byConn > few && byConn >= connShare {
 		return SkipConn
 	}
 	return SkipNothing
+}
+
+// clientShare returns how much a client may hold while the other clients hold the given amount.
+func (p *pool) clientShare(byOthers int64) int64 {
+	left := p.capacity - byOthers
+	if p.id == mediumRequests || p.id == mediumResponses {
+		// One claim can take a large part of these pools, so more must be left.
+		return min(left*7/8, left-2*MediumBytes)
+	}
+	return left * 7 / 8
 }
 
 func restrictedShare(id poolID) int64 {

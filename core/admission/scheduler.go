@@ -27,13 +27,25 @@ type Scheduler[T any] struct {
 	// is lower, an update of any cost is admitted.
 	Window int64
 
-	cost, maxWork int64 // totals of the tickets in flight
-	waiting       Queue[waitingUpdate[T]]
-	total         Backlog
-	backlogs      map[string]Backlog     // by client, only for clients with waiting updates
-	ordered       map[uint64]orderedLane // by connection, only while it has waiting updates
-	costly        map[string]bool
+	cost, maxWork int64            // totals of the tickets in flight
+	inFlight      map[string]int64 // cost in flight by client, without zeros
+	// recent holds the cost that was admitted in the current and in the previous period.
+	recent   [2]period
+	waiting  Queue[waitingUpdate[T]]
+	total    Backlog
+	backlogs map[string]Backlog     // by client, only for clients with waiting updates
+	ordered  map[uint64]orderedLane // by connection, only while it has waiting updates
+	costly   map[string]bool
 }
+
+// period holds the cost of the updates that were admitted one after another, up to a total of
+// periodWindows times the window.
+type period struct {
+	total    int64
+	byClient map[string]int64
+}
+
+const periodWindows = 4
 
 // Update describes an update to a Scheduler.
 type Update struct {
@@ -96,7 +108,7 @@ func (s *Scheduler[T]) OverShare(client string, limit Backlog) bool {
 
 // TryAdmit admits an update if no other update is waiting and the limits allow it.
 func (s *Scheduler[T]) TryAdmit(u Update) (Ticket, bool) {
-	if s.total.Updates > 0 || s.cost >= s.Window || s.mustWait(&u) {
+	if s.total.Updates > 0 || s.cost >= s.Window || s.mustWait(&u) || s.crowdsOut(u.Client) {
 		return Ticket{}, false
 	}
 	return s.admit(&u, u.class()), true
@@ -106,11 +118,41 @@ func (s *Scheduler[T]) mustWait(u *Update) bool {
 	return u.MaxWork > 0 && s.maxWork >= MaxExpensiveWork
 }
 
+// crowdsOut reports whether a client has a quarter of the window in flight while other clients have
+// recently submitted a substantial load.
+//
+// The order of the queue alone is fair only to clients that always have updates waiting. A whole
+// batch completes at once, and a client with a long backlog would fill the window again before the
+// next updates of a client with a short backlog arrive.
+func (s *Scheduler[T]) crowdsOut(client string) bool {
+	if s.cost < s.Window/4 || s.inFlight[client] < s.Window/4 {
+		return false
+	}
+	var byOthers int64
+	for _, p := range s.recent {
+		byOthers += p.total - p.byClient[client]
+	}
+	return byOthers >= s.Window/8
+}
+
+func (s *Scheduler[T]) noteAdmitted(client string, cost int64) {
+	if s.inFlight == nil {
+		s.inFlight = map[string]int64{}
+	}
+	s.inFlight[client] += cost
+	if s.recent[0].byClient == nil || s.recent[0].total >= periodWindows*s.Window {
+		s.recent = [2]period{{byClient: map[string]int64{}}, s.recent[0]}
+	}
+	s.recent[0].total += cost
+	s.recent[0].byClient[client] += cost
+}
+
 func (s *Scheduler[T]) admit(u *Update, class Class) Ticket {
 	t := Ticket{path: Path{Client: u.Client, Class: class, Conn: u.Conn}, cost: u.cost(), maxWork: int64(u.MaxWork)}
 	if t.maxWork > 0 && s.costly[u.Client] {
 		t.maxWork = MaxExpensiveWork
 	}
+	s.noteAdmitted(u.Client, t.cost)
 	s.cost += t.cost
 	s.maxWork += t.maxWork
 	return t
@@ -160,10 +202,14 @@ func (s *Scheduler[T]) first() *Entry[waitingUpdate[T]] {
 		return nil
 	}
 	return s.waiting.Next(func(w waitingUpdate[T]) Skip {
-		if s.mustWait(&w.Update) {
+		switch {
+		case s.crowdsOut(w.Client):
+			return SkipClient
+		case s.mustWait(&w.Update):
 			return SkipClass
+		default:
+			return SkipNothing
 		}
-		return SkipNothing
 	})
 }
 
@@ -217,4 +263,9 @@ func (s *Scheduler[T]) Measured(t Ticket, work int64) {
 func (s *Scheduler[T]) Done(t Ticket) {
 	s.cost -= t.cost
 	s.maxWork -= t.maxWork
+	if left := s.inFlight[t.path.Client] - t.cost; left > 0 {
+		s.inFlight[t.path.Client] = left
+	} else {
+		delete(s.inFlight, t.path.Client)
+	}
 }
