@@ -70,6 +70,7 @@ func (n *Node) refusesRemoved(env *Envelope) bool {
 		if env.Epoch <= n.members.Epoch { // a master that has removed itself transfers leadership
 			return false
 		}
+	default:
 	}
 	return env.Cluster.IsZero() || n.followsMaster() && n.Master() != env.From
 }

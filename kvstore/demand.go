@@ -54,6 +54,11 @@ func MVCCDemandOf(request mvcc.Request) core.Demand {
 	return core.Demand{Cost: uint32(mvccStepCost * steps), MaxWork: uint32(maxWork)}
 }
 
+// ResultCost returns the amount to add to core.Demand.Cost for an MVCC update that is expected to
+// return the given number of bytes. It keeps the results of the updates in flight, and thus of one
+// instance, below the size at which results are dropped.
+func ResultCost(bytes int64) uint32 { return uint32(min(bytes, mvcc.MaxResultBytes) / 8) }
+
 const entryWork = admission.EntryWork
 
 // The master charges an update for its size before it is applied. That charge covers workPerByte

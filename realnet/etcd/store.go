@@ -164,6 +164,9 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	proposal.Demand = kvstore.MVCCDemandOf(request)
 	proposal.Demand.Client = c.conn.account.Client()
 	proposal.Demand.Conn = c.conn.account.ID()
+	if c.response != nil {
+		proposal.Demand.Cost += kvstore.ResultCost(c.response.Size())
+	}
 	var forwarded *replica.Forwarded // accessed only on the event loop
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		proposal.Tag = tag
