@@ -27,9 +27,11 @@ import (
 
 // After waking watchers, the Registry sleeps for pausePerWatcher per watcher woken, up to maxPause.
 // The pause batches more events into each message, which leaves most of the CPU time for updates.
+// While the node has span watchers, the limit is maxSpanPause.
 const (
 	pausePerWatcher = 50 * time.Microsecond
 	maxPause        = 100 * time.Millisecond
+	maxSpanPause    = 50 * time.Millisecond
 )
 
 // Node is the interface through which a Registry reads the state of its node. Its methods must be
@@ -141,11 +143,14 @@ func (r *Registry) advance() time.Duration {
 	r.mu.Unlock()
 	if err := r.advanceSpans(); err != nil {
 		signal(r.published) // a view can become available without a new instance
-		return maxPause
+		return maxSpanPause
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	pause := min(time.Duration(r.woken)*pausePerWatcher, maxPause)
+	if r.spans.Load() > 0 {
+		pause = min(pause, maxSpanPause)
+	}
 	r.woken = 0
 	return pause
 }
