@@ -20,6 +20,6 @@
 //   - Reads: state.go, past.go (historical reads), range.go, query.go.
 //   - Writes: execute.go, txn.go, commit.go, lease.go, owner.go (shares of leases), runs.go (history
 //     and compaction).
-//   - Watches: watcher.go, index.go, spantree.go.
+//   - Watches: watcher.go, spanscan.go, index.go, spantree.go, eventorder.go.
 //   - Restoring into another cluster: restore.go.
 package mvcc

@@ -7,7 +7,8 @@ import "slices"
 // value is ready to use. An Index is not safe for concurrent use.
 //
 // An event costs time logarithmic in the number of spans, plus the time to wake the watchers that it
-// is the first to match since their last Poll.
+// is the first to match since their last Poll. The Index also sorts the events of each large
+// revision by key, so that a watcher does not have to read all of them.
 //
 // After subscribing, a watcher repeats these steps: call Poll, obtain the node's latest state, call
 // Watcher.Next, and wait to be woken unless Batch.More is set.
@@ -15,6 +16,7 @@ type Index struct {
 	through int64 // last revision whose events have been processed
 	groups  map[Span]*group
 	tree    *group // root of the tree of all groups
+	orders  eventOrders
 }
 
 // Subscription represents a watcher's registration in an Index.
@@ -31,7 +33,11 @@ type Subscription struct {
 // QuietRange is a range of revisions (After, Through] that contains no events for a watcher. It
 // lets an idle watcher advance its cursor without reading, so that compaction does not cancel the
 // watcher.
-type QuietRange struct{ After, Through int64 }
+type QuietRange struct {
+	After, Through int64
+
+	orders *eventOrders
+}
 
 // eventsPerAdvance is the approximate limit on the number of events that one call to Advance reads.
 // If events remain unread, Advance wakes all watchers, and each reads the events itself.
@@ -82,7 +88,7 @@ func (x *Index) Unsubscribe(s *Subscription) {
 // Poll returns the revisions since the previous Poll that are known to have no events for s. It
 // also re-arms the subscription's wake function.
 func (x *Index) Poll(s *Subscription) QuietRange {
-	quiet := QuietRange{After: s.polled, Through: x.through}
+	quiet := QuietRange{After: s.polled, Through: x.through, orders: &x.orders}
 	if s.first != 0 {
 		quiet.Through = s.first - 1
 	}
@@ -118,9 +124,17 @@ func (x *Index) Advance(r Reader) error {
 func (x *Index) markEvents(s *state) (through int64) {
 	through = x.through
 	budget := eventsPerAdvance
+	var revision int64
+	var keys []string // of the events of revision that have been read
 	for _, r := range s.runsFrom(through + 1) {
 		through = s.eachEvent(r, through, budget, func(e storedEvent) bool {
 			budget--
+			if e.revision != revision {
+				x.orders.add(revision, keys)
+				revision = e.revision
+				keys = keys[:0]
+			}
+			keys = append(keys, e.key)
 			if g := x.groups[Span{Key: e.key}]; g != nil && g.armed {
 				g.wake(e.revision)
 			}
@@ -130,6 +144,9 @@ func (x *Index) markEvents(s *state) (through int64) {
 		if through < r.last {
 			break
 		}
+	}
+	if s.outcome() == 0 {
+		x.orders.add(revision, keys)
 	}
 	return through
 }

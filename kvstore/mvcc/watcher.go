@@ -21,7 +21,8 @@ type Watcher struct {
 	// revision minus one. It may be greater than the current revision.
 	Cursor int64
 
-	begun bool
+	begun  bool
+	orders *eventOrders // of the Index that was last polled, or nil
 }
 
 // Batch is the result of a call to Watcher.Next.
@@ -63,8 +64,10 @@ func (w *Watcher) Next(r Reader, quiet QuietRange, maxBytes int) (Batch, error) 
 	return w.NextWithin(r, maxBytes, Budget{})
 }
 
-// Skip moves the cursor past a range from Index.Poll, if the cursor has reached that range.
+// Skip moves the cursor past a range from Index.Poll, if the cursor has reached that range. It also
+// gives the watcher access to the large revisions that the Index has sorted.
 func (w *Watcher) Skip(quiet QuietRange) {
+	w.orders = quiet.orders
 	if w.begun && w.Cursor >= quiet.After {
 		w.Cursor = max(w.Cursor, quiet.Through)
 	}
@@ -131,7 +134,8 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 	var revision int64 // revision of the last matching event
 	var before Batch   // the batch without the events of that revision
 	refused := false
-	batch.Progress = s.eachEvent(runs[0], w.Cursor, eventsPerBatch, func(e storedEvent) bool {
+	scan := spanScan{s: s, span: w.Span, runs: runs, orders: w.orders, budget: eventsPerBatch}
+	scan.visit = func(e storedEvent) bool {
 		if !w.wants(e) {
 			return true
 		}
@@ -150,7 +154,8 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 			batch.Events = append(batch.Events, event)
 		}
 		return !refused || len(before.Events) == 0 // measure the rest of the first revision
-	})
+	}
+	batch.Progress = scan.each(w.Cursor)
 	if !refused {
 		return
 	}
@@ -164,7 +169,7 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 }
 
 func (w *Watcher) wants(e storedEvent) bool {
-	return w.Span.Covers(e.key) && (e.deleted && !w.NoDelete || !e.deleted && !w.NoPut)
+	return e.deleted && !w.NoDelete || !e.deleted && !w.NoPut
 }
 
 // loadEvent builds an Event by loading the new and previous versions of the key. The first history
@@ -209,6 +214,14 @@ func (s *state) eachEvent(r run, cursor int64, budget int, visit func(storedEven
 	return r.last
 }
 
+func (s *state) parseEvent(revision int64, stored []byte) storedEvent {
+	s.expect(len(stored) > 1)
+	if s.refusal != 0 {
+		return storedEvent{revision: revision}
+	}
+	return storedEvent{string(stored[1:]), stored[0] == eventDelete, revision}
+}
+
 func (e storedEvent) weight() int { return 1 + (1+len(e.key))/entryOverhead }
 
 // appendEvents appends one chunk of the events that are stored under the map keys in [from, to). It
@@ -216,7 +229,7 @@ func (e storedEvent) weight() int { return 1 + (1+len(e.key))/entryOverhead }
 func (s *state) appendEvents(chunk []storedEvent, from, to string) (_ []storedEvent, next string) {
 	left := eventsPerChunk
 	s.ascend(from, to, func(key string, stored []byte) bool {
-		s.expect(len(stored) > 1)
+		e := s.parseEvent(numberAt(key, 2), stored)
 		if s.refusal != 0 {
 			return false
 		}
@@ -224,7 +237,6 @@ func (s *state) appendEvents(chunk []storedEvent, from, to string) (_ []storedEv
 			next = key
 			return false
 		}
-		e := storedEvent{string(stored[1:]), stored[0] == eventDelete, numberAt(key, 2)}
 		chunk = append(chunk, e)
 		left -= e.weight()
 		return true

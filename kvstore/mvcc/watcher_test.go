@@ -42,7 +42,7 @@ func TestWatcher_LackOfMemoryNeverSplitsOrSkipsARevision(t *testing.T) {
 func TestWatcher_EventsThatDoNotMatchAreChargedAsWork(t *testing.T) {
 	m := &memory{}
 	m.fill(t, "k", 300, Put{})
-	w := Watcher{Span: Span{Key: "other"}}
+	w := Watcher{Span: everything, NoPut: true}
 	left := int64(200 * 128)
 	_, err := w.NextWithin(m, plenty, Budget{Work: func(n int64) bool {
 		left -= n
