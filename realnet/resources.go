@@ -71,7 +71,7 @@ type memoryPlan struct {
 
 const (
 	// maxClientMemory is the budget that admits a response of 2 GiB, which is the limit of gRPC.
-	maxClientMemory = 2400 << 20
+	maxClientMemory = 2450 << 20
 	// baseSlack is the slack of a node that has just the recommended amount of memory.
 	baseSlack = 224 << 20
 	// maxSlack is enough for the default numbers of connections, streams and watchers.
@@ -118,8 +118,8 @@ func planMemory(limit, cache int64) memoryPlan {
 		p.slack = min(p.slack+surplus/2, maxSlack)
 		return p
 	}
-	// Two fifths admit a response of 240 MiB under a limit of 1 GiB.
-	p.clients = min(p.clients, max(limit*2/5, admission.MinMemory))
+	// This share admits a response of 200 MiB under a limit of 1 GiB.
+	p.clients = min(p.clients, max((limit-40<<20)*7/16, admission.MinMemory))
 	p.slack = min(p.slack, limit*3/16)
 	rest := limit - p.clients - p.slack
 	minCache := min(cache, rest/4)

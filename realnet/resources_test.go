@@ -26,12 +26,12 @@ func fitted(t *testing.T, limit int64, cfg Config) Config {
 func TestMemory_PlanForCommonLimits(t *testing.T) {
 	for _, c := range []struct{ limit, cache, clients, response, connections int64 }{ // sizes in MiB
 		{220, 15, 96, 40, 2240},
-		{512, 46, 179, 104, 5213},
-		{1024, 108, 358, 242, 10426},
-		{1536, 384, 384, 262, 15639},
-		{2048, 512, 384, 262, 20000},
-		{4096, 512, 1280, 960, 20000},
-		{8192, 512, 2400, 2080, 20000},
+		{512, 46, 178, 103, 5213},
+		{1024, 92, 374, 201, 10426},
+		{1536, 384, 384, 209, 15639},
+		{2048, 512, 384, 209, 20000},
+		{4096, 512, 1280, 907, 20000},
+		{8192, 512, 2450, 2077, 20000},
 	} {
 		cfg := fitted(t, c.limit<<20, Config{})
 		l := &cfg.Limits

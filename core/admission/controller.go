@@ -26,9 +26,10 @@ type Controller struct {
 
 // client is the account of a user or an address.
 type client struct {
-	name string
-	refs int // open connections, and claims that hold or wait for a pool
-	held [poolCount]int64
+	name    string
+	refs    int // open connections, and claims that hold or wait for a pool
+	held    [poolCount]int64
+	waiting [poolCount]int32 // number of claims in each queue
 }
 
 // Conn is the account of one connection.
@@ -129,7 +130,6 @@ func (c *Controller) Acquire(now core.Time, claim *Claim, size int64) error {
 	if c.grow(claim, size) {
 		return nil
 	}
-	c.pools[poolOf(claim.resource, size)].waits++
 	c.enqueue(now, claim, size)
 	return nil
 }
@@ -150,6 +150,11 @@ func (c *Controller) Check(claim *Claim, size int64) error {
 
 func (c *Controller) enqueue(now core.Time, claim *Claim, size int64) {
 	p := &c.pools[poolOf(claim.resource, size)]
+	if reserve, ok := c.reserveOf(p.id, size); ok {
+		p = reserve
+	}
+	p.waits++
+	claim.conn.client.waiting[p.id]++
 	claim.pool = p.id
 	claim.size = size
 	claim.conn.client.refs++
@@ -215,11 +220,34 @@ func (c *Controller) grow(claim *Claim, size int64) bool {
 		return true
 	}
 	p := &c.pools[poolOf(claim.resource, size)]
+	if c.growIn(p, claim, size) {
+		return true
+	}
+	reserve, ok := c.reserveOf(p.id, size)
+	return ok && c.growIn(reserve, claim, size)
+}
+
+func (c *Controller) growIn(p *pool, claim *Claim, size int64) bool {
 	if !p.admits(claim.conn, size-claim.heldIn(p.id)) {
 		return false
 	}
 	c.move(claim, p.id, size)
 	return true
+}
+
+// RetrySize returns the response memory to wait for after a read could not grow to the given size.
+// Multiplying the size bounds the work of the failed attempts, and the number of waits. The result
+// stays in the same size class, whose queue is likely to be shorter than that of the next one.
+func (c *Controller) RetrySize(lacked int64) int64 {
+	for _, limit := range []int64{SmallBytes, MediumBytes} {
+		if lacked <= limit {
+			return min(2*lacked, limit)
+		}
+	}
+	if reserve, ok := c.reserveOf(largeResponses, lacked); ok {
+		return min(4*lacked, reserve.capacity/2)
+	}
+	return max(lacked, min(4*lacked, c.MaxClaim(Responses)))
 }
 
 func (c *Conn) allowanceLeft(r Resource) int64 {
@@ -280,6 +308,7 @@ func (c *Controller) Release(claim *Claim) {
 	}
 	p := &c.pools[claim.pool]
 	p.waiting.Remove(claim.entry)
+	claim.conn.client.waiting[p.id]--
 	claim.entry = nil
 	claim.pool = noPool
 	claim.size = 0
@@ -291,7 +320,7 @@ func (c *Controller) Release(claim *Claim) {
 func (c *Controller) dispatch(p *pool) {
 	p.blocked = false
 	for p.waiting.Len() > 0 {
-		e := p.waiting.Next(func(claim *Claim) Skip { return p.overShare(claim.conn) })
+		e := p.waiting.Next(func(claim *Claim) Skip { return p.overShare(claim.conn, claim.size) })
 		if e == nil {
 			return
 		}
@@ -301,6 +330,7 @@ func (c *Controller) dispatch(p *pool) {
 			return
 		}
 		p.waiting.Take(e)
+		claim.conn.client.waiting[p.id]--
 		claim.entry = nil
 		c.account(claim, claim.size)
 		c.granted = append(c.granted, claim)
@@ -330,6 +360,7 @@ func (c *Controller) Yield(now core.Time, processor *Claim) {
 		return
 	}
 	c.account(processor, -processor.size)
+	processor.conn.client.waiting[processors]++
 	processor.entry = p.waiting.Push(processor.path(), processor.size, processor)
 	p.noteContention(now)
 	c.dispatch(p)

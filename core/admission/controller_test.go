@@ -79,8 +79,21 @@ func TestController_ALoneClientCanUseAllMemoryForLargeResponses(t *testing.T) {
 	conn := c.Open("a")
 	require.ErrorIs(t, c.Acquire(0, new(conn.NewClaim(Responses, Small)), c.MaxClaim(Responses)+1), ErrTooLarge)
 	require.False(t, acquire(t, c, 0, conn, Responses, c.MaxClaim(Responses)).Waiting())
-	require.True(t, acquire(t, c, 0, conn, Responses, MediumBytes+1).Waiting())
+	require.True(t, acquire(t, c, 0, conn, Responses, responseReserveBytes).Waiting())
 	require.False(t, acquire(t, c, 0, conn, Responses, MediumBytes).Waiting(), "smaller responses do not wait behind it")
+}
+
+func TestController_AClientThatHoldsAllItCanLeavesMemoryForLargeValues(t *testing.T) {
+	for resource, size := range map[Resource]int64{Requests: 8 << 20, Responses: 16 << 20} {
+		c := New(testLimits)
+		acquire(t, c, 0, c.Open("slow"), resource, c.MaxClaim(resource))
+		for range 100 {
+			acquire(t, c, 0, c.Open("slow"), resource, MediumBytes+1)
+			c.Overdraw(new(c.Open("slow").NewClaim(Responses, Small)), MediumBytes+1)
+		}
+		require.False(t, acquire(t, c, 0, c.Open("other"), resource, size).Waiting())
+		require.True(t, c.SetAside(new(c.Open("other").NewClaim(Responses, Small)), 4<<20))
+	}
 }
 
 func TestController_ARestrictedClientHoldsAlmostNothing(t *testing.T) {
@@ -113,6 +126,7 @@ func TestController_OnlyStalledTransfersAreEnded(t *testing.T) {
 		require.Equal(t, s >= 110*time.Second, len(ended) > 0, "after %v", s)
 	}
 	require.Equal(t, []*Claim{stalled}, ended)
+	require.Equal(t, []*Claim{moving}, c.Obstructing(at(200*time.Second)))
 }
 
 func TestController_AClientWithAShortTimeoutDisplacesAStalledTransfer(t *testing.T) {
@@ -122,7 +136,7 @@ func TestController_AClientWithAShortTimeoutDisplacesAStalledTransfer(t *testing
 	conn := c.Open("impatient")
 	var ended []*Claim
 	for s := time.Duration(0); s < 15*time.Second; s += 4 * time.Second {
-		claim := acquire(t, c, s, conn, Responses, 10<<20)
+		claim := acquire(t, c, s, conn, Responses, 100<<20)
 		ended = append(ended, c.Stalled(at(s+time.Second))...)
 		c.Release(claim)
 	}

@@ -85,6 +85,14 @@ const largestRequest = 34 << 20
 // other parts only need to keep the node busy.
 const maxPartitionedMemory = 1 << 30
 
+// A budget of at least minReserveMemory includes reserves for large claims (see reserveOf). Half of
+// a reserve holds the largest value, or the largest result of an update.
+const (
+	minReserveMemory     = 320 << 20
+	requestReserveBytes  = 17 << 20
+	responseReserveBytes = 36 << 20
+)
+
 // capacities divides the limits among the pools. The capacities of the memory pools add up to
 // l.Memory.
 func (l Limits) capacities() (c [poolCount]int64) {
@@ -101,6 +109,10 @@ func (l Limits) capacities() (c [poolCount]int64) {
 	c[smallResponses] = unit
 	c[mediumResponses] = 3 * unit
 	c[overdraft] = 4 * unit
-	c[largeResponses] = l.Memory - 11*unit - c[largeRequests]
+	if l.Memory >= minReserveMemory {
+		c[reserveRequests] = requestReserveBytes
+		c[reserveResponses] = responseReserveBytes
+	}
+	c[largeResponses] = l.Memory - 11*unit - c[largeRequests] - c[reserveRequests] - c[reserveResponses]
 	return c
 }

@@ -11,9 +11,11 @@ const (
 	smallRequests
 	mediumRequests
 	largeRequests
+	reserveRequests
 	smallResponses
 	mediumResponses
 	largeResponses
+	reserveResponses
 	overdraft // responses to updates that were larger than expected
 	shortScans
 	longScans
@@ -24,8 +26,9 @@ const (
 	noPool = poolCount
 )
 
-var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests",
-	"small_responses", "medium_responses", "large_responses", "update_responses", "short_scans", "long_scans", "processors"}
+var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests", "reserve_requests",
+	"small_responses", "medium_responses", "large_responses", "reserve_responses",
+	"update_responses", "short_scans", "long_scans", "processors"}
 
 // poolOf returns the pool from which a claim of the given size draws.
 func poolOf(r Resource, size int64) poolID {
@@ -57,6 +60,19 @@ func poolOf(r Resource, size int64) poolID {
 	}
 }
 
+// reserveOf returns the reserve of a pool for large claims.
+//
+// One client may hold all memory for large claims, and may keep it for a long time by transferring
+// just fast enough. A large claim that cannot be granted at once therefore turns to the reserve, if
+// it is at most half as large. No client may hold more than half of the reserve.
+func (c *Controller) reserveOf(id poolID, size int64) (reserve *pool, ok bool) {
+	if id != largeRequests && id != largeResponses {
+		return nil, false
+	}
+	reserve = &c.pools[id+1]
+	return reserve, size <= reserve.capacity/2
+}
+
 type pool struct {
 	id       poolID
 	capacity int64
@@ -80,7 +96,7 @@ type pool struct {
 const fewDivisor = 64
 
 // overShare reports whether a client or one of its connections holds so much of the pool that it
-// must not get more.
+// must not get the given amount more.
 //
 // A client may hold seven eighths of what the other clients have left, and a connection three
 // quarters of what its client's other connections have left. Some capacity is therefore free for a newcomer even if
@@ -89,17 +105,20 @@ const fewDivisor = 64
 //
 // The pools for large claims and processors have no such limit, so that one client can use them
 // entirely. They are shared through the order of the queue alone.
-func (p *pool) overShare(conn *Conn) Skip {
+func (p *pool) overShare(conn *Conn, more int64) Skip {
 	byClient := conn.client.held[p.id]
 	byConn := conn.held[p.id]
 	if conn.Restricted {
-		if byClient >= restrictedShare(p.id) {
-			return SkipClient
-		}
-		return SkipNothing
+		return skipClientIf(byClient >= restrictedShare(p.id))
 	}
-	if p.id == largeRequests || p.id == largeResponses || p.id == processors {
+	switch p.id {
+	case largeRequests, largeResponses, processors:
 		return SkipNothing
+	case reserveRequests, reserveResponses:
+		return skipClientIf(byClient+more > p.capacity/2)
+	case overdraft:
+		return skipClientIf(byClient+more > p.capacity*3/4)
+	default:
 	}
 	few := p.capacity / fewDivisor
 	if byClient > few && byClient >= p.clientShare(p.held-byClient) {
@@ -110,6 +129,13 @@ func (p *pool) overShare(conn *Conn) Skip {
 	connShare := (p.clientShare(0) - byClient + byConn) * 3 / 4
 	if p.id > watchers && byConn > few && byConn >= connShare {
 		return SkipConn
+	}
+	return SkipNothing
+}
+
+func skipClientIf(over bool) Skip {
+	if over {
+		return SkipClient
 	}
 	return SkipNothing
 }
@@ -137,7 +163,11 @@ func restrictedShare(id poolID) int64 {
 
 // admits reports whether conn may take more of the pool without waiting.
 func (p *pool) admits(conn *Conn, more int64) bool {
-	return !p.blocked && p.held+more <= p.capacity && p.overShare(conn) == SkipNothing
+	isReserve := p.id == reserveRequests || p.id == reserveResponses
+	if isReserve && conn.client.waiting[p.id] > 0 {
+		return false // the client's own smaller claims must not keep a larger one out of its half
+	}
+	return !p.blocked && p.held+more <= p.capacity && p.overShare(conn, more) == SkipNothing
 }
 
 // noteContention records that a claim is waiting.

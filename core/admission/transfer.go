@@ -98,3 +98,25 @@ func (c *Controller) Stalled(now core.Time) (stalled []*Claim) {
 	}
 	return stalled
 }
+
+// Obstructing returns the largest transfer of each pool that has lasted for StallTime while other
+// claims waited. These transfers make progress, so they are not ended, but the operator should learn
+// who keeps the others waiting. Stalled must be called first.
+func (c *Controller) Obstructing(now core.Time) (claims []*Claim) {
+	for id := smallRequests; id < overdraft; id++ {
+		p := &c.pools[id]
+		if p.waiting.Len() == 0 || now.Sub(p.contendedSince) < StallTime {
+			continue
+		}
+		var largest *Claim
+		for _, claim := range p.transfers {
+			if now.Sub(claim.transferSince) >= StallTime && (largest == nil || claim.size > largest.size) {
+				largest = claim
+			}
+		}
+		if largest != nil {
+			claims = append(claims, largest)
+		}
+	}
+	return claims
+}

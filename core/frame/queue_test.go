@@ -16,7 +16,7 @@ func accept(size int) core.Message {
 }
 
 func forward(size int) core.Message {
-	return &core.Forward{Updates: [][]byte{bytes.Repeat([]byte("hijklmn"), size/7+1)}}
+	return &core.Forward{Updates: [][]byte{bytes.Repeat([]byte("hijklmn"), size/7+1)}, Demands: make([]core.Demand, 1)}
 }
 
 // pipe connects a Queue to a Reader.

@@ -16,6 +16,7 @@ type queue struct {
 	// waitingSince is the time since which updates have been waiting in the scheduler without any
 	// batch being applied. It is 0 until the next Flush sets it.
 	waitingSince core.Time
+	advances     uint64 // see Replica.QueueAdvances
 
 	requests []Request // admitted updates that wait for a free slot in the pipeline, oldest first
 	bytes    int       // total size of requests
@@ -107,11 +108,18 @@ func (q *queue) stalledSince() core.Time {
 
 // noteApplied charges the measured work of an applied batch to its clients.
 func (q *queue) noteApplied(tickets []admission.Ticket, work []core.UpdateWork) {
+	if q.scheduler.Waiting().Updates > 0 {
+		q.advances++
+	}
 	q.waitingSince = 0
 	for k, ticket := range tickets {
 		q.scheduler.Measured(ticket, workOf(work, k))
 	}
 }
+
+// QueueAdvances returns the number of client batches that this node has applied while other updates
+// were waiting for their turn. Each of them restarts the timeout of the waiting updates.
+func (r *Replica) QueueAdvances() uint64 { return r.queue.advances }
 
 // workOf returns the work of the update at the given position in its batch.
 func workOf(work []core.UpdateWork, index int) int64 {

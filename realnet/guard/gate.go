@@ -81,6 +81,14 @@ func (g *Gate) endStalled() {
 			end()
 		})
 	}
+	for _, c := range g.controller.Obstructing(g.now()) {
+		account := c.Owner.(*Claim).account
+		size := c.Size()
+		ends = append(ends, func() {
+			g.warnings.Warn("requests are waiting for memory that a slow transfer has held for more than 10 s", "client", account.Client(),
+				"remote", account.remote, "bytes", size, "next", "make that client request less data at a time, or give the node more memory")
+		})
+	}
 	g.unlock()
 	for _, end := range ends {
 		end()
@@ -239,7 +247,7 @@ func (c *Claim) Overdraw(size int64) bool {
 	ok := g.controller.Overdraw(&c.state, size)
 	g.unlock()
 	if !ok {
-		g.warnings.Warn("dropped the response to an update: the client has too many large responses pending", "client", c.account.Client(), "bytes", size)
+		g.warnings.Warn("dropped the response to an update: the memory for such responses, or the client's share of it, is in use", "client", c.account.Client(), "bytes", size)
 	}
 	return ok
 }

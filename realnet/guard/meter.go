@@ -84,11 +84,7 @@ func (m *Meter) prepareRetry() error {
 		m.reserved = 0
 	}
 	if m.err == errNeedsMemory {
-		// Doubling limits the wasted work to about the size of the result.
-		size := max(lacked, min(2*lacked, m.account.gate.MaxClaim(admission.Responses)))
-		if lacked <= admission.SmallBytes {
-			size = min(size, admission.SmallBytes)
-		}
+		size := m.account.gate.controller.RetrySize(lacked) // it reads only capacities, so no lock is needed
 		if err := m.memory.Acquire(m.ctx, size); err != nil {
 			return err
 		}

@@ -12,8 +12,17 @@ import (
 // cluster. The answer-in-time check enforces it, with a margin for slow clocks.
 //
 // The limit allows one timeout for the request to enter the pipeline or for the master to step down,
-// one while the request is in flight, and one while the master raises its ballot.
+// one while the request is in flight, and one while the master raises its ballot. The first
+// timeout starts again whenever the master applies a batch while updates wait for their turn.
 const ResponseTimeout = 3
+
+func (n *Node) noteQueueAdvances() {
+	advances := n.Replica.QueueAdvances()
+	if advances > n.queueAdvances {
+		n.queueAdvancedAt = n.W.Now
+	}
+	n.queueAdvances = advances
+}
 
 // CheckOverdue checks that no client request has waited too long at the node.
 func (n *Node) CheckOverdue() *oracle.Violation {
@@ -28,6 +37,9 @@ func (n *Node) CheckOverdue() *oracle.Violation {
 		since := max(r.Taken, n.ResumedAt)
 		if waited := n.W.Now - max(since, n.MasterUntil); free && !r.AnyNode && r.Op.Update != nil && waited > int64(n.Period())*n.W.slowestClockPPM()/choice.Million {
 			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s", n.Seat, FormatTime(waited), r)
+		}
+		if r.Op.Update != nil && !r.AnyNode {
+			since = max(since, n.queueAdvancedAt)
 		}
 		if waited := n.W.Now - since; waited > ResponseTimeout*n.W.longestDiskTimeout()*n.W.slowestClockPPM()/choice.Million {
 			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s", n.Seat, FormatTime(waited), r)

@@ -60,6 +60,8 @@ type Node struct {
 	Reads              uint32
 	Waiting            []*Request    // requests that the process has not responded to yet
 	IsMaster           bool          // the process considers itself master
+	queueAdvances      uint64        // last result of Replica.QueueAdvances
+	queueAdvancedAt    int64         // simulated time at which that result last changed
 	MasterUntil        int64         // simulated time at which the node last stepped down as master
 	running            *RunningJob   // current or most recently executed job
 	openedCheckpoint   core.Instance // instance of the checkpoint found at startup
@@ -340,6 +342,7 @@ func (n *Node) iterate() {
 	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
 	out := n.Replica.Flush(now)
+	n.noteQueueAdvances()
 	w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
 	clear(inputs)
 	n.spareInbox = inputs[:0]
