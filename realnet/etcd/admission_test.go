@@ -403,6 +403,25 @@ func TestConnection_IsClosedIfItKeepsStreamsAfterLosingItsRole(t *testing.T) {
 	require.Error(t, conn.ctx.Err())
 }
 
+func TestConnection_IsEvictedFirstAfterLosingItsRole(t *testing.T) {
+	const slots = 8
+	c := newCluster(t, 1, guard.Limits{Connections: slots})
+	_, anonymous := c.dialObserved()
+	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !anonymous.hasRole() })
+	pending := &conn{server: &Server{node: pendingNode{c.ports[0].node}}, user: anonymous.user}
+	require.True(t, pending.slotCaller().HasRole(), "a pending policy does not count against a user")
+	for range slots {
+		c.dialRaw(0)
+	}
+	nettest.Eventually(t, "the anonymous client is evicted", func() bool { return anonymous.ctx.Err() != nil })
+}
+
+// pendingNode is a node that is still catching up after a restart.
+type pendingNode struct{ backend.Node }
+
+func (pendingNode) PolicyPending() bool { return true }
+
 // heldNode keeps the calls for the event loop instead of running them.
 type heldNode struct {
 	backend.Node

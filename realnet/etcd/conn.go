@@ -28,7 +28,7 @@ func (l listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := l.server.newConn(nc)
-		if l.server.cfg.Slots.AcquireAs(&c.slot, c.user, nc.RemoteAddr(), c.evict) {
+		if l.server.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.evict) {
 			return c, nil
 		}
 		c.evict()
@@ -77,6 +77,12 @@ func (s *Server) newConn(nc net.Conn) *conn {
 // that forwards over the link acts for many users.
 func (c *conn) hasRole() bool {
 	return c.server.node.Policy().HasRole(c.user) || c.isNode && c.server.usesLink()
+}
+
+// slotCaller returns the identity under which the connection holds its slot. A policy that is still
+// pending may lack the user's role, so it does not count against the user.
+func (c *conn) slotCaller() guard.Caller {
+	return guard.Caller{Name: c.user, Node: c.isNode, HasRole: func() bool { return c.server.node.PolicyPending() || c.hasRole() }}
 }
 
 // Close implements net.Conn.

@@ -22,7 +22,12 @@ import (
 // of the same user and origin. Origins marked by Slot.Trust are evicted after all others, unless
 // they hold a large share of the slots.
 //
-// If there are more than maxCandidates connections, these rules apply to a random sample of them.
+// Two rules take precedence. The connections of users without a role are evicted before all others,
+// so such a user is refused if only users with a role hold slots. A user also loses its own idle
+// connections before it displaces a busy connection of another user. This does not protect the
+// connections of a user without a role from a user with one.
+//
+// If there are more than maxCandidates connections or users, a random sample of them is examined.
 type Slots struct {
 	reserved int    // the capacity without borrowed slots
 	lender   *Slots // nil unless the Slots was created by NewBorrowingSlots
@@ -31,18 +36,35 @@ type Slots struct {
 	mu        sync.Mutex
 	capacity  int
 	open      map[*Slot]struct{}
-	users     map[string]*user
+	users     map[userKey]*user
 	origins   map[netip.Prefix]*origin
 	trusted   map[netip.Prefix]bool
 	displaced uint64    // total number of evicted connections
 	refused   uint64    // total number of refused connections
-	refusedAt time.Time // time of the most recent refusal
+	refusedAt time.Time // time of the most recent refusal of a user with a role
 }
 
-// A user is a name under which connections are open. All unauthenticated connections share one.
+// A Caller identifies the user of a connection.
+type Caller struct {
+	Name string
+	// Node is true for a node of the cluster, which is counted apart from a user of the same name.
+	Node bool
+	// HasRole reports whether the caller currently has a role, or may have one. It is called when
+	// a connection must be evicted, and must be cheap and must not block. Callers with the same Name
+	// and Node must return the same result.
+	HasRole func() bool
+}
+
+type userKey struct {
+	name string
+	node bool
+}
+
+// A user is a Caller that has open connections. All unauthenticated connections share one.
 type user struct {
-	name  string
-	slots int
+	userKey
+	hasRole func() bool
+	open    map[*Slot]struct{}
 }
 
 // An origin is a remote host that has open connections. See originOf for how addresses are grouped.
@@ -98,7 +120,7 @@ const (
 // NewSlots returns a Slots with the given number of slots. The port name is included in
 // its log messages.
 func NewSlots(port string, slots int, log *slog.Logger) *Slots {
-	return &Slots{reserved: slots, capacity: slots, users: map[string]*user{}, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
+	return &Slots{reserved: slots, capacity: slots, users: map[userKey]*user{}, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
 		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
 }
 
@@ -145,24 +167,44 @@ func originName(p netip.Prefix) string {
 // If the connection is evicted before Release, evict is called. That function must close the
 // connection and must not block.
 func (a *Slots) Acquire(p *Slot, from net.Addr, evict func()) bool {
-	return a.AcquireAs(p, command.Anonymous, from, evict)
+	return a.AcquireAs(p, Caller{Name: command.Anonymous, HasRole: func() bool { return true }}, from, evict)
 }
 
-// AcquireAs is like Acquire for a connection of the named user.
-func (a *Slots) AcquireAs(p *Slot, name string, from net.Addr, evict func()) bool {
+// AcquireAs is like Acquire for a connection of the given caller.
+func (a *Slots) AcquireAs(p *Slot, caller Caller, from net.Addr, evict func()) bool {
 	p.slots = a
 	p.evict = evict
 	p.SetIdle()
-	switch loser := a.add(p, name, originOf(from)); loser {
-	case nil:
-	case p:
-		a.warnings.Warn("connection limit reached: refusing new connections because all open ones are busy", "connections", a)
-		return false
-	default:
-		loser.evict()
-		a.warnings.Warn("connection limit reached: evicting the connections that have been idle longest", "connections", a)
+	loser, full := a.add(p, caller, originOf(from))
+	if !full {
+		return true
 	}
+	if loser.slot == p {
+		cause := Cause("connection limit reached: refusing a new connection because the open ones that it may evict are busy")
+		if !loser.hasRole {
+			cause = "connection limit reached: refusing a new connection of a user without a role"
+		}
+		a.warnings.Warn(cause, "user", caller.Name, "connections", a)
+		return false
+	}
+	loser.slot.evict()
+	cause := Cause("connection limit reached: evicting an idle connection")
+	if loser.idleSince == busy {
+		cause = "connection limit reached: evicting a busy connection"
+	}
+	a.warnings.Warn(cause, "evicted_user", loser.slot.user.name, "evicted_has_role", loser.hasRole, "new_user", caller.Name, "connections", a)
 	return true
+}
+
+// joinUser adds p to the connections of caller. a.mu must be held.
+func (a *Slots) joinUser(p *Slot, caller Caller) {
+	key := userKey{name: caller.Name, node: caller.Node}
+	p.user = a.users[key]
+	if p.user == nil {
+		p.user = &user{userKey: key, hasRole: caller.HasRole, open: map[*Slot]struct{}{}}
+		a.users[key] = p.user
+	}
+	p.user.open[p] = struct{}{}
 }
 
 // LogValue implements slog.LogValuer.
@@ -172,19 +214,14 @@ func (a *Slots) LogValue() slog.Value {
 }
 
 // add inserts the slot p. If this exceeds the capacity, add removes and returns the slot to evict,
-// which may be p itself. Otherwise it returns nil.
-func (a *Slots) add(p *Slot, name string, from netip.Prefix) (loser *Slot) {
+// which may be p itself.
+func (a *Slots) add(p *Slot, caller Caller, from netip.Prefix) (loser candidate, full bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.lender != nil {
 		a.capacity = a.reserved + a.lender.lendable()
 	}
-	p.user = a.users[name]
-	if p.user == nil {
-		p.user = &user{name: name}
-		a.users[name] = p.user
-	}
-	p.user.slots++
+	a.joinUser(p, caller)
 	p.origin = a.origins[from]
 	if p.origin == nil {
 		p.origin = &origin{address: from, trusted: a.trusted[from]}
@@ -193,42 +230,102 @@ func (a *Slots) add(p *Slot, name string, from netip.Prefix) (loser *Slot) {
 	p.origin.slots++
 	a.open[p] = struct{}{}
 	if len(a.open) <= a.capacity {
-		return nil
+		return candidate{}, false
 	}
-	loser = p
+	loser = a.selectLoser(p)
+	a.remove(loser.slot)
+	if loser.slot != p {
+		a.displaced++
+		return loser, true
+	}
+	a.refused++
+	if loser.hasRole {
+		a.refusedAt = time.Now()
+	}
+	return loser, true
+}
+
+// A candidate is the state of a connection at the time when it was examined for eviction.
+type candidate struct {
+	slot      *Slot
+	hasRole   bool
+	idleSince int64
+}
+
+func (p *Slot) examine() candidate {
+	return candidate{slot: p, hasRole: p.user.hasRole(), idleSince: p.idleSince.Load()}
+}
+
+// selectLoser returns the connection that must make way for the new connection p, which may be p
+// itself. The caller must hold a.mu.
+func (a *Slots) selectLoser(p *Slot) candidate {
+	newcomer := p.examine()
+	loser := a.firstToEvict(newcomer, a.open)
+	if loser.hasRole {
+		// The sample may have missed the few connections of a user without a role.
+		if u := a.userWithoutRole(); u != nil {
+			loser = a.firstToEvict(loser, u.open)
+		}
+	}
+	if loser.idleSince != busy || loser.slot.user == p.user || loser.hasRole != newcomer.hasRole {
+		return loser
+	}
+	for q := range p.user.open { // map iteration order only breaks ties
+		if since := q.idleSince.Load(); q != p && since < loser.idleSince {
+			loser = candidate{slot: q, hasRole: newcomer.hasRole, idleSince: since}
+		}
+	}
+	return loser
+}
+
+// firstToEvict returns the first in eviction order among first and a sample of slots. The caller
+// must hold a.mu.
+func (a *Slots) firstToEvict(first candidate, slots map[*Slot]struct{}) candidate {
 	examined := 0
-	for q := range a.open { // the random order of map iteration selects the sample and breaks ties
-		if a.evictsBefore(q, loser) {
-			loser = q
+	for q := range slots { // the random order of map iteration selects the sample and breaks ties
+		if c := q.examine(); a.evictsBefore(c, first) {
+			first = c
 		}
 		examined++
 		if examined == maxCandidates {
 			break
 		}
 	}
-	a.remove(loser)
-	if loser == p {
-		a.refused++
-		a.refusedAt = time.Now()
-	} else {
-		a.displaced++
+	return first
+}
+
+// userWithoutRole returns a user that has no role, or nil if a sample of the users contains none.
+// The caller must hold a.mu.
+func (a *Slots) userWithoutRole() *user {
+	examined := 0
+	for _, u := range a.users { // the random order of map iteration selects the sample
+		if !u.hasRole() {
+			return u
+		}
+		examined++
+		if examined == maxCandidates {
+			break
+		}
 	}
-	return loser
+	return nil
 }
 
 // evictsBefore reports whether p should be evicted before q. The caller must hold a.mu.
-func (a *Slots) evictsBefore(p, q *Slot) bool {
-	if a.protects(p.origin) != a.protects(q.origin) {
-		return a.protects(q.origin)
+func (a *Slots) evictsBefore(p, q candidate) bool {
+	if p.hasRole != q.hasRole {
+		return q.hasRole
+	}
+	if a.protects(p.slot.origin) != a.protects(q.slot.origin) {
+		return a.protects(q.slot.origin)
 	}
 	few := min(max(a.capacity/fewSlotsDivisor, 1), maxFewSlots)
-	if m, n := max(p.user.slots, few), max(q.user.slots, few); m != n {
+	if m, n := max(len(p.slot.user.open), few), max(len(q.slot.user.open), few); m != n {
 		return m > n
 	}
-	if m, n := max(p.origin.slots, few), max(q.origin.slots, few); m != n {
+	if m, n := max(p.slot.origin.slots, few), max(q.slot.origin.slots, few); m != n {
 		return m > n
 	}
-	return p.idleSince.Load() < q.idleSince.Load()
+	return p.idleSince < q.idleSince
 }
 
 // protects reports whether the connections of a remote host are evicted last because the host is
@@ -270,9 +367,9 @@ func (a *Slots) remove(p *Slot) {
 		return // already evicted or released
 	}
 	delete(a.open, p)
-	p.user.slots--
-	if p.user.slots == 0 {
-		delete(a.users, p.user.name)
+	delete(p.user.open, p)
+	if len(p.user.open) == 0 {
+		delete(a.users, p.user.userKey)
 	}
 	p.origin.slots--
 	if p.origin.slots == 0 {
@@ -310,7 +407,8 @@ type PortStats struct {
 	Refused       uint64 `json:"refused"`   // total number of refused connections
 }
 
-// RefusedWithin reports whether a connection was refused less than d ago.
+// RefusedWithin reports whether a connection was refused less than d ago. Users without a role do
+// not count, because they could otherwise make the node fail its readiness check.
 func (a *Slots) RefusedWithin(d time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

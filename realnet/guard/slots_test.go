@@ -4,7 +4,9 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -115,7 +117,7 @@ func fill(t *testing.T, a *Slots, user string, n, addresses int) {
 	for i := range n {
 		p := &Slot{}
 		host := i % addresses
-		require.True(t, a.AcquireAs(p, user, &net.TCPAddr{IP: net.IPv4(10, user[0], byte(host>>8), byte(host))}, func() {}))
+		require.True(t, a.AcquireAs(p, withRole(user), &net.TCPAddr{IP: net.IPv4(10, user[0], byte(host>>8), byte(host))}, func() {}))
 		p.SetBusy()
 	}
 }
@@ -124,14 +126,14 @@ func TestSlots_AUserWithManyAddressesGivesUpBusySlots(t *testing.T) {
 	a := NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))
 	fill(t, a, "greedy", DefaultConnections, DefaultConnections)
 	fill(t, a, "alice", 1000, 1)
-	require.Equal(t, 1000, a.users["alice"].slots)
-	require.False(t, a.AcquireAs(&Slot{}, "greedy", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
+	require.Equal(t, 1000, len(a.users[userKey{name: "alice"}].open))
+	require.False(t, a.AcquireAs(&Slot{}, withRole("greedy"), &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
 }
 
 func TestSlots_AHundredAddressesCannotKeepALargePort(t *testing.T) {
 	a := NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))
 	fill(t, a, "all", DefaultConnections, 100)
-	require.True(t, a.AcquireAs(&Slot{}, "all", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
+	require.True(t, a.AcquireAs(&Slot{}, withRole("all"), &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() {}))
 }
 
 func TestSlots_BorrowsOnlyFreeSlots(t *testing.T) {
@@ -145,4 +147,69 @@ func TestSlots_BorrowsOnlyFreeSlots(t *testing.T) {
 		}
 		require.Equal(t, c.want, v.a.Stats().Open)
 	}
+}
+
+func withRole(name string) Caller {
+	return Caller{Name: name, HasRole: func() bool { return true }}
+}
+
+func withoutRole(name string) Caller {
+	return Caller{Name: name, HasRole: func() bool { return false }}
+}
+
+// connect opens n connections of caller from one address, and returns the number that were admitted.
+func (v *visitors) connect(caller Caller, n int, idle int64) (admitted int) {
+	for range n {
+		p := &Slot{}
+		if v.a.AcquireAs(p, caller, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1)}, func() { v.left = append(v.left, caller.Name) }) {
+			admitted++
+		}
+		p.idleSince.Store(idle)
+	}
+	return admitted
+}
+
+func TestSlots_AUserWithoutARoleNeverEvictsAUserWithOne(t *testing.T) {
+	for _, state := range []int64{1, busy} {
+		v := &visitors{t: t, a: NewSlots("test", 100, slog.New(slog.DiscardHandler))}
+		v.connect(withRole("alice"), 90, state)
+		v.connect(withoutRole("removed"), 100, 2)
+		require.NotContains(t, v.left, "alice")
+		require.Equal(t, 10, v.connect(withRole("alice"), 10, state))
+		require.NotContains(t, v.left, "alice")
+		require.Zero(t, v.connect(withoutRole("removed"), 1, 2))
+		require.False(t, v.a.RefusedWithin(time.Hour), "the refusal does not affect readiness")
+	}
+}
+
+func TestSlots_TheLossOfARoleCountsForOpenConnections(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))}
+	hasRole := true
+	v.connect(Caller{Name: "removed", HasRole: func() bool { return hasRole }}, 3, busy)
+	v.connect(withRole("alice"), DefaultConnections-3, 1)
+	hasRole = false
+	v.connect(withRole("alice"), 4, 1)
+	require.Equal(t, []string{"removed", "removed", "removed", "alice"}, v.left, "a sample of the connections would miss so few")
+}
+
+func TestSlots_AUserLosesItsIdleConnectionsBeforeItDisplacesBusyOnes(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 100, slog.New(slog.DiscardHandler))}
+	v.connect(withRole("alice"), 90, busy)
+	require.Equal(t, 100, v.connect(withRole("bob"), 100, 1))
+	require.NotContains(t, v.left, "alice")
+	v.left = nil
+	require.Equal(t, 11, v.connect(withRole("bob"), 11, busy))
+	require.Equal(t, append(slices.Repeat([]string{"bob"}, 10), "alice"), v.left, "busy connections still get their share")
+}
+
+func TestSlots_LogsTheStateAndTheUsersOfAnEviction(t *testing.T) {
+	var log strings.Builder
+	v := &visitors{t: t, a: NewSlots("test", 2, slog.New(slog.NewTextHandler(&log, nil)))}
+	v.connect(withRole("alice"), 2, busy)
+	v.connect(withRole("bob"), 1, 1)
+	require.Contains(t, log.String(), `evicting a busy connection" port=test evicted_user=alice evicted_has_role=true new_user=bob`)
+	v.connect(withRole("carol"), 1, 1)
+	require.Contains(t, log.String(), `evicting an idle connection" port=test evicted_user=bob evicted_has_role=true new_user=carol`)
+	v.connect(withoutRole("removed"), 1, 1)
+	require.Contains(t, log.String(), `refusing a new connection of a user without a role" port=test user=removed`)
 }

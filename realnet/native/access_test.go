@@ -2,6 +2,7 @@ package native
 
 import (
 	"io"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -29,6 +31,40 @@ func (c *catchingUp) Policy() *auth.Policy { return c.policy.Load() }
 func (c *catchingUp) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
 	c.policy.Store(c.users)
 	return 6, io.NopCloser(strings.NewReader("secret")), nil
+}
+
+func TestServer_ACallerWithoutARoleLosesItsSlotUnlessThePolicyIsPending(t *testing.T) {
+	node := &catchingUp{Backend: StartNode(t)}
+	var v *Server
+	addr := (&fakeBackend{Backend: node, t: t}).serve(func(s *Server) { v = s; s.cfg.Limits.Connections = 3 })
+	anonymous := nettest.Connect(t, addr)
+	anonymous.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
+	anonymous.Receive(wire.OpWhoMaster)
+	policy, err := node.users.Apply("root", command.AddUser{Name: "root"})
+	require.NoError(t, err)
+	node.policy.Store(policy)
+	evicted := 0
+	connectRoot := func(slots *guard.Slots, n int) {
+		for range n {
+			require.True(t, slots.AcquireAs(new(guard.Slot), v.slotCaller("root"), &net.TCPAddr{}, func() { evicted++ }))
+		}
+	}
+
+	node.replays.Store(true)
+	connectRoot(v.slots, 3)
+	require.Equal(t, 1, evicted, "while the policy is pending, the user with the most connections loses one")
+	node.replays.Store(false)
+	connectRoot(v.slots, 1)
+	require.Equal(t, 1, evicted)
+	anonymous.ReadToEnd()
+
+	connectRoot(v.operatorSlots, operatorSlots)
+	refused, err := net.Dial("tcp", addr.String())
+	require.NoError(t, err)
+	defer refused.Close()
+	nettest.Eventually(t, "the operator slots refuse the anonymous caller too", func() bool { return v.operatorSlots.Stats().Refused == 1 })
+	require.Zero(t, v.operatorSlots.Stats().Displaced)
+	require.EqualValues(t, 1, v.slots.Stats().Refused)
 }
 
 func TestAdminCommands_AreRejectedWhileThePolicyIsPending(t *testing.T) {

@@ -166,8 +166,9 @@ func (v *Server) accept(l net.Listener) {
 // closed.
 func (v *Server) startSession(nc net.Conn) {
 	s := newSession(v, nc)
-	s.forOperators = !v.slots.AcquireAs(s.slot, s.user, nc.RemoteAddr(), s.evict)
-	admitted := !s.forOperators || v.operatorSlots.Acquire(s.slot, nc.RemoteAddr(), s.evict)
+	caller := v.slotCaller(s.user)
+	s.forOperators = !v.slots.AcquireAs(s.slot, caller, nc.RemoteAddr(), s.evict)
+	admitted := !s.forOperators || v.operatorSlots.AcquireAs(s.slot, caller, nc.RemoteAddr(), s.evict)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !admitted || v.closed {
@@ -178,6 +179,12 @@ func (v *Server) startSession(nc net.Conn) {
 	v.sessions[s] = struct{}{}
 	v.assignLoop(s)
 	v.wg.Go(s.readLoop)
+}
+
+// slotCaller returns the identity under which a connection of user holds its slot. A policy that is
+// still pending may lack the user's role, so it does not count against the user.
+func (v *Server) slotCaller(user string) guard.Caller {
+	return guard.Caller{Name: user, HasRole: func() bool { return v.backend.PolicyPending() || v.backend.Policy().HasRole(user) }}
 }
 
 // assignLoop assigns s to an event loop if its connection can use the fast path. v.mu must be held.
