@@ -23,9 +23,9 @@ import (
 // they hold a large share of the slots.
 //
 // Two rules take precedence. The connections of users without a role are evicted before all others,
-// so such a user is refused if only users with a role hold slots. A user also loses its own idle
-// connections before it displaces a busy connection of another user. This does not protect the
-// connections of a user without a role from a user with one.
+// so such a user is refused if only users with a role hold slots. A user with more than a few slots
+// also loses its own idle connections before it displaces a busy connection of another user. This
+// does not protect the connections of a user without a role from a user with one.
 //
 // If there are more than maxCandidates connections or users, a random sample of them is examined.
 type Slots struct {
@@ -270,6 +270,9 @@ func (a *Slots) selectLoser(p *Slot) candidate {
 	if loser.idleSince != busy || loser.slot.user == p.user || loser.hasRole != newcomer.hasRole {
 		return loser
 	}
+	if len(p.user.open) <= a.fewSlots() {
+		return loser // otherwise a user that fills the port would deny all others even a small pool
+	}
 	for q := range p.user.open { // map iteration order only breaks ties
 		if since := q.idleSince.Load(); q != p && since < loser.idleSince {
 			loser = candidate{slot: q, hasRole: newcomer.hasRole, idleSince: since}
@@ -318,7 +321,7 @@ func (a *Slots) evictsBefore(p, q candidate) bool {
 	if a.protects(p.slot.origin) != a.protects(q.slot.origin) {
 		return a.protects(q.slot.origin)
 	}
-	few := min(max(a.capacity/fewSlotsDivisor, 1), maxFewSlots)
+	few := a.fewSlots()
 	if m, n := max(len(p.slot.user.open), few), max(len(q.slot.user.open), few); m != n {
 		return m > n
 	}
@@ -327,6 +330,8 @@ func (a *Slots) evictsBefore(p, q candidate) bool {
 	}
 	return p.idleSince < q.idleSince
 }
+
+func (a *Slots) fewSlots() int { return min(max(a.capacity/fewSlotsDivisor, 1), maxFewSlots) }
 
 // protects reports whether the connections of a remote host are evicted last because the host is
 // trusted. The caller must hold a.mu.

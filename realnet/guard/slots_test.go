@@ -213,3 +213,10 @@ func TestSlots_LogsTheStateAndTheUsersOfAnEviction(t *testing.T) {
 	v.connect(withoutRole("removed"), 1, 1)
 	require.Contains(t, log.String(), `refusing a new connection of a user without a role" port=test user=removed`)
 }
+
+func TestSlots_AUserThatFillsThePortLeavesOthersASmallIdlePool(t *testing.T) {
+	v := &visitors{t: t, a: NewSlots("test", 2000, slog.New(slog.DiscardHandler))}
+	v.connect(withRole("alice"), 2000, busy)
+	v.connect(withRole("bob"), maxFewSlots, 1)
+	require.NotContains(t, v.left, "bob")
+}

@@ -18,11 +18,11 @@ var (
 	BugNoLift               = bug("no-lift", "scenario lift", "", "a master does not move to a higher ballot when a follower has promised one")
 
 	// Choosing and applying values.
-	BugCommitOlderBallot    = bug("commit-older-ballot", "seed 28", "spec-step,commit-is-chosen", "a follower advances its commit index over an entry from an older ballot")
+	BugCommitOlderBallot    = bug("commit-older-ballot", "seed 41", "spec-step,commit-is-chosen", "a follower advances its commit index over an entry from an older ballot")
 	BugOldBallotCounted     = bug("old-ballot-counted", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "an acceptor acknowledges entries that it accepted in a different ballot")
 	BugQuorumOneShort       = bug("quorum-one-short", "explorer ballots=1,values=1,crashes=1", "", "an instance is chosen with one vote fewer than a majority")
 	BugAcceptProvesPrevious = bug("accept-proves-previous", "explorer ballots=1,values=2,crashes=0,catchup=0,standers=1", "", "a follower treats an Accept as proof that the preceding instance is chosen")
-	BugApplyLocal           = bug("apply-local", "seed 30", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
+	BugApplyLocal           = bug("apply-local", "seed 8", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
 	BugReplayOffByOne       = bug("replay-off-by-one", "seed 1", "no-panic", "a restarted node skips the first instance that it must apply")
 	BugRestartCommits       = bug("restart-commits", "seed 1", "commit-is-chosen", "a restarted node treats all accepted entries as chosen")
 	BugTrustsCommit         = bug("trusts-commit", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "a follower adopts the commit index in a catch-up response without checking its own entries")
@@ -112,7 +112,7 @@ var (
 	BugSessionIgnored       = bug("session-ignored", "seed 130000000000004", "exactly-once", "the master proposes a forwarded update again when it receives another copy")
 	BugResendBeforeFence    = bug("resend-before-fence", "seed 130000000000007", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
 	BugFenceIgnored         = bug("fence-ignored", "seed 130000000000005", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
-	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "seed 130000000000077", "same-state,told-once", "a node that installs a snapshot does not take over the fence")
+	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "test TestFence_ASnapshotReplacesIt kvstore", "", "a node that installs a snapshot does not take over the fence")
 	BugReadJoinsRequest     = bug("read-joins-request", "seed 130000000000003", "fresh-reads", "a read uses the response to a read index request that was already in flight")
 	BugMasterReadsBehind    = bug("master-reads-behind", "seed 130000000000002", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
 	BugReadsDuringReplay    = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
