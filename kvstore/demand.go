@@ -109,5 +109,6 @@ func CostOf(reserved int) (memory, work int64) {
 	if reserved == ReserveLongScan {
 		return 0, LongScanEntries * admission.EntryWork
 	}
-	return int64(reserved), admission.EntryWork + int64(reserved)
+	// EntryWork covers the overhead of a list item, so that a key costs the same on both ports.
+	return int64(reserved), admission.EntryWork + int64(max(reserved-ListItemOverhead, 0))
 }

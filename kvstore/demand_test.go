@@ -70,3 +70,25 @@ func TestApply_WorkWithoutWritesStartsACheckpoint(t *testing.T) {
 	applyValue(s, updatesValue(fruitlessScan))
 	require.NotZero(t, s.Immutable())
 }
+
+func TestAdmittedMVCC_AsksBeforeItLoadsAValue(t *testing.T) {
+	s := storeWithKeys()
+	require.True(t, s.Freeze())
+	for slice := s.NextSlice(true); slice != nil; slice = s.NextSlice(true) {
+		slice.Run()
+		require.NoError(t, s.FinishSlice(slice))
+	}
+	view := s.View().(*View)
+	defer view.Release()
+	for _, span := range []mvcc.Span{{Key: "a0"}, allOfA} {
+		var asked []int64
+		r := view.AdmittedMVCC(func(bytes int64) bool {
+			asked = append(asked, bytes)
+			return false
+		})
+		require.Error(t, mvcc.Query(r, mvcc.Range{Span: span}, 1<<30).Err())
+		require.Len(t, asked, 1)
+		require.Greater(t, asked[0], int64(100_000))
+	}
+	require.Zero(t, s.Stats().FailedReads, "the store is not damaged")
+}

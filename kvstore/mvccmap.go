@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"cmp"
+	"errors"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -30,8 +31,9 @@ func (b *base) second() *base {
 type mapReader struct {
 	memtable    *memtable
 	base        *base
-	knownEmpty  *emptyRanges   // cache of key ranges without live keys, or nil when reading from a view
-	failedReads *atomic.Uint64 // counter of failed reads, or nil during Apply, which counts them itself
+	knownEmpty  *emptyRanges           // cache of key ranges without live keys, or nil when reading from a view
+	failedReads *atomic.Uint64         // counter of failed reads, or nil during Apply, which counts them itself
+	admitLoad   func(bytes int64) bool // see View.AdmittedMVCC, or nil
 	err         error
 	work        int64 // running total of the entries and bytes read
 }
@@ -48,13 +50,24 @@ func (r *mapReader) succeeded(err error) bool {
 	return r.err == nil
 }
 
+var errLoadRefused = errors.New("the read was stopped before it loaded a value")
+
+// mayLoad reports whether v may be read. If not, all further reads fail.
+func (r *mapReader) mayLoad(v *tree.Value) bool {
+	if r.admitLoad == nil || !v.InFile() || r.admitLoad(int64(v.Len())) {
+		return true
+	}
+	r.err = cmp.Or(r.err, errLoadRefused)
+	return false
+}
+
 // Err implements mvcc.Reader.
 func (r *mapReader) Err() error { return r.err }
 
 // Get implements mvcc.Reader.
 func (r *mapReader) Get(key string) (value []byte, found bool) {
 	stored, found, err := r.memtable.findOver(r.base, key)
-	if found && err == nil {
+	if found && err == nil && r.mayLoad(&stored) {
 		value, err = stored.Read()
 	}
 	r.work += entryWork + int64(len(value))
@@ -68,6 +81,9 @@ func (r *mapReader) Ascend(from, to string, visit func(key string, value []byte)
 	c.seek(from)
 	r.succeeded(walkKeys(&c, func(key string) bool { return key < to }, -1, func(key string) bool {
 		stored := c.value()
+		if !r.mayLoad(&stored) {
+			return false
+		}
 		value, err := stored.Read()
 		r.work += entryWork + int64(len(key)+len(value))
 		return r.succeeded(err) && visit(key, value)

@@ -35,11 +35,16 @@ const ballotKey = "\x00ballot"
 // MVCC returns a reader for the MVCC store, or nil if the feature "revisions" is disabled. Each
 // call returns a new Reader, which is not safe for concurrent use and is valid while the view is
 // retained. The Reader does not check permissions. Use CheckMVCC for that.
-func (v *View) MVCC() mvcc.Reader {
+func (v *View) MVCC() mvcc.Reader { return v.AdmittedMVCC(nil) }
+
+// AdmittedMVCC is like MVCC, but the Reader calls admit with the size of a value before it copies
+// that value from the store file. If admit returns false, the Reader fails. A mvcc.Meter learns the
+// size only afterwards, which would let thousands of concurrent reads allocate a large value each.
+func (v *View) AdmittedMVCC(admit func(bytes int64) bool) mvcc.Reader {
 	if v.mvcc == nil {
 		return nil
 	}
-	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads}
+	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads, admitLoad: admit}
 }
 
 // features returns the names of the enabled features.

@@ -58,7 +58,7 @@ func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable boo
 			return err
 		}
 		m.Meter.Hold(resultOverhead(q))
-		result = mvcc.QueryMetered(view.MVCC(), q, maxBytes, m)
+		result = mvcc.QueryMetered(view.AdmittedMVCC(m.Expect), q, maxBytes, m)
 		return result.Err()
 	})
 	return result, err
@@ -198,11 +198,12 @@ func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error 
 		return nil
 	}
 	err := s.read(ctx, true, func(view *kvstore.View, m meter) error {
-		space, err := spaceOf(view)
-		if err == nil {
-			m.Meter.Hold(overhead + mvcc.ExpectedResultBytes(space, request, m))
+		space := view.AdmittedMVCC(m.Expect)
+		if space == nil {
+			return errFeatureOff
 		}
-		return err
+		m.Meter.Hold(overhead + mvcc.ExpectedResultBytes(space, request, m))
+		return nil
 	})
 	if errors.Is(err, errStarting) || errors.Is(err, errNoState) || errors.Is(err, replica.ErrNoView) {
 		// A node that cannot serve reads can still forward updates.

@@ -210,9 +210,9 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		return err
 	}
 	defer view.Release()
-	space, err := spaceOf(view)
-	if err != nil {
-		return err
+	space := view.AdmittedMVCC(m.Expect)
+	if space == nil {
+		return errFeatureOff
 	}
 	r.policy = view.Policy()
 	var work int64

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -115,6 +116,8 @@ type Account struct {
 	hasRole func() bool
 	conn    *admission.Conn
 	closed  bool // guarded by gate.mu
+	// lastMedium is the size of the latest result of medium size that Read has returned.
+	lastMedium atomic.Int64
 }
 
 // Open returns the account of a new connection. Its client is the user, or the remote host if user

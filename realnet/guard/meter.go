@@ -63,10 +63,27 @@ func (a *Account) Read(ctx context.Context, free int64, attempt func(*Meter)) (*
 
 // finish gives back the memory that the result does not need.
 func (m *Meter) finish() *Claim {
+	if isMedium(m.bytes) {
+		m.account.lastMedium.Store(m.bytes)
+	}
 	if m.reserved > max(m.bytes, admission.AllowanceBytes) {
 		m.memory.Resize(m.bytes)
 	}
 	return m.memory
+}
+
+func isMedium(bytes int64) bool {
+	return bytes > admission.SmallBytes && bytes <= admission.MediumBytes
+}
+
+// expected returns the size that a result is likely to reach, given its present size. Connections
+// tend to repeat their reads. Reserving their usual size at once avoids a late failure, whose wasted
+// work would count against the client's share.
+func (m *Meter) expected(bytes int64) int64 {
+	if !isMedium(bytes) {
+		return bytes
+	}
+	return max(bytes, m.account.lastMedium.Load())
 }
 
 // prepareRetry waits for the resources that the last attempt lacked. It returns the error of that
@@ -85,6 +102,7 @@ func (m *Meter) prepareRetry() error {
 	}
 	if m.err == errNeedsMemory {
 		size := m.account.gate.controller.RetrySize(lacked) // it reads only capacities, so no lock is needed
+		size = max(size, m.expected(lacked))
 		if err := m.memory.Acquire(m.ctx, size); err != nil {
 			return err
 		}
@@ -122,7 +140,7 @@ func (m *Meter) Hold(n int64) bool {
 	if m.memory == nil {
 		m.memory = m.account.NewClaim(admission.Responses)
 	}
-	generous := m.bytes + min(m.reserved, maxGrowthBytes)
+	generous := max(m.bytes+min(m.reserved, maxGrowthBytes), m.expected(m.bytes))
 	switch {
 	case m.memory.Resize(generous):
 		m.reserved = generous
@@ -161,6 +179,16 @@ func (m *Meter) Work(n int64) bool {
 		m.err = m.beginScan(admission.LongScans)
 	case m.work-m.charged >= admission.Quantum:
 		m.err = m.yield()
+	}
+	return m.err == nil
+}
+
+// Expect is called before a step that will do n units of work at once, such as loading a large
+// value. It makes the read wait for its turn first, but charges nothing. It returns false if the
+// attempt must stop.
+func (m *Meter) Expect(n int64) bool {
+	if m.err == nil && m.needs == 0 && m.work+n > admission.FreeWork {
+		m.err = m.beginScan(admission.ShortScans)
 	}
 	return m.err == nil
 }
