@@ -13,8 +13,9 @@
 //	              peer <----messages--- |  loop   | --jobs--> workers (sync, apply, ...)
 //	              admin <---status----- +---------+
 //
-// The ports share package guard (limits, connection slots, rate-limited warnings and the audit log)
-// and package metrics (histograms). Package tlslistener wraps each port that uses TLS and
+// The ports share package guard (admission control, connection slots, rate-limited warnings and the
+// audit log) and package metrics (histograms).
+// Package tlslistener wraps each port that uses TLS and
 // provides the caller's identity. Package epoll allows a few goroutines to serve the small requests
 // of all clients. Package watchers wakes the watchers of all ports.
 //

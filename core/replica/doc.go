@@ -74,7 +74,8 @@
 //
 //	api.go          types used by hosts: Output, Job, Response
 //	replica.go      the main loop: step, Flush, the next wake-up, invariants
-//	propose.go      queueing, batching and proposing updates
+//	queue.go        the fair order of updates, and the window of updates in flight
+//	propose.go      batching and proposing updates
 //	sync.go         log syncs and the messages that wait for them
 //	apply.go        applying chosen entries and responding to clients
 //	readview.go     lease-based reads on other goroutines
