@@ -96,10 +96,14 @@ func responseSize(a *replica.Response) int {
 	}
 }
 
-// drop releases the resources held by a response that will not be sent.
+// drop releases the resources held by a response that will not be sent. A result without
+// resources stays, so that the audit log has the outcome of an update whose client has left. The
+// session's mutex must be held.
 func (c *Call) drop() {
-	core.ReleaseResult(c.response.Result)
-	c.response.Result = nil
+	if c.pending() != nil {
+		core.ReleaseResult(c.response.Result)
+		c.response.Result = nil
+	}
 }
 
 // result returns the outcome of a completed update as a protocol result. It must not be called if

@@ -94,13 +94,21 @@ func (s *session) writeResponses(buf []byte, batch []*Call) ([]byte, error) {
 			err = s.writePending(c)
 		}
 		if err != nil {
-			for _, c := range batch[i:] {
-				c.drop()
-			}
+			s.dropBatch(batch[i:])
 			return nil, err
 		}
 	}
 	return buf, nil
+}
+
+// dropBatch releases responses that the writer has taken and cannot send. The reader may be
+// inspecting one of them for the audit log.
+func (s *session) dropBatch(batch []*Call) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range batch {
+		c.drop()
+	}
 }
 
 // writePending writes a response whose value has not been loaded yet.
