@@ -39,7 +39,7 @@ const (
 // is an empty queue.
 //
 // Each level uses start-time fair queueing. See Goyal, Vin and Cheng, "Start-time Fair Queueing",
-// SIGCOMM 1996.
+// SIGCOMM 1996. Connections are ordered by finish time instead.
 type Queue[T any] struct {
 	root           flow[T]
 	oldest, newest *Entry[T]
@@ -198,6 +198,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 	}
 	*e = Entry[T]{Value: e.Value}
 	q.size--
+	heap.Fix(&lane.parent.active, lane.index) // the lane may have a new head
 	for f := lane; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
 		heap.Remove(&f.parent.active, f.index)
 	}
@@ -258,6 +259,16 @@ func (f *flow[T]) sweep() {
 	f.sweepAt = 2*len(f.known) + 16
 }
 
+// due returns the virtual time by which flows are ordered. For a connection, this is the time at
+// which its next entry would finish. A cheap entry would otherwise wait for one costly entry of
+// every other connection.
+func (f *flow[T]) due() int64 {
+	if f.head == nil {
+		return f.start
+	}
+	return f.start + f.head.cost
+}
+
 // flowHeap orders active flows by the time of their next turn.
 type flowHeap[T any] []*flow[T]
 
@@ -266,8 +277,8 @@ func (h flowHeap[T]) Len() int { return len(h) }
 
 // Less implements heap.Interface.
 func (h flowHeap[T]) Less(i, j int) bool {
-	if h[i].start != h[j].start {
-		return h[i].start < h[j].start
+	if a, b := h[i].due(), h[j].due(); a != b {
+		return a < b
 	}
 	return h[i].order < h[j].order
 }

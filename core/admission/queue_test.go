@@ -94,3 +94,12 @@ func TestQueue_ForgetsIdleFlows(t *testing.T) {
 	}
 	require.Less(t, len(q.root.children), 3*maxDebtors)
 }
+
+func TestQueue_ACheapEntryDoesNotWaitForARoundOfCostlyOnes(t *testing.T) {
+	var q Queue[uint64]
+	for conn := range uint64(20) {
+		q.Push(Path{Conn: conn}, 1_000_000, conn)
+	}
+	q.Push(Path{Conn: 20}, 1000, 20)
+	require.EqualValues(t, 20, q.Next(skipNothing).Value)
+}
