@@ -31,6 +31,11 @@ type Genesis struct {
 	Rule    Rule    // quorum rule for updates
 	Version byte    // protocol version at bootstrap, where 0 stands for version 1
 	Voters  []Voter // initial voters, sorted by name
+
+	// The remaining fields are set only if the cluster was recovered or cloned (see Recovery).
+	Start     Instance   // last instance of the state with which the cluster started
+	Returning []string   // former voters that the master promotes as they catch up, sorted
+	Ancestors []Ancestor // clusters that this one replaces, oldest first, and none for a clone
 }
 
 // VoterSeats returns the initial voters, excluding those that were absent at bootstrap.
@@ -72,10 +77,13 @@ var errGenesis = errors.New("core: malformed genesis")
 //
 // Version 1 implies the majority rule and no witnesses. Version 2 adds the quorum rule and the
 // witness flags. Version 3 adds the protocol version as the second byte, where all later versions
-// must keep it. Version 4 adds delta.
-const genesisVersion = 4
+// must keep it. Version 4 adds delta. Version 5 adds the origin of a recovered or cloned cluster.
+const genesisVersion = 5
 
 func (g *Genesis) version() byte {
+	if g.Start != 0 {
+		return 5
+	}
 	if g.Delta != 0 {
 		return 4
 	}
@@ -97,6 +105,7 @@ func (g *Genesis) version() byte {
 //	delta u32 (version 4), rule u8 (version 2), number of voters u8
 //	per voter: name, seat u8, member ID u32, incarnation [16]byte, datacentre,
 //	           witness u8 (version 2)
+//	origin (version 5, see appendOrigin)
 func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	version := g.version()
 	dst = append(dst, version)
@@ -122,6 +131,9 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 		if version > 1 {
 			dst = appendBool(dst, v.Witness)
 		}
+	}
+	if version > 4 {
+		dst = appendOrigin(dst, g)
 	}
 	return dst
 }
@@ -157,6 +169,9 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 			Member: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text(),
 			Witness: version > 1 && d.Bool()})
 	}
+	if version > 4 {
+		d.origin(g)
+	}
 	if !d.Done() {
 		return nil, fmt.Errorf("%w: %d bytes", errGenesis, len(b))
 	}
@@ -169,6 +184,8 @@ func (g *Genesis) validate() error {
 		return fmt.Errorf("%w: no voters, no cluster incarnation, or invalid alpha or delta", errGenesis)
 	case g.Rule > RuleLocality:
 		return fmt.Errorf("%w: quorum rule %d", errGenesis, g.Rule)
+	case g.Ancestor(g.Cluster) != nil:
+		return fmt.Errorf("%w: the cluster is its own ancestor", errGenesis)
 	}
 	for i, v := range g.Voters {
 		if v.Seat >= MaxSeats || v.Member == 0 {

@@ -93,7 +93,7 @@ func (n *Node) checkGenesis(g *Genesis) error {
 	if g.ClusterID != n.cfg.ClusterID {
 		return fmt.Errorf("core: the log belongs to cluster %q, but the configuration specifies %q", g.ClusterID, n.cfg.ClusterID)
 	}
-	if only := n.cfg.ClusterIncarnation; only != "" && g.Cluster.String() != only {
+	if only := n.cfg.ClusterIncarnation; only != "" && !g.Matches(only) {
 		return fmt.Errorf("core: the log belongs to cluster_incarnation %v, but the configuration specifies %s: check that the correct disk is mounted", g.Cluster, only)
 	}
 	if own := n.locality.setting.Members.Cluster; !own.IsZero() && own != g.Cluster {

@@ -1,0 +1,252 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+)
+
+// This file defines the identity of a recovered cluster. Recovery gives up the guarantee that
+// every chosen value is kept, so the result is a new cluster with its own incarnation. Its genesis
+// lists the clusters that it replaces, called its ancestors. The new cluster is their successor.
+
+// recoveryVersion is the first protocol version that supports recovered clusters.
+const recoveryVersion = 6
+
+// Limits on the ancestors in a Genesis, which keep its encoding below MaxGenesisBytes.
+const (
+	// maxAncestors is the number of ancestors that a Genesis lists. The original cluster is always
+	// among them, because configuration files are most likely to name that one.
+	maxAncestors = 64
+	// comparedAncestors is the number of most recent ancestors for which Tail is kept.
+	comparedAncestors = 4
+	maxTail           = 1024
+	maxSkipped        = 16
+)
+
+// Ancestor describes a cluster that a recovered cluster replaces, and the part of its history that
+// the recovery kept.
+type Ancestor struct {
+	Cluster Incarnation
+	// Through is the recovery point, the last instance that was taken from the ancestor's log.
+	Through Instance
+	// Tail contains a hash of each of the last len(Tail) values up to Through. The survivor had
+	// accepted these values but did not know them to be chosen, so other nodes may hold different
+	// ones.
+	Tail []uint64
+	// Certain is the instance up to which the recovery kept only chosen values. It is at most
+	// Through-len(Tail). The values between the two cannot be compared.
+	Certain Instance
+	// Skipped lists the lowest instances whose entries the recovery voided, in ascending order.
+	Skipped []Instance
+}
+
+// Recovery describes the state from which a recovered or cloned cluster starts.
+type Recovery struct {
+	// Genesis is the genesis of the old cluster. If the log is lost, it needs only ClusterID,
+	// Cluster and Rule, and also Voters unless Setting has a membership.
+	Genesis *Genesis
+	// Setting is the encoded Setting of the old cluster after instance Through.
+	Setting []byte
+	// Through is the last instance that is taken from the old cluster.
+	Through Instance
+	// Tail contains the last values up to Through that were kept although they are not known to be
+	// chosen.
+	Tail []Value
+	// Skipped lists the instances whose entries were voided.
+	Skipped []Instance
+	// Start is the applied index and the commit index with which the new cluster starts. It must be
+	// positive and at least Through.
+	Start Instance
+	// Cluster is the incarnation of the new cluster, a fresh random value.
+	Cluster Incarnation
+	// Survivor is the only voter of the new cluster. Its Incarnation is that of its new log. Its ID
+	// is ignored, and an empty Datacentre is taken from the old membership.
+	Survivor Member
+	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
+	// none of the old addresses.
+	Clone bool
+}
+
+// Found returns the genesis of the new cluster and its encoded Setting as of instance r.Start. The
+// survivor's log and state machine must both start with that Setting.
+//
+// The other members of the old cluster become learners. The master promotes the former voters
+// among them as they catch up.
+func (r *Recovery) Found() (*Genesis, []byte, error) {
+	s, err := DecodeSetting(r.Setting)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case r.Start == 0 || r.Start < r.Through || r.Through < Instance(len(r.Tail)):
+		return nil, nil, fmt.Errorf("core: cannot start at instance %d after keeping %d instances, %d of them undecided", r.Start, r.Through, len(r.Tail))
+	case r.Survivor.Witness:
+		return nil, nil, fmt.Errorf("core: %s is a witness and cannot be the only voter", r.Survivor.Name)
+	case r.Survivor.Incarnation.IsZero() || r.Cluster == r.Genesis.Cluster:
+		return nil, nil, errors.New("core: a recovered cluster needs a new incarnation and a new log")
+	}
+	old := s.Members
+	if old.Instance == 0 {
+		old = r.Genesis.Membership()
+	}
+	old = old.withChange(old.Change)
+	m := r.membership(old)
+	g := r.genesis(old, m.Voters[0])
+	if err := g.validate(); err != nil {
+		return nil, nil, err
+	}
+	if !m.wellFormed() || m.encodedBytes() > MaxMembershipBytes {
+		return nil, nil, errors.New("core: " + reasonTooLong)
+	}
+	s.Instance = r.Start
+	s.Version = g.Version
+	s.Since = r.Start
+	s.Waived = nil
+	s.Provisional = nil
+	s.Members = m
+	return g, EncodeSetting(nil, s), nil
+}
+
+// membership returns the first membership of the new cluster.
+func (r *Recovery) membership(old Membership) Membership {
+	survivor := r.Survivor
+	survivor.ID = old.LastID + 1
+	if before := old.Find(survivor.Name); before != nil {
+		survivor.Datacentre = cmp.Or(survivor.Datacentre, before.Datacentre)
+	}
+	m := Membership{Cluster: r.Cluster, Instance: r.Start, Voters: []Member{survivor}, LastID: survivor.ID}
+	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
+		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness}
+		if !r.Clone {
+			learner.Address = v.Address
+		}
+		m.Learners = withMember(m.Learners, learner)
+	}
+	for _, entry := range old.Retired {
+		isMember := func(v Member) bool { return removedName(v.Name) == entry }
+		if isRemovedName(entry) && !isMember(survivor) && !slices.ContainsFunc(m.Learners, isMember) {
+			m.Retired = append(m.Retired, entry)
+		}
+	}
+	return m
+}
+
+func (r *Recovery) genesis(old Membership, survivor Member) *Genesis {
+	g := &Genesis{ClusterID: r.Genesis.ClusterID, Cluster: r.Cluster, Alpha: cmp.Or(r.Genesis.Alpha, DefaultAlpha), Delta: r.Genesis.Delta,
+		Rule: r.Genesis.Rule, Version: Version, Start: r.Start}
+	g.Voters = []Voter{{Name: survivor.Name, Member: survivor.ID, Incarnation: survivor.Incarnation, Datacentre: survivor.Datacentre}}
+	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
+		if old.Voter(v.Name) != nil || r.Genesis.awaitsReturn(old, v.Name) {
+			g.Returning = append(g.Returning, v.Name)
+		}
+	}
+	slices.Sort(g.Returning)
+	if !r.Clone {
+		g.Ancestors = withAncestor(r.Genesis.Ancestors, r.ancestor())
+	}
+	return g
+}
+
+// ancestor describes the old cluster.
+func (r *Recovery) ancestor() Ancestor {
+	a := Ancestor{Cluster: r.Genesis.Cluster, Through: r.Through, Certain: r.Through - Instance(len(r.Tail))}
+	for _, v := range r.Tail[max(0, len(r.Tail)-maxTail):] {
+		a.Tail = append(a.Tail, valueHash(v))
+	}
+	a.Skipped = slices.Compact(slices.Sorted(slices.Values(r.Skipped)))
+	a.Skipped = a.Skipped[:min(len(a.Skipped), maxSkipped)]
+	return a
+}
+
+// withAncestor returns a copy of ancestors that ends with parent and is within the limits.
+func withAncestor(ancestors []Ancestor, parent Ancestor) []Ancestor {
+	ancestors = append(slices.Clone(ancestors), parent)
+	if len(ancestors) > maxAncestors {
+		ancestors = slices.Delete(ancestors, 1, 2)
+	}
+	for k := range max(0, len(ancestors)-comparedAncestors) {
+		ancestors[k].Tail = nil
+	}
+	return ancestors
+}
+
+func valueHash(v Value) uint64 {
+	h := fnv.New64a()
+	h.Write(v)
+	return h.Sum64()
+}
+
+// awaitsReturn reports whether name was a voter before the recovery that created this cluster, and
+// is a learner in m that no operator has removed since.
+func (g *Genesis) awaitsReturn(m Membership, name string) bool {
+	return slices.Contains(g.Returning, name) && findMember(m.Learners, name) != nil && !slices.Contains(m.Retired, removedName(name))
+}
+
+// Ancestor returns the entry for the given cluster in g.Ancestors, or nil if g does not replace
+// that cluster.
+func (g *Genesis) Ancestor(cluster Incarnation) *Ancestor {
+	for k := range g.Ancestors {
+		if g.Ancestors[k].Cluster == cluster {
+			return &g.Ancestors[k]
+		}
+	}
+	return nil
+}
+
+// Matches reports whether the cluster or one of its ancestors has the given incarnation, which is
+// in the format of Incarnation.String.
+func (g *Genesis) Matches(incarnation string) bool {
+	return g.Cluster.String() == incarnation || slices.ContainsFunc(g.Ancestors, func(a Ancestor) bool { return a.Cluster.String() == incarnation })
+}
+
+// appendOrigin appends the fields that only the genesis of a recovered or cloned cluster has:
+//
+//	start u64, number of returning voters u8, their names, number of ancestors u8
+//	per ancestor: cluster [16]byte, through u64, certain u64, count u64, tail u64 each,
+//	              count u8, skipped u64 each
+func appendOrigin(dst []byte, g *Genesis) []byte {
+	dst = append(appendUint64(dst, uint64(g.Start)), byte(len(g.Returning)))
+	for _, name := range g.Returning {
+		dst = appendString(dst, name)
+	}
+	dst = append(dst, byte(len(g.Ancestors)))
+	for _, a := range g.Ancestors {
+		dst = append(dst, a.Cluster[:]...)
+		dst = appendUint64(dst, uint64(a.Through))
+		dst = appendUint64(dst, uint64(a.Certain))
+		dst = appendUint64(dst, uint64(len(a.Tail)))
+		for _, hash := range a.Tail {
+			dst = appendUint64(dst, hash)
+		}
+		dst = append(dst, byte(len(a.Skipped)))
+		for _, i := range a.Skipped {
+			dst = appendUint64(dst, uint64(i))
+		}
+	}
+	return dst
+}
+
+func (d *decoder) origin(g *Genesis) {
+	g.Start = d.instance()
+	for left := d.U8(); left > 0 && !d.Failed; left-- {
+		g.Returning = append(g.Returning, d.Text())
+	}
+	for left := d.U8(); left > 0 && !d.Failed; left-- {
+		g.Ancestors = append(g.Ancestors, d.ancestor())
+	}
+	d.Failed = d.Failed || g.Start == 0 || g.Version < recoveryVersion
+}
+
+func (d *decoder) ancestor() Ancestor {
+	a := Ancestor{Cluster: d.incarnation(), Through: d.instance(), Certain: d.instance()}
+	for left := d.U64(); left > 0 && !d.Failed; left-- {
+		a.Tail = append(a.Tail, d.U64())
+	}
+	for left := d.U8(); left > 0 && !d.Failed; left-- {
+		a.Skipped = append(a.Skipped, d.instance())
+	}
+	d.Failed = d.Failed || a.Certain > a.Through || Instance(len(a.Tail)) > a.Through-a.Certain
+	return a
+}
