@@ -102,6 +102,9 @@ type Output struct {
 	// Fatal is set after an unrecoverable error, such as a failed fsync or corrupt state. The host
 	// must not send the messages or responses in this Output, and must exit.
 	Fatal error
+	// Reopen, if not nil, asks the host to close the Replica and open it again, after it has handled
+	// the other fields. No job is running.
+	Reopen *Reopen
 }
 
 // JobKind selects the worker goroutine on which a Job runs. Jobs of the same kind run in order. At

@@ -99,6 +99,9 @@
 //	handover.go     leadership transfer
 //	diskhealth.go   transferring leadership away from a slow or hung disk
 //	stop.go         shutdown, graceful or after an error
+//	reopen.go       asking the host to close the Replica and open it again
+//	setaside.go     keeping the log and the store under other names
+//	incident.go     events that are reported until an operator acknowledges them
 //	admin.go        admin requests: membership, checkpoint, collapse
 //	status.go       status reporting
 package replica

@@ -47,7 +47,9 @@ type Config struct {
 	// checkpoint. The default is DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
 	Limits           Limits
-	Rand             func([]byte)
+	// RecentReopens is Reopen.Recent if the host is carrying out a reopen, and otherwise 0.
+	RecentReopens int
+	Rand          func([]byte)
 	// Trace, if not nil, is called for each action of the TLA+ specification that the Node
 	// performs.
 	Trace func(now core.Time, e core.Event)
@@ -118,6 +120,9 @@ func (c *Config) nodeName() string {
 // no background work. The first Flush returns the initial jobs and messages.
 func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, error) {
 	cfg.setDefaults()
+	if err := refuseIntent(d, cfg.Dir); err != nil {
+		return nil, err
+	}
 	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
 		Node: cfg.nodeName(), TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries,
 		Preallocate: cfg.Preallocate, CacheBytes: cfg.LogCacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
@@ -179,13 +184,19 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
 	opened.Restored.Fence = sm.Fence()
-	opened.Restored.Joins = opened.StoreKept
+	incidents, err := loadIncidents(d, cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
 	}
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
 		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
+	r.incidents = incidents
+	r.reopening.openedAt = now
 	r.proposals.init()
 	r.queue.init(&r.cfg.Limits)
 	r.forwarder.waiting.Window = maxForwardedBytes
@@ -222,9 +233,12 @@ func (r *Replica) Restarted() []core.Event { return r.node.Restarted() }
 // Close closes the log and the state machine. It must not be called while a job is running. Close
 // does not sync, because all acknowledged state is already durable. Calling Stop first reduces the
 // amount of log to replay at the next startup.
+//
+// Close also makes new incidents durable, and records the intent of a pending reopen to set the
+// files aside, whether or not Output.Reopen has been set yet.
 func (r *Replica) Close() error {
 	r.publishView(nil, 0)
 	r.closeExports()
 	r.abortImport()
-	return errors.Join(r.sm.Close(), r.log.Close())
+	return errors.Join(r.saveIncidents(), r.sm.Close(), r.log.Close())
 }

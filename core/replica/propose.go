@@ -105,7 +105,7 @@ func (r *Replica) enqueue(req Request) error {
 	if r.cfg.ReadOnly {
 		return ErrReadOnly
 	}
-	if !r.node.AcceptsRequests() {
+	if !r.node.AcceptsRequests() || r.Reopening() {
 		return ErrNotMaster
 	}
 	if req.Err != nil {

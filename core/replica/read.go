@@ -35,7 +35,7 @@ func (r *Replica) readQueues() [4]*waitingReads {
 // once the node holds the lease, or else ErrNotMaster, ErrNoView or ErrBusy.
 func (r *Replica) Read(tag any) {
 	switch {
-	case !r.node.AcceptsRequests():
+	case !r.node.AcceptsRequests() || r.Reopening():
 		r.respond(Response{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
 		r.respond(Response{Tag: tag, Err: ErrNoView})

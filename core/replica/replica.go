@@ -51,7 +51,11 @@ type Replica struct {
 	exports       []*openExport
 	exporting     bool // true while an export job is running
 
-	stopping stopping
+	stopping  stopping
+	reopening reopening
+	incidents incidents
+	// runningJobs is the number of jobs that have been started and not yet passed to Finish.
+	runningJobs int
 	// verdict is the last result of the digest comparison with peers. It is kept to detect changes.
 	verdict core.Verdict
 	// resetLabel is the label to add to the name of a diverged store file when it is moved aside.
@@ -96,6 +100,9 @@ func (r *Replica) Reads() *ReadView { return &r.reads }
 // Deliver processes a message received from a peer. Messages that carry log entries are dropped
 // while too much data is waiting to be written to disk.
 func (r *Replica) Deliver(now core.Time, env core.Envelope) {
+	if r.reopening.resigned {
+		return
+	}
 	if r.congested() && carriesEntries(env.Msg) {
 		return // the entries will be resent or fetched later
 	}
@@ -120,12 +127,33 @@ func (r *Replica) BootstrapWithout(now core.Time, names []string) {
 // Finish processes the result of a job whose Run method has returned.
 func (r *Replica) Finish(now core.Time, j *Job) {
 	r.diskHealth.noteFinished(j.Kind)
+	r.runningJobs--
+	if r.Reopening() {
+		r.failAllRequests(now) // an apply job must not acknowledge its updates
+	}
 	j.finish(now)
 }
 
 // Flush processes expired timers and the inputs received since the last Flush, and returns the
 // actions that the host must perform. The Output is valid until the next call to Flush.
 func (r *Replica) Flush(now core.Time) *Output {
+	if !r.Reopening() {
+		r.advance(now)
+	}
+	if r.Reopening() { // possibly since the call above
+		r.output.Wake = r.tickReopen(now)
+	}
+	r.output.Version, r.output.Since = r.node.Version()
+	clear(r.queue.refusing) // accept updates again, because this Output delivers the refusals
+	out := r.output
+	r.output = r.spareOutput
+	r.spareOutput = out
+	r.output.reset()
+	return out
+}
+
+// advance does the work of a Flush on a node that is in service.
+func (r *Replica) advance(now core.Time) {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
@@ -150,13 +178,6 @@ func (r *Replica) Flush(now core.Time) *Output {
 	r.noteStarted(now)
 	r.check()
 	r.output.Wake = min(r.nextWake(), r.forwardingDue(now))
-	r.output.Version, r.output.Since = r.node.Version()
-	clear(r.queue.refusing) // accept updates again, because this Output delivers the refusals
-	out := r.output
-	r.output = r.spareOutput
-	r.spareOutput = out
-	r.output.reset()
-	return out
 }
 
 // tick advances the operations that are waiting for a deadline or for running jobs to finish. The
@@ -182,7 +203,7 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	wake = min(wake, r.leaderTasksDue(), r.replayDue())
+	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -206,6 +227,7 @@ func (r *Replica) forwardingDue(now core.Time) core.Time {
 
 func (o *Output) reset() {
 	o.Peers = nil
+	o.Reopen = nil
 	clear(o.Send)
 	clear(o.Jobs)
 	clear(o.Responses)
@@ -304,9 +326,10 @@ func (r *Replica) noteTrace(now core.Time, events []core.Event) {
 // startJobs starts the jobs that are due. It starts none after a fatal error, because the log may
 // be unusable.
 func (r *Replica) startJobs(now core.Time) {
-	if r.output.Fatal != nil {
+	if r.output.Fatal != nil || r.Reopening() {
 		return
 	}
+	r.startIncidentWrite(now)
 	r.startSync(now)
 	if r.stopping.failure != nil { // the next master may still need entries from this node
 		r.startFeeds(now)
@@ -321,6 +344,7 @@ func (r *Replica) startJobs(now core.Time) {
 
 // startJob adds a job to the next Output.
 func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
+	r.runningJobs++
 	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
 }
 
@@ -339,7 +363,9 @@ func (r *Replica) idle() bool {
 
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
 // the host has no outstanding job, the Replica is stuck.
-func (r *Replica) AwaitsJob() bool { return !r.idle() || r.feeder.runningReads > 0 || r.space.busy }
+func (r *Replica) AwaitsJob() bool {
+	return !r.idle() || r.feeder.runningReads > 0 || r.space.busy || r.incidents.busy
+}
 
 // AddPeer returns the peer index of a node that has connected. It assigns an index if the name is
 // not in the peer table yet, and returns core.NoSeat if the name is invalid.

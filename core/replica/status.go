@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -83,6 +84,10 @@ type Status struct {
 	ChunksSent        uint64 // number of snapshot chunks sent
 	Collapsing        bool
 	Protocol          ProtocolStatus
+	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
+	Incidents []Incident
+	// Reopening is the reason why the node is about to be reopened, or empty if it is in service.
+	Reopening string
 	// Refused counts rejected messages and peer identities by reason.
 	Refused map[string]uint64
 }
@@ -126,6 +131,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.WasRemoved = n.WasRemoved()
 	s.RefusedNodes = n.RefusedNodes()
 	s.Resent = r.counts.resent
+	s.Incidents = r.incidents.file.open()
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
 		s.Master = r.node.NameOf(m)
@@ -133,6 +139,11 @@ func (r *Replica) Status(now core.Time) Status {
 	if left := n.LeaseEnd().Sub(now); left > 0 {
 		s.Serving = true
 		s.LeaseLeft = left
+	}
+	if r.Reopening() {
+		s.Reopening = cmp.Or(r.reopening.request.Reason, "no reason was given")
+		s.Serving = false
+		s.AcceptsRequests = false
 	}
 	for _, seat := range n.Voters() {
 		s.Votes = append(s.Votes, VoterStatus{r.node.NameOf(seat), n.VoteOf(seat)})
@@ -188,6 +199,10 @@ func (r *Replica) waitingFor() string {
 	missing := strings.Join(r.node.Missing(), ", ")
 	awaited := strings.Join(r.node.Awaited(), ", ")
 	switch {
+	case r.Reopening():
+		return "this node is out of service until it has reopened its log and store: " + r.reopening.request.Reason
+	case r.node.LacksLog() && r.incidents.file.joins:
+		return "this node has set its log and store aside (*" + r.incidents.file.suffix + ") and joins as soon as a member of its cluster is up. It never bootstraps a new cluster"
 	case r.node.WasRemoved():
 		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":

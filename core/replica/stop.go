@@ -9,7 +9,7 @@ import (
 // stopping holds the state of a shutdown. A master transfers leadership before it shuts down.
 type stopping struct {
 	begun bool
-	tag   any
+	tag   any // tag of the Stop request, until its final checkpoint is requested
 	// failure is the error that forced the shutdown, or nil for a graceful shutdown. Once it is
 	// set, no more jobs run on the state machine.
 	failure error
@@ -26,7 +26,7 @@ type stopping struct {
 // that these steps are complete, but it is also safe to call Close earlier, once no job is running.
 // If a shutdown has already begun, Stop responds immediately.
 func (r *Replica) Stop(now core.Time, tag any) {
-	if r.stopping.begun {
+	if r.stopping.begun || r.Reopening() {
 		r.respond(Response{Tag: tag})
 		return
 	}
@@ -81,6 +81,10 @@ func (r *Replica) stopDue() core.Time {
 func (r *Replica) tickStop(now core.Time) {
 	if due := r.stopDue(); due != core.Never && (now >= due || r.node.Master() != core.NoSeat) {
 		r.stopping.successorDeadline = core.Never
+		if r.Reopening() {
+			r.reopening.resigned = true
+			return
+		}
 		r.finishStop()
 	}
 }
@@ -97,9 +101,11 @@ func (r *Replica) finishStop() {
 		r.output.Fatal = r.stopping.failure
 		return
 	}
+	tag := r.stopping.tag
+	r.stopping.tag = nil
 	if r.rebuilding {
-		r.respond(Response{Tag: r.stopping.tag})
+		r.respond(Response{Tag: tag})
 		return
 	}
-	r.Checkpoint(r.stopping.tag)
+	r.Checkpoint(tag)
 }

@@ -75,7 +75,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.space.full = false
 	r.space.noteWritten(now, r.log.Written(), r.cfg.TLogMaxSize)
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
-	if durable > r.durable {
+	if durable > r.durable && !r.Reopening() { // such a node no longer counts its own votes
 		r.durable = durable
 		r.sendSynced()
 		r.step(now, core.Durable{Through: durable})

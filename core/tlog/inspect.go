@@ -49,6 +49,24 @@ func Exists(d disk.Disk, dir string) (bool, error) {
 	}), err
 }
 
+// HoldsState reports whether the named file holds part of a log's state. The other files that a log
+// creates are temporary or only reserve space.
+func HoldsState(name string) bool {
+	_, _, segment := segmentNumber(name)
+	return segment || name == idName || name == baseName
+}
+
+// RemoveReserve removes the files with which the log in dir reserves space. An open log must not be
+// written afterwards.
+func RemoveReserve(d disk.Disk, dir string) error {
+	for _, name := range []string{reserveName, reserveTemp, aheadName, aheadTemp} {
+		if err := d.Remove(join(dir, name)); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return err
+		}
+	}
+	return d.SyncDir(dir)
+}
+
 // ReadFile calls visit for each accepted entry in one segment file, in the order written, whether
 // or not the entry was chosen. It does not lock or modify the log. If some entries are corrupt, it
 // visits the rest and then returns ErrDamaged.

@@ -1,0 +1,344 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// Incident is an event that an operator must learn of, even if the node has healed itself since. It
+// is kept in the log directory, survives restarts and set-asides, and is reported in Status until
+// Acknowledge is called.
+type Incident struct {
+	Kind IncidentKind
+	// Text describes the event and its consequences.
+	Text string
+	// ID distinguishes incidents of one kind. An incident is ignored if one with the same kind and
+	// ID was recorded before, even if that one has been acknowledged. The default is Text.
+	ID string
+}
+
+// IncidentKind classifies incidents. It appears in JSON output and as the label of a metric.
+type IncidentKind string
+
+const (
+	// IncidentWritesLost means that acknowledged writes may have been lost.
+	IncidentWritesLost IncidentKind = "writes_lost"
+	// IncidentFilesSetAside means that the node has set its files aside without any loss to the
+	// cluster. The files take up space until an operator removes them.
+	IncidentFilesSetAside IncidentKind = "files_set_aside"
+	// IncidentRecordLost means that the record of earlier incidents was unreadable.
+	IncidentRecordLost IncidentKind = "record_lost"
+)
+
+const (
+	// MaxIncidents is the number of incidents that a node remembers, including acknowledged ones.
+	MaxIncidents = 32
+	// maxIncidentText is the length in bytes at which the strings of an incident are cut off.
+	maxIncidentText = 2000
+	// incidentRetry is the pause after a failed write of the incident file.
+	incidentRetry = time.Second
+)
+
+// incidents tracks the incident file and the writes to it.
+type incidents struct {
+	file    *incidentFile // current contents, which may not be durable yet
+	dirty   bool          // true if file has changes that no job has begun to write
+	busy    bool          // true while a job is writing the file
+	retryAt core.Time
+	// requests holds the tags of the Acknowledge requests that wait for the next write.
+	requests []any
+}
+
+// recordIncident reports an incident in Status from now on, and makes it durable in the background
+// or, at the latest, in Close. Recording the same incident again has no effect.
+func (r *Replica) recordIncident(now core.Time, incident Incident) {
+	if r.incidents.file.add(incident) {
+		r.incidents.dirty = true
+		r.incidents.retryAt = now
+	}
+}
+
+// Acknowledge clears all incidents of this node. The Response is delivered once the change is
+// durable. Its Result is the []Incident that were cleared. After an error, they are still reported.
+func (r *Replica) Acknowledge(now core.Time, tag any) {
+	r.incidents.requests = append(r.incidents.requests, tag)
+	r.incidents.retryAt = now
+}
+
+// incidentWriteDue returns the time at which to write the incident file, or core.Never.
+func (r *Replica) incidentWriteDue() core.Time {
+	in := &r.incidents
+	if in.busy || !in.dirty && len(in.requests) == 0 {
+		return core.Never
+	}
+	return in.retryAt
+}
+
+// startIncidentWrite starts a job that replaces the incident file, if one is due.
+func (r *Replica) startIncidentWrite(now core.Time) {
+	in := &r.incidents
+	if in.file.joins && !r.node.Cluster().IsZero() {
+		in.file.joins = false // the log now holds the cluster's genesis
+		in.dirty = true
+	}
+	if now < r.incidentWriteDue() {
+		return
+	}
+	next := in.file.clone()
+	requests := in.requests
+	var cleared []Incident
+	if len(requests) > 0 {
+		cleared = next.open()
+		next.acknowledge(cleared)
+	}
+	wasDirty := in.dirty
+	in.requests = nil
+	in.dirty = false
+	in.busy = true
+	var err error
+	run := func() { err = next.write(r.disk, r.cfg.Dir, incidentName) }
+	r.startJob(JobMaintenance, run, func(now core.Time) {
+		in.busy = false
+		response := Response{Result: cleared}
+		if err == nil {
+			in.file.acknowledge(cleared)
+		} else {
+			in.dirty = in.dirty || wasDirty
+			in.retryAt = now.Add(incidentRetry)
+			response = Response{Err: fmt.Errorf("cannot record the acknowledgement: %w", err)}
+		}
+		for _, tag := range requests {
+			response.Tag = tag
+			r.respond(response)
+		}
+	})
+}
+
+// saveIncidents writes whatever must survive Close.
+func (r *Replica) saveIncidents() error {
+	if req := r.reopening.request; req != nil && req.SetAside {
+		return r.recordSetAside(req)
+	}
+	if r.incidents.dirty || r.incidents.busy {
+		return r.writeUsingReserve(r.incidents.file, incidentName)
+	}
+	return nil
+}
+
+// writeUsingReserve writes record, at the expense of the log's reserved space if the disk is full.
+// The log must not be written afterwards.
+func (r *Replica) writeUsingReserve(record *incidentFile, name string) error {
+	err := record.write(r.disk, r.cfg.Dir, name)
+	if !errors.Is(err, disk.ErrFull) {
+		return err
+	}
+	if err := tlog.RemoveReserve(r.disk, r.cfg.Dir); err != nil {
+		return err
+	}
+	return record.write(r.disk, r.cfg.Dir, name)
+}
+
+// loadIncidents reads the incident file. The loss of that file is itself an incident.
+func loadIncidents(d disk.Disk, dir string) (incidents, error) {
+	record, err := readIncidentFile(d, path.Join(dir, incidentName))
+	switch {
+	case errors.Is(err, disk.ErrNotExist):
+		return incidents{file: &incidentFile{}}, nil
+	case errors.Is(err, errIncidentFile):
+		// The file may have forbidden a bootstrap.
+		record = &incidentFile{joins: true}
+		record.add(unreadableIncidents(incidentName))
+		return incidents{file: record, dirty: true}, nil
+	default:
+		return incidents{file: record}, err
+	}
+}
+
+func unreadableIncidents(name string) Incident {
+	return Incident{Kind: IncidentRecordLost, Text: "the file " + name + " in the log directory was unreadable, so earlier incidents are no longer reported. " +
+		"Check the node's log output, and its directories for files named *.aside-*"}
+}
+
+// The incident file is replaced atomically. It consists of two identical halves, so that it
+// survives damage to either. Each is padded with zeros to a multiple of the sector size:
+//
+//	size  field
+//	   4  CRC32C of the rest of this half
+//	   8  magic "ARKINCD1"
+//	   1  1 if the node must join an existing cluster, and otherwise 0
+//	   …  suffix of the files that were last set aside
+//	   2  number of incidents
+//	   …  for each incident, oldest first: 1 byte that is 1 if it was acknowledged, kind, text, ID
+//
+// Integers are little-endian, and a string is a u16 length followed by its bytes.
+const (
+	incidentName  = "INCIDENTS"
+	intentName    = "INCIDENTS.next"
+	incidentTemp  = "INCIDENTS.tmp"
+	incidentMagic = "ARKINCD1"
+	// maxIncidentFile exceeds the size of every valid file.
+	maxIncidentFile = 1 << 20
+)
+
+var errIncidentFile = errors.New("the incident file is damaged")
+
+type incidentFile struct {
+	// joins is true from a set-aside until the node has joined a cluster. The node is empty during
+	// that time, but must not bootstrap a new cluster with other empty nodes.
+	joins   bool
+	suffix  string
+	records []incidentRecord
+}
+
+type incidentRecord struct {
+	Incident
+	acknowledged bool
+}
+
+func (f *incidentFile) clone() *incidentFile {
+	c := *f
+	c.records = slices.Clone(f.records)
+	return &c
+}
+
+// add appends an incident and reports whether it is new. If there are too many, it forgets the
+// oldest acknowledged one, or else the oldest of the same kind, so that a recurring incident does
+// not hide one of another kind.
+func (f *incidentFile) add(incident Incident) bool {
+	incident.Text = cutOff(incident.Text)
+	incident.ID = cutOff(cmp.Or(incident.ID, incident.Text))
+	if slices.ContainsFunc(f.records, func(o incidentRecord) bool { return o.Kind == incident.Kind && o.ID == incident.ID }) {
+		return false
+	}
+	if len(f.records) >= MaxIncidents {
+		k := slices.IndexFunc(f.records, func(o incidentRecord) bool { return o.acknowledged })
+		if k < 0 {
+			k = max(0, slices.IndexFunc(f.records, func(o incidentRecord) bool { return o.Kind == incident.Kind }))
+		}
+		f.records = slices.Delete(f.records, k, k+1)
+	}
+	f.records = append(f.records, incidentRecord{Incident: incident})
+	return true
+}
+
+func cutOff(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxIncidentText)], "") }
+
+// open returns the incidents that have not been acknowledged, oldest first.
+func (f *incidentFile) open() (list []Incident) {
+	for _, record := range f.records {
+		if !record.acknowledged {
+			list = append(list, record.Incident)
+		}
+	}
+	return list
+}
+
+func (f *incidentFile) acknowledge(list []Incident) {
+	for k := range f.records {
+		if slices.Contains(list, f.records[k].Incident) {
+			f.records[k].acknowledged = true
+		}
+	}
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (f *incidentFile) encode() []byte {
+	b := append(make([]byte, 4), incidentMagic...)
+	putBool := func(v bool) {
+		b = append(b, 0)
+		if v {
+			b[len(b)-1] = 1
+		}
+	}
+	putText := func(s string) { b = append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...) }
+	putBool(f.joins)
+	putText(f.suffix)
+	b = binary.LittleEndian.AppendUint16(b, uint16(len(f.records)))
+	for _, record := range f.records {
+		putBool(record.acknowledged)
+		putText(string(record.Kind))
+		putText(record.Text)
+		putText(record.ID)
+	}
+	b = append(b, make([]byte, disk.SectorSize-len(b)%disk.SectorSize)...)
+	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
+	return append(b, b...)
+}
+
+// decodeIncidentFile decodes one half of the file. It returns nil if that half is invalid.
+func decodeIncidentFile(half []byte) *incidentFile {
+	in := le.Reader{Rest: half}
+	sum := in.U32()
+	if sum != crc32.Checksum(in.Rest, castagnoli) || string(in.Take(len(incidentMagic))) != incidentMagic {
+		return nil
+	}
+	f := &incidentFile{joins: in.Bool(), suffix: in.Text()}
+	for range in.U16() {
+		f.records = append(f.records, incidentRecord{acknowledged: in.Bool(), Incident: Incident{Kind: IncidentKind(in.Text()), Text: in.Text(), ID: in.Text()}})
+	}
+	if in.Failed {
+		return nil
+	}
+	return f
+}
+
+// readIncidentFile returns errIncidentFile if neither half of the file is readable.
+func readIncidentFile(d disk.Disk, name string) (*incidentFile, error) {
+	file, err := d.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // the file was only read
+	size, err := file.Size()
+	if err != nil {
+		return nil, err
+	}
+	half := make([]byte, min(size, maxIncidentFile)/2)
+	for _, offset := range []int64{0, size / 2} {
+		_, err := file.ReadAt(half, offset)
+		if err != nil && !errors.Is(err, disk.ErrIO) && !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+		if f := decodeIncidentFile(half); f != nil {
+			return f, nil
+		}
+	}
+	return nil, errIncidentFile
+}
+
+// write atomically and durably replaces the named file in dir. It creates dir if that was lost.
+func (f *incidentFile) write(d disk.Disk, dir, name string) error {
+	if err := d.MkdirAll(dir); err != nil {
+		return err
+	}
+	temp := path.Join(dir, incidentTemp)
+	file, err := d.Create(temp)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(f.encode(), 0)
+	if err == nil {
+		err = file.Sync()
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if err := d.Rename(temp, path.Join(dir, name)); err != nil {
+		return err
+	}
+	return d.SyncDir(dir)
+}

@@ -1,0 +1,206 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// Reopen asks the host to close the Replica and to open it again in the same process. Recovery then
+// reads the files from the disk, exactly as it does after a restart. The host proceeds as follows:
+//
+//  1. It calls Close, which records the incident and the intent to set the files aside.
+//  2. It calls CompleteSetAside, as it does before every Open.
+//  3. It opens the state machine and calls Open, with Config.RecentReopens set to Recent.
+type Reopen struct {
+	// Reason explains to an operator why the node is reopened.
+	Reason string
+	// SetAside specifies that the log and the store are kept under other names, and that the node
+	// opens empty and with a new incarnation. It then waits for a peer to admit it, so a node that
+	// has no peers must not set its files aside.
+	SetAside bool
+	// Label is a word, such as "superseded", that becomes part of the names of those files.
+	Label string
+	// Incident, if not nil, is recorded atomically with the intent to set the files aside. A
+	// sentence that names the old files is appended to its text.
+	Incident *Incident
+	// Recent is the number of reopens in quick succession, including this one. The Replica sets it.
+	Recent int
+}
+
+// ErrReopening is returned for an admin request that was interrupted because the node is reopening
+// its files. The request may or may not have taken effect.
+var ErrReopening = errors.New("this node is reopening its log and store: repeat the request in a moment")
+
+// MaxReopenDelay limits the back-off between reopens. A Replica that was itself opened by a reopen
+// stays open for a minimum time that doubles with each reopen, so that a persistent fault cannot
+// cause a busy loop. The count starts again once a Replica has been open for twice this limit.
+const MaxReopenDelay = 5 * time.Minute
+
+// reopening holds the state of a reopen. While one is pending, stopping.failure is set too.
+type reopening struct {
+	request *Reopen // nil if no reopen is pending
+	// resigning is set when the leadership transfer begins, and resigned when it is over. Both are
+	// set at once if the node is not the master.
+	resigning bool
+	resigned  bool
+	openedAt  core.Time
+	notBefore core.Time // earliest time at which to pass the request to the host
+}
+
+// reopen takes the node out of service and asks the host to reopen it. From this call on, the node
+// serves no reads, acknowledges no updates, sends no votes and starts no log writes. A master first
+// attempts a leadership transfer. Output.Reopen is set once all running jobs have finished.
+//
+// reopen may be called at any point of a step, a job's completion or a Flush. Further calls have no
+// effect, except that they record their incident and may add SetAside to the pending request.
+func (r *Replica) reopen(now core.Time, req Reopen) {
+	pending := r.reopening.request
+	if req.Incident != nil && !req.SetAside {
+		r.recordIncident(now, *req.Incident)
+	}
+	if pending != nil {
+		if req.SetAside && !pending.SetAside {
+			req.Recent = pending.Recent
+			*pending = req
+		}
+		return
+	}
+	if r.stopping.failure != nil {
+		return // the process is about to exit
+	}
+	req.Recent = 1
+	if now.Sub(r.reopening.openedAt) < 2*MaxReopenDelay {
+		req.Recent += r.cfg.RecentReopens
+	}
+	r.reopening.request = &req
+	r.reopening.notBefore = r.reopening.openedAt.Add(r.reopenDelay(req.Recent))
+	r.stopping.failure = fmt.Errorf("%w (%s)", ErrReopening, req.Reason)
+	r.memoryFull = false // no more entries will be applied
+	r.publishView(nil, 0)
+}
+
+// reopenDelay returns how long the Replica must have been open before the given reopen of a series.
+func (r *Replica) reopenDelay(recent int) time.Duration {
+	if recent < 2 {
+		return 0
+	}
+	return min(r.cfg.Core.LeasePeriod/4<<min(recent-2, 20), MaxReopenDelay)
+}
+
+// Reopening reports whether the Replica is out of service until the host has reopened it.
+func (r *Replica) Reopening() bool { return r.reopening.request != nil }
+
+// tickReopen replaces the regular work of a Flush while a reopen is pending. It returns the time at
+// which Flush must run again.
+func (r *Replica) tickReopen(now core.Time) core.Time {
+	state := &r.reopening
+	r.resignForReopen(now)
+	if state.resigned && r.Leads() { // no node has taken over
+		r.step(now, core.DropMaster{})
+	}
+	r.failAllRequests(now)
+	r.publishFreshness()
+	r.afterSync = nil
+	r.output.Send = slices.DeleteFunc(r.output.Send, func(env core.Envelope) bool { return !neededForHandOver(env.Msg) })
+	if r.output.Fatal != nil {
+		return core.Never
+	}
+	r.startIncidentWrite(now)
+	wake := r.incidentWriteDue()
+	switch {
+	case !state.resigned:
+		r.startFeeds(now) // the next master may still need entries from this node
+		return min(wake, r.nodeWake, r.handOversDue(), r.stopDue())
+	case now < state.notBefore:
+		return min(wake, state.notBefore)
+	case r.runningJobs == 0:
+		r.output.Reopen = state.request
+	}
+	return wake
+}
+
+// resignForReopen starts and advances the leadership transfer that precedes a reopen. The transfer
+// is not started by reopen itself, whose caller may be in the middle of a step.
+func (r *Replica) resignForReopen(now core.Time) {
+	if r.reopening.resigned {
+		return
+	}
+	if !r.reopening.resigning {
+		r.reopening.resigning = true
+		r.beginResigning(now)
+	}
+	if now >= r.nodeWake {
+		r.step(now, core.Tick{})
+	}
+	r.tickHandOvers(now)
+	r.tickStop(now)
+}
+
+func (r *Replica) beginResigning(now core.Time) {
+	s := &r.stopping
+	if s.tag != nil { // the checkpoint of a graceful shutdown will not be written
+		r.respond(Response{Tag: s.tag, Err: ErrReopening})
+	}
+	s.begun = true
+	s.successorDeadline = core.Never
+	if r.Leads() {
+		r.handOverForStop(now)
+	} else {
+		r.reopening.resigned = true
+	}
+}
+
+// neededForHandOver reports whether a node that is about to be reopened may still send m. Every
+// other message could vouch for a log that the node may be unable to keep.
+func neededForHandOver(m core.Message) bool {
+	switch m.Kind() {
+	case core.KindAccept, core.KindChosen, core.KindEntries, core.KindHeartbeat, core.KindRelease, core.KindTimeoutNow:
+		return true
+	default:
+		return false
+	}
+}
+
+// failAllRequests responds to every pending request. Only the updates that were proposed or sent to
+// a master have an unknown outcome.
+func (r *Replica) failAllRequests(now core.Time) {
+	r.failQueue(ErrNotMaster)
+	for prop := r.proposals.oldest(); prop != nil; prop = r.proposals.oldest() {
+		r.failProposal(r.endProposal(prop.RequestID), ErrOutcomeUnknown)
+	}
+	r.failSent()
+	r.failWaiting(ErrNoView, func(*Forwarded) bool { return true })
+	r.forwarder.arrived = nil
+	r.failQueries(core.Never, ErrNoView)
+	r.failAllReads(&r.leaseReads, ErrNotMaster)
+	r.serveReads(now)
+	r.failAdminRequests()
+}
+
+func (r *Replica) failAdminRequests() {
+	a := &r.admin
+	var tags []any
+	for _, w := range a.checkpoints {
+		if !w.both {
+			tags = append(tags, w.tag)
+		}
+	}
+	for _, s := range a.shrinks {
+		tags = append(tags, s.tag)
+	}
+	if a.collapse != nil {
+		for _, request := range a.collapse.requests {
+			tags = append(tags, request.tag)
+		}
+	}
+	a.checkpoints = nil
+	a.shrinks = nil
+	a.collapse = nil
+	for _, tag := range tags {
+		r.respond(Response{Tag: tag, Err: ErrReopening})
+	}
+}
