@@ -19,7 +19,7 @@ func checkDamagedImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		n.NextRecoveryCheck = 0
 		return nil
 	}
-	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.W.Truth.Cache))
+	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache))
 	if err != nil {
 		return checkRefusal(n, err)
 	}
@@ -35,12 +35,12 @@ func checkDamagedImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		return nil // the node would refuse to start
 	}
 	if len(opened.Restored.Unknown) == 0 {
-		return n.Ledger.CheckRecovery(&opened.Restored, n.W.Truth.Ghost)
+		return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Ghost)
 	}
 	if n.Exemption == cluster.NotExempt {
 		return oracle.Violated("exact-recovery", "after a power loss n%d would never vote again because its log has lost %v, although its checkpoint covers the lost entries", n.Seat, opened.Restored.Unknown)
 	}
-	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.W.Truth.Ghost)
+	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.Truth.Ghost)
 }
 
 // checkRefusal checks the error with which a node refuses to start on a damaged disk. The damage

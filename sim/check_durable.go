@@ -15,7 +15,7 @@ func checkChosenKept(n *cluster.Node) *oracle.Violation {
 	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed {
 		return nil
 	}
-	g := n.W.Truth.Ghost
+	g := n.Truth.Ghost
 	log := n.InLog()
 	cover := n.CheckpointCover()
 	for i := cover + 1; i <= min(g.Prefix, n.Ledger.Last); i++ {

@@ -55,7 +55,7 @@ func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	if v := checkStoredSettings(n, store, opened); v != nil {
 		return v
 	}
-	return n.Ledger.CheckRecovery(&opened.Restored, n.W.Truth.Ghost)
+	return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Ghost)
 }
 
 // One in fullOpenEvery disk images is opened with tlog.Open, which rewrites the newest log segment.
@@ -104,7 +104,7 @@ func checkStoredSettings(n *cluster.Node, store *cluster.VerifiedStore, opened *
 	if n.Diverged {
 		return nil
 	}
-	g := n.W.Truth.Ghost
+	g := n.Truth.Ghost
 	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.Setting(), store.Checkpoint); v != nil {
 		return v
 	}
@@ -119,7 +119,7 @@ func checkStore(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		return nil
 	}
 	n.Verified.Known = false
-	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.W.Truth.Cache))
+	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache))
 	if err != nil {
 		return oracle.Violated("exact-recovery", "after a power loss n%d could not open its store: %v", n.Seat, err)
 	}
@@ -132,7 +132,7 @@ func checkStore(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	if !n.Diverged {
 		v := store.View().(*kvstore.View)
 		defer v.Release()
-		if v := n.W.Truth.Reference.Matches(fmt.Sprintf("n%d's durable store", n.Seat), v); v != nil {
+		if v := n.Truth.Reference.Matches(fmt.Sprintf("n%d's durable store", n.Seat), v); v != nil {
 			return v
 		}
 	}

@@ -53,7 +53,7 @@ func trimExtraEntries(n *cluster.Node, got, want [2]core.Restored) [2]core.Resto
 	for k := range got {
 		g, w := &got[k], &want[k]
 		more := len(w.Unknown) > 0 && len(g.Entries) > len(w.Entries) && slices.EqualFunc(g.Entries[:len(w.Entries)], w.Entries, same)
-		if more && n.Ledger.CheckDamagedRecovery(g, n.W.Truth.Ghost) == nil {
+		if more && n.Ledger.CheckDamagedRecovery(g, n.Truth.Ghost) == nil {
 			g.Entries = w.Entries
 		}
 	}

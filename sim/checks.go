@@ -17,8 +17,7 @@ import (
 // checks implements cluster.Observer. Each method is called for one kind of event in the simulated
 // cluster and runs all the checks that apply to that event.
 type checks struct {
-	w *cluster.World
-	*cluster.Truth
+	w        *cluster.World
 	watchers *watchers.Group
 	mvcc     *mvccclients.Group
 }
@@ -35,16 +34,16 @@ func (c *checks) LeaseRead(*cluster.Node, core.Instance) {}
 // Restarted checks the state that a new process has recovered from its disk.
 func (c *checks) Restarted(n *cluster.Node) {
 	n.RecheckDivergence()
-	c.Commits.Restarted(n.Seat)
+	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
 	// If this is the first start on a replacement disk that already holds a log, the spec checker
 	// has not seen the writes to that disk and cannot verify them.
 	returned := n.Unopened && n.Ledger.Genesis != nil
-	c.w.Report(c.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
+	c.w.Report(n.Truth.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
 	n.RecoveredCommit = found[0].Commit
 	c.checkRecovered(n, "its disk")
 	c.Synced(n)
-	c.w.Report(c.Commits.Observed(n.Seat, found[0].Commit))
+	c.w.Report(n.Truth.Commits.Observed(n.Seat, found[0].Commit))
 	if n.Life%whatIfStartEvery == 0 {
 		c.w.Report(whatIf(n))
 	}
@@ -66,24 +65,24 @@ func (c *checks) Synced(n *cluster.Node) {
 
 // Sent checks a message at the moment it is sent.
 func (c *checks) Sent(env *core.Envelope) {
+	n := c.w.Nodes[env.From]
 	c.w.Coverage.Sent(env)
-	c.w.Report(c.Sends.Sent(env))
-	c.w.Report(c.Members.Sent(env))
-	c.w.Report(c.Ghost.CheckRecipient(env))
-	c.w.Report(c.Proposals.Sent(env))
-	c.w.Report(c.Ballots.Sent(env, c.w.Nodes[env.From].Life))
-	c.w.Report(c.Commits.Sent(env))
-	c.w.Report(c.HandOvers.Sent(env))
-	if c.w.Opts.Rule != core.RuleLocality.String() && !c.w.Nodes[env.From].Damaged {
+	c.w.Report(n.Truth.Sends.Sent(env))
+	c.w.Report(n.Truth.Members.Sent(env))
+	c.w.Report(n.Truth.Ghost.CheckRecipient(env))
+	c.w.Report(n.Truth.Proposals.Sent(env))
+	c.w.Report(n.Truth.Ballots.Sent(env, n.Life))
+	c.w.Report(n.Truth.Commits.Sent(env))
+	c.w.Report(n.Truth.HandOvers.Sent(env))
+	if c.w.Opts.Rule != core.RuleLocality.String() && !n.Damaged {
 		// Check the message size, with two exceptions. If quorums must include every datacentre, an
 		// entry that exempts a datacentre must be delivered regardless of size. A node with a
 		// damaged disk may have lost its commit index.
 		c.w.Report(rules.CheckMessageSize(env, c.w.Opts.FlightBytes()))
 	}
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
-		c.w.Report(c.Steps.CheckReply(env.From, m, c.Sends.First[m.B]))
-		n := c.w.Nodes[env.From]
-		c.w.Report(c.Wishes.CheckReply(env.From, n.Clk.At(c.w.Now), n.Period(), m))
+		c.w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
+		c.w.Report(n.Truth.Wishes.CheckReply(env.From, n.Clk.At(c.w.Now), n.Period(), m))
 	}
 }
 
@@ -92,7 +91,7 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	if n.Diverged {
 		return
 	}
-	order, chosen, same := c.Applies.Applied(n.Seat, i, v, chain)
+	order, chosen, same := n.Truth.Applies.Applied(n.Seat, i, v, chain)
 	c.w.Report(order)
 	c.w.Report(chosen)
 	c.w.Report(same)
@@ -102,14 +101,14 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 // if the store has changes that no started checkpoint covers.
 func (c *checks) Counted(n *cluster.Node, i core.Instance, dirty bool) {
 	if !n.Diverged {
-		c.w.Report(c.Applies.CheckFreezePoint(n.Seat, i, dirty))
+		c.w.Report(n.Truth.Applies.CheckFreezePoint(n.Seat, i, dirty))
 	}
 }
 
 // checkRecovered checks a state that a node has loaded from its disk or from a snapshot, as opposed
 // to one that it built by applying log entries.
 func (c *checks) checkRecovered(n *cluster.Node, from string) {
-	c.Applies.Recovered(n.Seat, n.Machine.Applied())
+	n.Truth.Applies.Recovered(n.Seat, n.Machine.Applied())
 	if n.Diverged {
 		return
 	}
@@ -117,55 +116,55 @@ func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	v := n.Machine.Newest()
 	defer v.Release()
 	if n.Exemption != cluster.NotExempt {
-		if _, _, err := c.Reference.Scan(v); err != nil {
+		if _, _, err := n.Truth.Reference.Scan(v); err != nil {
 			return // corrupt pages are expected to cause read errors
 		}
 	}
-	c.w.Report(c.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
+	c.w.Report(n.Truth.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
 }
 
 // checkSetting verifies that a process uses the membership and the datacentre exemptions that the
 // chosen entries specify.
 func (c *checks) checkSetting(n *cluster.Node, when string) {
 	s := n.Replica.Status(n.Clk.At(c.w.Now))
-	c.w.Report(c.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
+	c.w.Report(n.Truth.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
 }
 
 // Answered checks a successful response to a client. The response depends on instance i, which must
 // be chosen.
 func (c *checks) Answered(n *cluster.Node, i core.Instance) {
-	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
-	c.Serving.Responded(i)
-	c.w.Report(c.Locality.Acknowledged(n.Seat, i))
+	c.w.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.Truth.Serving.Responded(i)
+	c.w.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
 }
 
 // Acknowledged checks the acknowledgement of an update that was executed at instance i.
 func (c *checks) Acknowledged(n *cluster.Node, i core.Instance) {
 	c.Answered(n, i)
-	c.w.Report(oracle.CheckChosenInOwnBallot(c.Ghost, n.Seat, n.Ledger.MemberAt(i), i))
+	c.w.Report(oracle.CheckChosenInOwnBallot(n.Truth.Ghost, n.Seat, n.Ledger.MemberAt(i), i))
 }
 
 // ServedAnywhere checks a linearizable read that any node may serve. The view v must be the state
 // after instance i. Later reads at the master must observe the forwarded updates in that state, but
 // may miss the others.
 func (c *checks) ServedAnywhere(n *cluster.Node, v *kvstore.View, i core.Instance) {
-	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
+	c.w.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
 	c.w.Report(oracle.CheckReplayed(n.Seat, i, n.RecoveredCommit))
-	c.w.Report(c.Locality.Acknowledged(n.Seat, i))
-	c.Serving.Responded(c.Ghost.LastForwarded(c.Serving.Acknowledged, i))
+	c.w.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
+	n.Truth.Serving.Responded(n.Truth.Ghost.LastForwarded(n.Truth.Serving.Acknowledged, i))
 }
 
 // Served checks a consistent read. The view v must be the state after instance i.
 func (c *checks) Served(n *cluster.Node, v *kvstore.View, i core.Instance) {
-	c.Serving.Responded(i)
+	n.Truth.Serving.Responded(i)
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
 }
 
 // ServedLocal checks a read that is allowed to be stale. The view v must be the state after
 // instance i, which must be chosen and no older than the node's previous local read.
 func (c *checks) ServedLocal(n *cluster.Node, v *kvstore.View, i core.Instance) {
-	c.w.Report(oracle.CheckResponseChosen(c.Ghost, n.Seat, i))
+	c.w.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
 	c.w.Report(oracle.CheckView(n.Seat, v, i))
 	c.w.Report(oracle.CheckReplayed(n.Seat, i, n.RecoveredCommit))
 	c.w.Report(cluster.CheckMonotonicRead(n.Seat, &n.LastLocal, i))
@@ -174,7 +173,7 @@ func (c *checks) ServedLocal(n *cluster.Node, v *kvstore.View, i core.Instance) 
 // Marked checks a state digest that a node's store has computed.
 func (c *checks) Marked(n *cluster.Node, m core.Digest) {
 	if !n.Diverged {
-		c.w.Report(c.Digests.Check(n.Seat, m))
+		c.w.Report(n.Truth.Digests.Check(n.Seat, m))
 	}
 }
 
@@ -207,11 +206,11 @@ func (c *checks) Overdue() {
 func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
 	w.HashWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.ValueHash ^ uint64(e.Commit)<<32)
-	c.w.Report(c.Commits.Observed(n.Seat, e.Commit))
-	c.w.Report(c.Steps.CheckStep(n.Seat, n.Ledger.VotesAt(c.Steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
-	c.w.Report(c.HandOvers.Traced(n.Seat, n.Life, e))
-	c.w.Report(c.Abstains.Traced(n.Seat, n.Life, n.Clk.At(w.Now), n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
-	c.Wishes.Traced(n.Seat, n.Life, n.Clk.At(w.Now), e)
+	c.w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
+	c.w.Report(n.Truth.Steps.CheckStep(n.Seat, n.Ledger.VotesAt(n.Truth.Steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
+	c.w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
+	c.w.Report(n.Truth.Abstains.Traced(n.Seat, n.Life, n.Clk.At(w.Now), n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
+	n.Truth.Wishes.Traced(n.Seat, n.Life, n.Clk.At(w.Now), e)
 	w.Coverage.Traced(n, e)
 	switch e.Action {
 	case core.ActStart:
@@ -225,8 +224,8 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		n.Ledger.SyncReported = true
 	case core.ActMaster:
 		n.IsMaster = true
-		c.Ghost.NoteElected(e.Ballot)
-		c.Members.BecameMaster(n.Seat, e.Commit)
+		n.Truth.Ghost.NoteElected(e.Ballot)
+		n.Truth.Members.BecameMaster(n.Seat, e.Commit)
 		w.Net.ReplayStaleResponses(n.Seat)
 		w.Stats.Elections++
 	case core.ActStepDown:
@@ -271,29 +270,36 @@ func (c *checks) reportClockDependent(v *oracle.Violation) {
 // AfterEvent checks the leases of all nodes at the current simulated time, and lets the watchers
 // and MVCC clients act.
 func (c *checks) AfterEvent() {
+	for _, t := range c.w.Truths {
+		c.checkLeases(t)
+	}
+	c.w.Coverage.ObserveLeaseHolder(c.w.Truth.Leases.Holder)
+	c.watchers.Act()
+	c.mvcc.Act()
+}
+
+// checkLeases checks the nodes of one history that would serve consistent reads now.
+func (c *checks) checkLeases(t *cluster.Truth) {
 	var serving core.SeatSet
 	for _, n := range c.w.Nodes {
-		if n.Up && n.Replica != nil {
-			c.Serving.Published = max(c.Serving.Published, n.Replica.Reads().Applied())
+		if n.Truth == t && n.Up && n.Replica != nil {
+			t.Serving.Published = max(t.Serving.Published, n.Replica.Reads().Applied())
 			if n.Replica.Reads().Leased(n.ClockFn) {
 				serving = serving.With(n.Seat)
-				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(c.Members.Electors(n.Seat).Seats)))
-				c.w.Report(c.Members.CheckServing(n.Seat, c.Commits.Of(n.Seat)))
+				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(t.Members.Electors(n.Seat).Seats)))
+				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
 				if !n.Replica.Reads().Behind() {
-					c.reportClockDependent(c.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
+					c.reportClockDependent(t.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
 				}
 			}
 		}
 	}
-	c.reportClockDependent(c.Leases.Check(serving))
+	c.reportClockDependent(t.Leases.Check(serving))
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {
-			c.reportClockDependent(c.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
+			c.reportClockDependent(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
 		}
 	}
-	c.w.Coverage.ObserveLeaseHolder(c.Leases.Holder)
-	c.watchers.Act()
-	c.mvcc.Act()
 }
 
 // Ended reports the violation that the watchers have found, if any.

@@ -21,7 +21,7 @@ func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 // NewWorld returns a world with all checks installed but no events scheduled.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
-		return &checks{w: w, Truth: &w.Truth, watchers: watchers.New(w), mvcc: mvccclients.New(w)}
+		return &checks{w: w, watchers: watchers.New(w), mvcc: mvccclients.New(w)}
 	})
 }
 

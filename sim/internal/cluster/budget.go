@@ -168,7 +168,7 @@ func (w *World) Voters() core.SeatSet {
 
 // Voters returns the voters of the instance after the node's commit index.
 func (n *Node) Voters() core.SeatSet {
-	return n.W.Truth.Ghost.Configuration(n.W.Truth.Commits.Of(n.Seat) + 1).Seats
+	return n.Truth.Ghost.Configuration(n.Truth.Commits.Of(n.Seat) + 1).Seats
 }
 
 // configurations returns the configuration of the last chosen instance and all configurations that

@@ -42,8 +42,8 @@ func (n *Node) CheckBounds() *oracle.Violation {
 		return oracle.Violated("bounded-resources", "n%d has %d inputs in its inbox, but the limit is %d", n.Seat, len(n.Inbox), MaxInbox)
 	case len(n.Jobs) > MaxJobs:
 		return oracle.Violated("bounded-resources", "n%d has %d running jobs, but the limit is %d", n.Seat, len(n.Jobs), MaxJobs)
-	case s.InFlight > w.window(s.Commit):
-		return oracle.Violated("bounded-resources", "n%d has %d instances in flight, more than the window of %d", n.Seat, s.InFlight, w.window(s.Commit))
+	case s.InFlight > n.window(s.Commit):
+		return oracle.Violated("bounded-resources", "n%d has %d instances in flight, more than the window of %d", n.Seat, s.InFlight, n.window(s.Commit))
 	case s.Queued > n.maxQueued():
 		return oracle.Violated("bounded-resources", "n%d has %d queued updates, but only %d requests are waiting for a response", n.Seat, s.Queued, len(n.Waiting))
 	case s.Exports > maxExports:
@@ -59,9 +59,9 @@ func (n *Node) CheckBounds() *oracle.Violation {
 // window returns the maximum number of instances that may be in flight after the given commit
 // index. If a change of voters is pending, it covers at least all instances until the new voters
 // take over.
-func (w *World) window(commit core.Instance) int {
-	next := w.Truth.Ghost.Configuration(commit + w.Truth.Ghost.Delta)
-	return max(w.Opts.Window(), int(next.From)-int(commit)-1)
+func (n *Node) window(commit core.Instance) int {
+	next := n.Truth.Ghost.Configuration(commit + n.Truth.Ghost.Delta)
+	return max(n.W.Opts.Window(), int(next.From)-int(commit)-1)
 }
 
 // MaxWaiting returns the maximum number of requests that can wait at one node. It allows for the

@@ -21,7 +21,7 @@ import (
 func (n *Node) deliver(now core.Time, env core.Envelope) {
 	// A node without a vote learns the master's commit index from these two kinds of message.
 	news := env.Msg.Kind() == core.KindReportReply || env.Msg.Kind() == core.KindReadIndexReply && n.Replica.Status(now).Vote != core.VoteCounts
-	if news || env.Epoch > n.W.Truth.Commits.Of(n.Seat)+1 {
+	if news || env.Epoch > n.Truth.Commits.Of(n.Seat)+1 {
 		// A peer that reports newer state may be contacted again, even if its last snapshot
 		// transfer failed.
 		n.Source.Failed = n.Source.Failed && env.From != n.Source.From
@@ -65,7 +65,7 @@ func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity
 		return nil
 	}
 	s := n.Replica.Status(now)
-	c := n.W.Truth.Ghost.Configuration(s.Commit + 1)
+	c := n.Truth.Ghost.Configuration(s.Commit + 1)
 	own := n.Ledger.MemberAt(s.Commit + 1)
 	id := cmp.Or(m.AckedBy, own)
 	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {
@@ -76,7 +76,7 @@ func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity
 	if n.Ledger.RolledBack && s.Vote == core.VoteDamaged {
 		held.Through = max(held.Through, n.Ledger.Last)
 	}
-	return n.W.Truth.Sends.CheckAcknowledged(n.Seat, id, m.Acked, held)
+	return n.Truth.Sends.CheckAcknowledged(n.Seat, id, m.Acked, held)
 }
 
 // CheckSnapshotRequests checks the snapshot requests that the process sends in one event loop

@@ -450,7 +450,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		r.versionRefused = isVersionRefusal(a.Err)
 		n.W.Coverage.refused(r, a.Err)
 		if r.Op.Update != nil && !r.refusalImplied {
-			n.W.Truth.submissions.Refused(r.Encoded)
+			n.Truth.submissions.Refused(r.Encoded)
 		}
 		n.Reply(r, NothingHappened)
 	case errors.Is(a.Err, replica.ErrOutcomeUnknown):

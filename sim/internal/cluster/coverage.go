@@ -179,7 +179,7 @@ func (k *coverage) Received(env *core.Envelope) {
 
 // Proposed updates the coverage marks when ballot b first proposes a value for instance i.
 func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
-	g := k.w.Truth.Ghost
+	g := k.w.Nodes[seat].Truth.Ghost
 	if i >= core.Instance(len(g.Slots)) {
 		return
 	}

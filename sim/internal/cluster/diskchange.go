@@ -29,8 +29,8 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
 	old := *n.Ledger
-	w.Truth.Proposals.Retire(&old)
-	w.Truth.Steps.Wiped(n.Seat)
+	n.Truth.Proposals.Retire(&old)
+	n.Truth.Steps.Wiped(n.Seat)
 	*n.Ledger = *holds
 	n.Disk = d
 	n.FullUntil = 0
@@ -40,7 +40,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	n.lostWrite = nil
 	n.Exemption = NotExempt
 	n.DiskChanges++
-	n.diskChangedAt = w.Truth.Ghost.Prefix
+	n.diskChangedAt = n.Truth.Ghost.Prefix
 	n.Unopened = true
 }
 

@@ -33,7 +33,7 @@ type forwarding struct {
 func (r *Request) arrivedAt(n *Node) {
 	r.AtFollower = !n.IsMaster
 	r.arrived = n.ClockFn()
-	r.visible = n.W.Truth.Serving.Published
+	r.visible = n.Truth.Serving.Published
 	r.sentTo = core.Ballot{}
 }
 

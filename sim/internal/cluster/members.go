@@ -122,7 +122,7 @@ func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 func (w *World) onChangeDone(o *MemberChange, reporter core.Seat) {
 	in, out := o.voters()
 	w.traceCluster(trace.Fault, int(reporter), "n%d confirms the change: %s", reporter, o)
-	w.Report(w.Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
+	w.Report(w.Nodes[reporter].Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
 	if out == "" {
 		return
 	}
@@ -172,7 +172,7 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 // traced is called for each action of the TLA+ specification that the node's process performs.
 func (n *Node) traced(_ core.Time, e core.Event) {
 	n.W.Checks.Traced(n, &e)
-	if g := n.W.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
+	if g := n.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
 		n.maybeFaultMidChange()
 	}
 }

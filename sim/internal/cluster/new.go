@@ -31,6 +31,10 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 		ledgers[i] = n.Ledger
 	}
 	w.Truth = NewTruth(&w.Opts, ledgers)
+	w.Truths = []*Truth{w.Truth}
+	for _, n := range w.Nodes {
+		n.Truth = w.Truth
+	}
 	w.Checks = newObserver(w)
 	w.Truth.Proposals.OnNew = w.Coverage.Proposed
 	w.Truth.Ghost.Changed = w.votersChanged

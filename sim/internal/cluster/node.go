@@ -34,6 +34,7 @@ type Node struct {
 	periodState
 	Disk               *simdisk.Mem
 	Clk                Clock
+	Truth              *Truth // the history to which the disk belongs
 	Ledger             *oracle.Ledger
 	Tap                *tap
 	Deaths             uint32

@@ -188,7 +188,7 @@ func (p *Conn) closeAfterRefusal() {
 	for r := range p.pipeline.InFlight {
 		n.W.Coverage.Hit(MarkRefusedBehind)
 		if r.Op.Update != nil && r.Outcome != NothingHappened && r.Taken > 0 {
-			n.W.Truth.submissions.Refused(r.Encoded)
+			n.Truth.submissions.Refused(r.Encoded)
 			r.refusalImplied = true
 		}
 	}

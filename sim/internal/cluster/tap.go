@@ -44,13 +44,13 @@ func (n *Node) Scan() (found *oracle.Violation) {
 		n.Ledger.SyncReported = false
 	}
 	for i := range t.synced {
-		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.W.Truth.Ghost))
+		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.Truth.Ghost))
 	}
 	t.synced = t.synced[:0]
 	if n.Damaged || n.Diverged {
 		return found
 	}
-	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.W.Truth.Ghost))
+	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Ghost))
 }
 
 // Open implements disk.Disk.

@@ -87,8 +87,9 @@ func (w *World) Found() *oracle.Violation {
 	return oracle.Violated(w.Failure.Check, "%s", w.Failure.Text)
 }
 
-// Truth is the ground truth of a run. It combines the durable state of all disks with the history
-// that the checks accumulate, and does not depend on the internal state of any node.
+// Truth is the ground truth of one history of the cluster. It combines the durable state of the
+// disks with the records that the checks accumulate, and does not depend on the internal state of
+// any node. A run has a single history unless it includes a disaster.
 type Truth struct {
 	Ghost        *oracle.Ghost
 	Sends        *oracle.DurableBeforeSend
@@ -114,10 +115,10 @@ type Truth struct {
 }
 
 // NewTruth returns the ground truth for a cluster with empty disks.
-func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) Truth {
+func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) *Truth {
 	g := oracle.NewGhost(opts.Voters())
 	r := &oracle.Reference{Ghost: g}
-	return Truth{Ghost: g, Sends: oracle.NewDurableBeforeSend(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
+	return &Truth{Ghost: g, Sends: oracle.NewDurableBeforeSend(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
 		Commits: oracle.NewCommits(len(ledgers), g), Applies: oracle.NewApplies(len(ledgers), g), Leases: oracle.Leases{Holder: core.NoSeat},
 		Locality: oracle.Locality{Ghost: g, Opts: opts}, Reference: r, Digests: oracle.Digests{Reference: r}, Cache: tree.NewCache(0),
 		ClientLeases: oracle.ClientLeases{Drift: opts.Drift}, HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}

@@ -129,7 +129,7 @@ func isVersionRefusal(err error) bool {
 // diverge.
 func (n *Node) checkVersion(r *Request) {
 	needs := command.NeedsVersion(r.Op.Update)
-	if needs != 0 && needs > n.W.Truth.Ghost.VersionAt(r.Instance) {
+	if needs != 0 && needs > n.Truth.Ghost.VersionAt(r.Instance) {
 		n.W.Fail("same-state", "n%d applied %s at instance %d, before all nodes supported protocol version %d", n.Seat, r.Describe(), r.Instance, needs)
 	}
 }

@@ -25,7 +25,8 @@ type World struct {
 	connCount uint32 // pipelined connections opened so far
 	Nemesis   Nemesis
 	Bulk      *Bulk
-	Truth     Truth
+	Truth     *Truth   // the history to which the cluster must converge
+	Truths    []*Truth // all histories, oldest first
 	Checks    Observer
 	History   History
 	Live      Liveness
