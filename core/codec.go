@@ -32,7 +32,8 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is the protocol version plus 3. The message kinds that carry the sender's user
+// The first byte is the protocol version plus 3. From version 6 on, the sender's History follows the
+// epoch: commit index u64, checksum u32, and the Lineage with a u16 length. The message kinds that carry the sender's user
 // functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
@@ -41,6 +42,9 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
 	dst = appendUint64(dst, uint64(e.Epoch))
+	if e.Version >= ForwardVersion {
+		dst = appendHistory(dst, e.History)
+	}
 	if e.Msg.Kind().carriesFunctions() {
 		dst = appendString(dst, string(e.Functions))
 	}
@@ -67,6 +71,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Version = version
 	}
 	e.Epoch = d.instance()
+	if version >= ForwardVersion {
+		e.History = d.history()
+	}
 	if kind.carriesFunctions() {
 		e.Functions = FunctionSet(d.Text())
 	}
@@ -143,6 +150,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendUint64(appendUint64(dst, uint64(m.Period)), uint64(m.Commit))
 	case *Removal:
 		return appendUint64(dst, uint64(m.Commit))
+	case *Compare, *CompareReply:
+		return appendComparison(dst, msg)
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
@@ -203,6 +212,10 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Renew{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()), Commit: d.instance()}
 	case KindRemoval:
 		return &Removal{Commit: d.instance()}
+	case KindCompare:
+		return &Compare{ProcessID: d.U64(), SentAt: Time(d.U64()), Conflict: d.Bool()}
+	case KindCompareReply:
+		return &CompareReply{ProcessID: d.U64(), SentAt: Time(d.U64()), Serving: d.Bool(), ConflictFrom: d.instance()}
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:

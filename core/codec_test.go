@@ -31,7 +31,7 @@ func samples() []Message {
 		&SnapshotFetch{8, false, []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
 			Manifest: []byte("m"), Bytes: []byte("entries")},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
-		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9},
+		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
 			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, MaxWork: 7}, {}}},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},
@@ -45,6 +45,7 @@ func inFirstVersion(msg Message) Envelope {
 	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg}
 	if version := msg.Kind().MinVersion(); version > OldestVersion {
 		env.Version = version
+		env.History = History{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}
 	}
 	return env
 }
@@ -126,7 +127,7 @@ func FuzzEnvelope(f *testing.F) {
 func FuzzValue(f *testing.F) {
 	f.Add([]byte(EncodeBatch([][]byte{[]byte("a")})))
 	f.Add([]byte(BarrierValue(Ballot{1, 2})))
-	f.Add([]byte(FencingBarrierValue(Ballot{1, 2})))
+	f.Add([]byte(FencingBarrierValue(Ballot{1, 2}, 7)))
 	f.Add([]byte(ForwardedValue(Ballot{1, 2}, []ForwardedRun{{Origin: 3, First: 4, Index: 1, Count: 1}}, [][]byte{[]byte("a"), {}})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		updates, err := Value(b).Updates()

@@ -71,6 +71,9 @@ type (
 	// AddPeer adds a node to the peer table. The host uses it when it is contacted by a node that
 	// appears in neither the configuration file nor the log.
 	AddPeer struct{ Name string }
+	// Mismatch reports that the chosen value before Feed.From does not have the checksum
+	// Feed.Previous, so the peer has a different history.
+	Mismatch struct{ Feed Feed }
 )
 
 func (Deliver) isInput()          {}
@@ -89,6 +92,7 @@ func (Installed) isInput()        {}
 func (Rebuild) isInput()          {}
 func (ChangeMembers) isInput()    {}
 func (AddPeer) isInput()          {}
+func (Mismatch) isInput()         {}
 func (Freeze) isInput()           {}
 
 // Effects lists the actions that the host must perform after a Step, in the order of the fields. It
@@ -221,4 +225,7 @@ type Feed struct {
 	From     Instance
 	Through  Instance
 	Commit   Instance
+	// Previous, if not 0, is the checksum of the value that the peer holds as chosen at From-1. If
+	// the log has a different value there, the host must send nothing and report a Mismatch.
+	Previous uint32
 }

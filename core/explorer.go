@@ -34,6 +34,7 @@ func (n *Node) Clone() *Node {
 	c.learner.peers = slices.Clone(n.learner.peers)
 	c.election.promises = slices.Clone(n.election.promises)
 	c.log.pending = slices.Clone(n.log.pending)
+	c.history.sums = slices.Clone(n.history.sums)
 	c.effects = Effects{}
 	c.refusals = map[string]uint64{}
 	return &c
@@ -108,7 +109,8 @@ func (n *Node) forgetMembers() {
 
 // AppendState appends a canonical encoding of the protocol state to dst. Nodes with equal encodings
 // are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
-// encoding omits the protocol versions, user functions and voting states observed from peers.
+// encoding omits the protocol versions, user functions and voting states observed from peers, and
+// the conflicts with their histories, which arise only after a disk rollback.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeState(&c)
@@ -155,6 +157,8 @@ func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
 	n.codeDigests(c)
+	list(c, &n.history.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
+	c.Failed = c.Failed || len(n.history.sums)%keptSums != 0
 	c.ballot(&n.acceptor.promised)
 	c.instance(&n.acceptor.commit)
 	list(c, &n.acceptor.accepted, func(e *acceptedEntry) {

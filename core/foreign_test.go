@@ -79,7 +79,7 @@ func TestPromise_WithDamageOrHolesDoesNotElect(t *testing.T) {
 // is wrong: P2c. The own entry stays, and nothing is taken as chosen.
 func TestEntries_AChosenValueThatCannotBeIsRefused(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("mine")}}})
-	s.unmoved("chosen entry differs from one of a higher ballot", s.from(1,
+	s.unmoved(RefusedConflict, s.from(1,
 		&Entries{Commit: 2, Entries: []Entry{{1, b1, val("theirs")}, {2, b1, val("next")}}}))
 	require.Zero(t, s.n.Commit())
 }

@@ -258,12 +258,15 @@ func (n *Node) barrierValue(recovered []Entry) Value {
 	if version < ForwardVersion {
 		return BarrierValue(n.proposer.ballot)
 	}
-	return FencingBarrierValue(n.proposer.ballot)
+	return FencingBarrierValue(n.proposer.ballot, n.barrierTag())
 }
 
 // FencingBarrierValue returns the barrier for ballot b in a cluster of version ForwardVersion or
-// higher. Unlike BarrierValue, it raises the fence (see FenceAfter).
-func FencingBarrierValue(b Ballot) Value { return append(BarrierValue(b), ForwardVersion) }
+// higher. Unlike BarrierValue, it raises the fence (see FenceAfter), and it has a tag that
+// distinguishes it from the barriers of other histories (see Lineage).
+func FencingBarrierValue(b Ballot, tag uint32) Value {
+	return binary.LittleEndian.AppendUint32(append(BarrierValue(b), ForwardVersion), tag)
+}
 
 func appendForwarding(dst []byte, msg Message) []byte {
 	switch m := msg.(type) {

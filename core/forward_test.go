@@ -124,7 +124,7 @@ func TestBarrier_FencesOnceTheVersionIsCommittedOrRecovered(t *testing.T) {
 		s.lead(c.recovered...)
 		want := BarrierValue(s.n.Ballot())
 		if c.fences {
-			want = FencingBarrierValue(s.n.Ballot())
+			want = FencingBarrierValue(s.n.Ballot(), s.n.barrierTag())
 		}
 		proposed := s.n.acceptor.suffix(2)
 		require.Len(t, proposed, len(c.recovered)+1, c.name)
@@ -133,9 +133,9 @@ func TestBarrier_FencesOnceTheVersionIsCommittedOrRecovered(t *testing.T) {
 }
 
 func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
-	require.Equal(t, b3, FenceAfter(b2, FencingBarrierValue(b3)))
+	require.Equal(t, b3, FenceAfter(b2, FencingBarrierValue(b3, 7)))
 	for _, v := range []Value{
-		FencingBarrierValue(b1), BarrierValue(b3), append(BarrierValue(b3), 0), append(FencingBarrierValue(b3), 0),
+		FencingBarrierValue(b1, 7), BarrierValue(b3), append(BarrierValue(b3), 0), append(FencingBarrierValue(b3, 7), 0),
 		ForwardedValue(b3, nil, nil), nil,
 	} {
 		require.Equal(t, b2, FenceAfter(b2, v), "value %x", []byte(v))
@@ -144,7 +144,7 @@ func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
 
 func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
 	require.True(t, ForwardedValue(b1, nil, nil).Fenced(b2))
-	for _, v := range []Value{ForwardedValue(b2, nil, nil), ForwardedValue(b3, nil, nil), val("x"), FencingBarrierValue(b1), nil} {
+	for _, v := range []Value{ForwardedValue(b2, nil, nil), ForwardedValue(b3, nil, nil), val("x"), FencingBarrierValue(b1, 7), nil} {
 		require.False(t, v.Fenced(b2), "value %x", []byte(v))
 	}
 }

@@ -1,9 +1,6 @@
 package core
 
-import (
-	"bytes"
-	"time"
-)
+import "time"
 
 // learner tracks the commit index and fetches missing chosen entries from peers. A peer's higher
 // commit index is only a hint about which entries to fetch, and never advances the local index by
@@ -53,6 +50,7 @@ type peer struct {
 	// removalDueAt is the earliest time at which the peer is sent another Removal, or 0 if the peer
 	// has never been refused as a removed node.
 	removalDueAt Time
+	conflict     peerConflict
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when
@@ -272,7 +270,11 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	}
 	reply := n.envelope(env.From, nil)
 	reply.ToInc = env.FromInc
-	n.effects.Feed = append(n.effects.Feed, Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit})
+	feed := Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit}
+	if h := env.History; h.Commit == m.From-1 && n.sumAt(h.Commit) == 0 {
+		feed.Previous = h.Sum
+	}
+	n.effects.Feed = append(n.effects.Feed, feed)
 }
 
 // onEntries appends the chosen entries received in response to a Fetch (spec: CatchUp).
@@ -326,8 +328,8 @@ func consecutiveEntries(entries []Entry) bool {
 }
 
 // appendChosen appends one chosen entry to the log and commits it. If the node has already accepted
-// the instance in the same or a higher ballot, it keeps that entry, which must contain the same
-// value. appendChosen returns false if the values differ or the entry would leave a gap.
+// the instance in the same or a higher ballot, it keeps that entry, which has the same value
+// (see conflictInEntries). appendChosen returns false if the entry would leave a gap.
 func (n *Node) appendChosen(e *Entry) bool {
 	if e.Instance <= n.learner.commit {
 		return true
@@ -336,12 +338,7 @@ func (n *Node) appendChosen(e *Entry) bool {
 		return false
 	}
 	own := n.acceptor.entry(e.Instance)
-	if own != nil && !own.ballot.Less(e.Ballot) {
-		if !bytes.Equal(own.value, e.Value) {
-			n.countRefusal("chosen entry differs from one of a higher ballot")
-			return false
-		}
-	} else {
+	if own == nil || own.ballot.Less(e.Ballot) {
 		if n.acceptor.promised.Less(e.Ballot) && n.keepsPromises() {
 			// Keep the promise at or above every ballot in the log. Raising a promise is always
 			// safe, and a quorum has already promised this ballot.

@@ -130,6 +130,7 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 // the protocol version or the membership update the cluster setting. A new master's first entry
 // (its barrier) may allow a node with a corrupt log to finish its recovery.
 func (n *Node) noteChosen(i Instance, v Value) {
+	n.keepSum(i, v)
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
 	}

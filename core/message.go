@@ -42,6 +42,8 @@ const (
 	KindQuery
 	KindQueryReply
 	KindRemoval
+	KindCompare
+	KindCompareReply
 	kindEnd
 )
 
@@ -64,7 +66,9 @@ type Envelope struct {
 	// Functions is the set of the sender's user functions. It is sent only with Heartbeat,
 	// HeartbeatReply, Nack and Report messages.
 	Functions FunctionSet
-	Msg       Message
+	// History summarizes the sender's chosen entries. It is not encoded below protocol version 6.
+	History History
+	Msg     Message
 }
 
 type (

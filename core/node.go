@@ -25,6 +25,7 @@ type Node struct {
 	lease    lease
 	locality locality
 	digests  digestTable
+	history  history
 	release  releaseNotice
 	leap     leap
 
@@ -58,6 +59,9 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
 	n.log.restore(r)
+	if r.Committed != nil {
+		n.keepSum(r.Commit, r.Committed)
+	}
 	n.proposer.role = n.passiveRole()
 	n.proposer.master = NoSeat
 	n.lease.startQuarantine(now, r)
@@ -139,6 +143,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onInstalled(in)
 	case Rebuild:
 		n.onRebuild()
+	case Mismatch:
+		n.onMismatch(in.Feed)
 	case Freeze:
 		n.onFreeze()
 	default:

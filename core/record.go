@@ -67,6 +67,8 @@ type Restored struct {
 	Applied Instance
 	// Fence is the fence of the state machine after instance Applied (see FenceAfter).
 	Fence Ballot
+	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
+	Committed Value
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry

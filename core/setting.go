@@ -7,9 +7,9 @@ import (
 )
 
 // Setting is the cluster-wide configuration that results from applying the log's control entries in
-// order. It consists of the waived datacentres (locality.go), the membership (membership.go) and
-// the protocol version (version.go). The zero Setting represents a cluster that has not changed
-// since its bootstrap.
+// order. It consists of the waived datacentres (locality.go), the membership (membership.go), the
+// protocol version (version.go) and the recent barriers (lineage.go). The zero Setting represents a
+// cluster that has not changed since its bootstrap.
 type Setting struct {
 	Instance Instance // instance of the last control entry applied
 	Waived   []string // datacentres exempt from the locality rule, sorted by name
@@ -20,6 +20,7 @@ type Setting struct {
 	// a new voter or one of the lost disks returns.
 	Provisional []string
 	Members     Membership // current membership, or zero if unchanged since bootstrap
+	Lineage     Lineage    // most recent tagged barriers
 }
 
 // Waiver exempts one datacentre from the locality quorum rule, or ends the exemption. It is the
@@ -44,7 +45,7 @@ const MaxDatacentreBytes = 60
 // version that can represent it. Future Setting encodings must start with the same fields as
 // version 2, so that an older binary can report which protocol version is required.
 const (
-	settingVersion = 3
+	settingVersion = 4
 	// waiverVersion is 2 because the obsolete version 1 encoded a complete Setting instead of a
 	// single change.
 	waiverVersion = 2
@@ -141,10 +142,25 @@ func (s Setting) WithVersion(i Instance, version byte) Setting {
 	return s
 }
 
+// withBarrier returns the setting that results from a barrier with the given tag, chosen at instance
+// i.
+func (s Setting) withBarrier(i Instance, tag uint32) Setting {
+	if i <= s.Instance {
+		return s
+	}
+	s = s.advancedTo(i)
+	s.Lineage = s.Lineage.with(i, tag)
+	return s
+}
+
 // with returns the cluster-wide settings after the control entry v, chosen at instance i, has been
-// applied. Such an entry changes the membership, raises the protocol version, or exempts a failed
-// datacentre from quorums (a waiver). It returns an error if v is not a valid control entry.
+// applied. Such an entry changes the membership, raises the protocol version, exempts a failed
+// datacentre from quorums (a waiver), or is a tagged barrier. It returns an error if v is not a
+// valid control entry.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
+	if tag, ok := v.barrierTag(); ok {
+		return s.withBarrier(i, tag), nil
+	}
 	if v.Kind() == KindVersion {
 		if _, err := v.Updates(); err != nil {
 			return s, err
@@ -199,7 +215,9 @@ func (w Waiver) String() string {
 //	instance u64, number of waived datacentres u8
 //	per datacentre: name (u16 length and bytes), provisional u8 (version 3)
 //	has membership u8, then the membership if there is one (version 3)
+//	lineage: u16 length and bytes, shortened to fit in MaxSettingBytes (version 4)
 func EncodeSetting(dst []byte, s Setting) []byte {
+	start := len(dst)
 	version := s.encoding()
 	dst = append(dst, version)
 	if version > 1 {
@@ -218,11 +236,17 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 	if s.Members.Instance != 0 {
 		dst = appendMembership(dst, &s.Members)
 	}
+	if version > 3 {
+		free := MaxSettingBytes - (len(dst) - start) - 2 - len(omittedMarker)
+		dst = appendString(dst, string(s.Lineage.newest(max(1, free/lineageItemBytes))))
+	}
 	return dst
 }
 
 func (s Setting) encoding() byte {
 	switch {
+	case s.Lineage != "":
+		return 4
 	case s.Members.Instance != 0 || len(s.Provisional) > 0:
 		return 3
 	case s.Version != 0:
@@ -262,7 +286,10 @@ func DecodeSetting(b []byte) (Setting, error) {
 	if version > 2 && d.Bool() {
 		s.Members = d.membership()
 	}
-	if !d.Done() || version != s.encoding() || s.Members.Instance > s.Instance ||
+	if version > 3 {
+		s.Lineage = d.lineage()
+	}
+	if !d.Done() || version != s.encoding() || s.Members.Instance > s.Instance || s.Lineage.last() > s.Instance ||
 		s.Instance == 0 || s.Since > s.Instance || s.Version != 0 && s.Since == 0 || !strictlyAscending(s.Waived) {
 		return Setting{}, fmt.Errorf("core: malformed locality setting of %d bytes", len(b))
 	}

@@ -22,8 +22,8 @@ const (
 	// KindBatch is a batch of client updates that was proposed at cluster version 1.
 	KindBatch byte = 1
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
-	// master's ballot: round u64, member u32. From cluster version 6 on, one more byte follows, and
-	// the barrier raises the fence (see FenceAfter).
+	// master's ballot: round u64, member u32. From cluster version 6 on, the version (u8) and a
+	// tag (u32) follow. Such a barrier raises the fence (see FenceAfter) and enters the Lineage.
 	KindBarrier byte = 2
 	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
 	// freeze point. The payload is a u64 serial number that only serves to distinguish these
@@ -51,10 +51,10 @@ const (
 	KindForwarded byte = 10
 )
 
-// The sizes of a barrier without and with the byte that makes it raise the fence.
+// The sizes of a barrier before and from cluster version 6.
 const (
 	barrierBytes        = 13
-	fencingBarrierBytes = 14
+	fencingBarrierBytes = 18
 )
 
 var noop = Value{KindNoop}
@@ -140,9 +140,10 @@ func (v Value) IsBatch() bool {
 }
 
 // ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
-// waiver, a version upgrade or a membership.
+// waiver, a version upgrade, a membership or a tagged barrier.
 func (v Value) ChangesSetting() bool {
-	return v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers
+	_, tagged := v.barrierTag()
+	return tagged || v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers
 }
 
 var errValue = errors.New("core: malformed value")

@@ -26,7 +26,8 @@ import "fmt"
 //	   enables one, MVCC updates, and a second tree in store files and snapshots.
 //	6  Forwarding: its messages, KindForwarded, barriers that raise the fence, and the fence in
 //	   store files and snapshots. Lanes, with Renew and Renewed. Owners of MVCC leases.
-//	   The Removal message.
+//	   The Removal message. Tags in barriers, the Lineage in the Setting, and the History in
+//	   envelopes, with Compare and CompareReply.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.
@@ -192,6 +193,9 @@ func (r *Record) MinVersion() (version byte, since Instance) {
 		return Value(r.Bytes).MinVersion(), r.Instance
 	case r.Kind == RecordGenesis && d.U8() > 2:
 		return d.U8(), 0
+	case r.Kind == RecordSetting && len(r.Bytes) > 0 && r.Bytes[0] > 3:
+		d.U8()
+		return max(d.U8(), ForwardVersion), d.instance()
 	case r.Kind == RecordSetting && d.U8() > 1:
 		return max(d.U8(), min(r.Bytes[0], membersVersion)), d.instance()
 	default:

@@ -82,7 +82,7 @@ func TestOverflowedVersion_InAnOldLogKeepsItsResultAndStopsNoNode(t *testing.T) 
 
 // Limit: Version of an etcd key
 func TestHighestVersion_IsRefusedFromClusterVersion6On(t *testing.T) {
-	for _, upgrade := range []core.Value{core.VersionValue(6), core.FencingBarrierValue(core.Ballot{Round: 1})} {
+	for _, upgrade := range []core.Value{core.VersionValue(6), core.FencingBarrierValue(core.Ballot{Round: 1}, 7)} {
 		s := New(Options{})
 		restoreHighestVersion(s)
 		applyValue(s, upgrade)

@@ -256,7 +256,7 @@ func (m *fuzzedMachine) applyBatch(batch [][]byte) {
 func (m *fuzzedMachine) elect() {
 	m.ballot.Round++
 	if m.upgraded {
-		m.apply(core.FencingBarrierValue(m.ballot))
+		m.apply(core.FencingBarrierValue(m.ballot, 7))
 	} else {
 		m.apply(core.BarrierValue(m.ballot))
 	}

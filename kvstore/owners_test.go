@@ -147,7 +147,7 @@ func TestOwners_AKeepAliveThatWasCheckedBeforeTheGrantIsRejected(t *testing.T) {
 func TestOwners_EntriesOfVersion5KeepTheirResults(t *testing.T) {
 	for name, upgrade := range map[string]core.Value{
 		"upgraded":     core.VersionValue(command.OwnersVersion),
-		"bootstrapped": core.FencingBarrierValue(core.Ballot{Round: 1}),
+		"bootstrapped": core.FencingBarrierValue(core.Ballot{Round: 1}, 7),
 	} {
 		s := addTenants(t, New(Options{}))
 		applyValue(s, core.VersionValue(command.OwnersVersion-1))

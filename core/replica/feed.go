@@ -23,6 +23,14 @@ type feeder struct {
 	queue        []core.Feed
 	runningReads int     // number of log reads in progress, at most maxFeedReads
 	offers       []offer // snapshot offered to each peer, by peer index
+	// sent holds, by peer index, the last instance that was sent to the peer. A request that
+	// continues from there needs no further comparison of histories.
+	sent [core.MaxSeats]sentEntry
+}
+
+type sentEntry struct {
+	to       core.Incarnation
+	instance core.Instance
 }
 
 // push queues a peer's request for entries. A retransmitted request replaces the queued original,
@@ -53,6 +61,11 @@ func (r *Replica) startFeed(now core.Time, feed core.Feed) {
 		r.offerSnapshot(feed)
 		return
 	}
+	continues := r.feeder.sent[feed.Envelope.To] == sentEntry{feed.Envelope.ToInc, feed.From - 1}
+	if feed.Previous != 0 && feed.From > r.log.Stats().Base && !continues {
+		r.comparePrevious(feed)
+		return
+	}
 	r.maintenance.noteFeed(feed.Envelope.To, feed.From, now)
 	maxBytes := r.log.StepBytes(feedBytes)
 	if entries := r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
@@ -62,6 +75,27 @@ func (r *Replica) startFeed(now core.Time, feed core.Feed) {
 	read := r.log.NextRead(feed.From, feed.Through, maxBytes)
 	r.feeder.runningReads++
 	r.startJob(JobRead, read.Run, func(at core.Time) { r.finishFeed(at, feed, read) })
+}
+
+// comparePrevious reads the entry that precedes the requested ones, and serves the request only if
+// the peer holds the same value. The peer would otherwise append this history to a different one.
+// If the entry is unreadable, the Node's comparison of the lineages has to suffice.
+func (r *Replica) comparePrevious(feed core.Feed) {
+	read := r.log.NextRead(feed.From-1, feed.From-1, 1)
+	r.feeder.runningReads++
+	r.startJob(JobRead, read.Run, func(now core.Time) {
+		r.feeder.runningReads--
+		entries, err := r.log.FinishRead(read)
+		switch {
+		case errors.Is(err, tlog.ErrMoved):
+		case err == nil && entries[0].Value.Sum() != feed.Previous:
+			r.step(now, core.Mismatch{Feed: feed})
+			return
+		default:
+			feed.Previous = 0
+		}
+		r.startFeed(now, feed)
+	})
 }
 
 func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) {
@@ -86,6 +120,7 @@ func (r *Replica) sendFeed(feed core.Feed, entries []core.Entry) {
 		return
 	}
 	r.noteSent(feed, entries)
+	r.feeder.sent[feed.Envelope.To] = sentEntry{feed.Envelope.ToInc, entries[len(entries)-1].Instance}
 	env := feed.Envelope
 	env.Msg = &core.Entries{Commit: feed.Commit, Entries: entries}
 	r.output.Send = append(r.output.Send, env)

@@ -43,7 +43,8 @@ type installer struct {
 	// incoming holds the snapshot chunks imported so far. It is never nil between the last chunk
 	// and the end of the install.
 	incoming core.Import
-	busy     bool // true while an import job is running
+	history  core.History // history of the node that sent the latest chunk
+	busy     bool         // true while an import job is running
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
 	awaitingChunk  bool
@@ -206,6 +207,7 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
 		return // stale response to an earlier request
 	}
+	in.history = env.History
 	in.awaitingChunk = false
 	in.busy = true
 	in.tries = 0
@@ -310,6 +312,11 @@ func (r *Replica) startInstall(now core.Time) {
 	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {
 		r.abortImport()
 		r.abandonInstall(now, "the node caught up from the log before the snapshot was complete")
+		return
+	}
+	if _, conflict := r.node.History().Conflict(in.history); conflict {
+		r.abortImport()
+		r.abandonInstall(now, "the node committed entries of a different history while it fetched the snapshot")
 		return
 	}
 	in.phase = installFinishing

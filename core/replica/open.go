@@ -189,6 +189,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		return nil, err
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
+	opened.Restored.Committed = readChosen(log, opened.Restored.Commit)
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
@@ -220,6 +221,20 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	r.publish()
 	return r, nil
+}
+
+// readChosen returns the chosen value of instance i, or nil if the log cannot supply it. It blocks.
+func readChosen(log *tlog.Log, i core.Instance) core.Value {
+	if i == 0 || i < log.Stats().Base {
+		return nil
+	}
+	read := log.NextRead(i, i, 1)
+	read.Run()
+	entries, err := log.FinishRead(read)
+	if err != nil {
+		return nil
+	}
+	return entries[0].Value
 }
 
 // Recovery returns human-readable notes on the findings and repairs made while opening the log. The

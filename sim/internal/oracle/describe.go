@@ -79,6 +79,10 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("ReadIndexReply origin=%x number=%d commit=%d", m.Origin, m.Number, m.Commit)
 	case *core.Query:
 		return fmt.Sprintf("Query origin=%x items=%d", m.Origin, len(m.Items))
+	case *core.Compare:
+		return fmt.Sprintf("Compare conflict=%t", m.Conflict)
+	case *core.CompareReply:
+		return fmt.Sprintf("CompareReply serving=%t conflict=%d", m.Serving, m.ConflictFrom)
 	case *core.Removal:
 		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:
@@ -122,4 +126,4 @@ func describeEntries(entries []core.Entry) string {
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
-	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal"}
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply"}

@@ -2,22 +2,27 @@ package oracle
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file computes the cluster setting (waivers, version and membership) from the chosen control
-// entries. Like members.go, it is independent of the implementation in package core.
+// This file computes the cluster setting (waivers, version, membership and lineage) from the chosen
+// control entries. Like members.go, it is independent of the implementation in package core.
 
 // fold updates the cluster-wide settings with the value chosen at instance i. All earlier instances
 // must be chosen.
 func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
-	if k := v.Kind(); k != core.KindLocality && k != core.KindVersion && k != core.KindMembers {
+	tag, tagged := barrierTag(v)
+	if k := v.Kind(); !tagged && k != core.KindLocality && k != core.KindVersion && k != core.KindMembers {
 		return nil
 	}
 	s := g.InForce(i)
 	s.Instance = i
+	if tagged {
+		s.Lineage = withBarrier(s.Lineage, i, tag)
+	}
 	if w, err := v.Waiver(); err == nil {
 		waive(&s, w)
 	}
@@ -33,6 +38,24 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	}
 	g.settings = append(g.settings, s)
 	return found
+}
+
+// barrierTag returns the encoded tag of a barrier from protocol version 6.
+func barrierTag(v core.Value) (tag []byte, ok bool) {
+	if _, isBarrier := v.Barrier(); !isBarrier || v.MinVersion() < core.ForwardVersion {
+		return nil, false
+	}
+	return v[len(v)-4:], true
+}
+
+// withBarrier appends a barrier to l. A full lineage loses its oldest barrier and gets a leading 1.
+func withBarrier(l core.Lineage, i core.Instance, tag []byte) core.Lineage {
+	item := append(binary.LittleEndian.AppendUint64(nil, uint64(i)), tag...)
+	l += core.Lineage(item)
+	if l.Len() > core.MaxLineage {
+		return "\x01" + l[len(l)-core.MaxLineage*len(item):]
+	}
+	return l
 }
 
 // waive starts or ends a datacentre's exemption from quorums in s. The latest entry for a

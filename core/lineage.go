@@ -1,0 +1,204 @@
+package core
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
+
+// Lineage lists the most recent tagged barriers that were chosen, oldest first. A barrier is the
+// first new entry of a master. From protocol version 6 on, it contains a random tag that identifies
+// the master's process. The Lineage is part of the Setting, so the log, the store and snapshots keep
+// it after the barriers themselves have been removed.
+//
+// Each barrier is encoded as its instance (u64) and its tag (u32). One extra byte at the start
+// indicates that older barriers were omitted. The zero value is a history without tagged barriers.
+type Lineage string
+
+// MaxLineage is the number of barriers that a Lineage retains. Fewer are stored if the Setting would
+// otherwise exceed MaxSettingBytes.
+const MaxLineage = 100
+
+const (
+	lineageItemBytes = 8 + 4
+	omittedMarker    = "\x01"
+	// briefLineage is the number of barriers in the messages that are sent for every update or read.
+	// They come from a master whose own barrier is among the newest, or go to a node that is ahead.
+	briefLineage = 4
+)
+
+// Len returns the number of barriers in l.
+func (l Lineage) Len() int { return len(l) / lineageItemBytes }
+
+// At returns the instance and the tag of the barrier with index k, where 0 is the oldest.
+func (l Lineage) At(k int) (i Instance, tag uint32) {
+	return l.instanceAt(k), binary.LittleEndian.Uint32([]byte(l.item(k)[8:]))
+}
+
+func (l Lineage) instanceAt(k int) Instance {
+	return Instance(binary.LittleEndian.Uint64([]byte(l.item(k)[:8])))
+}
+
+func (l Lineage) item(k int) Lineage {
+	start := len(l)%lineageItemBytes + k*lineageItemBytes
+	return l[start : start+lineageItemBytes]
+}
+
+// with returns l extended by a barrier, without the oldest barrier if l is full.
+func (l Lineage) with(i Instance, tag uint32) Lineage {
+	return Lineage(binary.LittleEndian.AppendUint32(appendUint64([]byte(l), uint64(i)), tag)).newest(MaxLineage)
+}
+
+// newest returns the last count barriers of l. count must be positive.
+func (l Lineage) newest(count int) Lineage {
+	if l.Len() <= count {
+		return l
+	}
+	return omittedMarker + l[len(l)-count*lineageItemBytes:]
+}
+
+// complete reports whether l lists all tagged barriers of its history.
+func (l Lineage) complete() bool { return len(l)%lineageItemBytes == 0 }
+
+// first returns the instance from which l is known to list every tagged barrier.
+func (l Lineage) first() Instance {
+	if l.complete() {
+		return 0
+	}
+	return l.instanceAt(0)
+}
+
+// last returns the instance of the newest barrier, or 0 if there is none.
+func (l Lineage) last() Instance {
+	if l == "" {
+		return 0
+	}
+	return l.instanceAt(l.Len() - 1)
+}
+
+// tagAt returns the tag of the barrier at instance i. ok is false if l lists no barrier there.
+func (l Lineage) tagAt(i Instance) (tag uint32, ok bool) {
+	for k := l.Len() - 1; k >= 0; k-- {
+		if at, tag := l.At(k); at <= i {
+			return tag, at == i
+		}
+	}
+	return 0, false
+}
+
+func (l Lineage) wellFormed() bool {
+	marked := l.Len() > 0 && l[:len(l)%lineageItemBytes] == omittedMarker
+	if !l.complete() && !marked || l.Len() > MaxLineage {
+		return false
+	}
+	var previous Instance
+	for k := range l.Len() {
+		i := l.instanceAt(k)
+		if i <= previous {
+			return false
+		}
+		previous = i
+	}
+	return true
+}
+
+// History summarizes the chosen entries that a node holds. The zero value conflicts with no other
+// History. See history.go for the way in which nodes use it.
+type History struct {
+	Commit Instance // the node's commit index
+	// Sum is the checksum of the value chosen at Commit (see Value.Sum), or 0 if it is unknown.
+	Sum uint32
+	// Lineage lists the barriers up to Commit. After log corruption, it can extend beyond Commit.
+	Lineage Lineage
+}
+
+func (h History) through() Instance { return max(h.Commit, h.Lineage.last()) }
+
+// forKind returns the part of h that a message of the given kind carries.
+func (h History) forKind(kind MessageKind) History {
+	if kind == KindAccept || kind == KindAccepted || kind == KindForwardReply || kind.Lane() != LaneConsensus {
+		h.Lineage = h.Lineage.newest(briefLineage)
+	}
+	return h
+}
+
+// Conflict reports whether h and other prove that different values were chosen for some instance.
+// from is the first instance that is known to differ. A history never conflicts with its own prefix.
+func (h History) Conflict(other History) (from Instance, conflict bool) {
+	if h.Lineage != other.Lineage {
+		low := max(h.Lineage.first(), other.Lineage.first())
+		high := min(h.through(), other.through())
+		from = min(h.Lineage.firstMissingIn(other.Lineage, low), other.Lineage.firstMissingIn(h.Lineage, low))
+		if from <= high && from != noInstance {
+			return from, true
+		}
+	}
+	if h.Commit == other.Commit && sumsDiffer(h.Sum, other.Sum) {
+		return h.Commit, true
+	}
+	return 0, false
+}
+
+// noInstance is higher than every instance of a log.
+const noInstance = ^Instance(0)
+
+// firstMissingIn returns the instance of the first barrier of l, from instance low on, that other
+// does not contain. It returns noInstance if there is no such barrier.
+func (l Lineage) firstMissingIn(other Lineage, low Instance) Instance {
+	missing := noInstance
+	j := other.Len() - 1
+	for k := l.Len() - 1; k >= 0 && l.instanceAt(k) >= low; k-- {
+		for j >= 0 && other.instanceAt(j) > l.instanceAt(k) {
+			j--
+		}
+		if j < 0 || other.item(j) != l.item(k) {
+			missing = l.instanceAt(k)
+		}
+	}
+	return missing
+}
+
+// excludes reports whether h proves that v is not the value chosen at instance i.
+func (h History) excludes(i Instance, v Value) bool {
+	if i == h.Commit && h.Sum != 0 {
+		return h.Sum != v.Sum()
+	}
+	if i < h.Lineage.first() || i > h.through() {
+		return false
+	}
+	chosenTag, chosenIsBarrier := h.Lineage.tagAt(i)
+	tag, isBarrier := v.barrierTag()
+	return isBarrier != chosenIsBarrier || isBarrier && tag != chosenTag
+}
+
+func sumsDiffer(a, b uint32) bool { return a != 0 && b != 0 && a != b }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Sum returns a checksum of the whole value. The result is never 0.
+func (v Value) Sum() uint32 { return max(1, crc32.Checksum(v, castagnoli)) }
+
+// barrierTag returns the tag of a barrier. ok is false if v is not a tagged barrier.
+func (v Value) barrierTag() (tag uint32, ok bool) {
+	if _, ok := v.Barrier(); !ok || len(v) != fencingBarrierBytes {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint32(v[barrierBytes+1:]), true
+}
+
+func appendHistory(dst []byte, h History) []byte {
+	dst = binary.LittleEndian.AppendUint32(appendUint64(dst, uint64(h.Commit)), h.Sum)
+	return appendString(dst, string(h.Lineage))
+}
+
+func (d *decoder) history() History {
+	return History{Commit: d.instance(), Sum: d.U32(), Lineage: d.lineage()}
+}
+
+func (d *decoder) lineage() Lineage {
+	l := Lineage(d.Text())
+	if !l.wellFormed() {
+		d.Failed = true
+		return ""
+	}
+	return l
+}
