@@ -144,7 +144,8 @@ func TestHistory_ANodeThatIsMerelyAheadIsLearnedFrom(t *testing.T) {
 	c.hosts[2].cfg.ProcessID++
 	c.restart(2)
 	c.connectAll()
-	commit := c.hosts[2].node.Last()
+	commit := c.hosts[2].node.Commit()
+	require.Greater(t, commit, c.hosts[0].node.Last())
 	c.until("all nodes hold the lost updates", time.Minute, c.settled(commit+1))
 	for _, h := range c.hosts {
 		require.Nil(t, h.node.Superseded())
@@ -174,7 +175,7 @@ func (s *solo) withHistory(from Seat, h History, m Message) Envelope {
 }
 
 func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
-	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7)), Committed: val("x")}
+	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7).WithVersion(2, Version)), Committed: val("x")}
 	for _, theirs := range []History{
 		historyOf([]uint32{8, 0}),
 		historyOf([]uint32{7, 8, 0, 0}),
@@ -218,7 +219,7 @@ func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 		"fresh":                   {func(*solo, *CompareReply) {}, true},
 		"not serving":             {func(_ *solo, m *CompareReply) { m.Serving = false }, false},
 		"earlier process":         {func(_ *solo, m *CompareReply) { m.ProcessID++ }, false},
-		"within the last lease":   {func(_ *solo, m *CompareReply) { m.SentAt-- }, false},
+		"within the last lease":   {func(_ *solo, m *CompareReply) { m.SentAt -= Time(testLease / 2) }, false},
 		"delayed":                 {func(s *solo, _ *CompareReply) { s.wait(testLease) }, false},
 		"follows its own history": {func(s *solo, _ *CompareReply) { s.hear(2, &Heartbeat{B: b3, Round: 1, Period: testLease}) }, false},
 	} {
