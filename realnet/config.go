@@ -119,6 +119,8 @@ type Config struct {
 	PeerListener   net.Listener
 	AdminListener  net.Listener
 	EtcdListener   net.Listener // requires EtcdPort to be set as well
+
+	recentReopens int // set by Server.Successor
 }
 
 // LogComponent is the log attribute key that identifies a component of the node. The other

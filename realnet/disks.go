@@ -115,16 +115,16 @@ func (c *Config) logDisk() (disk.Disk, error) {
 	return &splitDisk{log, archive}, nil
 }
 
-// openStoreDisk opens the Disk that holds the store file and locks its directory.
-func (c *Config) openStoreDisk() (d disk.Disk, lock disk.Unlocker, err error) {
-	d = c.Disk
-	if d == nil {
-		if d, err = osdisk.New(c.resolve(c.StoreDir)); err != nil {
-			return nil, nil, fmt.Errorf("realnet: cannot open the store directory: %w", err)
-		}
+// openStoreDisk opens the Disk that holds the store file.
+func (c *Config) openStoreDisk() (disk.Disk, error) {
+	if c.Disk != nil {
+		return c.Disk, nil
 	}
-	lock, err = d.Lock(".")
-	return d, lock, err
+	d, err := osdisk.New(c.resolve(c.StoreDir))
+	if err != nil {
+		return nil, fmt.Errorf("realnet: cannot open the store directory: %w", err)
+	}
+	return d, nil
 }
 
 // storeSharesLogDir reports whether the store file is in a directory that the log also locks.

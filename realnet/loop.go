@@ -83,7 +83,7 @@ func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time
 }
 
 // run executes the event loop. It returns nil when the mailbox is stopped, or the error if the
-// Replica reports a fatal one.
+// Replica reports a fatal one. It returns a *reopenError if the Replica asks to be reopened.
 //
 // Each iteration reads the clock once, after draining the mailbox. This guarantees that the time
 // passed with an input is never earlier than the input's arrival, which lease checks rely on.
@@ -108,6 +108,10 @@ func (l *loop) run() error {
 			return out.Fatal
 		}
 		l.handleOutput(out)
+		if out.Reopen != nil {
+			l.publish(now)
+			return &reopenError{*out.Reopen}
+		}
 		l.wait(now, l.publishIfDue(now, out.Wake))
 	}
 }

@@ -29,18 +29,19 @@ import (
 
 // Server is a running Arakoon node. Its methods are safe for concurrent use.
 type Server struct {
-	cfg     Config
-	replica *replica.Replica
-	store   *kvstore.Store
-	loop    *loop
-	mail    *mailbox
-	workers *workers
-	peers   *peer.Transport
-	gate    *guard.Gate  // shared by all client ports
-	slots   *guard.Slots // shared by all client ports
-	native  *native.Server
-	admin   *admin.Server // listens only if the node has an admin port
-	etcd    backend.Port  // nil if the node has no etcd port
+	original Config // as passed to Start
+	cfg      Config
+	replica  *replica.Replica
+	store    *kvstore.Store
+	loop     *loop
+	mail     *mailbox
+	workers  *workers
+	peers    *peer.Transport
+	gate     *guard.Gate  // shared by all client ports
+	slots    *guard.Slots // shared by all client ports
+	native   *native.Server
+	admin    *admin.Server // listens only if the node has an admin port
+	etcd     backend.Port  // nil if the node has no etcd port
 
 	watchers   *watchers.Registry // shared by all client ports
 	protection *protection
@@ -59,17 +60,20 @@ type Server struct {
 	stopOnce sync.Once
 	done     chan struct{} // closed when shutdown is complete
 	err      error         // cause of the shutdown, set before done is closed
+	reopen   *reopenError  // set before done is closed if the node has stopped in order to be reopened
+	closeErr error         // result of Close
 }
 
 // Start opens the node's ports, recovers its log and store, and returns a running Server. It
 // returns an error if the configuration is invalid, the TLS files cannot be loaded, a port cannot
 // be opened, or the log or the store cannot be recovered or is locked by another process.
 func Start(cfg Config) (*Server, error) {
+	original := cfg
 	if err := cfg.prepare(); err != nil {
 		return nil, err
 	}
 	cfg.Functions = kvstore.WithRestore(cfg.Functions)
-	s := &Server{cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headLock: make(chan struct{}, 1)}
+	s := &Server{original: original, cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headLock: make(chan struct{}, 1)}
 	var err error
 	if s.protection, err = openProtection(&s.cfg); err != nil {
 		return nil, err
@@ -91,7 +95,13 @@ func (s *Server) open() (err error) {
 	if s.logDisk, err = s.cfg.logDisk(); err != nil {
 		return err
 	}
-	if s.storeDisk, s.storeLock, err = s.cfg.openStoreDisk(); err != nil {
+	if s.storeDisk, err = s.cfg.openStoreDisk(); err != nil {
+		return err
+	}
+	if err := s.completeSetAside(); err != nil {
+		return err
+	}
+	if s.storeLock, err = s.storeDisk.Lock("."); err != nil {
 		return err
 	}
 	fromHead, err := s.prepareStore()
@@ -161,6 +171,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
+		RecentReopens: s.cfg.recentReopens,
 	}, s.logDisk, s.store, sys.BootClock())
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
@@ -263,7 +274,9 @@ func (s *Server) startServices(ls *listeners) {
 // the loop, or nil.
 func (s *Server) finish(cause error) {
 	s.mail.stop()
-	if cause != nil {
+	if errors.As(cause, &s.reopen) {
+		s.cfg.Log.Warn("node is closing its log and store to reopen them", "node", s.cfg.Name, "reason", s.reopen.request.Reason)
+	} else if cause != nil {
 		s.cfg.Log.Error("node is stopping because of a fatal error", "node", s.cfg.Name, "reason", cause)
 	}
 	s.peers.Close() // close first so that no more messages are sent
@@ -275,7 +288,15 @@ func (s *Server) finish(cause error) {
 	s.watchers.Close()
 	s.workers.stop()
 	s.loop.finishLastJobs()
-	s.err = errors.Join(cause, s.replica.Close())
+	closeErr := s.replica.Close()
+	s.err = errors.Join(cause, closeErr)
+	s.closeErr = s.err
+	if s.reopen != nil {
+		s.closeErr = closeErr
+		if closeErr != nil {
+			s.cfg.Log.Error("failed to close the log and store before reopening them", "node", s.cfg.Name, "reason", closeErr)
+		}
+	}
 	s.unlock()
 	s.cfg.Log.Info("node stopped", "node", s.cfg.Name)
 	s.endLog()
@@ -284,11 +305,11 @@ func (s *Server) finish(cause error) {
 
 // Close stops the node without transferring leadership and waits for its goroutines to exit.
 // Running disk jobs are allowed to finish. Clients that are waiting for a response are
-// disconnected. Close returns the same error as Err.
+// disconnected. Close returns the same error as Err, except that a reopen is not an error.
 func (s *Server) Close() error {
 	s.stopOnce.Do(s.mail.stop)
 	<-s.done
-	return s.err
+	return s.closeErr
 }
 
 // stopGrace is how long a stopping node continues to respond, so that its clients can be redirected
@@ -314,8 +335,8 @@ func (s *Server) Stop(ctx context.Context) error {
 	return s.Close()
 }
 
-// Done returns a channel that is closed when the node has stopped, either because of Close or
-// because of a fatal error.
+// Done returns a channel that is closed when the node has stopped, because of Close, because of a
+// fatal error, or in order to be reopened (see Successor).
 func (s *Server) Done() <-chan struct{} { return s.done }
 
 // Err returns the error that stopped the node, such as a failed fsync or corrupt state. It returns

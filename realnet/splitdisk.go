@@ -70,7 +70,11 @@ func (s *splitDisk) Rename(oldPath, newPath string) error {
 	if tlog.Archived(oldPath) != tlog.Archived(newPath) {
 		return errors.New("realnet: cannot rename a file between the log directory and the directory for compressed segments")
 	}
-	return s.diskFor(oldPath).Rename(oldPath, newPath)
+	err := s.diskFor(oldPath).Rename(oldPath, newPath)
+	if tlog.Archived(oldPath) && errors.Is(err, disk.ErrNotExist) {
+		return s.log.Rename(oldPath, newPath)
+	}
+	return err
 }
 
 // Remove implements disk.Disk.

@@ -32,6 +32,9 @@ type bench struct {
 	freeze    int
 	// drops, if not nil, selects the messages that are lost.
 	drops func(core.Envelope) bool
+	// reopens lists the reopens that were carried out. recentReopens is set during one.
+	reopens       []Reopen
+	recentReopens int
 }
 
 func newBench(t *testing.T, size int, options ...func(*bench)) *bench {
@@ -63,10 +66,26 @@ func (b *bench) open(k int) {
 		}
 	}}
 	b.configure(k, &cfg)
+	cfg.RecentReopens = b.recentReopens
+	_, err := CompleteSetAside(journalFiles(b.disks[k]))
+	require.NoError(b.t, err)
 	b.sms[k] = openJournal(b.disks[k], b.freeze)
 	r, err := Open(cfg, b.disks[k], b.sms[k], b.now)
 	require.NoError(b.t, err)
 	b.nodes[k], b.wakes[k] = r, b.now
+}
+
+func (b *bench) reopen(k int, request Reopen) {
+	require.Empty(b.t, b.jobs[k], "a job is running")
+	require.NoError(b.t, b.nodes[k].Close())
+	b.reopens = append(b.reopens, request)
+	b.recentReopens = request.Recent
+	b.open(k)
+	b.recentReopens = 0
+}
+
+func journalFiles(d *simdisk.Mem) Files {
+	return Files{Log: d, LogDir: "tlog", Stores: []File{{d, slotName(0)}, {d, slotName(1)}}}
 }
 
 // kill ends a process; what it wrote stays on its disk.
@@ -111,6 +130,10 @@ func (b *bench) flush(k int) {
 			b.responses[a.Tag] = a
 		}
 		b.jobs[k] = append(b.jobs[k], out.Jobs...)
+		if out.Reopen != nil {
+			b.reopen(k, *out.Reopen)
+			return
+		}
 		if len(b.jobs[k]) == 0 || b.hold[k] {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/nodelog"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/systemd"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -142,32 +144,80 @@ func (a *app) runNode(o *nodeOptions) error {
 		return startError(cfg, n, err)
 	}
 	unlinkWitnessStore(n)
-	server, err := realnet.Start(rc)
-	if err != nil {
-		err = startError(cfg, n, err)
-		log.Fatal("node failed to start", "reason", err)
+	node := &runningNode{file: cfg, section: n, options: o, log: log}
+	if err := node.start(rc); err != nil {
 		return err
 	}
 	if o.arakoon && n.Witness {
 		linkWitnessStore(n)
 	}
 	if o.task != nil {
-		return a.runTask(server, o.task)
-	}
-	if o.arakoon {
-		go admitNewNodes(server, cfg)
+		return a.runTask(node, o.task)
 	}
 	if o.single && len(cfg.Nodes) == 1 {
 		a.printQuickStart(cfg, n)
 	}
 	a.replayEarlySignal(signals)
-	return a.serve(server, log, o, signals)
+	return a.serve(node, signals)
 }
 
-// runTask runs task and then stops the node, even if the task fails or is interrupted.
-func (a *app) runTask(server *realnet.Server, task func(context.Context, *realnet.Server) error) error {
-	err := task(a.ctx, server)
-	return errors.Join(err, stop(server, nil))
+// runningNode is the node of this process. Its Server is replaced whenever the node reopens its
+// files.
+type runningNode struct {
+	file    *config.Config
+	section *config.Node
+	options *nodeOptions
+	log     *nodelog.Log
+	server  atomic.Pointer[realnet.Server] // nil during a reopen
+}
+
+func (r *runningNode) start(rc realnet.Config) error {
+	server, err := realnet.Start(rc)
+	if err != nil {
+		err = startError(r.file, r.section, err)
+		r.log.Fatal("node failed to start", "reason", err)
+		return err
+	}
+	r.server.Store(server)
+	if r.options.arakoon && r.options.task == nil {
+		go admitNewNodes(server, r.file)
+	}
+	return nil
+}
+
+// reopen starts the successor of a Server that has stopped. It returns false if there is none.
+func (r *runningNode) reopen() (bool, error) {
+	rc, ok := r.server.Load().Successor()
+	if !ok {
+		return false, nil
+	}
+	// Free the old caches before the new ones fill up.
+	r.server.Store(nil)
+	runtime.GC()
+	return true, r.start(rc)
+}
+
+// status is safe for concurrent use.
+func (r *runningNode) status() replica.Status {
+	if server := r.server.Load(); server != nil {
+		return server.Status()
+	}
+	return replica.Status{Name: r.section.Name}
+}
+
+// runTask runs task and then stops the node, even if the task fails or is interrupted. It
+// repeats a task that has failed because the node had to be reopened.
+func (a *app) runTask(node *runningNode, task func(context.Context, *realnet.Server) error) error {
+	for {
+		server := node.server.Load()
+		failure := errors.Join(task(a.ctx, server), stop(server, nil))
+		if failure == nil || a.ctx.Err() != nil {
+			return failure
+		}
+		if reopened, err := node.reopen(); !reopened || err != nil {
+			return errors.Join(failure, err)
+		}
+	}
 }
 
 // replayEarlySignal queues a SIGTERM if a termination signal arrived before the node installed its
@@ -259,14 +309,24 @@ func admitNewNodes(server *realnet.Server, started *config.Config) {
 	}
 }
 
-// serve handles signals until the node is stopped or fails.
-func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, signals <-chan os.Signal) error {
-	stopping := systemd.Announce(server.Status, log.Logger)
+// serve handles signals until the node is stopped or fails. A signal that arrives during a
+// reopen is handled as soon as the node is open again.
+func (a *app) serve(node *runningNode, signals <-chan os.Signal) error {
+	log := node.log
+	o := node.options
+	stopping := systemd.Announce(node.status, log.Logger)
 	for {
 		select {
-		case <-server.Done():
+		case <-node.server.Load().Done():
+			reopened, err := node.reopen()
+			if reopened && err == nil {
+				continue
+			}
 			stopping()
-			err := server.Err()
+			if reopened {
+				return err
+			}
+			err = node.server.Load().Err()
 			log.Fatal("node stopped unexpectedly", "reason", err)
 			writeCrashLog(log)
 			return fatalNodeError(o.name, err)
@@ -277,7 +337,7 @@ func (a *app) serve(server *realnet.Server, log *nodelog.Log, o *nodeOptions, si
 			}
 			stopping()
 			fmt.Fprintln(a.stdout, "got "+signalName(s))
-			if err := stop(server, signals); err != nil {
+			if err := stop(node.server.Load(), signals); err != nil {
 				log.Fatal("node did not stop cleanly", "reason", err)
 				return err
 			}

@@ -102,7 +102,7 @@ func maxConcurrent(k replica.JobKind) int {
 	case replica.JobRead:
 		return MaxJobs
 	case replica.JobMaintenance:
-		return 2 // a free-space check may run alongside other maintenance
+		return 3 // a free-space check and a write of the incident file may run alongside other maintenance
 	default:
 		return 1
 	}
@@ -133,10 +133,10 @@ func (n *Node) newestStateUnreachable() bool {
 }
 
 // mayKeep reports whether an idle node may have a file at path p. This includes store files that
-// are kept as evidence of a divergence.
+// are kept as evidence of a divergence, and files that were set aside.
 func (n *Node) mayKeep(p string) bool {
 	switch {
-	case p == StorePath, p == LogDir, strings.HasPrefix(p, StorePath+".diverged"):
+	case p == StorePath, p == LogDir, strings.HasPrefix(p, StorePath+".diverged"), isSetAside(p):
 		return true
 	case p == StorePath+".part":
 		return n.newestStateUnreachable()
@@ -145,7 +145,7 @@ func (n *Node) mayKeep(p string) bool {
 	}
 	name := path.Base(p)
 	switch strings.TrimSuffix(name, ".tmp") { // one temporary file per name may remain for reuse
-	case "ID", "BASE", "reserve", "ahead", "compress":
+	case "ID", "BASE", "reserve", "ahead", "compress", "INCIDENTS":
 		return true
 	default:
 		return strings.HasSuffix(name, ".tlog") || strings.HasSuffix(name, ".tlx")

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -124,7 +125,7 @@ func (n *Node) maybeRestart(id choice.Identity, now bool) {
 // chosen file is empty.
 func (n *Node) DrawCorruptionSite(id choice.Identity) (at Corruption, size int64, ok bool) {
 	w := n.W
-	files := n.Disk.DurableFiles(LogDir)
+	files := slices.DeleteFunc(n.Disk.DurableFiles(LogDir), func(f simdisk.DurableFile) bool { return isSetAside(f.Path) })
 	store := simdisk.DurableFile{Path: StorePath, Size: n.storeSize()}
 	newest := store
 	for _, f := range files {

@@ -102,7 +102,7 @@ func (n *Node) checkForwardError(r *Request, err error) {
 	}
 	n.W.Coverage.Hit(MarkForwardTimeout)
 	s := n.Replica.Status(n.ClockFn())
-	lostResult := n.InstalledAt >= r.Taken || s.Verdict != core.VerdictNone || s.Rebuilding || n.MayStop || n.Exemption != NotExempt
+	lostResult := n.InstalledAt >= r.Taken || s.Verdict != core.VerdictNone || s.Rebuilding || s.Reopening != "" || n.MayStop || n.Exemption != NotExempt
 	if !unknown || !lostResult {
 		n.W.Report(CheckForwardTimeout(n.Seat, n.ClockFn().Sub(r.arrived), n.DiskTimeout(), err))
 	}

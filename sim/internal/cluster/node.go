@@ -38,6 +38,9 @@ type Node struct {
 	Ledger             *oracle.Ledger
 	Tap                *tap
 	Deaths             uint32
+	Reopens, SetAsides int    // reopens so far, and how many of them have set the files aside
+	recentReopens      int    // passed to the next process if it continues a reopen
+	closingFiles       bool   // the replica's Close is running
 	rates              uint32 // sequence number of the next clock rate change
 	Excluded           bool   // stays faulty while the rest of the cluster must recover
 	StaysDown          bool   // stays down while the rest of the cluster must recover
@@ -125,6 +128,7 @@ func (n *Node) Config() replica.Config {
 		Trace: n.traced,
 	}
 	cfg.Core.ProcessID = cfg.Core.Seed
+	cfg.RecentReopens = n.recentReopens
 	w.Opts.ApplyRoles(&cfg.Core)
 	n.applyConfigFile(&cfg.Core)
 	w.Opts.ApplyStorage(&cfg)
@@ -148,6 +152,10 @@ func (n *Node) Start() {
 	// value.
 	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
 	n.Disk.FailAfter(-1)
+	if err := n.completeSetAside(); err != nil {
+		n.Stopped(fmt.Errorf("during startup: %w", err))
+		return
+	}
 	ops := n.openCrash()
 	if ops > 0 {
 		n.failAfter(ops - 1)
@@ -160,6 +168,7 @@ func (n *Node) Start() {
 	n.updateConfigFile()
 	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()
+	n.recentReopens = 0
 	if errors.Is(err, disk.ErrCrashed) {
 		w.Counts[config.FaultOpenCrash]++
 		n.Up = true
@@ -233,7 +242,7 @@ func (n *Node) maybeCrashAfterRename() {
 		ppm = n.W.Opts.OpenCrash / 4 // the process is still starting
 	}
 	n.renames++
-	if !w.Healed && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideRenameCrash, choice.Odds{PPM: ppm, Outcomes: 1}) != 0 {
+	if !w.Healed && !n.closingFiles && w.Choose(choice.Identity{A: n.Id(), N: n.renames}, choice.DecideRenameCrash, choice.Odds{PPM: ppm, Outcomes: 1}) != 0 {
 		n.Disk.FailAfter(0)
 	}
 }
@@ -378,6 +387,10 @@ func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	}
 	for i := range out.Responses {
 		n.HandleResponse(&out.Responses[i])
+	}
+	if out.Reopen != nil && !n.closing {
+		n.reopen(out.Reopen)
+		return false
 	}
 	n.setTimer(out.Wake)
 	return true

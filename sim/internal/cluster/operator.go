@@ -121,12 +121,7 @@ func (n *Node) closeWhenIdle() {
 		return
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "stops cleanly")
-	if err := n.Replica.Close(); err != nil {
-		w.Fail("liveness", "n%d failed to close its files: %v", n.Seat, err)
-	}
-	n.Deaths++
-	n.End()
-	n.Disk.Crash()
+	n.closeFiles()
 	d := w.Durations.Down[w.Choose(choice.Identity{A: n.Id(), N: n.Deaths}, choice.DecideDown, w.Durations.Down.Odds())]
 	if w.Healed {
 		d = 0

@@ -1,0 +1,55 @@
+package realnet
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+)
+
+// reopenError is the error with which the event loop exits if the Replica asks to be reopened.
+type reopenError struct{ request replica.Reopen }
+
+func (e *reopenError) Error() string {
+	return "the node must be started again to reopen its log and store: " + e.request.Reason
+}
+
+// Successor reports whether the Server has stopped in order to be reopened (see replica.Reopen).
+// The caller should then pass the returned Config to Start at once. It equals the original Config,
+// except that it has no listeners, which the Server has closed. Successor must not be called before
+// the Done channel is closed.
+func (s *Server) Successor() (cfg Config, ok bool) {
+	if s.reopen == nil {
+		return Config{}, false
+	}
+	cfg = s.original
+	cfg.ClientListener = nil
+	cfg.PeerListener = nil
+	cfg.AdminListener = nil
+	cfg.EtcdListener = nil
+	cfg.recentReopens = s.reopen.request.Recent
+	return cfg, true
+}
+
+// completeSetAside moves the node's files aside if the previous Replica has recorded that intent.
+// This includes head.db, from which prepareStore would otherwise restore the abandoned state.
+func (s *Server) completeSetAside() error {
+	c := &s.cfg
+	files := replica.Files{Log: s.logDisk, LogDir: ".", Stores: []replica.File{{Disk: s.storeDisk, Path: c.StoreFile}}}
+	if c.keepsHead() {
+		head, err := osdisk.New(c.resolve(c.HeadDir))
+		if err != nil {
+			return err
+		}
+		files.Stores = append(files.Stores, replica.File{Disk: head, Path: HeadFile})
+	}
+	suffix, err := replica.CompleteSetAside(files)
+	if err != nil {
+		return fmt.Errorf("realnet: %w", err)
+	}
+	if suffix != "" {
+		c.Log.Warn("set the log and the store aside: the node starts empty, and the old files are never removed automatically", "node", c.Name,
+			"log", c.resolve(c.TLogDir)+"/*"+suffix, "store", c.resolve(c.StoreDir)+"/"+c.StoreFile+suffix)
+	}
+	return nil
+}
