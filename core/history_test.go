@@ -221,7 +221,7 @@ func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 		"earlier process":         {func(_ *solo, m *CompareReply) { m.ProcessID++ }, false},
 		"within the last lease":   {func(_ *solo, m *CompareReply) { m.SentAt -= Time(testLease / 2) }, false},
 		"delayed":                 {func(s *solo, _ *CompareReply) { s.wait(testLease) }, false},
-		"follows its own history": {func(s *solo, _ *CompareReply) { s.hear(2, &Heartbeat{B: b3, Round: 1, Period: testLease}) }, false},
+		"follows its own history": {func(s *solo, _ *CompareReply) { s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease}) }, false},
 	} {
 		s := newSolo(t, own)
 		s.step(Deliver{s.withHistory(1, theirs, &Probe{})})
