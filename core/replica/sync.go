@@ -44,6 +44,7 @@ func (r *Replica) startSync(now core.Time) {
 	j := r.log.NextSync()
 	if j == nil && now >= r.syncMarkerAt {
 		r.syncMarkerAt = core.Never
+		r.log.NoteCommit(r.node.Commit())
 		j = r.log.NextSyncMarker()
 	}
 	if j == nil {

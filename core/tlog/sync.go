@@ -71,9 +71,16 @@ func (l *Log) NextSyncMarker() *SyncJob {
 	if l.writerLent || l.failed || l.endsWithMarker || !l.queue.empty() {
 		return nil
 	}
-	l.prepareSync(SyncJob{recs: l.job.recs[:0], state: l.w.state, isMarker: true})
+	state := l.w.state
+	state.Commit = max(state.Commit, l.state.Commit)
+	l.prepareSync(SyncJob{recs: l.job.recs[:0], state: state, isMarker: true})
 	return &l.job
 }
+
+// NoteCommit raises the commit index that the next sync marker records. All chosen entries and
+// settings up to commit must have been appended. The last update before an idle period is then
+// known as chosen after a restart, although no later append has recorded that.
+func (l *Log) NoteCommit(commit core.Instance) { l.state.Commit = max(l.state.Commit, commit) }
 
 func (l *Log) prepareSync(j SyncJob) {
 	l.lendWriter()
