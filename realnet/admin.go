@@ -99,6 +99,16 @@ func (s *Server) AdmitNodes(nodes peer.Nodes) error {
 	})
 }
 
+// Acknowledge durably clears the node's incidents. Status no longer lists them when done is called.
+func (s *Server) Acknowledge(done func(error)) {
+	s.submitAdmin(func(err error) {
+		if err == nil {
+			s.loop.publish(s.Clock())
+		}
+		done(err)
+	}, func(r *replica.Replica, now core.Time, tag any) { r.Acknowledge(now, tag) })
+}
+
 // Checkpoint writes the applied state to the store file.
 func (s *Server) Checkpoint(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })

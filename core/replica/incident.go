@@ -43,6 +43,14 @@ const (
 	IncidentRecordLost IncidentKind = "record_lost"
 )
 
+// Summary describes the kind in a few words, without any detail of a particular incident.
+func (k IncidentKind) Summary() string {
+	if k == IncidentWritesLost {
+		return "acknowledged writes may have been lost"
+	}
+	return strings.ReplaceAll(string(k), "_", " ")
+}
+
 const (
 	// MaxIncidents is the number of incidents that a node remembers, including acknowledged ones.
 	MaxIncidents = 32

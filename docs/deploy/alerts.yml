@@ -117,6 +117,15 @@ groups:
           summary: 'The data of {{ $labels.node }} of {{ $labels.cluster }} is corrupt or has diverged from the other nodes'
           description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon node status {{ $labels.node }}. See "Damaged store or log" in docs/operations/recovery.md.'
 
+      # Fires until an operator acknowledges the incident, even if the node has healed itself since.
+      - alert: ArakoonIncident
+        expr: arakoon_incidents > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else }}{{ $labels.kind }}{{ end }}'
+          description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ $labels.node }}.'
+
       - alert: ArakoonCertificate
         expr: arakoon_certificate_days_left and ignoring (name) arakoon_alarms{name="certificate"} == 1
         for: 5m

@@ -47,6 +47,8 @@ type Controller interface {
 	// ChangeMembers starts or continues a membership change. While the change is in progress, done
 	// receives a *replica.Pending error that describes its state.
 	ChangeMembers(o core.MemberRequest, done func(error))
+	// Acknowledge durably clears the node's incidents.
+	Acknowledge(done func(error))
 	// Await calls give to submit a request, and blocks until the request completes, ctx is done or
 	// the node stops.
 	Await(ctx context.Context, give func(done func(error))) error

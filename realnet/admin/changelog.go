@@ -18,6 +18,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was.Waiting != is.Waiting && is.Waiting != "" {
 		log.Warn("waiting", "node", is.Name, "reason", is.Waiting)
 	}
+	logIncidents(log, was, is)
 	logVotes(log, was, is)
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {
@@ -42,6 +43,15 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		log.Warn("this node has lost contact with the master", "node", is.Name, "master", was.Master, "commit", is.Commit)
 	case is.Master != was.Master && is.Master != is.Name:
 		log.Info("master changed", "node", is.Name, "master", is.Master, "commit", is.Commit)
+	}
+}
+
+// logIncidents logs each new incident. Those that remain unacknowledged are logged at every start.
+func logIncidents(log *slog.Logger, was, is *replica.Status) {
+	for _, incident := range is.Incidents {
+		if !slices.Contains(was.Incidents, incident) {
+			log.Error("incident: "+incident.Kind.Summary(), "node", is.Name, "reason", incident.Text, "next", "review it, and then run arakoon node acknowledge "+is.Name)
+		}
 	}
 }
 

@@ -5,7 +5,7 @@
 //	Backend: Status, Vitals --+
 //	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
 //	native.Server ------------+
-//	Controller <------------------ Server <-- POST /handover, /locality, /members
+//	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge
 //
 // Pages are built from the state that the node last published, so they remain available if its
 // event loop hangs. Only /keys, /watch and the full /statusz may wait for the event loop, because

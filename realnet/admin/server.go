@@ -116,6 +116,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))
+	mux.HandleFunc("POST /acknowledge", s.privileged("acknowledge", s.requireCluster(s.acknowledge)))
 	mux.HandleFunc("POST /members", s.privileged("member", s.requireCluster(s.members)))
 	mux.HandleFunc("GET /debug/pprof/", s.privileged("profile", s.profile(pprof.Index)))
 	mux.HandleFunc("GET /debug/pprof/profile", s.privileged("profile", s.profile(pprof.Profile)))

@@ -108,6 +108,7 @@ func (s *Server) BriefPage() StatusPage {
 			p.Connected = append(p.Connected, peer.Name())
 		}
 	}
+	p.Incidents = incidentPages(&st)
 	p.PeerTrouble = s.peerTrouble(&st.Protocol)
 	return p
 }

@@ -31,6 +31,9 @@ type Health struct {
 	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
 	TooLarge string `json:"too_large,omitempty"`
+	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
+	// "writes_lost" means that acknowledged writes may have been lost.
+	Incidents []string `json:"incidents,omitempty"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
 	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that

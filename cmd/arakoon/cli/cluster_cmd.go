@@ -251,7 +251,8 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 	}
 	var list []object
 	t := a.table("NODE", "ROLE", "MASTER", "COMMIT", "APPLIED", "AT", "KEYS", "DIGEST", "VERSION", "NOTE")
-	for _, s := range all {
+	for i := range all {
+		s := &all[i]
 		p := s.page
 		if p.Serving {
 			err = nil
@@ -264,10 +265,10 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 			continue
 		}
 		if !s.fromAdminPort {
-			s.page.Membership.Health = survey.Health(p.Name)
+			s.setHealth(survey.Health(p.Name))
 		}
-		list = append(list, statusObject(&s))
-		if err := t.row(statusCells(&s)...); err != nil {
+		list = append(list, statusObject(s))
+		if err := t.row(statusCells(s)...); err != nil {
 			return err
 		}
 	}
@@ -278,7 +279,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
 	settings := append(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods())...)
-	return errors.Join(t.end(), a.printSettings(settings), a.printIncarnation(all), err)
+	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It
@@ -348,7 +349,11 @@ func statusObject(s *nodeStatus) object {
 	if s.fromAdminPort {
 		return object{"name": p.Name, "status": p}
 	}
-	return object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
+	o := object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
+	if len(p.Incidents) > 0 {
+		o["incidents"] = p.Incidents
+	}
+	return o
 }
 
 func statusCells(s *nodeStatus) []string {

@@ -25,7 +25,8 @@ func (a *app) nodeCommand() *cobra.Command {
 		Example: `  arakoon node status
   arakoon node collapse arakoon_1 --leave 2`,
 	}
-	c.AddCommand(a.nodeStatusCommand(), a.nodeHealthCommand(), a.nodeSpareCommand(), a.nodeCheckpointCommand(), a.nodeCollapseCommand(), a.nodeBackupCommand())
+	c.AddCommand(a.nodeStatusCommand(), a.nodeHealthCommand(), a.nodeSpareCommand(), a.nodeCheckpointCommand(), a.nodeCollapseCommand(), a.nodeBackupCommand(),
+		a.nodeAcknowledgeCommand())
 	return c
 }
 
@@ -155,6 +156,31 @@ func namedOrOwnNode(cfg *config.Config, args []string) (string, error) {
 		return "", &usageError{fmt.Sprintf("cannot determine this machine's node: specify one of %v", cfg.Names())}
 	}
 	return n.Name, nil
+}
+
+func (a *app) nodeAcknowledgeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "acknowledge NODE",
+		Short: "Clear the incidents that a node reports",
+		Long: `Confirm that you have reviewed the incidents of NODE, such as the possible loss of
+acknowledged writes. A node reports an incident in "arakoon status", on the status
+page and in its metrics until this command clears it, even across restarts.
+
+The command changes no data and does not remove the files that the node has set
+aside. It uses the node's admin port, and requires the admin role.`,
+		Example: "  arakoon node acknowledge arakoon_2",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, n, err := a.lookupNode(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
+			defer cancel()
+			_, err = adminclient.Request(ctx, cfg, http.MethodPost, n, "/acknowledge")
+			return a.printOutcome(err)
+		},
+	}
 }
 
 func (a *app) nodeCheckpointCommand() *cobra.Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -122,7 +123,7 @@ func (a *app) printNodes(answers []nodeStatus) error {
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), failed)
 	}
-	return errors.Join(t.end(), a.printJobs(answers), failed)
+	return errors.Join(t.end(), a.printJobs(answers), a.printSettings(incidentLines(answers)), failed)
 }
 
 func nodeCells(s *nodeStatus) []string {
@@ -151,6 +152,10 @@ func notes(p *admin.StatusPage) string {
 			list = append(list, text)
 		}
 	}
+	for _, incident := range p.Incidents {
+		note := "INCIDENT: " + replica.IncidentKind(incident.Kind).Summary()
+		add(!slices.Contains(list, note), note)
+	}
 	add(p.Waiting != "", p.Waiting)
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
 	add(p.Disk.LostFile != "", p.Disk.LostFile)
@@ -178,6 +183,33 @@ func notes(p *admin.StatusPage) string {
 	add(p.ReadOnly, "read-only")
 	add(p.Witness, "witness")
 	return strings.Join(slices.Concat(list, p.PeerTrouble, p.Differences), "; ")
+}
+
+// incidentLines describes the incidents of the nodes, and how to clear them.
+func incidentLines(all []nodeStatus) (lines []string) {
+	for i := range all {
+		p := &all[i].page
+		for _, incident := range p.Incidents {
+			lines = append(lines, fmt.Sprintf("incident on %s: %s", p.Name, incident.Text))
+		}
+		if len(p.Incidents) > 0 {
+			lines = append(lines, "Next: review this, and then run arakoon node acknowledge "+p.Name)
+		}
+	}
+	return lines
+}
+
+// setHealth fills in the parts of a status from the client port that the node's health report
+// provides. That report names only the kinds of the node's incidents. h may be nil.
+func (s *nodeStatus) setHealth(h *client.Health) {
+	s.page.Membership.Health = h
+	if h == nil {
+		return
+	}
+	for _, kind := range h.Incidents {
+		text := replica.IncidentKind(kind).Summary() + " (see the node's log, or run this command on its machine)"
+		s.page.Incidents = append(s.page.Incidents, admin.IncidentPage{Kind: kind, Text: text})
+	}
 }
 
 // printJobs prints a table of the nodes' background jobs, if there are any.

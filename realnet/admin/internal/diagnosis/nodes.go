@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -42,6 +43,19 @@ func diverged(name string, h *client.Health) *Finding {
 func lostFile(name string, h *client.Health) *Finding {
 	return when(h.LostFile, Critical, "A file of "+name+" was removed or moved: data written to that file will be lost when the node stops",
 		"make sure that the other nodes are healthy before you stop it. Its log names the file")
+}
+
+func incidents(name string, h *client.Health) *Finding {
+	severity := Warning
+	var summaries []string
+	for _, kind := range h.Incidents {
+		summaries = append(summaries, replica.IncidentKind(kind).Summary())
+		if replica.IncidentKind(kind) == replica.IncidentWritesLost {
+			severity = Critical
+		}
+	}
+	return when(len(summaries) > 0, severity, name+" reports an incident: "+strings.Join(summaries, ", "),
+		"read the details in arakoon node status "+name+" or in its log, and then run arakoon node acknowledge "+name)
 }
 
 const freeSpace = "free space on the disk, enlarge it, or delete keys"
