@@ -100,6 +100,7 @@
 //	diskhealth.go   transferring leadership away from a slow or hung disk
 //	stop.go         shutdown, graceful or after an error
 //	reopen.go       asking the host to close the Replica and open it again
+//	superseded.go   leaving a history that the cluster has abandoned
 //	setaside.go     keeping the log and the store under other names
 //	incident.go     events that are reported until an operator acknowledges them
 //	admin.go        admin requests: membership, checkpoint, collapse

@@ -68,7 +68,12 @@ func benchWithData(t *testing.T) (b *bench, follower int) {
 	m := b.elect()
 	b.write(m, 0, 12)
 	b.pass(100 * time.Millisecond)
-	return b, (m + 1) % 3
+	follower = (m + 1) % 3
+	// The log does not sync a manifest that records nothing yet.
+	manifest, err := b.disks[follower].Open("tlog/BASE")
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(manifest.Sync(), manifest.Close()))
+	return b, follower
 }
 
 func TestReopen_AMasterHandsOverAndFailsItsRequests(t *testing.T) {

@@ -267,6 +267,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	relay := eff.Relay
 	outcomes := eff.Outcomes
 	r.checkVerdict()
+	r.checkSuperseded(now)
 	r.publish()
 	if len(install)+len(relay)+len(outcomes) > 0 {
 		r.handleRareEffects(now, slices.Clone(install), slices.Clone(relay), slices.Clone(outcomes))

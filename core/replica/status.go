@@ -84,6 +84,8 @@ type Status struct {
 	ChunksSent        uint64 // number of snapshot chunks sent
 	Collapsing        bool
 	Protocol          ProtocolStatus
+	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
+	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
 	Incidents []Incident
 	// Reopening is the reason why the node is about to be reopened, or empty if it is in service.
@@ -131,6 +133,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.WasRemoved = n.WasRemoved()
 	s.RefusedNodes = n.RefusedNodes()
 	s.Resent = r.counts.resent
+	s.ConflictingPeers = n.ConflictingPeers()
 	s.Incidents = r.incidents.file.open()
 	r.stateStatus(now, &s)
 	if m := n.Master(); m != core.NoSeat {
@@ -213,6 +216,9 @@ func (r *Replica) waitingFor() string {
 		return "the store is older than the start of the log: waiting for a snapshot"
 	case r.node.Forked():
 		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. Start the node with empty directories and the cluster's current configuration file"
+	case r.node.Master() == core.NoSeat && len(r.node.ConflictingPeers()) > 0:
+		return "this node's history conflicts with that of " + strings.Join(r.node.ConflictingPeers(), ", ") + ", and the history that elects a master will win. " +
+			"Next: start all voters and keep all files. If no master is elected, run arakoon cluster recover on the node whose history you want to keep"
 	case r.node.Vote() == core.VoteForgotten:
 		return "this disk was restored from an older copy and has lost its promises: the node will catch up and then regain its vote automatically if a majority of the voters is available"
 	case r.node.Vote() == core.VoteRetired:

@@ -22,7 +22,8 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
-		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived, Incidents: incidentKinds(st)}
+		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
+		Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers}
 }
 
 // hanging describes a job or an event loop iteration that is taking too long. It returns "" if

@@ -109,6 +109,7 @@ func (s *Server) BriefPage() StatusPage {
 		}
 	}
 	p.Incidents = incidentPages(&st)
+	p.ConflictingPeers = orEmpty(st.ConflictingPeers)
 	p.PeerTrouble = s.peerTrouble(&st.Protocol)
 	return p
 }

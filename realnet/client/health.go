@@ -34,6 +34,8 @@ type Health struct {
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
 	// "writes_lost" means that acknowledged writes may have been lost.
 	Incidents []string `json:"incidents,omitempty"`
+	// Conflicts lists the peers whose history has recently conflicted with that of the node.
+	Conflicts []string `json:"conflicts,omitempty"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
 	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that

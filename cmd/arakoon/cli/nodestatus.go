@@ -168,6 +168,7 @@ func notes(p *admin.StatusPage) string {
 	add(len(p.Log.Damage) > 0, "the log is corrupt")
 	if h := p.Membership.Health; h != nil {
 		add(h.TooLarge != "", h.TooLarge)
+		add(len(h.Conflicts) > 0 && p.Waiting == "", "history conflicts with that of "+strings.Join(h.Conflicts, ", "))
 	}
 	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
 		c := p.Connections[port]

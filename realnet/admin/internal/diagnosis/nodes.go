@@ -58,6 +58,12 @@ func incidents(name string, h *client.Health) *Finding {
 		"read the details in arakoon node status "+name+" or in its log, and then run arakoon node acknowledge "+name)
 }
 
+// conflicts skips a node that is waiting, because that node's own report describes the conflict.
+func conflicts(name string, h *client.Health) *Finding {
+	return when(len(h.Conflicts) > 0 && h.Waiting == "", Warning, "The history of "+name+" conflicts with that of "+list(h.Conflicts),
+		"keep all files. A node that is cut off from its own majority rejoins the master's history automatically. If each side has a master, stop one side")
+}
+
 const freeSpace = "free space on the disk, enlarge it, or delete keys"
 
 func diskLow(name string, h *client.Health) *Finding {
