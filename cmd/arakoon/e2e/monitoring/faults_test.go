@@ -31,6 +31,7 @@ var faults = []fault{
 	{"ArakoonNoVoteToSpare", "one of three killed", votesCluster, kill(victim)},
 	{"ArakoonNoMaster", "two of three killed", votesCluster, kill(secondNode, victim)},
 	{"ArakoonVoterWithoutVote", "disk wiped without a majority", votesCluster, wipeWithoutMajority},
+	{"ArakoonIncident", "two of three disks rolled back", votesCluster, rollBackMajority},
 	{"ArakoonMasterChangesOften", "master released repeatedly", adminCluster, releaseMasterRepeatedly},
 	{"ArakoonCertificate", "expires in ten days", adminCluster, shortenCertificates},
 	{"ArakoonCertificate", "peer without TLS", adminCluster, restartPeerWithoutTLS},
@@ -65,6 +66,34 @@ func wipeWithoutMajority(t *testing.T, c *target) {
 	require.NoError(t, os.RemoveAll(c.victimHome()))
 	require.NoError(t, os.Mkdir(c.victimHome(), 0o755))
 	require.NoError(t, c.Start(victim))
+}
+
+// rollBackMajority restores the other two nodes from older copies, so that the victim's history is
+// abandoned.
+func rollBackMajority(t *testing.T, c *target) {
+	copies := map[string]string{firstNode: t.TempDir(), secondNode: t.TempDir()}
+	for node, dir := range copies {
+		require.NoError(t, c.Stop(node))
+		require.NoError(t, os.CopyFS(dir, os.DirFS(c.Config().Node(node).Home)))
+		require.NoError(t, c.Start(node))
+		require.NoError(t, c.poll(c.settle))
+	}
+	c.storeMarker(t, "abandoned")
+	require.NoError(t, c.Kill(victim))
+	for node := range copies {
+		require.NoError(t, c.Kill(node))
+	}
+	for node, dir := range copies {
+		home := c.Config().Node(node).Home
+		require.NoError(t, os.RemoveAll(home))
+		require.NoError(t, os.CopyFS(home, os.DirFS(dir)))
+		require.NoError(t, c.Start(node))
+	}
+	require.NoError(t, c.poll(func() error { return c.arakoon("set", "surviving", "value") }))
+	require.NoError(t, c.Start(victim))
+	t.Cleanup(func() {
+		assert.NoError(t, c.poll(func() error { return c.arakoon("node", "acknowledge", victim) }))
+	})
 }
 
 func releaseMasterRepeatedly(t *testing.T, c *target) {

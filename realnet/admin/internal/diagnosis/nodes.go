@@ -61,7 +61,7 @@ func incidents(name string, h *client.Health) *Finding {
 // conflicts skips a node that is waiting, because that node's own report describes the conflict.
 func conflicts(name string, h *client.Health) *Finding {
 	return when(len(h.Conflicts) > 0 && h.Waiting == "", Warning, "The history of "+name+" conflicts with that of "+list(h.Conflicts),
-		"keep all files. A node that is cut off from its own majority rejoins the master's history automatically. If each side has a master, stop one side")
+		"keep all files. A node whose history has no master rejoins automatically. If both histories have a master, stop the nodes of one")
 }
 
 const freeSpace = "free space on the disk, enlarge it, or delete keys"
