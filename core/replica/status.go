@@ -218,7 +218,7 @@ func (r *Replica) waitingFor() string {
 		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. Start the node with empty directories and the cluster's current configuration file"
 	case r.node.Master() == core.NoSeat && len(r.node.ConflictingPeers()) > 0:
 		return "this node's history conflicts with that of " + strings.Join(r.node.ConflictingPeers(), ", ") + ", and the history that elects a master will win. " +
-			"Next: start all voters and keep all files. If no master is elected, run arakoon cluster recover on the node whose history you want to keep"
+			"Next: start all voters and keep all files. If arakoon status then shows no master on any node, run arakoon cluster recover on the node whose history you want to keep"
 	case r.node.Vote() == core.VoteForgotten:
 		return "this disk was restored from an older copy and has lost its promises: the node will catch up and then regain its vote automatically if a majority of the voters is available"
 	case r.node.Vote() == core.VoteRetired:
