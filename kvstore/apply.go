@@ -186,6 +186,9 @@ func (s *Store) onFreezePoint() {
 // immutable memtable. The compare-and-swap is retried because the event loop may concurrently
 // publish a new tree with the same content.
 func (s *Store) freeze(point bool) {
+	if s.readOnly {
+		return
+	}
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence}}
 	s.txn.mutable.reset()

@@ -216,6 +216,9 @@ func (s *Store) loadMVCC(b *base) error {
 		return s.lessor.Load(nil)
 	}
 	s.mvcc = newMVCCSpace(s)
+	if s.readOnly {
+		return nil // the leases may be unreadable, and only a running node expires them
+	}
 	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads}
 	err := s.lessor.Load(r)
 	if errors.Is(err, mvcc.ErrInconsistent) {

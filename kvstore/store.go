@@ -101,6 +101,7 @@ type Store struct {
 	lessor        *lessor.Lessor
 	functionNames []string
 	fingerprints  fingerprintCache
+	readOnly      bool // see OpenReadOnly
 
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.

@@ -3,7 +3,9 @@ package realnet
 import (
 	"fmt"
 
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -31,17 +33,48 @@ func (s *Server) Successor() (cfg Config, ok bool) {
 	return cfg, true
 }
 
-// completeSetAside moves the node's files aside if the previous Replica has recorded that intent.
-// This includes head.db, from which prepareStore would otherwise restore the abandoned state.
-func (s *Server) completeSetAside() error {
-	c := &s.cfg
-	files := replica.Files{Log: s.logDisk, LogDir: ".", Stores: []replica.File{{Disk: s.storeDisk, Path: c.StoreFile}}}
+// Files opens the directories of a node that is not running. Only the fields of c that locate the
+// files must be set.
+func (c *Config) Files() (replica.Files, error) {
+	log, err := c.logDisk()
+	if err != nil {
+		return replica.Files{}, err
+	}
+	store, err := c.openStoreDisk()
+	if err != nil {
+		return replica.Files{}, err
+	}
+	return c.filesOn(log, store)
+}
+
+// filesOn locates the node's files. They include head.db, from which prepareStore would otherwise
+// restore a state that was set aside.
+func (c *Config) filesOn(log, store disk.Disk) (replica.Files, error) {
+	files := replica.Files{Log: log, LogDir: ".", Stores: []replica.File{{Disk: store, Path: c.StoreFile}}}
 	if c.keepsHead() {
 		head, err := osdisk.New(c.resolve(c.HeadDir))
 		if err != nil {
-			return err
+			return files, err
 		}
 		files.Stores = append(files.Stores, replica.File{Disk: head, Path: HeadFile})
+	}
+	return files, nil
+}
+
+// completeSetAside moves the node's files aside if a recovery or the previous Replica has recorded
+// that intent.
+func (s *Server) completeSetAside() error {
+	c := &s.cfg
+	files, err := c.filesOn(s.logDisk, s.storeDisk)
+	if err != nil {
+		return err
+	}
+	resumed, err := recovery.Resume(files, random)
+	if err != nil {
+		return err
+	}
+	if resumed != nil {
+		c.Log.Warn("completed a recovery that was interrupted", "node", c.Name, "cluster_incarnation", resumed.Genesis.Cluster.String(), "old_files", "*"+resumed.Suffix)
 	}
 	suffix, err := replica.CompleteSetAside(files)
 	if err != nil {

@@ -67,6 +67,9 @@ func (u *user) isClusterAdmin() bool { return u.has(command.RoleAdmin, "") }
 // Open reports whether the policy has no users, in which case every client may do everything.
 func (p *Policy) Open() bool { return p == nil }
 
+// Len returns the number of users.
+func (p *Policy) Len() int { return len(p.all()) }
+
 // HasRole reports whether the policy is open, or user exists and has at least one role.
 func (p *Policy) HasRole(user string) bool {
 	if p.Open() {

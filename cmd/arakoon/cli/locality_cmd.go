@@ -18,11 +18,11 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cluster COMMAND",
-		Short: "Inspect the cluster and manage its datacentres",
-		Long:  "Inspect the cluster and manage its datacentres.",
+		Short: "Inspect or recover the cluster, and manage its datacentres",
+		Long:  "Inspect or recover the cluster, and manage its datacentres.",
 		Example: `  arakoon cluster status
   arakoon cluster locality show
-  arakoon cluster prove west --config cluster.ini`,
+  arakoon cluster recover arakoon_0`,
 	}
 	locality := &cobra.Command{
 		Use:   "locality COMMAND",
@@ -36,7 +36,7 @@ all updates until an operator waives it.`,
   arakoon cluster locality restore west`,
 	}
 	locality.AddCommand(a.localityShowCommand(), a.localityCommand(true), a.localityCommand(false))
-	c.AddCommand(a.statusCommand(), locality, a.proveCommand())
+	c.AddCommand(a.statusCommand(), locality, a.proveCommand(), a.recoverCommand())
 	return c
 }
 

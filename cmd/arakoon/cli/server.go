@@ -265,18 +265,24 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 	if c.StoreCache == 0 {
 		c.StoreCache = realnet.DefaultStoreCache
 	}
+	c.Nodes = peerNodes(cfg)
+	err := setDirectories(&c, n)
+	return c, err
+}
+
+// setDirectories sets the directories in c to the absolute paths of those of n.
+func setDirectories(c *realnet.Config, n *config.Node) error {
 	for _, d := range []struct {
 		path string
 		to   *string
 	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.TLXDir}, {n.StoreDir(), &c.StoreDir}, {n.HeadDir, &c.HeadDir}} {
 		abs, err := filepath.Abs(d.path)
 		if err != nil {
-			return c, err
+			return err
 		}
 		*d.to = abs
 	}
-	c.Nodes = peerNodes(cfg)
-	return c, nil
+	return nil
 }
 
 func peerNodes(cfg *config.Config) (nodes peer.Nodes) {

@@ -53,6 +53,7 @@ var importRules = []importRule{
 	{"kvstore/auth", []string{"core/le", "kvstore/command"}, "authorization depends only on the command, never on the stored data"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file must be independent of the meaning of its entries"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crash tests of the store file require only the simulated disk"},
+	{"kvstore/recovery", []string{"core", "core/disk", "core/le", "core/replica", "core/tlog", "kvstore", "kvstore/mvcc", "kvstore/tree"}, "the simulator and the command share these steps, which access files only through the disk interface"},
 	{"kvstore", []string{"core", "core/admission", "core/disk", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
 	{"model", []string{"core", "kvstore/command"}, "the reference model must not share code with the implementation that it checks"},
 	{"model/revisions", []string{"kvstore/mvcc"}, "the reference model may use the MVCC types, but must not share any logic with the implementation"},
@@ -93,7 +94,7 @@ var importRules = []importRule{
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/peer", "realnet/native", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
 	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/certs", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
 	{etcdPort, []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the etcd server uses its node through an interface and must not depend on other servers"},
-	{"realnet", []string{"core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
+	{"realnet", []string{"core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed", "kvstore/recovery"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands may import only the main package trees of this repository"},
 }
 

@@ -35,6 +35,7 @@ type Survey struct {
 	// responses is keyed by node name. If a node was queried at two addresses, a successful
 	// response takes precedence.
 	responses map[string]response
+	all       []response // one for each address that was queried
 }
 
 // response is the result of querying one node at one address.
@@ -122,6 +123,7 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	for got := 0; got < len(asked); got++ {
 		a := <-responses
 		s.record(a)
+		s.all = append(s.all, a)
 		if !s.isOurCluster(a.membership) {
 			continue
 		}

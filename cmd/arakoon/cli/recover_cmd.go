@@ -1,0 +1,253 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// recoverFlags holds the flags of "cluster recover".
+type recoverFlags struct {
+	yes, dropUnreadable, clone bool
+	from, skip                 []string
+}
+
+func (a *app) recoverCommand() *cobra.Command {
+	var f recoverFlags
+	c := &cobra.Command{
+		Use:   "recover [NODE]",
+		Short: "Continue from one node's files after a lost majority or damage everywhere",
+		Long: `Start a new cluster from the files of NODE, which must be stopped. Use this command
+if a majority of the voters is lost, if the same data is damaged on every node, or
+if the only node is damaged. NODE may be omitted if only one node has files on this
+machine.
+
+Without --yes, nothing is changed. The command prints what would be kept, what may
+be lost, and which machines must stay off. It first asks all known members, and
+refuses if a working majority or a recovered cluster responds.
+
+With --yes, it writes a new store and a new log in the node's directories, which
+needs free space for one copy of the store. The old files are renamed and kept.
+Start NODE afterwards. It serves alone at first, and the other nodes join by
+themselves. Both key spaces, users and roles are kept. etcd revisions jump ahead and
+their history is compacted. If the command is interrupted, repeat it.
+
+--from adds a copy of another node's directory. Its log entries and the readable
+parts of its store are merged in. Data that is unreadable in every copy is given up
+only with --skip or --drop-unreadable. Until then the command exits with status 9.
+
+--clone turns a copy of a node's files into an independent cluster. It asks no
+members, and the original cluster is not affected.`,
+		Example: `  arakoon cluster recover arakoon_0
+  arakoon cluster recover arakoon_0 --yes
+  arakoon cluster recover arakoon_0 --from /mnt/arakoon_1 --skip 1207 --yes
+  arakoon cluster recover arakoon_0 --config test.ini --clone --yes`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.recoverCluster(cmd.Context(), args, &f) },
+	}
+	c.Flags().BoolVar(&f.yes, "yes", false, "carry out the recovery")
+	c.Flags().StringArrayVar(&f.from, "from", nil, "also read this copy of another node's directory (repeatable)")
+	c.Flags().StringSliceVar(&f.skip, "skip", nil, "void the log entry of this instance, or of a range such as 7-9 (repeatable)")
+	c.Flags().BoolVar(&f.dropUnreadable, "drop-unreadable", false, "give up the keys that no store can read")
+	c.Flags().BoolVar(&f.clone, "clone", false, "create an independent cluster that replaces no other")
+	return c
+}
+
+func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags) error {
+	skip, err := parseSpans(f.skip)
+	if err != nil {
+		return err
+	}
+	if a.configPath() == "" {
+		return &usageError{"no configuration file specified: pass --config FILE, which lists the node's directories"}
+	}
+	cfg, warnings, err := config.Load(a.configPath())
+	a.printConfigWarnings(warnings)
+	if err != nil {
+		return err
+	}
+	n, err := survivorOf(cfg, args)
+	if err != nil {
+		return err
+	}
+	var dirs offline.Directories
+	defer dirs.Close()
+	own, err := survivorFiles(&dirs, n, f.yes)
+	if err != nil {
+		return err
+	}
+	report := &recoverReport{app: a, cfg: cfg, node: n, flags: f}
+	if report.result, err = recovery.Resume(own.Files, fillRandom); err != nil {
+		return err
+	}
+	if report.result != nil {
+		return report.printResumed()
+	}
+	if _, err := replica.CompleteSetAside(own.Files); err != nil {
+		return err
+	}
+	lock, err := own.Files.Log.Lock(own.Files.LogDir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
+	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule, Store: a.recoveryStore(cfg),
+		Survivor: core.Member{Name: n.Name, Datacentre: n.Datacentre, Address: peerNodes(cfg).Find(n.Name).LogAddress()},
+		Skip:     skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
+	for _, dir := range f.from {
+		files, err := dirs.Find(dir, cfg.Names())
+		if err != nil {
+			return fmt.Errorf("--from %s: %w", dir, err)
+		}
+		o.Sources = append(o.Sources, recovery.Source{Label: dir, Files: files})
+	}
+	if report.plan, err = recovery.Examine(o); err != nil {
+		return err
+	}
+	defer report.plan.Close()
+	return report.run(ctx)
+}
+
+// run asks the members, rehearses or executes the plan, and prints the report.
+func (r *recoverReport) run(ctx context.Context) error {
+	p := r.plan
+	if pinned := r.cfg.ClusterIncarnation; pinned != "" && !r.flags.clone && !p.Matches(pinned) {
+		return exitErrorf(exitConfig, "the files belong to cluster_incarnation %v, but %s specifies %s. Next: check that the correct disk is mounted, or correct the option", p.Cluster, r.cfg.File, pinned)
+	}
+	if !r.flags.clone {
+		if err := r.askMembers(ctx); err != nil {
+			return err
+		}
+	}
+	now := time.Now()
+	err := p.Consented()
+	switch {
+	case err != nil:
+	case r.flags.yes:
+		if r.result, err = p.Execute(now, fillRandom); err == nil {
+			r.contents = &r.result.Contents
+		}
+	case !p.Merged:
+		err = r.rehearse(now)
+	}
+	if errors.As(err, &r.inapplicable) || errors.Is(err, recovery.ErrConsent) {
+		return errors.Join(r.print(), exitErrorf(exitIntegrity, "%w. Nothing was changed. Next: %s", err, r.consentAdvice()))
+	}
+	if err != nil {
+		return withFileAdvice(err)
+	}
+	return r.print()
+}
+
+func (r *recoverReport) rehearse(now time.Time) error {
+	store, err := r.plan.Rehearse(r.plan.Through)
+	if err != nil {
+		return err
+	}
+	contents, err := recovery.ContentsOf(store, now)
+	r.contents = &contents
+	return err
+}
+
+// askMembers queries every node that the log or the configuration file lists, and returns an error
+// unless their responses permit a recovery.
+func (r *recoverReport) askMembers(ctx context.Context) error {
+	cfg, _, err := config.LoadClient(r.cfg.File)
+	if err == nil {
+		err = overrideTLS(cfg, r.app.flags.tls)
+	}
+	if err != nil {
+		return err
+	}
+	if r.responses, err = members.AskBeforeRecovery(ctx, cfg, r.plan.Members); err != nil {
+		return err
+	}
+	return r.plan.Permit(r.responses)
+}
+
+// recoveryCacheBytes is the size of the page cache for replaying a log offline.
+const recoveryCacheBytes = 32 << 20
+
+// recoveryStore returns the options of the state machine that replays the log of a stopped node.
+func (a *app) recoveryStore(cfg *config.Config) kvstore.Options {
+	return kvstore.Options{Functions: kvstore.WithRestore(a.functions), Cache: tree.NewCache(recoveryCacheBytes),
+		CheckpointEntries: uint64(cfg.CheckpointEntries), CheckpointBytes: uint64(cfg.CheckpointBytes)}
+}
+
+// fillRandom fills b from the system's random number generator, which cannot fail on Linux.
+func fillRandom(b []byte) { _, _ = rand.Read(b) }
+
+// parseSpans parses the values of --skip.
+func parseSpans(values []string) (spans []recovery.Span, err error) {
+	for _, v := range values {
+		first, last, isRange := strings.Cut(v, "-")
+		if !isRange {
+			last = first
+		}
+		from, errFrom := strconv.ParseUint(first, 10, 63)
+		through, errThrough := strconv.ParseUint(last, 10, 63)
+		if errFrom != nil || errThrough != nil || through < from {
+			return nil, &usageError{fmt.Sprintf("--skip %s: expected an instance such as 7, or a range such as 7-9", v)}
+		}
+		spans = append(spans, recovery.Span{From: core.Instance(from), Through: core.Instance(through)})
+	}
+	return spans, nil
+}
+
+// survivorOf returns the node that args names, or else the only node that has files on this machine.
+func survivorOf(cfg *config.Config, args []string) (*config.Node, error) {
+	nodes, err := selectNodes(cfg, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(args) == 0 {
+		nodes = slices.DeleteFunc(nodes, func(n *config.Node) bool { return !offline.HasFiles(n) })
+	}
+	if len(nodes) != 1 {
+		return nil, &usageError{fmt.Sprintf("%d nodes of %s have files on this machine: name the survivor, as in arakoon cluster recover NODE", len(nodes), cfg.File)}
+	}
+	if n := nodes[0]; n.Witness {
+		return nil, &usageError{fmt.Sprintf("%s is a witness and cannot serve data. Next: copy its directories to the machine of another node, whose own directories may be empty, and run there: arakoon cluster recover NODE --from DIR", n.Name)}
+	}
+	return nodes[0], nil
+}
+
+// survivorFiles opens the directories of the stopped node n. Unless writable is set, changes to them
+// take effect only in memory.
+func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (recovery.Source, error) {
+	files, err := dirs.Node(n)
+	if err != nil || !writable {
+		return recovery.Source{Label: n.Home, Files: files}, err
+	}
+	if info, err := os.Stat(n.Home); err == nil && os.Geteuid() == 0 && ownerOf(info) != 0 {
+		return recovery.Source{}, exitErrorf(exitHomeDir, "home of node %s: %s: the node could not use files that root creates. Next: run the command as the owner", n.Name, describeOwner(n.Home))
+	}
+	if err := checkDirs(n); err != nil {
+		return recovery.Source{}, err
+	}
+	unlinkWitnessStore(n)
+	c := realnet.Config{StoreFile: n.StoreFile()}
+	if err := setDirectories(&c, n); err != nil {
+		return recovery.Source{}, err
+	}
+	files, err = c.Files()
+	return recovery.Source{Label: n.Home, Files: files}, err
+}

@@ -1,0 +1,60 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// AskBeforeRecovery queries the configured nodes, the members that a log lists, and every further
+// member that their responses list. It returns the responses of the nodes that are running.
+//
+// It returns an error if a node is running but its state cannot be determined, for example because it
+// rejects the certificate. Such a node may belong to a majority that works.
+func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.Member) (responses []recovery.Response, err error) {
+	if _, err := file.ClientDialer(); err != nil {
+		return nil, err
+	}
+	all := *file
+	all.ClusterIncarnation = "" // follow the member lists of other clusters too
+	all.Nodes = slices.Clone(file.Nodes)
+	for _, m := range logged {
+		if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 {
+			all.Nodes = append(all.Nodes, config.Node{Name: m.Name, IPs: a.IPs, ClientPort: a.ClientPort})
+		}
+	}
+	var failure error
+	for _, a := range RunSurvey(ctx, &all).all {
+		switch {
+		case a.membership != nil:
+			responses = append(responses, responseOf(a.membership))
+		case errors.As(a.err, new(*certs.Error)), errors.Is(a.err, client.ErrDenied), errors.Is(a.err, ErrOldVersion):
+			failure = fmt.Errorf("%w: %s is running at %s, but its state cannot be determined: %w. Next: pass a certificate that it accepts (--tls-cert), or stop that node",
+				recovery.ErrRefused, a.node.Name, addressText(a.node), a.err)
+		}
+	}
+	slices.SortStableFunc(responses, func(a, b recovery.Response) int { return strings.Compare(a.Node, b.Node) })
+	// An interrupted survey must not count as silence.
+	return responses, errors.Join(failure, ctx.Err())
+}
+
+func responseOf(m *client.Membership) recovery.Response {
+	r := recovery.Response{Node: m.Source, Cluster: m.Cluster, Serving: m.Serving, Majority: m.Needed}
+	if self := m.Find(m.Source); self != nil {
+		r.Votes = self.Votes
+	}
+	if h := m.Health; h != nil {
+		r.Votes = h.Vote == core.VoteCounts.String() && !h.Damaged && !h.LostFile
+		r.Applied = core.Instance(h.Applied)
+	}
+	return r
+}

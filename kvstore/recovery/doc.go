@@ -1,0 +1,44 @@
+// Package recovery starts a new cluster from the files of one that cannot continue, because it has
+// lost its majority or because the same data is damaged on every node. It implements the command
+// "arakoon cluster recover". The package is deterministic and uses files only through disk.Disk, so
+// the simulator runs the same code.
+//
+//	Examine -> Plan -+- Permit(responses of the members)
+//	                 +- Rehearse   replays in memory and writes nothing
+//	                 +- Execute    writes the new store and log
+//
+// # What is kept
+//
+// The state is rebuilt from a base and from the log entries after it. The base is the newest
+// checkpoint that can be read completely. Each of its key ranges may come from any store that is at
+// the same instance or can be brought there by replaying the logs. An older checkpoint, or an empty
+// store, serves as the base if the logs reach back to it.
+//
+// For each later instance, the value is one that a log knows to be chosen, or else the value that
+// was accepted in the highest ballot. If any value was chosen with the vote of an examined log, it
+// is this one, because a later ballot never replaces a chosen value. The result therefore contains
+// every acknowledged update that reached one of the logs. It may also contain updates for which the
+// client never received a response.
+//
+// Nothing is given up silently. An entry that cannot be read or applied must be listed in
+// Options.Skip, and unreadable keys require Options.DropUnreadable.
+//
+// # Interruptions
+//
+// Execute builds the new store under a temporary name and then writes an intent file, which is the
+// commit point. Before that point the node's files are unchanged. After it, [Resume] completes the
+// remaining steps, and a host calls Resume whenever it starts a node. The old files are renamed and
+// never deleted.
+//
+// # Reading order
+//
+//	plan.go      Options, Plan, Examine
+//	source.go    opening the files of one node, and checking that all belong to one history
+//	entries.go   choosing the value of each instance, and replaying
+//	base.go      choosing the checkpoints to start from
+//	doubts.go    whether an acknowledged update can be missing
+//	permit.go    whether the responses of the members allow a recovery
+//	counters.go  the revision and the term of the new cluster
+//	execute.go   building the new store
+//	intent.go    replacing the files, and resuming after a crash
+package recovery

@@ -1,0 +1,161 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Result describes a completed recovery.
+type Result struct {
+	Genesis *core.Genesis // genesis of the new cluster
+	Suffix  string        // suffix that was appended to the names of the old files
+	// Contents and Orphans are set by Execute, but not by Resume.
+	Contents Contents
+	// Orphans lists the MVCC keys that were deleted because their leases are unreadable.
+	Orphans []string
+}
+
+// Contents summarizes a recovered state.
+type Contents struct {
+	Keys  int // number of native keys
+	Users int
+	// MVCC holds the counters of the MVCC store before the recovery. They are zero if the MVCC store
+	// is disabled.
+	MVCC mvcc.Counters
+	// Revision is the revision at which the MVCC store continues, or 0 if it is disabled.
+	Revision int64
+}
+
+// ContentsOf summarizes a store that Rehearse has returned.
+func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
+	v := store.View().(*kvstore.View)
+	defer v.Release()
+	c.Users = v.Policy().Len()
+	if c.Keys, err = v.KeyCount(); err != nil {
+		return c, err
+	}
+	if r := v.MVCC(); r != nil {
+		c.MVCC, err = mvcc.ReadCounters(r)
+		c.Revision = NextRevision(c.MVCC.Revision, now)
+	}
+	return c, err
+}
+
+// SpaceNeeded returns the approximate size in bytes of the new store, which is written next to the
+// old one.
+func (p *Plan) SpaceNeeded() int64 { return p.baseBytes }
+
+// Execute carries out the plan. now is the wall-clock time, and random fills its argument with random
+// bytes. The caller should have called Permit. Afterwards the Plan can only be closed.
+//
+// If Execute fails or is interrupted, the node's files are either unchanged or Resume completes the
+// recovery. The error wraps ErrConsent or is an *ApplyError if the options must give up more data.
+func (p *Plan) Execute(now time.Time, random func([]byte)) (*Result, error) {
+	if err := p.Consented(); err != nil {
+		return nil, err
+	}
+	files := p.sources[0].Files
+	work := workFile(files)
+	if err := removeWorkFiles(files); err != nil {
+		return nil, err
+	}
+	in := &intent{node: p.opts.Survivor.Name}
+	result := &Result{}
+	err := p.buildStore(work, in, result, now, random)
+	p.Close()
+	if err == nil {
+		err = in.prepare(files)
+	}
+	if errors.Is(err, disk.ErrFull) {
+		err = fmt.Errorf("the new store does not fit next to the old files, which are unchanged: %w. Next: free some space, or configure empty directories on a larger disk and pass the old one with --from", err)
+	}
+	if err != nil {
+		return nil, errors.Join(err, removeWorkFiles(files))
+	}
+	if err := in.commit(files, random); err != nil {
+		return nil, err
+	}
+	result.Genesis = in.seed.Genesis
+	result.Suffix = in.suffix
+	return result, nil
+}
+
+// buildStore writes the recovered state to the work file, and fills in the intent and the result.
+func (p *Plan) buildStore(work replica.File, in *intent, result *Result, now time.Time, random func([]byte)) (err error) {
+	random(in.seed.Incarnation[:])
+	store, err := p.writeBase(work, in.seed.Incarnation)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	if slices.ContainsFunc(p.Losses, func(l kvstore.Loss) bool { return l.MVCC }) {
+		if result.Orphans, err = store.MendMVCC(); err != nil {
+			return err
+		}
+	}
+	if err := p.replay(store, p.Through, len(p.Losses) == 0); err != nil {
+		return err
+	}
+	if result.Contents, err = ContentsOf(store, now); err != nil {
+		return err
+	}
+	if err := p.found(in, store.Setting(), now, random); err != nil {
+		return err
+	}
+	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: result.Contents.Revision})
+}
+
+// writeBase writes the state at p.Base to the work file and opens it.
+func (p *Plan) writeBase(work replica.File, owner core.Incarnation) (*kvstore.Store, error) {
+	if len(p.stores) > 0 {
+		losses, err := kvstore.Merge(p.stores, work.Disk, work.Path, owner)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Equal(losses, p.Losses) {
+			return nil, errors.New("the unreadable parts of the store changed between two reads, so the disk is failing. Next: copy the node's directory to another disk, and recover from the copy")
+		}
+		p.closeStores()
+	}
+	opts := p.opts.Store
+	opts.Disk = work.Disk
+	opts.Path = work.Path
+	store, err := kvstore.Open(opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := store.Bind(owner); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	return store, nil
+}
+
+// found creates the identity of the new cluster. setting is the result of the replay.
+func (p *Plan) found(in *intent, setting []byte, now time.Time, random func([]byte)) (err error) {
+	r := core.Recovery{Genesis: p.genesis, Setting: core.NewestSetting(p.setting, setting), Through: p.Through, Tail: p.tail,
+		Start: p.Through, Survivor: p.opts.Survivor, Clone: p.opts.Clone}
+	r.Survivor.Incarnation = in.seed.Incarnation
+	random(r.Cluster[:])
+	for _, s := range p.Skipped {
+		for i := s.From; i <= s.Through; i++ {
+			r.Skipped = append(r.Skipped, i)
+		}
+	}
+	seed := tlog.Seed{Incarnation: in.seed.Incarnation}
+	if seed.Genesis, seed.Setting, err = r.Found(); err != nil {
+		return err
+	}
+	seed.State = core.HardState{Commit: r.Start, Promised: core.Ballot{Round: p.nextRound(now), Member: seed.Genesis.Voters[0].Member}}
+	in.seed = seed
+	in.suffix = replica.AsideSuffix("recovered", r.Cluster)
+	return nil
+}
