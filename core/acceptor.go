@@ -160,7 +160,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 		return RefusedDamaged
 	case b.Less(n.acceptor.promised):
 		return RefusedPromised
-	case n.lease.quarantined(n.now, b.Member):
+	case n.lease.quarantined(n.now, b.Member), n.Starting():
 		return RefusedQuarantine
 	case n.lease.grantedToOther(n.now, b.Member):
 		return RefusedGrant
@@ -243,7 +243,7 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 // necessary. It sends a Nack and returns false if the node has promised a higher ballot or cannot
 // vote. A node that cannot vote still records the master and its commit index.
 func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
-	votes := n.votes()
+	votes := n.votes() && !n.Starting()
 	if !votes {
 		n.lease.seenMaster = from
 		n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)

@@ -275,7 +275,7 @@ func (n *Node) ownAddress(seat Seat) string {
 }
 
 // awaitingVote returns the names of the nodes that are waiting to be admitted as voters. Voters
-// that have lost their disk or their promises come before the learner that is being promoted.
+// that have lost their disk or their promises come before the learners that are being promoted.
 func (n *Node) awaitingVote() (names []string) {
 	for _, v := range n.members.Voters {
 		if n.hasApplicant(n.SeatOf(v.Name)) {
@@ -285,7 +285,7 @@ func (n *Node) awaitingVote() (names []string) {
 	if n.members.Joining != "" {
 		names = append(names, n.members.Joining)
 	}
-	return names
+	return append(names, n.returningVoters()...)
 }
 
 // Joining returns a map from the name of each node that is waiting to become a voter to a

@@ -20,7 +20,7 @@ const (
 	// maxAncestors is the number of ancestors that a Genesis lists. The original cluster is always
 	// among them, because configuration files are most likely to name that one.
 	maxAncestors = 64
-	// comparedAncestors is the number of most recent ancestors for which Tail is kept.
+	// comparedAncestors is the number of most recent ancestors for which Tail and History are kept.
 	comparedAncestors = 4
 	maxTail           = 1024
 	maxSkipped        = 16
@@ -39,8 +39,38 @@ type Ancestor struct {
 	// Certain is the instance up to which the recovery kept only chosen values. It is at most
 	// Through-len(Tail). The values between the two cannot be compared.
 	Certain Instance
+	// History summarizes the instances up to Certain, in order to recognize a node whose chosen
+	// values differ from them. It is zero if nothing is known.
+	History History
 	// Skipped lists the lowest instances whose entries the recovery voided, in ascending order.
 	Skipped []Instance
+}
+
+// Lacks reports whether v contains updates that the recovery did not keep at instance i. It assumes
+// that both histories agree up to a.Certain.
+func (a *Ancestor) Lacks(i Instance, v Value) bool {
+	beforeTail := a.Through - Instance(len(a.Tail))
+	switch {
+	case !v.IsBatch():
+		return false
+	case slices.Contains(a.Skipped, i):
+		return true
+	case i <= a.Certain:
+		return false
+	default:
+		return i <= beforeTail || i > a.Through || a.Tail[i-beforeTail-1] != valueHash(v)
+	}
+}
+
+// NextDoubtful returns the lowest instance above i for which Lacks can return true.
+func (a *Ancestor) NextDoubtful(i Instance) Instance {
+	next := max(i, a.Certain) + 1
+	for _, skipped := range a.Skipped {
+		if skipped > i {
+			next = min(next, skipped)
+		}
+	}
+	return next
 }
 
 // Recovery describes the state from which a recovered or cloned cluster starts.
@@ -93,7 +123,7 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	}
 	old = old.withChange(old.Change)
 	m := r.membership(old)
-	g := r.genesis(old, m.Voters[0])
+	g := r.genesis(old, m.Voters[0], s.Lineage)
 	if err := g.validate(); err != nil {
 		return nil, nil, err
 	}
@@ -133,25 +163,31 @@ func (r *Recovery) membership(old Membership) Membership {
 	return m
 }
 
-func (r *Recovery) genesis(old Membership, survivor Member) *Genesis {
+func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Genesis {
 	g := &Genesis{ClusterID: r.Genesis.ClusterID, Cluster: r.Cluster, Alpha: cmp.Or(r.Genesis.Alpha, DefaultAlpha), Delta: r.Genesis.Delta,
 		Rule: r.Genesis.Rule, Version: Version, Start: r.Start}
 	g.Voters = []Voter{{Name: survivor.Name, Member: survivor.ID, Incarnation: survivor.Incarnation, Datacentre: survivor.Datacentre}}
 	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
-		if old.Voter(v.Name) != nil || r.Genesis.awaitsReturn(old, v.Name) {
+		if old.Voter(v.Name) != nil || r.Genesis.AwaitsReturn(old, v.Name) {
 			g.Returning = append(g.Returning, v.Name)
 		}
 	}
 	slices.Sort(g.Returning)
 	if !r.Clone {
-		g.Ancestors = withAncestor(r.Genesis.Ancestors, r.ancestor())
+		g.Ancestors = withAncestor(r.Genesis.Ancestors, r.ancestor(lineage))
 	}
 	return g
 }
 
-// ancestor describes the old cluster.
-func (r *Recovery) ancestor() Ancestor {
+// ancestor describes the old cluster, whose barriers up to r.Through are in lineage.
+func (r *Recovery) ancestor(lineage Lineage) Ancestor {
 	a := Ancestor{Cluster: r.Genesis.Cluster, Through: r.Through, Certain: r.Through - Instance(len(r.Tail))}
+	for lineage.last() > a.Certain && lineage.Len() > 1 {
+		lineage = lineage[:len(lineage)-lineageItemBytes]
+	}
+	if lineage != "" && lineage.last() <= a.Certain {
+		a.History = History{Commit: a.Certain, Lineage: lineage}
+	}
 	for _, v := range r.Tail[max(0, len(r.Tail)-maxTail):] {
 		a.Tail = append(a.Tail, valueHash(v))
 	}
@@ -168,6 +204,7 @@ func withAncestor(ancestors []Ancestor, parent Ancestor) []Ancestor {
 	}
 	for k := range max(0, len(ancestors)-comparedAncestors) {
 		ancestors[k].Tail = nil
+		ancestors[k].History = History{}
 	}
 	return ancestors
 }
@@ -178,9 +215,9 @@ func valueHash(v Value) uint64 {
 	return h.Sum64()
 }
 
-// awaitsReturn reports whether name was a voter before the recovery that created this cluster, and
+// AwaitsReturn reports whether name was a voter before the recovery that created this cluster, and
 // is a learner in m that no operator has removed since.
-func (g *Genesis) awaitsReturn(m Membership, name string) bool {
+func (g *Genesis) AwaitsReturn(m Membership, name string) bool {
 	return slices.Contains(g.Returning, name) && findMember(m.Learners, name) != nil && !slices.Contains(m.Retired, removedName(name))
 }
 
@@ -204,7 +241,7 @@ func (g *Genesis) Matches(incarnation string) bool {
 // appendOrigin appends the fields that only the genesis of a recovered or cloned cluster has:
 //
 //	start u64, number of returning voters u8, their names, number of ancestors u8
-//	per ancestor: cluster [16]byte, through u64, certain u64, count u64, tail u64 each,
+//	per ancestor: cluster [16]byte, through u64, certain u64, history, count u64, tail u64 each,
 //	              count u8, skipped u64 each
 func appendOrigin(dst []byte, g *Genesis) []byte {
 	dst = append(appendUint64(dst, uint64(g.Start)), byte(len(g.Returning)))
@@ -216,6 +253,7 @@ func appendOrigin(dst []byte, g *Genesis) []byte {
 		dst = append(dst, a.Cluster[:]...)
 		dst = appendUint64(dst, uint64(a.Through))
 		dst = appendUint64(dst, uint64(a.Certain))
+		dst = appendHistory(dst, a.History)
 		dst = appendUint64(dst, uint64(len(a.Tail)))
 		for _, hash := range a.Tail {
 			dst = appendUint64(dst, hash)
@@ -240,7 +278,7 @@ func (d *decoder) origin(g *Genesis) {
 }
 
 func (d *decoder) ancestor() Ancestor {
-	a := Ancestor{Cluster: d.incarnation(), Through: d.instance(), Certain: d.instance()}
+	a := Ancestor{Cluster: d.incarnation(), Through: d.instance(), Certain: d.instance(), History: d.history()}
 	for left := d.U64(); left > 0 && !d.Failed; left-- {
 		a.Tail = append(a.Tail, d.U64())
 	}

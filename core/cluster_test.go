@@ -15,16 +15,18 @@ import (
 // core: nodes with a log that is a slice, a network that is a sorted list, and
 // one clock. The real host for randomized work is package sim.
 type cluster struct {
-	t          *testing.T
-	now        Time
-	hosts      []*host
-	wires      []wire
-	seq        int
-	latency    time.Duration
-	sync       time.Duration
-	cut        func(from, to Seat, m Message) bool
-	delays     func(*Envelope) []time.Duration // one per copy that arrives; nil: one, after latency
-	chosen     map[Instance]string
+	t       *testing.T
+	now     Time
+	hosts   []*host
+	wires   []wire
+	seq     int
+	latency time.Duration
+	sync    time.Duration
+	cut     func(from, to Seat, m Message) bool
+	delays  func(*Envelope) []time.Duration // one per copy that arrives; nil: one, after latency
+	chosen  map[Instance]string
+	// recovered replaces chosen for each cluster that was recovered or cloned.
+	recovered  map[Incarnation]map[Instance]string
 	transcript io.Writer // the conversation is noted here; nil: nowhere
 	// commits looks at what a master takes for chosen, before anybody applies it.
 	commits func(*host, Instance, Value)
@@ -71,7 +73,7 @@ func newCluster(t *testing.T, size int) *cluster {
 }
 
 func newClusterOf(t *testing.T, rule Rule, seats []SeatConfig) *cluster {
-	c := &cluster{t: t, now: 1, latency: time.Millisecond, sync: time.Millisecond, chosen: map[Instance]string{},
+	c := &cluster{t: t, now: 1, latency: time.Millisecond, sync: time.Millisecond, chosen: map[Instance]string{}, recovered: map[Incarnation]map[Instance]string{},
 		cut: func(Seat, Seat, Message) bool { return false }, commits: func(*host, Instance, Value) {}}
 	for k := range seats {
 		h := &host{cfg: Config{ClusterID: "test", Seats: seats, Self: Seat(k), LeasePeriod: 2 * time.Second,
@@ -159,16 +161,20 @@ func (c *cluster) step(h *host, in Input) {
 // apply checks agreement: what any node applies for an instance is one value.
 func (c *cluster) apply(h *host) {
 	commit := h.node.Commit()
+	chosen := c.chosen
+	if own := c.recovered[h.node.Cluster()]; own != nil {
+		chosen = own
+	}
 	for i := h.applied + 1; i <= commit; i++ {
 		v, ok := h.values[i]
 		require.True(c.t, ok, "%v applies instance %d without holding it", h.node, i)
 		if h.node.Role() == RoleMaster {
 			c.commits(h, i, v)
 		}
-		if old, ok := c.chosen[i]; ok {
+		if old, ok := chosen[i]; ok {
 			require.Equal(c.t, old, string(v), "agreement at instance %d on %v", i, h.node)
 		}
-		c.chosen[i] = string(v)
+		chosen[i] = string(v)
 	}
 	if commit > h.applied {
 		from := h.applied + 1

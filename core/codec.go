@@ -152,6 +152,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendUint64(dst, uint64(m.Commit))
 	case *Compare, *CompareReply:
 		return appendComparison(dst, msg)
+	case *Obsolete:
+		return appendBool(append(dst, m.Successor[:]...), m.HoldsMore)
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
@@ -216,6 +218,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Compare{ProcessID: d.U64(), SentAt: Time(d.U64()), Conflict: d.Bool()}
 	case KindCompareReply:
 		return &CompareReply{ProcessID: d.U64(), SentAt: Time(d.U64()), Serving: d.Bool(), ConflictFrom: d.instance()}
+	case KindObsolete:
+		return &Obsolete{Successor: d.incarnation(), HoldsMore: d.Bool()}
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:

@@ -81,6 +81,9 @@ type Config struct {
 	// CatchUpOnly prevents this node from campaigning and from asking to become a voter. It is
 	// meant for a process that exits once it has caught up.
 	CatchUpOnly bool
+	// AwaitVoters makes a starting voter wait for the other voters before it votes (see startWait).
+	// Every host in which a cluster can be recovered must set it.
+	AwaitVoters bool
 	// Preferred is the set of preferred masters. A preferred node takes over from a master that is
 	// not preferred once it has been caught up for StableFor, which defaults to two lease periods.
 	Preferred SeatSet

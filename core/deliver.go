@@ -7,6 +7,9 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal("wrong seat")
 		return
 	}
+	if n.handleSuccession(env) {
+		return
+	}
 	n.detectFork(env)
 	if n.Superseded() != nil || !n.refusesRemoved(env) && !n.admitsHistory(env) {
 		return

@@ -83,6 +83,7 @@
 //	membership, seats, boundary     membership, the peer table, changes of the voters
 //	admission, member_requests      adding voters: automatically, on request, or by configuration
 //	removal                         refusing a node that was removed
+//	ancestor, succession            recovered clusters, and stopping the members of the old one
 //	quorum                          quorum rules, and the check that quorums intersect
 //	setting, locality               datacentre-aware quorums and waivers
 //	digests                         detection of diverged state machines

@@ -123,7 +123,7 @@ func (n *Node) followerWake() Time {
 // another node. A former master also waits for its back-off to end, unless no other node is allowed
 // to become master.
 func (n *Node) campaignDueAt() Time {
-	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member))
+	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member), n.start.until)
 	if !n.onlyElectable() {
 		due = max(due, n.election.abstainUntil)
 	}

@@ -111,6 +111,7 @@ func (n *Node) forgetMembers() {
 // are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
 // encoding omits the protocol versions, user functions and voting states observed from peers, and
 // the conflicts with their histories, which arise only after a disk rollback.
+// It also omits the information about recovered clusters.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeState(&c)
@@ -271,6 +272,8 @@ func (n *Node) codeIdentity(c *coder) {
 	word(c, &n.identity.bootstrapWithout)
 	word(c, &n.identity.probeReplies)
 	c.bool(&n.identity.joins)
+	word(c, &n.start.until)
+	word(c, &n.start.replies)
 	n.identity.electionQuorum = Majority(n.identity.voters)
 }
 

@@ -44,6 +44,7 @@ const (
 	KindRemoval
 	KindCompare
 	KindCompareReply
+	KindObsolete
 	kindEnd
 )
 

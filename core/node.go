@@ -29,6 +29,9 @@ type Node struct {
 	release  releaseNotice
 	leap     leap
 
+	start      startWait
+	succession succession
+
 	log     logTracker
 	effects Effects
 	now     Time
@@ -58,6 +61,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.acceptor.restore(r)
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
+	n.beginStartWait()
 	n.log.restore(r)
 	if r.Committed != nil {
 		n.keepSum(r.Commit, r.Committed)
@@ -145,6 +149,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onRebuild()
 	case Mismatch:
 		n.onMismatch(in.Feed)
+	case HoldsMore:
+		n.onHoldsMore(in)
 	case Freeze:
 		n.onFreeze()
 	default:
@@ -187,6 +193,11 @@ func (e *Effects) reset() {
 // onTimers runs all expired timers. It is called on every Step, so any input can trigger work that
 // is due, even if the Tick is late.
 func (n *Node) onTimers() {
+	if n.Obsolete() {
+		n.tickObsolete()
+		return
+	}
+	n.tickStartWait()
 	n.tickIdentity()
 	n.tickLearner()
 	n.tickReport()
@@ -218,6 +229,9 @@ func (n *Node) carriedWake() Time {
 
 // nextWake returns the deadline of the earliest pending timer.
 func (n *Node) nextWake() Time {
+	if n.Obsolete() {
+		return n.identity.probeAt
+	}
 	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake(), n.carriedWake())
 	switch n.proposer.role {
 	case RoleBlank, RoleLearner:

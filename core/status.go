@@ -60,7 +60,8 @@ func (n *Node) Genesis() *Genesis { return n.identity.genesis }
 
 // Master returns the current master, or NoSeat if it is unknown. A master returns itself while it
 // holds a lease. A follower returns the node that holds its unexpired lease grant. A node that
-// cannot vote returns the master that contacted it within the last lease period.
+// cannot vote, or has granted no lease since it started, returns the master that contacted it
+// within the last lease period.
 func (n *Node) Master() Seat {
 	switch {
 	case n.proposer.role == RoleMaster:
@@ -70,7 +71,7 @@ func (n *Node) Master() Seat {
 		return NoSeat
 	case n.now < n.lease.grantEnd && n.proposer.master != NoSeat && n.lease.grant == n.acceptor.promised:
 		return n.proposer.master
-	case n.now < n.lease.seenMasterUntil && !n.votes():
+	case n.now < n.lease.seenMasterUntil && (!n.votes() || n.lease.grant.IsZero()):
 		return n.lease.seenMaster
 	default:
 		return NoSeat
@@ -85,7 +86,7 @@ func (n *Node) MasterUntil() Time {
 		return 0
 	case n.proposer.role == RoleMaster:
 		return n.lease.end
-	case n.votes():
+	case n.votes() && !n.lease.grant.IsZero():
 		return n.lease.grantEnd
 	default:
 		return max(n.lease.grantEnd, n.lease.seenMasterUntil)
@@ -104,7 +105,7 @@ func (n *Node) ProgressUntil() Time {
 		return 0
 	}
 	period := n.cfg.LeasePeriod
-	if n.proposer.role != RoleMaster && n.votes() {
+	if n.proposer.role != RoleMaster && n.votes() && !n.lease.grant.IsZero() {
 		period = n.lease.masterPeriod
 	}
 	return n.MasterUntil().Add(-3 * period / 5)

@@ -139,6 +139,7 @@ func (n *Node) tickMaster() {
 		n.raiseVersion()
 		n.waiveLostDisks()
 		n.contactJoining()
+		n.contactFormerMembers()
 		n.admitListed()
 		n.proposer.admissions.due = true
 	}

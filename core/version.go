@@ -28,6 +28,7 @@ import "fmt"
 //	   store files and snapshots. Lanes, with Renew and Renewed. Owners of MVCC leases.
 //	   The Removal message. Tags in barriers, the Lineage in the Setting, and the History in
 //	   envelopes, with Compare and CompareReply.
+//	   Recovered clusters: their genesis, and the Obsolete message.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.

@@ -22,9 +22,10 @@ const (
 	// VoteRetired means that a replacement disk has taken over this disk's vote. Only an operator
 	// can give the vote back.
 	VoteRetired
+	VoteObsolete // the node's cluster has been replaced by a recovered one
 )
 
-var voteNames = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk"}
+var voteNames = [...]string{"not heard of", "votes", "learner", "new disk", "older copy of its disk", "damaged log", "replaced disk", "fenced"}
 
 // String returns the name of the voting state as shown in status output.
 func (v Vote) String() string { return voteNames[v] }
@@ -42,6 +43,8 @@ type peerVote struct {
 // Vote returns this node's voting state.
 func (n *Node) Vote() Vote {
 	switch {
+	case n.Obsolete():
+		return VoteObsolete
 	case n.identity.genesis == nil || !n.identity.voters.Has(n.cfg.Self):
 		return VoteNone
 	case n.identity.member == 0 && slices.Contains(n.members.Retired, n.cfg.Incarnation):

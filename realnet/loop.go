@@ -234,8 +234,10 @@ func (l *loop) publishIfDue(now, wake core.Time) core.Time {
 
 func (l *loop) publish(now core.Time) {
 	st := l.r.Status(now)
-	if st.Cluster != l.directory.Cluster || !slices.Equal(st.Members.Retired, l.directory.Retired) {
+	if st.Cluster != l.directory.Cluster || st.Ancestry.Notice != l.directory.Notice || !slices.Equal(st.Members.Retired, l.directory.Retired) {
 		l.directory.Cluster = st.Cluster
+		l.directory.Genesis = st.Ancestry.Genesis
+		l.directory.Notice = st.Ancestry.Notice
 		l.directory.Retired = st.Members.Retired
 		l.setDirectory(l.directory)
 	}

@@ -17,6 +17,7 @@ import (
 //   - Core.Incarnation, from the log directory.
 //   - Core.NewCluster and Core.ProcessID, from Rand, if they are zero.
 //   - Core.Functions, from the state machine.
+//   - Core.AwaitVoters, which is always set.
 type Config struct {
 	Core           core.Config
 	Dir            string // TLog directory, relative to the root of the Disk
@@ -181,6 +182,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	if cfg.Core.NewCluster.IsZero() {
 		cfg.Rand(cfg.Core.NewCluster[:])
 	}
+	cfg.Core.AwaitVoters = true
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
 	opened.Restored.Fence = sm.Fence()

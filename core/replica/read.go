@@ -95,7 +95,7 @@ func (r *Replica) respondWithView(reads *waitingReads, view View) {
 // like any other node but serves no reads. A state machine that has failed is not readable because
 // it may have applied only part of an instance.
 func (r *Replica) readable() bool {
-	trusted := r.verdict == core.VerdictNone && !r.rebuilding && r.stopping.failure == nil
+	trusted := r.verdict == core.VerdictNone && !r.rebuilding && r.stopping.failure == nil && !r.node.Obsolete()
 	return trusted && r.applier.applied >= r.readFloor && !r.node.Witness(r.cfg.Core.Self)
 }
 

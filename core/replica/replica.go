@@ -46,6 +46,7 @@ type Replica struct {
 	installer    installer
 	admin        adminRequests
 	leaderTasks  leaderTasks
+	succession   succession
 
 	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
 	exports       []*openExport
@@ -190,6 +191,7 @@ func (r *Replica) tick(now core.Time) {
 	r.tickReset(now) // must follow tickInstall, because it waits for a running install
 	r.tickAdmin(now) // must follow tickReset, which may discard the state to checkpoint
 	r.tickSpace(now)
+	r.tickSuccession(now)
 	r.expireExports(now)
 }
 
@@ -203,7 +205,7 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue())
+	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -268,6 +270,9 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	outcomes := eff.Outcomes
 	r.checkVerdict()
 	r.checkSuperseded(now)
+	if r.node.Obsolete() {
+		r.publishView(nil, 0)
+	}
 	r.publish()
 	if len(install)+len(relay)+len(outcomes) > 0 {
 		r.handleRareEffects(now, slices.Clone(install), slices.Clone(relay), slices.Clone(outcomes))
@@ -365,7 +370,7 @@ func (r *Replica) idle() bool {
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
 // the host has no outstanding job, the Replica is stuck.
 func (r *Replica) AwaitsJob() bool {
-	return !r.idle() || r.feeder.runningReads > 0 || r.space.busy || r.incidents.busy
+	return !r.idle() || r.feeder.runningReads > 0 || r.space.busy || r.incidents.busy || r.succession.reading
 }
 
 // AddPeer returns the peer index of a node that has connected. It assigns an index if the name is

@@ -59,6 +59,9 @@ type Status struct {
 	WasRemoved bool
 	// RefusedNodes lists the removed nodes that have recently contacted this node.
 	RefusedNodes []string
+	Ancestry     Ancestry
+	// Starting is true while this node is a voter that waits for the other voters before it votes.
+	Starting bool
 
 	Counters
 	// ReplayFrom and ReplayThrough delimit the instances that had to be reapplied at startup.
@@ -132,6 +135,8 @@ func (r *Replica) Status(now core.Time) Status {
 	s.ForwardingBytes = r.forwarder.bytes
 	s.WasRemoved = n.WasRemoved()
 	s.RefusedNodes = n.RefusedNodes()
+	s.Ancestry = r.ancestry()
+	s.Starting = n.Starting()
 	s.Resent = r.counts.resent
 	s.ConflictingPeers = n.ConflictingPeers()
 	s.Incidents = r.incidents.file.open()
@@ -206,6 +211,8 @@ func (r *Replica) waitingFor() string {
 		return "this node is out of service until it has reopened its log and store: " + r.reopening.request.Reason
 	case r.node.LacksLog() && r.incidents.file.joins:
 		return "this node has set its log and store aside (*" + r.incidents.file.suffix + ") and joins as soon as a member of its cluster is up. It never bootstraps a new cluster"
+	case r.node.Obsolete():
+		return r.whyObsolete()
 	case r.node.WasRemoved():
 		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
@@ -240,6 +247,8 @@ func (r *Replica) waitingFor() string {
 		return "this is not the directory with which the node voted (the disk was wiped or replaced): the node will catch up and then regain its vote automatically if a majority of the voters is available"
 	case missing != "":
 		return "first boot: waiting for confirmation from " + missing + ". If a node is permanently lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
+	case r.node.Starting():
+		return "this node has just started and votes after a response from " + strings.Join(r.node.Unanswered(), ", ") + ", or after one lease period"
 	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:
 		return "a node has data from a different history of this cluster, for example from before the cluster was recreated: nodes with different histories cannot work together"
 	case awaited != "":

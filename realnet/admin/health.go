@@ -42,6 +42,9 @@ var checks = []check{
 // storeFailing fails while the node lacks a complete state, because it has not joined a cluster, is
 // being rebuilt from a snapshot, or has a corrupt store.
 func storeFailing(s *Server, st *replica.Status) string {
+	if st.Ancestry.Obsolete {
+		return st.Waiting
+	}
 	if st.Role == core.RoleBlank {
 		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + st.Waiting
 	}
@@ -109,6 +112,9 @@ func voteFailing(s *Server, st *replica.Status) string {
 	if st.Role == core.RoleBlank && !s.cfg.Nodes.Find(st.Name).Learner {
 		return "this node has not joined a cluster yet"
 	}
+	if st.Starting {
+		return "this voter has just started and waits for the other voters, for at most one lease period"
+	}
 	if !st.Vote.Lost() {
 		return ""
 	}
@@ -124,11 +130,11 @@ func voteFailing(s *Server, st *replica.Status) string {
 }
 
 // whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either
-// the node was removed, a peer refuses its connections, or the node is configured as a voter but is
+// the node was removed or fenced, a peer refuses its connections, or the node is configured as a voter but is
 // not one in the cluster's membership. A refusal is reported only while no master is known, because
 // the refusing peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {
-	if st.WasRemoved {
+	if st.WasRemoved || st.Ancestry.Obsolete {
 		return st.Waiting
 	}
 	for _, p := range s.peers.Peers() {

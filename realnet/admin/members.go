@@ -35,9 +35,14 @@ func (s *Server) membership(st *replica.Status) client.Membership {
 func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) client.Membership {
 	ms := &st.Members
 	d := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []client.Member{}, File: describeFile(cfg, ms)}
+	d.Fenced = st.Ancestry.Obsolete
+	if successor := st.Ancestry.Notice.Successor; !successor.IsZero() {
+		d.ReplacedBy = successor.String()
+	}
 	if len(ms.Voters) == 0 {
 		return d
 	}
+	d.Ancestors = ancestorsOf(st)
 	d.Cluster = ms.Cluster.String()
 	d.Rule = st.Protocol.Rule.String()
 	d.Instance = uint64(ms.Instance)
@@ -57,6 +62,16 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		d.Members = append(d.Members, m)
 	}
 	return d
+}
+
+// ancestorsOf returns the incarnations of the clusters from which the node's cluster was recovered.
+func ancestorsOf(st *replica.Status) (all []string) {
+	if g := st.Ancestry.Genesis; g != nil {
+		for _, a := range g.Ancestors {
+			all = append(all, a.Cluster.String())
+		}
+	}
+	return all
 }
 
 // describeFile summarizes the node's configuration file. It sets MayFound if the file could
@@ -105,8 +120,12 @@ func addressOfMember(cfg *Config, m *core.Member) address.Address {
 func withoutVote(st *replica.Status, m *client.Member, connected func(name string) bool) string {
 	i := slices.IndexFunc(st.Votes, func(v replica.VoterStatus) bool { return v.Name == m.Name })
 	switch {
+	case !m.Voter && st.Ancestry.AwaitsReturn(st.Members, m.Name):
+		return "former voter, promoted once it has caught up"
 	case !m.Voter:
 		return "learner"
+	case m.Name == st.Name && st.Starting:
+		return "starting"
 	case m.Name != st.Name && !connected(m.Name):
 		return "unreachable"
 	case i >= 0 && st.Votes[i].Vote.Lost():

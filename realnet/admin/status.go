@@ -103,6 +103,9 @@ func (s *Server) BriefPage() StatusPage {
 	p.Votes = v.String()
 	p.protocol(&st.Protocol)
 	p.Membership = s.membership(&st)
+	p.Ancestors = orEmpty(p.Membership.Ancestors)
+	p.Fenced = p.Membership.Fenced
+	p.ReplacedBy = p.Membership.ReplacedBy
 	for _, peer := range s.peers.Peers() {
 		if peer.Connected() {
 			p.Connected = append(p.Connected, peer.Name())

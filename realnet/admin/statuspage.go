@@ -46,10 +46,16 @@ type StatusPage struct {
 	VotesNeeded int    `json:"votes_needed"` // size of a majority
 	// Votes is a warning that names the voters that are currently unable to vote, and states how
 	// many more failures the cluster tolerates. It is empty if there are no such voters.
-	Votes       string   `json:"votes"`
-	Incarnation string   `json:"incarnation"`
-	Cluster     string   `json:"cluster_incarnation"`
-	Connected   []string `json:"connected"` // names of the connected peers
+	Votes       string `json:"votes"`
+	Incarnation string `json:"incarnation"`
+	Cluster     string `json:"cluster_incarnation"`
+	// Ancestors lists the clusters from which this one was recovered, oldest first.
+	Ancestors []string `json:"ancestors"`
+	// Fenced is true if this node's cluster was replaced by a recovered one. ReplacedBy names that
+	// cluster, if the node has heard of it since it started.
+	Fenced     bool     `json:"fenced"`
+	ReplacedBy string   `json:"replaced_by,omitempty"`
+	Connected  []string `json:"connected"` // names of the connected peers
 	// PeerTrouble lists anomalies observed in the traffic from peers, such as two processes that
 	// use the same node name. Each element is one sentence.
 	PeerTrouble []string `json:"peer_trouble"`

@@ -24,6 +24,9 @@ type votes struct {
 // a node is reachable.
 func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	v := votes{All: len(st.Votes), Needed: len(st.Votes)/2 + 1}
+	if st.Ancestry.Obsolete { // advice on restoring the old majority would be wrong
+		return votes{Needed: v.Needed}
+	}
 	for _, w := range st.Votes {
 		switch {
 		case w.Vote.Lost():
@@ -53,10 +56,10 @@ func (v votes) String() string {
 	case spare == 0:
 		return fmt.Sprintf("%d of %d voters can vote (%s): one more failure stops updates", v.Left, v.All, without)
 	case v.Left+v.recoverable < v.Needed:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, move the data to a new cluster: see \"Loss of a majority\" in docs/operations/recovery.md",
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, stop the surviving node and run arakoon cluster recover on it: see \"Loss of a majority\" in docs/operations/recovery.md",
 			v.Left, v.All, without, v.Needed)
 	default:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk", v.Left, v.All, without, v.Needed)
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk. If they are lost for good, stop a surviving node and run arakoon cluster recover on it", v.Left, v.All, without, v.Needed)
 	}
 }
 
@@ -68,6 +71,8 @@ func whyNoVoter(st *replica.Status) string {
 		return ""
 	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
 		return "this node has been added and will become a voter once it has caught up"
+	case st.Ancestry.AwaitsReturn(*m, st.Name):
+		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"
 	case m.Find(st.Name) != nil:
 		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner = true in its section"
 	default:
@@ -77,6 +82,9 @@ func whyNoVoter(st *replica.Status) string {
 
 // voteAdvice returns the next step for an operator when a voter has lost its vote.
 func voteAdvice(w replica.VoterStatus) string {
+	if w.Vote == core.VoteObsolete {
+		return "see its status: its cluster was replaced by a recovered one"
+	}
 	if w.Vote == core.VoteRetired {
 		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
 	}

@@ -14,7 +14,7 @@ import (
 // Moving to a new cluster is not advised while unreachable nodes could still restore the
 // majority.
 func TestVotes_AdviseHowToRestoreTheMajority(t *testing.T) {
-	lost := "move the data to a new cluster"
+	lost := "If they are lost, stop the surviving node and run arakoon cluster recover"
 	missing := "Next: bring back the missing voters"
 	for _, c := range []struct {
 		n1, n2    core.Vote

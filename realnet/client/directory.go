@@ -88,15 +88,16 @@ func (d *directory) shuffled(nodes []*node) []*node {
 
 // accepts reports whether m may replace the current membership. An older membership from a lagging
 // node is rejected, because it would restore removed nodes. If m belongs to a cluster that was
-// bootstrapped separately, it is accepted only from a serving master. d.mu must be held.
+// bootstrapped separately, it is accepted only from a serving master. A recovered cluster
+// replaces its ancestors, and is never replaced by one of them. d.mu must be held.
 func (d *directory) accepts(m *Membership) bool {
 	switch {
-	case len(m.Members) == 0:
+	case len(m.Members) == 0, m.Fenced:
 		return false
 	case d.members == nil:
 		return true
 	case d.members.Cluster != m.Cluster:
-		return m.Serving
+		return m.Matches(d.members.Cluster) || m.Serving && !d.members.Matches(m.Cluster)
 	default:
 		return !m.Before(d.members)
 	}

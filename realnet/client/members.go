@@ -21,7 +21,14 @@ type Membership struct {
 	// Cluster is the cluster incarnation, a random ID that is generated when the cluster is
 	// bootstrapped. It is empty if the reporting node has not joined a cluster yet.
 	Cluster string `json:"cluster_incarnation"`
-	Rule    string `json:"quorum_rule"`
+	// Ancestors lists the incarnations of the clusters from which this one was recovered, oldest
+	// first.
+	Ancestors []string `json:"ancestors,omitempty"`
+	// Fenced is true if the reporting node knows that its cluster was replaced by a recovered one.
+	// ReplacedBy is the incarnation of that cluster, if the node has heard of it since it started.
+	Fenced     bool   `json:"fenced,omitempty"`
+	ReplacedBy string `json:"replaced_by,omitempty"`
+	Rule       string `json:"quorum_rule"`
 
 	// Instance is the log index of the latest membership entry, or 0 if the membership has not
 	// changed since bootstrap.
@@ -80,6 +87,12 @@ func (m *Membership) Find(name string) *Member {
 		return &m.Members[i]
 	}
 	return nil
+}
+
+// Matches reports whether the cluster has the given incarnation, or was recovered from a cluster
+// that had it.
+func (m *Membership) Matches(incarnation string) bool {
+	return m.Cluster == incarnation || slices.Contains(m.Ancestors, incarnation)
 }
 
 // Before reports whether m is older than o. Both must describe the same cluster.

@@ -281,6 +281,9 @@ func (p *Peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, 
 		return handshake.Identity{}, err
 	}
 	answer, err := handshake.ReadIntroduction(conn)
+	if err == nil && answer.Recovered {
+		err = p.askSuccessor(conn, h)
+	}
 	if err == nil && answer.Refusal != handshake.Accepted {
 		err = &Refusal{reason: answer.Refusal, node: h.From, peer: h.To, member: known.Seats[p.t.self].Member, disk: answer.Disk, receivedAt: time.Now()}
 	}

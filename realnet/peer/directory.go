@@ -15,6 +15,8 @@ type Directory struct {
 	Seats   []core.Peer
 	Cluster core.Incarnation // random ID of the cluster, zero until this node has joined one
 	Retired []core.Incarnation
+	Genesis *core.Genesis // genesis of the cluster, or nil
+	Notice  core.Obsolete // describes this node if its cluster has been replaced by a recovered one
 }
 
 // peerTable is a Directory with a Peer for each entry. The entry for the local node is nil.

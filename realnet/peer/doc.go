@@ -32,6 +32,7 @@
 //	moved                 closing an outgoing connection when an IP address changes
 //	listener, incoming    incoming connections: handshake, reader and throttling
 //	callers               detecting two processes that use the same node name
+//	recovered             informing the members of a replaced cluster during the handshake
 //	version               protocol version negotiation
 //	status                connection status for the admin port
 package peer

@@ -207,7 +207,16 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 			why = &rejection{"refused a second process that uses a peer's name", fmt.Sprintf("the process claims to be %s at %s", h.From, intro.Address)}
 		}
 	}
-	return t.writeHandshake(in, handshake.AppendIntroduction(nil, own), why)
+	g := t.recoveredGenesis()
+	own.Recovered = g != nil && in.version >= g.Version
+	why = t.writeHandshake(in, handshake.AppendIntroduction(nil, own), why)
+	if !own.Recovered {
+		return why
+	}
+	if err := t.answerOrigin(in, h, g); err != nil && why == nil {
+		return &rejection{"a peer's connection ended during the handshake", err.Error()}
+	}
+	return why
 }
 
 // requestSeat asks the Replica to add an unknown node of this cluster to the peer table. It returns

@@ -272,13 +272,13 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 			return err
 		}
 	}
-	if len(nodesByCluster(all)) > 1 && err == nil {
-		err = errors.New("the nodes belong to different clusters: stop the node that bootstrapped its own cluster, and restart it with empty directories and the current configuration file")
+	if err == nil {
+		err = checkOneCluster(all)
 	}
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
-	settings := append(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods())...)
+	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all))
 	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
 }
 
@@ -316,21 +316,66 @@ func (a *app) printSettings(lines []string) error {
 	return err
 }
 
-// nodesByCluster groups the node names by cluster incarnation.
-func nodesByCluster(all []nodeStatus) map[string][]string {
-	nodes := map[string][]string{}
+// nodesByCluster groups the node names by cluster incarnation. The second result contains the nodes
+// whose cluster is known to have been replaced by a recovered one, and the first all others.
+func nodesByCluster(all []nodeStatus) (current, former map[string][]string) {
+	current = map[string][]string{}
+	former = map[string][]string{}
 	for _, s := range all {
-		if p := &s.page; s.fromAdminPort && p.Cluster != "" && p.Cluster != (core.Incarnation{}).String() {
-			nodes[p.Cluster] = append(nodes[p.Cluster], p.Name)
+		p := &s.page
+		replaces := func(o nodeStatus) bool {
+			return slices.Contains(o.page.Ancestors, p.Cluster) || o.page.Fenced && o.page.Cluster == p.Cluster
+		}
+		switch {
+		case !s.fromAdminPort || p.Cluster == "" || p.Cluster == (core.Incarnation{}).String():
+		case slices.ContainsFunc(all, replaces):
+			former[p.Cluster] = append(former[p.Cluster], p.Name)
+		default:
+			current[p.Cluster] = append(current[p.Cluster], p.Name)
 		}
 	}
-	return nodes
+	return current, former
+}
+
+// checkOneCluster returns an error if the nodes that may accept updates belong to more than one
+// cluster.
+func checkOneCluster(all []nodeStatus) error {
+	current, former := nodesByCluster(all)
+	if len(current) > 1 {
+		return errors.New("the nodes belong to different clusters, and each may hold data that the other lacks: decide which cluster to keep, stop the nodes of the other, " +
+			"move their directories to a safe place, and restart them with empty directories and the current configuration file")
+	}
+	for _, s := range all {
+		if p := &s.page; former[p.Cluster] != nil && p.Serving {
+			return fmt.Errorf("%s still serves as master of %s, which was replaced by a recovered cluster that lacks the updates it accepts: "+
+				"stop the nodes of %[2]s and keep their files, or let them reach the messaging port of a recovered node", p.Name, p.Cluster)
+		}
+	}
+	return nil
+}
+
+// ancestryLines describes the recoveries that the nodes have reported, and the nodes that still
+// belong to a replaced cluster.
+func ancestryLines(all []nodeStatus) (lines []string) {
+	_, former := nodesByCluster(all)
+	for _, s := range all {
+		switch p := &s.page; {
+		case former[p.Cluster] != nil && p.Fenced:
+			lines = append(lines, fmt.Sprintf("%s belongs to the former cluster %s and is fenced", p.Name, p.Cluster))
+		case former[p.Cluster] != nil:
+			lines = append(lines, fmt.Sprintf("%s belongs to the former cluster %s and is not fenced yet", p.Name, p.Cluster))
+		case len(p.Ancestors) > 0:
+			lines = append(lines, fmt.Sprintf("cluster %s was recovered from %s", p.Cluster, strings.Join(p.Ancestors, ", ")))
+		}
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
 }
 
 // printIncarnation prints the cluster incarnation as a line for the configuration file. If the
 // nodes report different incarnations, it lists the nodes of each.
 func (a *app) printIncarnation(all []nodeStatus) error {
-	nodes := nodesByCluster(all)
+	nodes, _ := nodesByCluster(all)
 	format := "\ncluster_incarnation = %s\n"
 	if len(nodes) > 1 {
 		format = "\nnot one cluster: cluster_incarnation %s has only %s\n"

@@ -8,14 +8,21 @@
 // If the nodes agree on a version, they continue with:
 //
 //	dialler   introduction  0 u8, disk, proof, address
-//	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address
+//	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address, 1 u8 only if recovered
+//
+// A listener that belongs to a recovered cluster, which requires version 6, continues even after a
+// refusal:
+//
+//	dialler   origin        proof of its cluster, fingerprint of a cluster whose history it exceeds
+//	listener  successor     0 u8, or 1 u8 and its genesis if the dialler belongs to an ancestor
 //
 // The side that refuses closes the connection. The handshake contains only hashes of incarnations,
-// so a node can identify the process at an address without revealing its own incarnation.
+// so a node can identify the process at an address without revealing its own incarnation. Only a
+// dialler that proves that it belongs to an ancestor receives a genesis.
 //
 // The handshake protects against misconfigured nodes. Protection against attackers requires TLS.
 // The safety of consensus does not depend on the handshake, but on the incarnations in every
 // envelope.
 //
-// Read handshake.go (hello, welcome) first, then introduction.go.
+// Read handshake.go (hello, welcome) first, then introduction.go and origin.go.
 package handshake

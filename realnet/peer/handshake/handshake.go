@@ -103,6 +103,10 @@ func DecodeWelcome(b []byte) (version byte, reason string, err error) {
 // Read reads the magic bytes and exactly one handshake message from src. It also returns the first
 // four bytes of the input, which the caller can pass to ForeignProtocol if an error occurs.
 func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
+	return readAtMost(src, maxHandshake)
+}
+
+func readAtMost(src io.Reader, limit int) (msg []byte, first [4]byte, err error) {
 	if _, err := io.ReadFull(src, first[:]); err != nil {
 		return nil, first, err
 	}
@@ -113,7 +117,7 @@ func Read(src io.Reader) (msg []byte, first [4]byte, err error) {
 	if _, err := io.ReadFull(src, header[:]); err != nil {
 		return nil, first, frame.MidFrame(err)
 	}
-	n, err := frame.Size(header[:], maxHandshake)
+	n, err := frame.Size(header[:], limit)
 	if err != nil {
 		return nil, first, err
 	}

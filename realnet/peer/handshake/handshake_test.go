@@ -90,7 +90,7 @@ func FuzzHandshake(f *testing.F) {
 	})
 }
 
-var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse}
+var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false}
 
 func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
 	whole := AppendIntroduction(nil, introduction)
@@ -121,4 +121,12 @@ func TestIntroduction_AProofServesNobodyElse(t *testing.T) {
 	require.False(t, in.Signed(h, cluster, own))
 	in.Sign(h, core.Incarnation{}, own)
 	require.False(t, in.Signed(h, core.Incarnation{}, own), "a blank node has no cluster to be known")
+}
+
+func TestIntroduction_OfARecoveredClusterRoundTrips(t *testing.T) {
+	want := introduction
+	want.Recovered = true
+	got, err := ReadIntroduction(bytes.NewReader(AppendIntroduction(nil, want)))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }

@@ -50,6 +50,9 @@ type Introduction struct {
 	Identity
 	Proof   [16]byte // set by the dialler using Sign
 	Refusal Refusal  // set by the listener
+	// Recovered is set by a listener whose cluster has ancestors. The dialler must then send an
+	// Origin, even if it was refused.
+	Recovered bool
 }
 
 // Sign sets Proof to an HMAC that is keyed with the secret IDs (incarnations) of the cluster and of
@@ -71,7 +74,11 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 
 // AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
-	return appendFramed(dst, appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address))
+	b := appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
+	if in.Recovered {
+		b = append(b, 1)
+	}
+	return appendFramed(dst, b)
 }
 
 // ReadIntroduction reads exactly one introduction from src and validates it.
@@ -85,10 +92,11 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 		return in, ErrMalformed
 	}
 	text, rest, ok := cutString16(b[fixed:])
-	if _, err := address.Parse(text); err != nil || !ok || len(rest) != 0 {
+	recovered := len(rest) == 1 && rest[0] == 1
+	if _, err := address.Parse(text); err != nil || !ok || len(rest) != 0 && !recovered {
 		return in, ErrMalformed
 	}
-	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0])}
+	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0]), recovered}
 	if in.Disk.IsZero() { // a zero fingerprint would match any disk
 		return Introduction{}, ErrMalformed
 	}

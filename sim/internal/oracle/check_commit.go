@@ -52,7 +52,7 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Commit, "Removal")
 	case *core.SnapshotOffer:
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
-	case *core.Probe, *core.Identity, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
+	case *core.Probe, *core.Identity, *core.Obsolete, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
 	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply:
 		return nil

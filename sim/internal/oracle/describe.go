@@ -83,6 +83,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("Compare conflict=%t", m.Conflict)
 	case *core.CompareReply:
 		return fmt.Sprintf("CompareReply serving=%t conflict=%d", m.Serving, m.ConflictFrom)
+	case *core.Obsolete:
+		return fmt.Sprintf("Obsolete successor=%v holdsMore=%v", m.Successor, m.HoldsMore)
 	case *core.Removal:
 		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:
@@ -126,4 +128,4 @@ func describeEntries(entries []core.Entry) string {
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
-	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply"}
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete"}

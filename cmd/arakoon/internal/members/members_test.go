@@ -55,7 +55,7 @@ func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 		"runs with messaging_port = 7":         {Cluster: "5a0c91e7", MessagingPort: 7},
 		"belongs to another cluster, 00000001": {Cluster: "00000001"},
 	} {
-		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, "5a0c91e7"), want)
+		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, &client.Membership{Cluster: "5a0c91e7"}), want)
 	}
 }
 

@@ -18,15 +18,16 @@ func (c *Changer) checkNewcomer(ctx context.Context, n *config.Node) error {
 	for end := time.Now().Add(c.MasterTimeout / 2); ; {
 		a := queryNode(ctx, c.File, n)
 		if a.err == nil || errors.Is(a.err, ErrOldVersion) || time.Now().After(end) || pause(ctx) != nil {
-			return checkJoinable(a, c.last.Cluster)
+			return checkJoinable(a, c.last)
 		}
 		c.Progress(n.Name + ": no response yet from " + addressText(n))
 	}
 }
 
-// checkJoinable returns an error if the node's response shows that it cannot join the cluster with
-// the given incarnation.
-func checkJoinable(a response, cluster string) error {
+// checkJoinable returns an error if the node's response shows that it cannot join the cluster that
+// ms describes.
+func checkJoinable(a response, ms *client.Membership) error {
+	cluster := ms.Cluster
 	n := a.node
 	m := a.membership
 	switch {
@@ -38,7 +39,7 @@ func checkJoinable(a response, cluster string) error {
 	case m.Cluster == "" && m.File.Cluster == "":
 		return fmt.Errorf("node %s has no cluster_incarnation and could bootstrap a second cluster. Next: set cluster_incarnation = %s in its [global] section, "+
 			"and start it again", n.Name, cluster)
-	case cmp.Or(m.Cluster, m.File.Cluster) != cluster:
+	case m.Cluster != cluster && (m.Cluster != "" || !ms.Matches(m.File.Cluster)):
 		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories aside, "+
 			"set cluster_incarnation = %s in its configuration file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
 	}

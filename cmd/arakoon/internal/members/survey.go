@@ -149,19 +149,29 @@ func (s *Survey) record(a response) {
 // isOurCluster reports whether m has members and matches the configured cluster_incarnation, if one
 // is set.
 func (s *Survey) isOurCluster(m *client.Membership) bool {
-	return m != nil && len(m.Members) > 0 && cmp.Or(s.file.ClusterIncarnation, m.Cluster) == m.Cluster
+	return m != nil && len(m.Members) > 0 && m.Matches(cmp.Or(s.file.ClusterIncarnation, m.Cluster))
+}
+
+// isReplaced reports whether a node that responded belongs to a cluster that was recovered from m's.
+func (s *Survey) isReplaced(m *client.Membership) bool {
+	for _, r := range s.responses {
+		if r.membership != nil && slices.Contains(r.membership.Ancestors, m.Cluster) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.responses)) }
 
 // Best returns the newest membership that any node reported, preferring the master's if several are
 // equally new. It returns an error if no node reported one, or if the nodes belong to different
-// clusters.
+// clusters. Nodes of a cluster that was replaced by a recovered one are ignored if that one responded.
 func (s *Survey) Best() (*client.Membership, error) {
 	var best *client.Membership
 	for _, name := range s.names() {
 		switch m := s.responses[name].membership; {
-		case !s.isOurCluster(m):
+		case !s.isOurCluster(m), s.isReplaced(m):
 		case best != nil && best.Cluster != m.Cluster:
 			return nil, fmt.Errorf("the nodes belong to two clusters: %s has cluster_incarnation %s, and %s has %s. Next: run arakoon status, then "+
 				"set cluster_incarnation in the configuration file to the cluster that holds your data", best.Source, best.Cluster, m.Source, m.Cluster)

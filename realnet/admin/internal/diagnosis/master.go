@@ -11,7 +11,7 @@ import (
 )
 
 func noMaster(c *Cluster) []Finding {
-	if c.master() != nil {
+	if c.master() != nil || c.Local.Fenced {
 		return nil
 	}
 	voting := len(c.names(c.votes))
@@ -35,9 +35,10 @@ func noMaster(c *Cluster) []Finding {
 func (c *Cluster) majorityAdvice() string {
 	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && (!r.lacksVote() || r.Health().Damaged) })
 	if len(c.names(c.votes))+len(missing) < c.membership().Needed {
-		return `find the disks that last voted (one may not be mounted). If they are lost, see "Loss of a majority" in docs/operations/recovery.md`
+		return `find the disks that last voted (one may not be mounted). If they are lost, stop the surviving node and run arakoon cluster recover on it: see "Loss of a majority" in docs/operations/recovery.md`
 	}
-	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk")
+	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk") +
+		". If that is impossible, stop a surviving node and run arakoon cluster recover on it"
 }
 
 func awaitedDatacentres(c *Cluster) (all []Finding) {

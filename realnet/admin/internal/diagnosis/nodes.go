@@ -90,6 +90,10 @@ func damaged(name string, h *client.Health) *Finding {
 
 func withoutVote(name string, h *client.Health) *Finding {
 	next := "wait, and do not restart other nodes. It regains its vote automatically once it has caught up"
+	if h.Vote == core.VoteObsolete.String() {
+		what, next := splitNext(h.Waiting)
+		return &Finding{Severity: Critical, Summary: name + " reports: " + what, Next: next}
+	}
 	if h.Vote == core.VoteRetired.String() {
 		next = "shut it down. If its replacement disk is lost, run arakoon member promote " + name
 	}

@@ -1,0 +1,191 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// This file decides what becomes of a node whose cluster has been replaced by a recovered one (see
+// core/succession.go). The node compares its log with the part that the recovery kept. If it holds
+// nothing more, it sets its files aside and joins the new cluster as an empty node. Otherwise its
+// files may be the last copy of acknowledged updates, so it keeps them and waits for an operator.
+
+// The kinds of incidents that concern a recovered cluster.
+const (
+	// IncidentUnmerged means that a member of the old cluster may hold updates that the recovered
+	// cluster lacks.
+	IncidentUnmerged IncidentKind = "unmerged_history"
+	// IncidentRecoveredTwice means that two clusters were recovered separately from the same one.
+	IncidentRecoveredTwice IncidentKind = "recovered_twice"
+)
+
+// succession holds the comparison of an obsolete node's log with a successor's recovery point.
+type succession struct {
+	successor core.Incarnation // cluster being compared with, or zero
+	ancestor  *core.Ancestor   // description of this node's cluster in the successor's genesis
+	state     comparisonState
+	next      core.Instance // next chosen instance to compare
+	reading   bool          // true while a log read is running
+	// joinAt is the earliest time at which the node sets its files aside. Until then it informs the
+	// other old members, which could otherwise make the empty node join the old cluster again.
+	joinAt core.Time
+	// exceeded maps each successor that may lack updates of this node to the reason.
+	exceeded map[core.Incarnation]string
+	reported int // number of core.Encounters that have been recorded as incidents
+}
+
+// comparisonState is the progress of a comparison. It goes from comparisonIdle to comparisonRunning
+// when a successor is known. From there it returns to comparisonIdle if the node holds more, and
+// otherwise ends in comparisonPassed.
+type comparisonState uint8
+
+const (
+	comparisonIdle comparisonState = iota
+	comparisonRunning
+	comparisonPassed
+)
+
+// tickSuccession reports encounters with other histories, and advances the comparison.
+func (r *Replica) tickSuccession(now core.Time) {
+	s := &r.succession
+	for _, e := range r.node.Encounters()[s.reported:] {
+		r.recordIncident(now, r.encounterIncident(e))
+		s.reported++
+	}
+	if g, a := r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
+		r.startComparison(now, g.Cluster, a)
+	}
+	if s.state == comparisonRunning && !s.reading {
+		r.compareNext(now)
+	}
+	if now >= r.joinDue() {
+		r.reopen(now, Reopen{SetAside: true, Label: "before-" + s.successor.String(),
+			Reason: fmt.Sprintf("the cluster was recovered as %v, and this node holds no update beyond the recovery point %d", s.successor, s.ancestor.Through)})
+	}
+}
+
+// joinDue returns the time at which the node sets its files aside, or core.Never.
+func (r *Replica) joinDue() core.Time {
+	if r.succession.state != comparisonPassed {
+		return core.Never
+	}
+	return r.succession.joinAt
+}
+
+func (r *Replica) startComparison(now core.Time, successor core.Incarnation, a *core.Ancestor) {
+	s := &r.succession
+	s.successor = successor
+	s.ancestor = a
+	s.state = comparisonRunning
+	s.next = a.NextDoubtful(0)
+	s.joinAt = now.Add(r.cfg.Core.LeasePeriod / 4)
+	if from, conflict := r.node.History().Conflict(a.History); conflict {
+		r.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))
+	} else if r.node.UndecidedExceeds(a) {
+		r.keepFiles(now, "it may have accepted updates that the recovery did not keep")
+	}
+}
+
+// compareNext reads the next chosen entry that the recovery may not have kept. It reads a single
+// entry, so that a corrupt one does not hide its neighbours.
+func (r *Replica) compareNext(now core.Time) {
+	s := &r.succession
+	for s.state == comparisonRunning && !s.reading {
+		if s.next > r.node.Commit() {
+			s.state = comparisonPassed
+			return
+		}
+		if entries := r.log.Cached(s.next, s.next, 1); len(entries) > 0 {
+			r.compareEntry(now, entries, nil)
+			continue
+		}
+		read := r.log.NextRead(s.next, s.next, 1)
+		s.reading = true
+		r.startJob(JobRead, read.Run, func(at core.Time) {
+			s.reading = false
+			entries, err := r.log.FinishRead(read)
+			r.compareEntry(at, entries, err)
+		})
+	}
+}
+
+// compareEntry handles the result of reading the next instance. An unreadable entry up to the
+// recovery point does not count if it was never applied, because this node then holds nothing of it.
+func (r *Replica) compareEntry(now core.Time, entries []core.Entry, err error) {
+	s := &r.succession
+	switch {
+	case errors.Is(err, tlog.ErrMoved): // the next Flush retries the read
+	case err != nil && (s.next <= r.applier.applied || s.next > s.ancestor.Through):
+		r.keepFiles(now, fmt.Sprintf("its log no longer shows whether the recovery kept instance %d", s.next))
+	case err == nil && s.ancestor.Lacks(s.next, entries[0].Value):
+		r.keepFiles(now, fmt.Sprintf("instance %d contains updates that the recovery did not keep", s.next))
+	default:
+		s.next = s.ancestor.NextDoubtful(s.next)
+	}
+}
+
+// keepFiles ends a comparison that found, or could not rule out, updates that the successor lacks.
+func (r *Replica) keepFiles(now core.Time, reason string) {
+	s := &r.succession
+	s.state = comparisonIdle
+	if s.exceeded == nil {
+		s.exceeded = map[core.Incarnation]string{}
+	}
+	s.exceeded[s.successor] = reason
+	r.step(now, core.HoldsMore{Successor: s.successor})
+	r.recordIncident(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: r.whyObsolete()})
+}
+
+// whyObsolete explains the state of an obsolete node to an operator.
+func (r *Replica) whyObsolete() string {
+	s := &r.succession
+	switch {
+	case s.state != comparisonIdle:
+		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v: it joins that cluster automatically unless it holds updates beyond the recovery point", s.successor)
+	case s.successor.IsZero():
+		return "this node is fenced, because its cluster was replaced by arakoon cluster recover: it serves nothing, keeps its files, and has not reached the recovered cluster since it started. " +
+			"Next: start it with a configuration file that lists a node of that cluster, or shut it down"
+	default:
+		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v at instance %d: it serves nothing and keeps its files, because %s. "+
+			"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates (arakoon cluster recover --clone serves a copy of them). "+
+			"It joins the recovered cluster when it is started with empty directories", s.successor, s.ancestor.Through, s.exceeded[s.successor])
+	}
+}
+
+func (r *Replica) encounterIncident(e core.Encounter) Incident {
+	if e.Sibling {
+		return Incident{Kind: IncidentRecoveredTwice, ID: e.Cluster.String(), Text: fmt.Sprintf("this node belongs to %v and %s to %v, which were recovered separately from the same cluster. "+
+			"Both may accept updates, and they never merge. Next: decide which one to keep, stop the nodes of the other, "+
+			"move their directories to a safe place, and start them with empty directories", r.node.Cluster(), e.Name, e.Cluster)}
+	}
+	return Incident{Kind: IncidentUnmerged, Text: fmt.Sprintf("%s of the former cluster %v may hold updates that this cluster lacks, because its recovery did not keep them. "+
+		"That node is fenced and keeps its files. Next: see its status, and keep its directories until you have examined them", e.Name, e.Cluster)}
+}
+
+// Ancestry describes the relation of a node's cluster to recovered clusters.
+type Ancestry struct {
+	// Genesis is the genesis of the node's cluster, which lists its ancestors, or nil if the node has
+	// not joined a cluster.
+	Genesis *core.Genesis
+	// Obsolete is true if the node's cluster has been replaced. Notice then describes the node.
+	Obsolete bool
+	Notice   core.Obsolete
+}
+
+// AwaitsReturn reports whether the named learner in m was a voter before the recovery, so that the
+// master promotes it automatically.
+func (a *Ancestry) AwaitsReturn(m core.Membership, name string) bool {
+	return a.Genesis != nil && a.Genesis.AwaitsReturn(m, name)
+}
+
+func (r *Replica) ancestry() Ancestry {
+	a := Ancestry{Genesis: r.node.Genesis()}
+	if notice := r.node.Notice(); notice != nil {
+		a.Obsolete = true
+		a.Notice = *notice
+	}
+	return a
+}

@@ -1,0 +1,101 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// announceRecovery tells node k that its cluster was recovered on another node as r describes.
+func (b *bench) announceRecovery(k int, r core.Recovery) {
+	node := b.nodes[k]
+	survivor := core.Seat((k + 1) % len(b.nodes))
+	r.Genesis = node.node.Genesis()
+	r.Start = r.Through
+	r.Cluster = core.Incarnation{0xcc}
+	r.Survivor = core.Member{Name: node.node.NameOf(survivor), Incarnation: core.Incarnation{0xdd}}
+	g, _, err := r.Found()
+	require.NoError(b.t, err)
+	node.Deliver(b.now, core.Envelope{From: survivor, To: core.Seat(k), Cluster: g.Cluster, FromInc: r.Survivor.Incarnation,
+		ToInc: node.cfg.Core.Incarnation, Version: core.Version, Msg: &core.Identity{Genesis: g}})
+}
+
+func TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore(t *testing.T) {
+	for name, c := range map[string]struct {
+		// recovery describes the recovery, given the last two instances, which hold updates.
+		recovery  func(e []core.Entry) core.Recovery
+		undecided bool // the node has accepted one more update
+		joins     bool
+	}{
+		"same point": {joins: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance} }},
+		"behind":     {joins: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance + 5} }},
+		"ahead":      {recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[0].Instance} }},
+		"undecided":  {undecided: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance} }},
+		"same tail": {joins: true, recovery: func(e []core.Entry) core.Recovery {
+			return core.Recovery{Through: e[1].Instance, Tail: []core.Value{e[0].Value, e[1].Value}}
+		}},
+		"other tail": {recovery: func(e []core.Entry) core.Recovery {
+			return core.Recovery{Through: e[1].Instance, Tail: []core.Value{e[0].Value, e[0].Value}}
+		}},
+		"other history": {recovery: func(e []core.Entry) core.Recovery {
+			return core.Recovery{Through: e[1].Instance, Setting: core.SettingAfter(nil, 1, core.FencingBarrierValue(e[0].Ballot, 12345))}
+		}},
+		"skipped": {recovery: func(e []core.Entry) core.Recovery {
+			return core.Recovery{Through: e[1].Instance, Skipped: []core.Instance{e[0].Instance}}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, 3)
+			m := b.elect()
+			b.submit(m, "a")
+			last := b.submit(m, "b").Instance
+			recovery := c.recovery(b.nodes[m].log.Cached(last-1, last, 1<<20))
+			disk := b.nodes[m].cfg.Core.Incarnation
+			b.kill((m + 1) % 3)
+			b.kill((m + 2) % 3)
+			if c.undecided {
+				b.nodes[m].Submit(Request{Update: []byte("c"), Tag: "c"})
+				b.iterate()
+			}
+			b.announceRecovery(m, recovery)
+			require.Equal(t, -1, b.master())
+			end := b.now.Add(3 * time.Second)
+			b.until("the decision", func() bool { return b.now > end })
+			if c.joins {
+				require.NotEqual(t, disk, b.nodes[m].cfg.Core.Incarnation)
+				require.Equal(t, core.RoleBlank, b.nodes[m].Status(b.now).Role)
+				return
+			}
+			for range 2 { // the second time, the entries are read from the disk
+				require.Contains(t, b.nodes[m].Status(b.now).Waiting, "keeps its files, because")
+				b.kill(m)
+				b.open(m)
+				b.nodes[m].ReadLocal("read")
+				b.iterate()
+				require.ErrorIs(t, b.responses["read"].Err, ErrNoView)
+				delete(b.responses, "read")
+				st := b.nodes[m].Status(b.now)
+				require.Equal(t, disk, st.Incarnation)
+				require.Equal(t, core.VoteObsolete, st.Vote)
+				require.Len(t, st.Incidents, 1)
+				b.announceRecovery(m, recovery)
+				b.iterate()
+			}
+		})
+	}
+}
+
+func TestSuccession_ElectionsAfterTheRecoveryPointDoNotKeepANodeOut(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	last := b.submit(m, "a").Instance
+	b.kill(m)
+	m = b.elect()
+	require.Greater(t, b.nodes[m].node.Commit(), last)
+	disk := b.nodes[m].cfg.Core.Incarnation
+	b.announceRecovery(m, core.Recovery{Through: last})
+	b.until("an empty node", func() bool { return b.nodes[m].cfg.Core.Incarnation != disk })
+}

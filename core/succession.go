@@ -1,0 +1,338 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// This file stops the members of a cluster that has been replaced by a recovered one (see
+// ancestor.go). The documents for operators call this fencing. Here such a node is called obsolete,
+// because the fence belongs to forwarding.
+//
+//	old member                              member of the successor
+//	any message, with the old cluster ---->
+//	                                  <---- Identity, with a genesis that lists the old cluster
+//	becomes obsolete, durably
+//	Obsolete, to every old member that it reaches and to the successor
+//
+// An obsolete node never votes, leads or sends data again. Its host compares its log with the
+// recovery point, and either replaces it with an empty node or leaves it in this state.
+//
+// A recovery cannot be undone, so a delayed message about one is still true. The message counts
+// only if it contains the random IDs of the cluster and of the recipient's disk, and its sender was
+// not removed. A peer that meets these conditions can already make a node fetch entries from it.
+
+// Obsolete informs the recipient that the sender's cluster has been replaced by a recovered one.
+type Obsolete struct {
+	// Successor is the recovered cluster, or zero if the sender has not heard of it since it started.
+	Successor Incarnation
+	// HoldsMore is set if the sender may hold updates that Successor lacks.
+	HoldsMore bool
+}
+
+// Kind implements Message.
+func (*Obsolete) Kind() MessageKind { return KindObsolete }
+
+// HoldsMore informs an obsolete node that it may hold updates that the given successor lacks. The
+// node reports this to the members of that cluster.
+type HoldsMore struct{ Successor Incarnation }
+
+func (HoldsMore) isInput() {}
+
+// obsoleteID is the void member ID (see RecordForgotten) that marks an obsolete node. It voids
+// every real ID, so even a binary that does not know of recoveries never votes with this disk.
+const obsoleteID = everyID - 1
+
+// RefusedObsolete is the key in the result of Node.Refused that counts messages from members of a
+// cluster that this one has replaced.
+const RefusedObsolete = "sender belongs to the cluster before its recovery"
+
+// maxEncounters limits the lists that a node keeps about other clusters.
+const maxEncounters = 2 * MaxMembers
+
+// succession holds this node's information about related clusters. None of it is persisted.
+type succession struct {
+	// cluster is the successor that this node has most recently heard of, or zero.
+	cluster Incarnation
+	// genesis is the genesis of the successor whose member has most recently contacted this node, or
+	// nil. via and viaDisk identify that member.
+	genesis *Genesis
+	via     Seat
+	viaDisk Incarnation
+	// exceeded lists the successors that may lack updates that this node holds.
+	exceeded   []Incarnation
+	since      Time // when this node became obsolete, or 0 if it started in that state
+	encounters []Encounter
+}
+
+// Encounter describes a node that holds a history that was not merged into this cluster's.
+type Encounter struct {
+	Name    string
+	Cluster Incarnation
+	// Sibling is true if Cluster was recovered separately from one of this cluster's ancestors.
+	// Otherwise Cluster is an ancestor, and the node may hold updates that the recovery did not keep.
+	Sibling bool
+}
+
+// Encounters returns the nodes with such a history that have contacted this process, in order. The
+// list only grows, and the caller must not modify it.
+func (n *Node) Encounters() []Encounter { return n.succession.encounters }
+
+// Obsolete reports whether this node's cluster has been replaced by a recovered one. The result
+// never changes back to false for the same log.
+func (n *Node) Obsolete() bool { return n.acceptor.voidID == obsoleteID }
+
+// Successor returns the genesis of the cluster that has replaced this node's, and the description
+// of this node's cluster in it. Both are nil until a member of that cluster has contacted this
+// process.
+func (n *Node) Successor() (*Genesis, *Ancestor) {
+	if g := n.succession.genesis; g != nil {
+		return g, g.Ancestor(n.dataCluster())
+	}
+	return nil, nil
+}
+
+// dataCluster returns the cluster to which this node's data belongs. Unlike Cluster, it is also
+// known if only the state machine is left.
+func (n *Node) dataCluster() Incarnation {
+	if n.identity.genesis == nil {
+		return n.locality.setting.Members.Cluster
+	}
+	return n.identity.genesis.Cluster
+}
+
+// Notice returns the message with which an obsolete node describes itself, or nil if this node is
+// not obsolete.
+func (n *Node) Notice() *Obsolete {
+	if !n.Obsolete() {
+		return nil
+	}
+	s := &n.succession
+	return &Obsolete{Successor: s.cluster, HoldsMore: slices.Contains(s.exceeded, s.cluster)}
+}
+
+// handleSuccession processes the messages that concern a recovery, and all messages to an obsolete
+// node. It returns false if env needs the usual processing.
+func (n *Node) handleSuccession(env *Envelope) bool {
+	n.noteStartReply(env)
+	if g := n.identity.genesis; g != nil && g.Ancestor(env.Cluster) != nil {
+		n.onAncestorMessage(env)
+		return true
+	}
+	if env.ToInc == n.cfg.Incarnation && !n.Excludes(env.From) {
+		n.noteRecovery(env)
+	}
+	_, isNotice := env.Msg.(*Obsolete)
+	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() && env.Version >= KindObsolete.MinVersion() {
+		n.sendToDisk(env.From, env.FromInc, n.Notice())
+	}
+	return n.Obsolete() || isNotice
+}
+
+// onAncestorMessage responds to a member of a replaced cluster with this cluster's genesis. The
+// sender may share its name with a current member, so nothing about that peer is updated.
+func (n *Node) onAncestorMessage(env *Envelope) {
+	n.countRefusal(RefusedObsolete)
+	m, isNotice := env.Msg.(*Obsolete)
+	switch {
+	case !isNotice:
+		n.sendGenesis(env)
+	case m.HoldsMore && (m.Successor == n.Cluster() || n.identity.genesis.Ancestor(m.Successor) != nil):
+		n.noteEncounter(Encounter{Name: n.NameOf(env.From), Cluster: env.Cluster})
+	}
+}
+
+// sendGenesis sends this cluster's genesis to the sender of env, which belongs to another cluster.
+func (n *Node) sendGenesis(env *Envelope) {
+	n.sendToDisk(env.From, env.FromInc, &Identity{Genesis: n.identity.genesis})
+}
+
+// noteRecovery examines a message for news of a recovery.
+func (n *Node) noteRecovery(env *Envelope) {
+	own := n.dataCluster()
+	if own.IsZero() || n.Forked() {
+		return
+	}
+	s := &n.succession
+	switch m := env.Msg.(type) {
+	case *Obsolete:
+		if env.Cluster == own {
+			n.becomeObsolete()
+		}
+		if env.Cluster == own && s.cluster.IsZero() {
+			s.cluster = m.Successor
+		}
+	case *Identity:
+		switch {
+		case m.Genesis == nil:
+		case m.Genesis.Ancestor(own) != nil:
+			n.becomeObsolete()
+			s.cluster = m.Genesis.Cluster
+			s.genesis = m.Genesis
+			s.via = env.From
+			s.viaDisk = env.FromInc
+		case n.isSibling(m.Genesis) && n.noteEncounter(Encounter{Name: n.NameOf(env.From), Cluster: m.Genesis.Cluster, Sibling: true}):
+			n.sendGenesis(env) // the sender must report the encounter too
+		}
+	default:
+	}
+}
+
+// isSibling reports whether g belongs to another cluster that shares an ancestor with this one.
+// Neither has a claim against the other, so both keep serving.
+func (n *Node) isSibling(g *Genesis) bool {
+	own := n.identity.genesis
+	return own != nil && !n.Obsolete() && g.Cluster != own.Cluster &&
+		slices.ContainsFunc(g.Ancestors, func(a Ancestor) bool { return own.Ancestor(a.Cluster) != nil })
+}
+
+// noteEncounter records e and reports whether it is new.
+func (n *Node) noteEncounter(e Encounter) bool {
+	s := &n.succession
+	if slices.Contains(s.encounters, e) || len(s.encounters) >= maxEncounters {
+		return false
+	}
+	s.encounters = append(slices.Clip(s.encounters), e)
+	return true
+}
+
+// becomeObsolete permanently ends this node's participation in its cluster. A master gives up its
+// lease in the same Step.
+func (n *Node) becomeObsolete() {
+	if n.Obsolete() {
+		return
+	}
+	n.stepDown()
+	n.proposer.master = NoSeat
+	n.lease.seenMasterUntil = 0
+	n.acceptor.voidID = obsoleteID
+	if n.identity.genesis != nil {
+		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: obsoleteID}})
+	}
+	n.succession.since = n.now
+	n.identity.probeAt = n.now
+}
+
+func (n *Node) onHoldsMore(in HoldsMore) {
+	if s := &n.succession; len(s.exceeded) < maxEncounters {
+		s.exceeded = append(slices.Clip(s.exceeded), in.Successor)
+	}
+	n.identity.probeAt = n.now
+}
+
+// tickObsolete replaces all other timers of an obsolete node. It probes every peer, and the
+// responses lead to a notice for the old members and to the genesis of the successor. The probes
+// are frequent at first, because the node may soon be replaced by an empty one.
+func (n *Node) tickObsolete() {
+	if n.now < n.identity.probeAt {
+		return
+	}
+	s := &n.succession
+	n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 2)
+	if s.since != 0 && n.now < s.since.Add(n.cfg.LeasePeriod) {
+		n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 20)
+	}
+	for seat := range Seat(len(n.cfg.Seats)) {
+		if seat != n.cfg.Self {
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+		}
+	}
+	if s.genesis != nil { // the successor may have no route for a response
+		n.sendToDisk(s.via, s.viaDisk, n.Notice())
+	}
+}
+
+// UndecidedExceeds reports whether this node has accepted an update above its commit index that the
+// recovery of a did not keep. It also returns true if corruption may hide such an update beyond the
+// recovery point.
+func (n *Node) UndecidedExceeds(a *Ancestor) bool {
+	if d := &n.acceptor.damage; d.any() && (d.extentUnknown || d.lastAccepted > a.Through) {
+		return true
+	}
+	return slices.ContainsFunc(n.acceptor.suffix(n.learner.commit+1), func(e Entry) bool { return a.Lacks(e.Instance, e.Value) })
+}
+
+// contactFormerMembers probes the learners of a recovered cluster that have not reported recently.
+// Their machines may still run as members of the old cluster, without knowing this node's address.
+func (n *Node) contactFormerMembers() {
+	if len(n.identity.genesis.Ancestors) == 0 {
+		return
+	}
+	for _, l := range n.members.Learners {
+		if seat := n.SeatOf(l.Name); !n.hasApplicant(seat) {
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+		}
+	}
+}
+
+// returningVoters returns the former voters that are ready to be considered for promotion. They
+// wait while an operator's request is in progress. A former voter that is down blocks no other
+// change, because it is never recorded in Membership.Joining.
+func (n *Node) returningVoters() (names []string) {
+	g := n.identity.genesis
+	for _, name := range g.Returning {
+		if n.members.Joining == "" && g.AwaitsReturn(n.members.Membership, name) && n.hasApplicant(n.SeatOf(name)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// maxStartProbeInterval limits the time between the probes of a starting voter. The first probes
+// are usually lost, because the host has no connections yet.
+const maxStartProbeInterval = 50 * time.Millisecond
+
+// startWait is the period in which a starting voter neither promises, accepts, grants nor
+// campaigns. It ends when every other voter has responded to a probe, or after one lease period.
+//
+// The cluster may have been recovered while this node was down. Without the wait, a majority of old
+// voters that start together could acknowledge updates before the successor's first message
+// arrives, and those updates would be lost.
+type startWait struct {
+	until   Time    // end of the wait, or 0 if it is over
+	replies SeatSet // peers that have responded to this process, with any disk
+}
+
+// Starting reports whether this node is a voter that does not vote yet, because it is waiting for
+// responses from the other voters.
+func (n *Node) Starting() bool { return n.start.until != 0 }
+
+func (n *Node) beginStartWait() {
+	if n.cfg.AwaitVoters && n.identity.member != 0 && len(n.identity.otherVoters) > 0 && !n.Obsolete() {
+		n.start.until = n.now.Add(n.cfg.LeasePeriod)
+	}
+}
+
+func (n *Node) noteStartReply(env *Envelope) {
+	if m, ok := env.Msg.(*Identity); ok && n.Starting() && m.ProcessID == n.cfg.ProcessID && env.ToInc == n.cfg.Incarnation {
+		n.start.replies = n.start.replies.With(env.From)
+	}
+}
+
+// Unanswered returns the names of the voters for which a starting voter is waiting.
+func (n *Node) Unanswered() (names []string) {
+	for _, seat := range n.identity.otherVoters {
+		if n.Starting() && !n.start.replies.Has(seat) {
+			names = append(names, n.NameOf(seat))
+		}
+	}
+	return names
+}
+
+// tickStartWait ends the wait of a starting voter, or repeats its probes.
+func (n *Node) tickStartWait() {
+	if !n.Starting() {
+		return
+	}
+	if n.now >= n.start.until || len(n.Unanswered()) == 0 {
+		n.start = startWait{}
+		return
+	}
+	if n.now < n.identity.probeAt {
+		return
+	}
+	n.identity.probeAt = min(n.start.until, n.now.Add(min(n.cfg.LeasePeriod/20, maxStartProbeInterval)))
+	for _, name := range n.Unanswered() {
+		n.send(n.SeatOf(name), &Probe{ProcessID: n.cfg.ProcessID})
+	}
+}

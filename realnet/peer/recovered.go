@@ -1,0 +1,71 @@
+package peer
+
+import (
+	"net"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
+)
+
+// This file carries the news of a recovery (see core/succession.go) inside the handshake. The usual
+// messages are not sufficient, because a recovered cluster may refuse an old member or never dial
+// it: another machine may have taken its name, or the name may have been removed.
+
+// recoveredGenesis returns the genesis of this node's cluster if that cluster has ancestors, and
+// nil otherwise.
+func (t *Transport) recoveredGenesis() *core.Genesis {
+	if g := t.table.Load().Genesis; g != nil && len(g.Ancestors) > 0 {
+		return g
+	}
+	return nil
+}
+
+// askSuccessor identifies this node's cluster to a listener of a recovered cluster. If the listener
+// responds with its genesis, that is delivered as an Identity message.
+func (p *Peer) askSuccessor(conn net.Conn, h handshake.Hello) error {
+	known := p.t.table.Load()
+	origin := handshake.Origin{Proof: handshake.OriginProof(h, known.Cluster)}
+	if known.Notice.HoldsMore {
+		origin.Exceeds = handshake.FingerprintOf(known.Notice.Successor)
+	}
+	if _, err := conn.Write(handshake.AppendOrigin(nil, origin)); err != nil {
+		return err
+	}
+	g, err := handshake.ReadSuccessor(conn)
+	if err != nil || g == nil || g.Ancestor(known.Cluster) == nil {
+		return err
+	}
+	p.deliverFromHandshake(g.Cluster, &core.Identity{Genesis: g})
+	return nil
+}
+
+// answerOrigin sends the genesis g to a dialler that belongs to one of its ancestors. If the dialler
+// holds updates that this cluster may lack, that is delivered as an Obsolete message.
+func (t *Transport) answerOrigin(in *incoming, h handshake.Hello, g *core.Genesis) error {
+	origin, err := handshake.ReadOrigin(in.conn)
+	if err != nil {
+		return err
+	}
+	ancestor := origin.Ancestor(h, g)
+	if ancestor == nil {
+		_, err = in.conn.Write(handshake.AppendSuccessor(nil, nil))
+		return err
+	}
+	if origin.Exceeds == handshake.FingerprintOf(g.Cluster) {
+		p := in.peer
+		if p == nil {
+			p = t.requestSeat(in, h.From)
+		}
+		if p != nil {
+			p.deliverFromHandshake(ancestor.Cluster, &core.Obsolete{Successor: g.Cluster, HoldsMore: true})
+		}
+	}
+	_, err = in.conn.Write(handshake.AppendSuccessor(nil, g))
+	return err
+}
+
+// deliverFromHandshake delivers msg as if the peer, a member of the given cluster, had sent it.
+func (p *Peer) deliverFromHandshake(cluster core.Incarnation, msg core.Message) {
+	env := core.Envelope{From: p.seat, To: p.t.self, Cluster: cluster, ToInc: p.t.incarnation, Version: core.Version, Msg: msg}
+	p.t.deliver(p.name, []core.Envelope{env}, len(core.AppendEnvelope(nil, &env)))
+}

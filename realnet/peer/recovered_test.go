@@ -1,0 +1,38 @@
+package peer
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
+)
+
+// No node sends a message, so everything that is delivered comes from a handshake. n1 belongs to an
+// ancestor of the cluster of n0, and n2 to an unrelated cluster.
+func TestHandshake_TellsOnlyOldMembersOfARecovery(t *testing.T) {
+	es := endpoints(t, 3, nil)
+	old := core.Incarnation{1}
+	g := &core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{2}, Alpha: 16, Version: core.Version, Start: 5,
+		Voters: []core.Voter{{Name: "n0", Member: 4, Incarnation: ownIncarnation}}, Ancestors: []core.Ancestor{{Cluster: old, Through: 5}}}
+	for k, d := range []Directory{{Cluster: g.Cluster, Genesis: g},
+		{Cluster: old, Notice: core.Obsolete{Successor: g.Cluster, HoldsMore: true}}, {Cluster: core.Incarnation{3}}} {
+		d.Seats = es[k].table.Load().Seats
+		es[k].SetDirectory(d)
+	}
+	for _, e := range es[1:] {
+		l, err := e.Peer("n0").dial(es[0].listeners[0].Addr().String())
+		require.NoError(t, err)
+		require.Equal(t, handshake.FingerprintOf(ownIncarnation), l.Disk)
+		require.NoError(t, l.conn.Close())
+	}
+	require.Equal(t, &core.Identity{Genesis: g}, es[1].received()[0].Msg)
+	require.Empty(t, es[2].received())
+	nettest.Eventually(t, "the notice", func() bool { return len(es[0].received()) > 0 })
+	for _, env := range es[0].received() {
+		require.Equal(t, old, env.Cluster)
+		require.Equal(t, &core.Obsolete{Successor: g.Cluster, HoldsMore: true}, env.Msg)
+	}
+}
