@@ -41,7 +41,7 @@ var importRules = []importRule{
 	{"core/admission", []string{"core"}, "admission decisions are deterministic and independent of any port or state machine"},
 	{"core/frame", []string{"core"}, "the simulator and the server share this code, which only encodes and validates protocol messages"},
 	{"core/tlog", []string{"core", "core/disk", "core/le"}, "the log only stores protocol records on a disk"},
-	{"core/replica", []string{"core", "core/admission", "core/disk", "core/tlog"}, "the replica connects the protocol to the log, and uses the state machine only through an interface"},
+	{"core/replica", []string{"core", "core/admission", "core/disk", "core/le", "core/tlog"}, "the replica connects the protocol to the log, and uses the state machine only through an interface"},
 	{"kvstore/command", nil, "the store, the model and the clients all import the command types, so these must have no dependencies"},
 	{"kvstore/watch", nil, "clients import this package, so it must have no dependencies"},
 	{"kvstore/internal/memtree", nil, "the sorted map must be independent of the values that it stores"},
