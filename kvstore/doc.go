@@ -106,5 +106,6 @@
 //     (owners of leases), mvccmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, copy.go (backups and head.db).
+//   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster).
 //   - Statistics and disk space estimates: stats.go.
 package kvstore

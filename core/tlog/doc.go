@@ -56,7 +56,7 @@
 //     (torn or damaged), recover.go, damage.go, checkpoint.go (reconciles the log with the state
 //     machine), carry.go, fingerprint.go.
 //   - Reclaiming space: maintenance.go, compress.go, space.go, install.go.
-//   - Offline tools: inspect.go, dump.go, ls.go, verify.go.
+//   - Offline tools: inspect.go, dump.go, ls.go, salvage.go, verify.go.
 //
 // DESIGN.md explains the design decisions and the rejected alternatives.
 package tlog

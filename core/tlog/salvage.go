@@ -110,6 +110,7 @@ func (s *Salvaged) readHeaders() (heads []*parsedHeader, newest uint64, err erro
 	case len(heads) == 0:
 		return nil, 0, fmt.Errorf("%w: there is no readable log", disk.ErrNotExist)
 	default:
+		s.Gaps = append(s.Gaps, "the ID file is missing or unreadable, so the end of the log cannot be verified")
 		h := heads[len(heads)-1]
 		id = &idFile{incarnation: h.incarnation, newest: h.number, cluster: h.cluster, node: h.node}
 	}

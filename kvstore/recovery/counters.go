@@ -42,5 +42,8 @@ func (p *Plan) nextRound(now time.Time) uint64 {
 	for _, f := range p.Findings {
 		old = max(old, f.Promised.Round)
 	}
-	return max(old+roundMargin, uint64(sinceOrigin(now, roundsPerSecond)))
+	if byClock := uint64(sinceOrigin(now, roundsPerSecond)); byClock > old {
+		return byClock
+	}
+	return old + roundMargin
 }

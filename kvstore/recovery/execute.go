@@ -35,6 +35,11 @@ type Contents struct {
 	Revision int64
 }
 
+// Repeatable reports whether a second recovery of the same files could continue at the same revision,
+// because the old revision is ahead of the clock. This is the case for some hours after an earlier
+// recovery, and after a backup was loaded.
+func (c *Contents) Repeatable() bool { return c.Revision == c.MVCC.Revision+revisionMargin }
+
 // ContentsOf summarizes a store that Rehearse has returned.
 func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
 	v := store.View().(*kvstore.View)

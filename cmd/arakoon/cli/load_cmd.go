@@ -35,9 +35,9 @@ uncompressed regular file, or a dump.
 
 A dump is a text file with one entry per line: key, tab, value. Keys and values in
 double quotes may contain escape sequences. The commands "range" and "prefix" write
-a dump when given --limit 0 --output plain. So do "cluster prove --dump" and
-"--dump-store FILE -dump-values", which the OCaml Arakoon also supports. The last
-line of a dump gives the number of entries, so a truncated dump is rejected.
+a dump when given --limit 0 --output plain. So does "--dump-store FILE
+-dump-values", which the OCaml Arakoon also supports. The last line of a dump gives
+the number of entries, so a truncated dump is rejected.
 
 Entries are sent in batches of about one megabyte, and --timeout applies to each
 batch. Other keys in the cluster are not affected. If a load is interrupted, it is

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/prove"
-	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -20,7 +19,7 @@ func (a *app) proveCommand() *cobra.Command {
 	var atBase bool
 	c := &cobra.Command{
 		Use:   "prove DATACENTRE",
-		Short: "Recover the state of a lost cluster from one datacentre's files",
+		Short: "Check that one datacentre's files contain every acknowledged update",
 		Long: `Read the data directories of all nodes in one datacentre, and report whether they
 are certain to contain every acknowledged update. The directories must be on this
 machine and the nodes must be stopped. No files are modified.
@@ -33,15 +32,9 @@ acknowledged update. If the command cannot guarantee this, it prints the reason 
 exits with status 9. Typical reasons are a missing or corrupt log, another quorum
 rule, or a datacentre that was exempted from the quorum.
 
-For a cluster without datacentres, pass "" as DATACENTRE. The command then uses the
-nodes whose directories are on this machine.
-
---dump writes the recovered state, including the etcd key space, to a file (- for
-standard output). Use "arakoon load" to store the dump in another cluster.`,
+To continue the cluster from these files, use "arakoon cluster recover".`,
 		Example: `  arakoon cluster prove west --config cluster.ini
-  arakoon cluster prove west --config cluster.ini --dump west.tsv
-  arakoon cluster prove west --config cluster.ini -o json
-  arakoon cluster prove "" --config cluster.ini --dump rest.tsv`,
+  arakoon cluster prove west --config cluster.ini -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if a.configPath() == "" {
@@ -55,13 +48,14 @@ standard output). Use "arakoon load" to store the dump in another cluster.`,
 			if err != nil {
 				return err
 			}
-			o.Functions = kvstore.WithRestore(a.functions)
+			o.Store = a.recoveryStore(cfg)
 			p, err := prove.Examine(o)
 			if err != nil {
 				return err
 			}
 			defer p.Close()
 			if dump != "" {
+				a.printWarnings([]string{"a dump omits users and roles. To continue the cluster in place, use arakoon cluster recover"})
 				st := &p.AtThrough
 				if atBase {
 					st = &p.AtBase
@@ -75,6 +69,9 @@ standard output). Use "arakoon load" to store the dump in another cluster.`,
 	}
 	c.Flags().StringVar(&dump, "dump", "", "write all keys and values to this file")
 	c.Flags().BoolVar(&atBase, "at-base", false, "dump only the updates that are known to be chosen")
+	// These flags remain for scripts that were written before "cluster recover" existed.
+	c.Flags().Lookup("dump").Hidden = true
+	c.Flags().Lookup("at-base").Hidden = true
 	return c
 }
 
@@ -86,7 +83,7 @@ func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
 		if n.Datacentre == dc {
-			o.Nodes = append(o.Nodes, prove.Node{Name: n.Name, LogDir: n.TLogDir, ArchiveDir: n.TLXDir, StoreDir: n.StoreDir(), StoreFile: n.StoreFile()})
+			o.Nodes = append(o.Nodes, n)
 		}
 		known[n.Datacentre] = true
 	}
@@ -142,14 +139,14 @@ func (a *app) printProof(dc string, p *prove.Proof) error {
 	fmt.Fprintf(w, "%s, quorum rule %v\n", where, p.Rule)
 	for _, s := range p.Sources {
 		if s.LogProblem != "" {
-			fmt.Fprintf(w, "  node %s: %s\n", s.Node, s.LogProblem)
+			fmt.Fprintf(w, "  node %s: %s\n", s.Label, s.LogProblem)
 			continue
 		}
 		store := fmt.Sprintf("at %d", s.Checkpoint)
 		if s.StoreProblem != "" {
 			store = "unusable: " + s.StoreProblem
 		}
-		fmt.Fprintf(w, "  node %s: committed through %d, accepted through %d, store %s\n", s.Node, s.Commit, s.Last, store)
+		fmt.Fprintf(w, "  node %s: committed through %d, accepted through %d, store %s\n", s.Label, s.Commit, s.Last, store)
 	}
 	printState(w, "chosen through", &p.AtBase)
 	updates := 0
@@ -189,9 +186,9 @@ func proofObject(dc string, p *prove.Proof) object {
 	}
 	sources, more := []object{}, []object{}
 	for _, s := range p.Sources {
-		o := object{"node": s.Node, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
+		o := object{"node": s.Label, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
 		if s.LogProblem != "" {
-			o = object{"node": s.Node, "problem": s.LogProblem}
+			o = object{"node": s.Label, "problem": s.LogProblem}
 		}
 		sources = append(sources, o)
 	}

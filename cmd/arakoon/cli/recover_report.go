@@ -152,6 +152,9 @@ func (r *recoverReport) keptLines() []string {
 	if c.Revision != 0 {
 		lines = append(lines, fmt.Sprintf("The etcd revision jumps from %d to %d, and earlier revisions count as compacted.", c.MVCC.Revision, c.Revision))
 	}
+	if c.Repeatable() {
+		lines = append(lines, "The revision is ahead of the clock, so recovering these same files a second time would reuse revisions.")
+	}
 	return lines
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -53,7 +54,7 @@ func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
 		o := Options{ClusterID: "ricky", Datacentre: dc}
 		for _, n := range nodes {
 			if home := filepath.Join(dir, n.Name); n.Datacentre == dc {
-				o.Nodes = append(o.Nodes, Node{Name: n.Name, LogDir: home, StoreDir: home, StoreFile: n.Name + ".db"})
+				o.Nodes = append(o.Nodes, &config.Node{Name: n.Name, TLogDir: home, Home: home})
 			}
 		}
 		p, err := Examine(o)

@@ -12,6 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -93,7 +95,7 @@ func (s *site) examine(datacentre string) (*Proof, error) {
 	o := Options{ClusterID: "ricky", Datacentre: datacentre}
 	for _, v := range voters {
 		if v.datacentre == datacentre {
-			o.Nodes = append(o.Nodes, Node{Name: v.name, LogDir: s.home(v.name), StoreDir: s.home(v.name), StoreFile: v.name + ".db"})
+			o.Nodes = append(o.Nodes, &config.Node{Name: v.name, TLogDir: s.home(v.name), Home: s.home(v.name)})
 		}
 	}
 	return Examine(o)
@@ -162,7 +164,7 @@ func TestExamine_TakesTheHighestBallot(t *testing.T) {
 	require.Equal(t, []core.Instance{2, 4}, []core.Instance{p.Base, p.Through})
 	require.Equal(t, map[string]string{"b": "one", "c": "two"}, contents(t, &p.AtBase))
 	require.Equal(t, map[string]string{"b": "one", "c": "two", "d": "three", "e": "only a"}, contents(t, &p.AtThrough))
-	require.Equal(t, []Accepted{
+	require.Equal(t, []recovery.Accepted{
 		{Instance: 3, Ballot: core.Ballot{Round: 2, Member: 1}, Updates: 1, Nodes: []string{"b"}},
 		{Instance: 4, Ballot: core.Ballot{Round: 1, Member: 1}, Updates: 1, Nodes: []string{"a"}}}, p.Undecided)
 	require.EqualValues(t, 4, p.AtThrough.Keys)
@@ -182,9 +184,9 @@ func TestExamine_ReportsWhyAProofIsIncomplete(t *testing.T) {
 	}{
 		{"whole", core.RuleLocality, func(*site) {}, ""},
 		{"a voter's log is gone", core.RuleLocality, func(s *site) { require.NoError(t, os.RemoveAll(s.home("b"))) }, "the log of voter b is not available"},
-		{"a voter's log is another cluster's", core.RuleLocality, func(s *site) {
+		{"a voter's ID file is gone", core.RuleLocality, func(s *site) {
 			require.NoError(t, os.Remove(filepath.Join(s.home("b"), "ID")))
-		}, "the log of voter b is not available"},
+		}, "the log of voter b is damaged"},
 		{"a new disk", core.RuleLocality, func(s *site) {
 			require.NoError(t, os.RemoveAll(s.home("b")))
 			s.genesis.Voters[1].Incarnation[5]++ // as another disk would have it
@@ -232,7 +234,7 @@ func TestExamine_CountsByMajority(t *testing.T) {
 func TestExamine_RefusesWhatItCantRead(t *testing.T) {
 	s := newSite(t, core.RuleLocality)
 	_, err := s.examine("east")
-	require.ErrorContains(t, err, "the cluster was never bootstrapped")
+	require.ErrorContains(t, err, "the log is empty")
 	require.NoError(t, os.RemoveAll(s.home("a")))
 	s.accept("b", 0, nil)
 	s.open("b", func(*tlog.Log) {

@@ -1,4 +1,4 @@
-package prove
+package recovery
 
 import (
 	"strings"
@@ -11,7 +11,7 @@ import (
 )
 
 // West has b, which c in north replaces by an entry in instance 10: from 30 on, with updates through 14.
-func TestCheckSettings_GoesByTheVotersOfTheLog(t *testing.T) {
+func TestDoubts_GoByTheVotersOfTheLog(t *testing.T) {
 	g := &core.Genesis{Cluster: core.Incarnation{9}, Alpha: 4, Rule: core.RuleLocality, Voters: []core.Voter{
 		{Name: "a", Member: 1, Incarnation: core.Incarnation{1}, Datacentre: "east"},
 		{Name: "b", Seat: 1, Member: 2, Incarnation: core.Incarnation{2}, Datacentre: "west"}}}
@@ -34,14 +34,17 @@ func TestCheckSettings_GoesByTheVotersOfTheLog(t *testing.T) {
 		{"rolled back", "north", 40, 40, 3, "older copy"},
 		{"rolled back under an earlier id", "north", 40, 40, 2, ""},
 	} {
-		p := &Proof{Rule: g.Rule, Base: c.base, Through: c.through, nodes: []*openedNode{
-			{name: "b", opened: &tlog.Opened{Incarnation: core.Incarnation{2}}},
-			{name: "c", opened: &tlog.Opened{Incarnation: core.Incarnation{3}, Restored: core.Restored{Forgotten: c.forgotten != 0, ForgottenID: c.forgotten}}}}}
+		p := &Plan{Rule: g.Rule, Chosen: c.base, Through: c.through, genesis: g, sources: []*source{
+			{log: &tlog.Salvaged{Node: "b", Incarnation: core.Incarnation{2}}},
+			{log: &tlog.Salvaged{Node: "c", Incarnation: core.Incarnation{3}, RolledBack: c.forgotten != 0, Forgotten: c.forgotten}}}}
+		if c.through > c.base {
+			p.tail = []core.Value{change}
+		}
 		if c.base >= 10 {
 			p.setting = core.SettingAfter(nil, 10, change)
 		}
-		p.checkSettings(c.dc, g, map[core.Instance]core.Entry{10: {Value: change}})
-		require.Equal(t, c.want == "", p.Complete(), "%s: %v", c.name, p.Doubts)
-		require.Contains(t, strings.Join(p.Doubts, "\n"), c.want, c.name)
+		doubts := p.Doubts(c.dc)
+		require.Equal(t, c.want == "", len(doubts) == 0, "%s: %v", c.name, doubts)
+		require.Contains(t, strings.Join(doubts, "\n"), c.want, c.name)
 	}
 }
