@@ -14,8 +14,7 @@ type acceptor struct {
 	// parked buffers, in ascending order, entries that arrived before their predecessors. They are
 	// kept only in memory and are not acknowledged until the gap is filled.
 	parked []Entry
-	// damage describes entries lost to log corruption. The acceptor does not vote until they are
-	// recovered.
+	// damage describes entries lost to log corruption.
 	damage damage
 	// voidID is the highest member ID whose promises were lost because this node's disk was
 	// restored from an older copy. The node may vote only under a higher ID.
@@ -29,6 +28,10 @@ type acceptedEntry struct {
 	value    Value
 	position Position
 }
+
+// lost reports whether e stands for an entry that was lost to log corruption. It has no ballot and
+// no value.
+func (e *acceptedEntry) lost() bool { return e.value == nil }
 
 func (a *acceptor) restore(r Restored) {
 	a.promised = r.Promised
@@ -96,11 +99,11 @@ func (a *acceptor) fits(i Instance, bytes, limit int) bool {
 	return i == a.commit+1 || bytes <= limit
 }
 
-// suffix returns the uncommitted entries starting at instance from, in a new slice.
+// suffix returns the intact uncommitted entries starting at instance from, in a new slice.
 func (a *acceptor) suffix(from Instance) []Entry {
 	var entries []Entry
 	for i := from; i <= a.last(); i++ {
-		if e := a.entry(i); e != nil {
+		if e := a.entry(i); e != nil && !e.lost() {
 			entries = append(entries, Entry{Instance: i, Ballot: e.ballot, Value: e.value})
 		}
 	}
@@ -156,7 +159,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 		return RefusedNotVoter
 	case n.forgotten():
 		return RefusedForgotten
-	case n.acceptor.damage.any():
+	case n.withholdsPromise(b):
 		return RefusedDamaged
 	case b.Less(n.acceptor.promised):
 		return RefusedPromised
@@ -208,7 +211,7 @@ func (n *Node) onPrepare(from Seat, m *Prepare) {
 	if repeated && n.tooLongToRepeat(entries) {
 		return
 	}
-	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.learner.commit, Entries: entries})
+	n.sendAfterSync(from, &Promise{B: m.B, From: m.From, Commit: n.learner.commit, Entries: entries, Unknown: n.lostEntries(m.From)})
 }
 
 // tooLongToRepeat reports whether a Promise with these entries is too large to be sent more than
@@ -243,6 +246,8 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 // necessary. It sends a Nack and returns false if the node has promised a higher ballot or cannot
 // vote. A node that cannot vote still records the master and its commit index.
 func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
+	n.election.undecided = undecided{}
+	n.seekBarrier(from, b, commit)
 	votes := n.votes() && !n.Starting()
 	if !votes {
 		n.lease.seenMaster = from

@@ -423,18 +423,6 @@ func TestIdentity_FramesOfAnotherIncarnationGetAResponseButNoEffect(t *testing.T
 	require.True(t, s.n.Promised().IsZero())
 }
 
-func TestDamage_VotesForNothingAndServesNothingOfIt(t *testing.T) {
-	s := newSolo(t, Restored{HardState: HardState{Commit: 9}, Unknown: []Unknown{{5, b1}}})
-	s.hear(1, &Prepare{B: b1, From: 10})
-	require.Equal(t, RefusedDamaged, sent[*Nack](s.eff.SendAfterSync).Reason)
-	s.hear(1, &Accept{B: b1, First: 10, From: 10, Values: []Value{val("x")}})
-	require.Empty(t, s.eff.Append)
-	s.hear(1, &Fetch{From: 1, Through: 9})
-	require.Equal(t, Instance(4), s.eff.Feed[0].Through)
-	s.hear(1, &Fetch{From: 5, Through: 9})
-	require.Empty(t, s.eff.Feed)
-}
-
 func TestPace_MoreInFlightWhenPeersAreFarAway(t *testing.T) {
 	var near, far pace
 	require.Equal(t, MinWindow, near.window())

@@ -148,6 +148,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Renew:
 		dst = appendUint64(appendBallot(dst, m.B), m.Round)
 		return appendUint64(appendUint64(dst, uint64(m.Period)), uint64(m.Commit))
+	case *Loss:
+		return appendBallot(appendUint64(dst, uint64(m.Instance)), m.Ballot)
 	case *Removal:
 		return appendUint64(dst, uint64(m.Commit))
 	case *Compare, *CompareReply:
@@ -212,6 +214,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return decodeSnapshot(d, kind)
 	case KindRenew:
 		return &Renew{B: d.ballot(), Round: d.U64(), Period: time.Duration(d.U64()), Commit: d.instance()}
+	case KindLoss:
+		return &Loss{Instance: d.instance(), Ballot: d.ballot()}
 	case KindRemoval:
 		return &Removal{Commit: d.instance()}
 	case KindCompare:

@@ -32,7 +32,7 @@ func samples() []Message {
 			Manifest: []byte("m"), Bytes: []byte("entries")},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
 		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
-		&Obsolete{Incarnation{7}, true},
+		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
 			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, MaxWork: 7}, {}}},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},

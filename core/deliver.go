@@ -137,7 +137,7 @@ func (n *Node) fromMember(env *Envelope) bool {
 // voters may still transfer leadership.
 func (n *Node) maySend(env *Envelope) bool {
 	switch env.Msg.(type) {
-	case *Entries, *SnapshotOffer:
+	case *Entries, *SnapshotOffer, *Loss:
 		return n.fromVoter(env) || n.wasAsked(env)
 	case *Release:
 		return n.senderID(env) != 0
@@ -150,7 +150,7 @@ func (n *Node) maySend(env *Envelope) bool {
 
 // wasAsked reports whether this node has sent a Fetch to the sender and is still missing entries.
 func (n *Node) wasAsked(env *Envelope) bool {
-	return !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc && n.learner.commit < n.learner.fetchThrough
+	return !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc && (n.learner.commit < n.learner.fetchThrough || n.acceptor.damage.any())
 }
 
 // senderID returns the sender's member ID if the sender is a current voter or was removed by the
@@ -291,6 +291,8 @@ func (n *Node) onMemberMessage(env *Envelope) {
 		}
 	case *Entries:
 		n.onEntries(from, m)
+	case *Loss:
+		n.onLoss(m)
 	case *SnapshotOffer:
 		n.onSnapshotOffer(from, m)
 	case *Release:

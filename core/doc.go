@@ -78,7 +78,7 @@
 //	leap                            rejection of implausible ballots and lease periods
 //	handover, preferred             leadership transfer, eligible and preferred masters
 //	identity                        bootstrap, wiped disks
-//	rollback, damage                disks that have lost promises or entries
+//	rollback, damage, undecided     disks that have lost promises or entries
 //	lineage, history                keeping histories apart after a majority was rolled back
 //	membership, seats, boundary     membership, the peer table, changes of the voters
 //	admission, member_requests      adding voters: automatically, on request, or by configuration

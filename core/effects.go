@@ -60,6 +60,12 @@ type (
 	// Rebuild reports that the state machine has been lost and cannot be rebuilt from the local
 	// log, so the node needs a snapshot.
 	Rebuild struct{}
+	// Salvaged is the response to Effects.Salvage. Entries holds consecutive entries that start at
+	// From. It is empty if that instance cannot be read.
+	Salvaged struct {
+		From    Instance
+		Entries []Entry
+	}
 	// Freeze asks the master to propose a KindCheckpoint entry, which makes every node start a
 	// checkpoint at the same instance.
 	Freeze struct{}
@@ -89,6 +95,7 @@ func (Waive) isInput()            {}
 func (Digests) isInput()          {}
 func (Installing) isInput()       {}
 func (Installed) isInput()        {}
+func (Salvaged) isInput()         {}
 func (Rebuild) isInput()          {}
 func (ChangeMembers) isInput()    {}
 func (AddPeer) isInput()          {}
@@ -125,6 +132,8 @@ type Effects struct {
 	// Feed lists ranges of chosen entries that the host must read from the log and send to peers as
 	// Entries messages. The entries themselves do not pass through the Node.
 	Feed []Feed
+	// Salvage is a range of entries that the host must read from the log for the Node itself.
+	Salvage Salvage
 
 	// Install lists the peers from which the host should fetch a snapshot.
 	Install []SnapshotSource
@@ -215,6 +224,10 @@ type Proposed struct {
 	Ballot    Ballot
 	Instance  Instance
 }
+
+// Salvage asks the host to read the entries in the range [From, Through], or a prefix of it, from a
+// corrupt log. The host must respond with one Salvaged input. The zero Salvage requests nothing.
+type Salvage struct{ From, Through Instance }
 
 // Feed asks the host to send the chosen entries in the range [From, Through] to a peer in an
 // Entries message. If the range is large, the host may send only a prefix. It may also offer a

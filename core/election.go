@@ -32,11 +32,13 @@ type election struct {
 	readiness            readiness
 	inMaintenance        bool // an operator is maintaining this node's files
 	lagBackoff           lagBackoff
+	undecided            undecided
 }
 
 type receivedPromise struct {
 	seat    Seat
 	entries []Entry
+	lost    []Unknown
 }
 
 // maxTimeoutDoublings limits how many times the election timeouts double after failed elections.
@@ -149,7 +151,6 @@ func (n *Node) tickFollower() {
 		n.startPreVote()
 	case n.votesWithoutCampaigning():
 		n.poll()
-		n.seekBarrier()
 	}
 }
 
@@ -268,12 +269,12 @@ func (n *Node) countOwnPromise() {
 	if n.log.durable.promised == n.proposer.ballot {
 		wait := n.promiseTimeout() + 2*n.now.Sub(n.election.startedAt) + n.cfg.LeasePeriod/8
 		n.election.deadline = min(n.election.deadline, n.now.Add(wait))
-		n.addPromise(n.cfg.Self, n.acceptor.suffix(n.election.from))
+		n.addPromise(n.cfg.Self, n.acceptor.suffix(n.election.from), n.lostEntries(n.election.from))
 	}
 }
 
 // onPromise counts a promise for the current campaign. The node becomes master once a majority of
-// the voters has promised.
+// the voters has promised, and their promises make up for any lost entries.
 func (n *Node) onPromise(from Seat, m *Promise) {
 	if n.proposer.role != RoleCandidate || m.B != n.proposer.ballot || m.From != n.election.from {
 		return
@@ -282,8 +283,8 @@ func (n *Node) onPromise(from Seat, m *Promise) {
 		n.onBehind(from, &Behind{B: m.B, Commit: m.Commit})
 		return
 	}
-	if len(m.Unknown) > 0 || !consecutive(m.Entries, m.From) {
-		n.countRefusal("promise with damage or holes")
+	if !m.wellFormed() {
+		n.countRefusal("promise with holes")
 		return
 	}
 	through := Instance(0)
@@ -291,7 +292,7 @@ func (n *Node) onPromise(from Seat, m *Promise) {
 		through = m.Entries[k-1].Instance
 	}
 	n.recordAcknowledged(from, m.B, through)
-	n.addPromise(from, m.Entries)
+	n.addPromise(from, m.Entries, m.Unknown)
 }
 
 // consecutive reports whether the entries start at instance from and contain no gaps.
@@ -304,14 +305,15 @@ func consecutive(entries []Entry, from Instance) bool {
 	return true
 }
 
-func (n *Node) addPromise(seat Seat, entries []Entry) {
+func (n *Node) addPromise(seat Seat, entries []Entry, lost []Unknown) {
 	repeated := slices.ContainsFunc(n.election.promises, func(p receivedPromise) bool { return p.seat == seat })
 	if n.proposer.role != RoleCandidate || repeated {
 		return
 	}
-	n.election.promises = append(n.election.promises, receivedPromise{seat, entries})
+	n.election.promises = append(n.election.promises, receivedPromise{seat, entries, lost})
 	n.election.granted = n.election.granted.With(seat)
-	if n.electionQuorum().Met(n.election.granted) {
+	if n.electionQuorum().Met(n.election.granted) && n.decide() {
+		n.election.undecided = undecided{}
 		n.becomeMaster()
 	}
 }

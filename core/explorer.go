@@ -252,7 +252,15 @@ func (n *Node) codeDamage(c *coder) {
 	list(c, &d.unknown, func(u *Unknown) { c.instance(&u.Instance); c.ballot(&u.Ballot) })
 	c.instance(&d.lastAccepted)
 	c.bool(&d.extentUnknown)
-	c.bool(&d.needsBarrier)
+	c.instance(&d.chosen)
+	list(c, &d.tail, c.entry)
+	c.bool(&d.voting)
+	c.instance(&d.lostFrom)
+	c.instance(&d.lostThrough)
+	c.bool(&d.reading)
+	c.instance(&d.unreadable)
+	c.instance(&n.election.undecided.instance)
+	word(c, &n.election.undecided.promised)
 	c.ballot(&d.promisedAtStart)
 	c.instance(&d.commitAtStart)
 	word(c, &n.acceptor.voidID)
@@ -357,7 +365,7 @@ func (n *Node) codeTimers(c *coder) {
 		&n.learner.fetchDeadline, &n.election.campaignAt, &n.election.abstainUntil, &n.election.retryAt, &n.election.deadline,
 		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
 		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,
-		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.progressAt, &n.lease.seenMasterUntil, &n.leap.nextAt,
+		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.askAt, &n.election.undecided.since, &n.acceptor.damage.progressAt, &n.lease.seenMasterUntil, &n.leap.nextAt,
 		&n.members.reportAt, &n.proposer.admissions.since, &n.proposer.admissions.freezeAt, &n.proposer.admissions.poll.since} {
 		word(c, t)
 	}

@@ -57,10 +57,11 @@ func TestIdentity_AnotherHistoryOfTheClusterIsRefused(t *testing.T) {
 	s.unmoved("another history of this cluster", env)
 }
 
-// A promise with a hole or with damage says less than it seems to: it must not count.
-func TestPromise_WithDamageOrHolesDoesNotElect(t *testing.T) {
+// A promise that omits an instance, or reports one twice, must not count.
+func TestPromise_WithHolesDoesNotElect(t *testing.T) {
 	for _, m := range []Promise{
-		{Unknown: []Unknown{{1, b1}}},
+		{Unknown: []Unknown{{2, b1}}},
+		{Unknown: []Unknown{{1, b1}}, Entries: []Entry{{1, b1, val("a")}}},
 		{Entries: []Entry{{2, b1, val("b")}}},
 		{Entries: []Entry{{1, b1, val("a")}, {3, b1, val("c")}}},
 	} {
@@ -70,7 +71,7 @@ func TestPromise_WithDamageOrHolesDoesNotElect(t *testing.T) {
 		s.hear(1, &PreVoteGranted{B: ask.B})
 		s.synced()
 		m.B, m.From = ask.B, ask.From
-		s.unmoved("promise with damage or holes", s.from(1, &m))
+		s.unmoved("promise with holes", s.from(1, &m))
 		require.Equal(t, RoleCandidate, s.n.Role())
 	}
 }
@@ -111,7 +112,7 @@ func TestNode_PrintsWhatItIs(t *testing.T) {
 
 // What is cut off anywhere is no state, and damage and waivers come back as well.
 func TestState_DamageAndWaiversRoundTrip(t *testing.T) {
-	s := newSoloOf(t, twoSites(), Restored{Setting: EncodeSetting(nil, waivedB(1)), Unknown: []Unknown{{4, b2}}})
+	s := newSoloOf(t, twoSites(), Restored{Setting: EncodeSetting(nil, waivedB(1)), Unknown: []Unknown{{4, b2}}, Chosen: 2, Tail: []Entry{{3, b2, val("tail")}}})
 	s.n.locality.waiting = []waiverRequest{{instance: 3, requestID: 7}}
 	s.n.proposer.carried = []Proposed{{5, b2, 3}, {6, b2, 4}}
 	s.n.acceptor.parked = []Entry{{9, b2, val("parked")}}

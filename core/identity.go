@@ -71,7 +71,7 @@ func (n *Node) restoreIdentity(r Restored) error {
 	if v := n.genesisVoter(r.Genesis); v != nil {
 		n.identity.adopted = n.identity.adopted.With(v.Seat)
 	}
-	return n.checkVersion(r.Entries)
+	return n.checkVersion(slices.Concat(r.Entries, r.Tail))
 }
 
 func (c *Config) seatOf(name string) (Seat, error) {

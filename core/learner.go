@@ -84,7 +84,7 @@ func (n *Node) setCommit(i Instance) {
 	n.learner.commit = i
 	n.election.failedElections = 0
 	n.acceptor.advance(i)
-	n.heal()
+	n.noteRepairProgress()
 	for k := range n.learner.peers {
 		if p := &n.learner.peers[k]; p.commit <= i {
 			p.waitingSince = 0
@@ -259,12 +259,10 @@ func (n *Node) nextSource() Seat {
 }
 
 // onFetch asks the host to read the requested chosen entries from the log and send them to the
-// peer. The range stops at the commit index and before any entry lost to corruption.
+// peer. The range stops at the last instance that is known to be chosen. In a corrupt log, that can
+// be above the commit index, and the read ends before any lost entry.
 func (n *Node) onFetch(env *Envelope, m *Fetch) {
-	through := min(m.Through, n.learner.commit)
-	for _, u := range n.acceptor.damage.unknown {
-		through = min(through, u.Instance-1)
-	}
+	through := min(m.Through, max(n.learner.commit, n.acceptor.damage.chosen))
 	if m.From == 0 || m.From > through {
 		return
 	}
@@ -345,12 +343,17 @@ func (n *Node) appendChosen(e *Entry) bool {
 			n.promise(e.Ballot)
 			n.trace(Event{Action: ActFollow, Ballot: e.Ballot, From: NoSeat})
 		}
-		n.append(Record{Kind: RecordAccepted, Instance: e.Instance, Ballot: e.Ballot, Bytes: e.Value})
+		n.append(Record{Kind: RecordAccepted, Instance: e.Instance, Ballot: n.acceptor.damage.mendedBallot(e), Bytes: e.Value})
 	}
+	n.take(e)
+	return true
+}
+
+// take commits the next instance, whose chosen entry e is in the log.
+func (n *Node) take(e *Entry) {
 	n.noteChosen(e.Instance, e.Value)
 	n.setCommit(e.Instance)
 	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, ValueHash: e.Value.Hash()})
-	return true
 }
 
 // keepsPromises reports whether this node is, was, or is about to become a voter. Such a node keeps

@@ -45,6 +45,7 @@ const (
 	KindCompare
 	KindCompareReply
 	KindObsolete
+	KindLoss
 	kindEnd
 )
 
@@ -124,8 +125,9 @@ type (
 	// Promise is the Paxos phase 1b message. It promises ballot B and lists the entries that the
 	// acceptor holds, starting at instance From.
 	//
-	// Unknown is always empty, because an acceptor with a corrupt log sends a Nack instead. A
-	// candidate ignores a Promise in which Unknown is not empty.
+	// Unknown lists the instances in which the acceptor may have lost an entry to log corruption.
+	// Together, the two lists cover consecutive instances. Before protocol version 6, a candidate
+	// ignores a Promise in which Unknown is not empty.
 	Promise struct {
 		B       Ballot
 		From    Instance

@@ -151,6 +151,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onMismatch(in.Feed)
 	case HoldsMore:
 		n.onHoldsMore(in)
+	case Salvaged:
+		n.onSalvaged(in)
 	case Freeze:
 		n.onFreeze()
 	default:
@@ -188,6 +190,7 @@ func (e *Effects) reset() {
 	e.Outcomes = e.Outcomes[:0]
 	e.Trace = e.Trace[:0]
 	e.PeersChanged = false
+	e.Salvage = Salvage{}
 }
 
 // onTimers runs all expired timers. It is called on every Step, so any input can trigger work that
@@ -199,6 +202,7 @@ func (n *Node) onTimers() {
 	}
 	n.tickStartWait()
 	n.tickIdentity()
+	n.tickRepair()
 	n.tickLearner()
 	n.tickReport()
 	switch n.proposer.role {
@@ -232,7 +236,7 @@ func (n *Node) nextWake() Time {
 	if n.Obsolete() {
 		return n.identity.probeAt
 	}
-	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.reportWake(), n.carriedWake())
+	wake := min(n.identity.probeAt, n.learner.fetchDeadline, n.repairWake(), n.reportWake(), n.carriedWake())
 	switch n.proposer.role {
 	case RoleBlank, RoleLearner:
 		wake = min(wake, n.releaseWake())

@@ -1,6 +1,9 @@
 package core
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // HardState is the fixed-size part of a node's durable state. It is stored in the header of every
 // TLog batch, so it can be recovered from the last intact batch alone.
@@ -72,9 +75,18 @@ type Restored struct {
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry
-	// Unknown lists the entries that may have been lost to corruption. If it is not empty, the node
-	// does not vote until all instances up to Reach are chosen and stored locally.
+	// Unknown lists the entries that may have been lost to corruption. It is in ascending
+	// order of instance. Chosen, Tail and LostThrough are set only if it is not empty.
 	Unknown []Unknown
+	// Chosen is the highest instance that the log proves to be chosen. Every entry up to Chosen that
+	// the log can still return has the chosen value.
+	Chosen Instance
+	// Tail contains the intact entries above Chosen that are not in Entries, in ascending order.
+	// Any other instance up to Reach is lost.
+	Tail []Entry
+	// LostThrough is the highest instance that a lost batch may have contained, or 0 if there is no
+	// such bound.
+	LostThrough Instance
 	// Reach is the highest instance that this node is known to have accepted. It can lie beyond the
 	// end of Entries, which stops at the first corrupt entry.
 	Reach Instance
@@ -91,9 +103,16 @@ type Restored struct {
 // Unknown describes an entry that may have been lost to log corruption. The node may have accepted
 // a value for Instance in a ballot up to Ballot, so it must never report that instance as empty.
 //
-// If Ballot is higher than the node's promise, the extent of the loss is unknown. The node may then
-// have accepted values for Instance and any later instance, in any ballot.
+// If Ballot is MaxBallot, the extent of the loss is unknown. The node may then have accepted values
+// for Instance and any later instance, in any ballot up to its promise.
 type Unknown struct {
 	Instance Instance
 	Ballot   Ballot
 }
+
+// MaxBallot is the highest possible ballot. In an Unknown, it marks a loss of unknown extent.
+var MaxBallot = Ballot{Round: math.MaxUint64, Member: math.MaxUint32}
+
+// MaxInstance is the highest valid instance. It is unreachable in practice and low enough to rule
+// out overflow.
+const MaxInstance = Instance(1) << 62

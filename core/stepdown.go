@@ -133,6 +133,7 @@ func (n *Node) tickMaster() {
 	if n.tickHandOver() {
 		return
 	}
+	n.seekBarrier(n.cfg.Self, n.proposer.ballot, n.learner.commit)
 	n.tickUnverified()
 	if n.now >= n.lease.heartbeatAt {
 		n.heartbeat()

@@ -105,6 +105,25 @@ func (n *Node) Restarted() []Event {
 		e.ValueHash = h.value.Hash()
 		events = append(events, e)
 	}
+	return append(events, n.afterGap(e)...)
+}
+
+// afterGap returns the events for the instances that follow the first gap in a corrupt log and are
+// not known to be chosen. Each event is a copy of e. A lost entry has the bound on its ballot, and a
+// ValueHash of 0.
+func (n *Node) afterGap(e Event) (events []Event) {
+	d := &n.acceptor.damage
+	e.Action = ActHeld
+	for i := max(n.acceptor.last(), d.chosen) + 1; i <= d.lastAccepted; i++ {
+		e.Instance = i
+		e.Ballot = d.bound(i)
+		e.ValueHash = 0
+		if held := entryAt(d.tail, i); held.Value != nil {
+			e.Ballot = held.Ballot
+			e.ValueHash = held.Value.Hash()
+		}
+		events = append(events, e)
+	}
 	return events
 }
 

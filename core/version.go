@@ -29,6 +29,7 @@ import "fmt"
 //	   The Removal message. Tags in barriers, the Lineage in the Setting, and the History in
 //	   envelopes, with Compare and CompareReply.
 //	   Recovered clusters: their genesis, and the Obsolete message.
+//	   Promises that report lost entries, and the Loss message.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.

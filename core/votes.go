@@ -72,7 +72,10 @@ func (n *Node) Voters() (seats []Seat) {
 }
 
 // votes reports whether this node is currently able to make promises and accept values.
-func (n *Node) votes() bool { return n.Vote() == VoteCounts }
+func (n *Node) votes() bool {
+	vote := n.Vote()
+	return vote == VoteCounts || vote == VoteDamaged && !n.acceptor.damage.silent()
+}
 
 // VoteOf returns the last known voting state of the given node.
 func (n *Node) VoteOf(seat Seat) Vote {
@@ -91,7 +94,7 @@ func (n *Node) VoteOf(seat Seat) Vote {
 // votesLeft returns the current voters, excluding those that are known to be unable to vote.
 func (n *Node) votesLeft() (left SeatSet) {
 	for _, seat := range n.Voters() {
-		if !n.VoteOf(seat).Lost() {
+		if !n.VoteOf(seat).Lost() || seat == n.cfg.Self && n.votes() {
 			left = left.With(seat)
 		}
 	}

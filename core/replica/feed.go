@@ -23,6 +23,10 @@ type feeder struct {
 	queue        []core.Feed
 	runningReads int     // number of log reads in progress, at most maxFeedReads
 	offers       []offer // snapshot offered to each peer, by peer index
+	// salvage is the pending request to read entries for the node itself, and salvaging is true
+	// while such a read is in progress.
+	salvage   core.Salvage
+	salvaging bool
 	// sent holds, by peer index, the last instance that was sent to the peer. A request that
 	// continues from there needs no further comparison of histories.
 	sent [core.MaxSeats]sentEntry

@@ -262,6 +262,9 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	for _, f := range eff.Feed {
 		r.feeder.push(f)
 	}
+	if eff.Salvage.From != 0 {
+		r.feeder.salvage = eff.Salvage
+	}
 	r.applier.commit = eff.Commit
 	r.nodeWake = eff.Wake
 	r.noteTrace(now, eff.Trace)
@@ -342,6 +345,7 @@ func (r *Replica) startJobs(now core.Time) {
 		return
 	}
 	r.startApply()
+	r.startSalvage()
 	r.startFeeds(now)
 	r.startSlice(now)
 	r.startMaintenance(now)
@@ -370,7 +374,7 @@ func (r *Replica) idle() bool {
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
 // the host has no outstanding job, the Replica is stuck.
 func (r *Replica) AwaitsJob() bool {
-	return !r.idle() || r.feeder.runningReads > 0 || r.space.busy || r.incidents.busy || r.succession.reading
+	return !r.idle() || r.feeder.runningReads > 0 || r.feeder.salvaging || r.space.busy || r.incidents.busy || r.succession.reading
 }
 
 // AddPeer returns the peer index of a node that has connected. It assigns an index if the name is

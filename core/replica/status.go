@@ -49,8 +49,10 @@ type Status struct {
 	Vote               core.Vote     // this node's voting state
 	// Votes holds the last known voting state of each voter, including this node. It is empty until
 	// the cluster has been bootstrapped.
-	Votes   []VoterStatus
-	Members core.Membership // latest membership known to be chosen
+	Votes []VoterStatus
+	// Undecided is the instance that log damage keeps the cluster from deciding, or nil.
+	Undecided *core.Undecided
+	Members   core.Membership // latest membership known to be chosen
 	// Joining maps each node that is about to become a voter to the condition that it is waiting
 	// for. It is set only on the master.
 	Joining map[string]string
@@ -137,6 +139,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.RefusedNodes = n.RefusedNodes()
 	s.Ancestry = r.ancestry()
 	s.Starting = n.Starting()
+	s.Undecided = n.Undecided()
 	s.Resent = r.counts.resent
 	s.ConflictingPeers = n.ConflictingPeers()
 	s.Incidents = r.incidents.file.open()
@@ -215,6 +218,8 @@ func (r *Replica) waitingFor() string {
 		return r.whyObsolete()
 	case r.node.WasRemoved():
 		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
+	case r.node.Undecided() != nil:
+		return DescribeUndecided(r.node.Undecided())
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:
@@ -231,7 +236,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.Vote() == core.VoteRetired:
 		return "another disk has replaced this one as a voter, so the node is only a learner. If the other disk is gone, run: arakoon member promote " + r.cfg.nodeName()
 	case r.node.Vote() == core.VoteDamaged:
-		return "the log is damaged: the node will vote again after it has recovered the lost entries from the other nodes"
+		return r.describeRepair()
 	case r.node.Exhausted():
 		return "this node cannot be elected because the ballot numbers are exhausted: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":

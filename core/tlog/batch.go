@@ -51,6 +51,7 @@ import (
 //	131  All entries above the instance were restored (core.RecordHealed). The
 //	     ballot's round is the hash of the damage known at the time (see addDamage).
 //	132  A batch was lost, and it may have contained any entry above the instance.
+//	     If the ballot's round is not zero, it is the highest such instance.
 //
 // A batch that has no records and does not change the hard state is a sync marker. It proves that
 // the previous batch was synced.
@@ -105,9 +106,8 @@ func (e *tableEntry) fromStoredForm() {
 	}
 }
 
-// maxInstance is the highest valid instance. It is unreachable in practice and low enough to rule
-// out overflow.
-const maxInstance = core.Instance(1) << 62
+// maxInstance is the highest instance that a record may have.
+const maxInstance = core.MaxInstance
 
 // tableEntry describes one record in a batch header.
 type tableEntry struct {

@@ -84,9 +84,9 @@ func (c *carrier) writeNotice(e tableEntry) error {
 		r = core.Record{Kind: recordUnknown, Instance: e.instance, Ballot: e.ballot}
 	case core.RecordHealed:
 		r.Ballot.Round = c.newDamageSum
-	case core.RecordForgotten:
+	case core.RecordForgotten, recordLostBatch:
 		r.Ballot = e.ballot
-	case recordLegacyLost, recordLostBatch:
+	case recordLegacyLost:
 	default:
 		return nil
 	}
@@ -146,7 +146,14 @@ func (c *carrier) onUnreadable(number uint64, table []tableEntry) error {
 // onLost implements visitor.
 func (c *carrier) onLost(number uint64) error {
 	c.oldDamageSum = addDamage(c.oldDamageSum, number)
-	return c.writeNotice(tableEntry{kind: recordLostBatch, instance: c.commit})
+	lost := span{above: c.commit, through: maxInstance}
+	for _, s := range c.damage.spans {
+		if s.batch == number {
+			lost = s
+		}
+	}
+	r := lost.notice()
+	return c.writeNotice(tableEntry{kind: r.Kind, instance: r.Instance, ballot: r.Ballot})
 }
 
 // onTorn implements visitor. A torn batch was never acknowledged, so it is not copied.

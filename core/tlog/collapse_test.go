@@ -107,7 +107,7 @@ func TestDamageAboveTheCheckpointIsReported(t *testing.T) {
 	o.Checkpoint = 5
 	_, opened = mustOpen(t, d, o)
 	require.Empty(t, opened.Restored.Unknown)
-	require.Equal(t, core.Instance(5), opened.Restored.Commit)
+	require.Equal(t, core.Instance(7), opened.Restored.Commit, "the commit index from before the damage")
 }
 
 // TestALostBatchKeepsItsSegment, and with it those before: what nobody knows must

@@ -218,7 +218,7 @@ func TestTwoNeighbouringHeadersGone(t *testing.T) {
 		l, opened := mustOpen(t, d, options())
 		r := opened.Restored
 		require.Equal(t, promised(3, 1), r.HardState, "the promise is in the next header; the commit index is that before")
-		require.Contains(t, r.Unknown, core.Unknown{Instance: 2, Ballot: maxBallot})
+		require.Contains(t, r.Unknown, core.Unknown{Instance: 2, Ballot: core.MaxBallot})
 		require.Contains(t, r.Unknown, core.Unknown{Instance: 4, Ballot: core.Ballot{Round: 2, Member: 1}})
 		require.Empty(t, r.Entries)
 		for i, want := range map[core.Instance]error{1: nil, 2: ErrDamaged, 3: ErrDamaged, 4: ErrDamaged, 5: nil} {
@@ -339,7 +339,7 @@ func TestWhatAnOpenWroteWasSynced(t *testing.T) {
 		require.NoError(t, d.Flip("log/002.tlog", batch*pageBytes+9, 1))
 	}
 	_, opened := mustOpen(t, d, options())
-	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: maxBallot}}, opened.Restored.Unknown)
+	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: core.MaxBallot}}, opened.Restored.Unknown)
 	require.Equal(t, promised(4, 0), opened.Restored.HardState)
 }
 
@@ -363,7 +363,7 @@ func TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore(t *testing.T) {
 	}
 	_, opened := mustOpen(t, d, options())
 	require.Equal(t, core.Instance(1), opened.Restored.Commit)
-	require.Contains(t, opened.Restored.Unknown, core.Unknown{Instance: 2, Ballot: maxBallot})
+	require.Contains(t, opened.Restored.Unknown, core.Unknown{Instance: 2, Ballot: core.MaxBallot})
 }
 
 // TestChainFindsAWellFormedBatchThatIsNotTheOneWritten: an older image of one
@@ -493,7 +493,7 @@ func TestDamageInAnOlderSegmentIsKnownToEveryStart(t *testing.T) {
 	}
 	for range 3 {
 		l, opened := mustOpen(t, d, o)
-		require.Equal(t, []core.Unknown{{Instance: 1, Ballot: maxBallot}}, opened.Restored.Unknown)
+		require.Equal(t, []core.Unknown{{Instance: 1, Ballot: core.MaxBallot}}, opened.Restored.Unknown)
 		require.NoError(t, l.Close())
 	}
 }
@@ -521,7 +521,7 @@ func TestAHealedLogIsWhole(t *testing.T) {
 			l, opened = mustOpen(t, d, o)
 			require.NotEmpty(t, opened.Restored.Unknown)
 			require.Equal(t, core.Instance(5), opened.Restored.Reach)
-			require.Regexp(t, "this node will not vote until it has learned", strings.Join(opened.Report, "\n"))
+			require.Regexp(t, "this node will recover the lost values", strings.Join(opened.Report, "\n"))
 			require.NotEmpty(t, l.Stats().Damage)
 			require.NoError(t, l.Close())
 		}

@@ -21,6 +21,8 @@ type damage struct {
 	batchLost   bool
 	lostAbove   core.Instance
 	trustedFrom address
+	// spans narrows the instances above lostAbove to those that each lost batch may have contained.
+	spans []span
 	// firstMissing is the lowest instance that a lost batch may have affected and that has not been
 	// written again since. trusted is the set of higher instances that have been written again.
 	firstMissing core.Instance
@@ -41,6 +43,27 @@ type damage struct {
 type hole struct {
 	lostAbove, through core.Instance
 	trustedFrom        address
+}
+
+// span is the range (above, through] of instances that a run of lost batches may have contained.
+// through is maxInstance if the range has no known end.
+type span struct {
+	above, through core.Instance
+	batch          uint64 // number of the first lost batch, or 0 if a notice reports the loss
+}
+
+// notice returns the record that preserves the span in a new segment.
+func (s span) notice() core.Record {
+	r := core.Record{Kind: recordLostBatch, Instance: s.above}
+	if s.through != maxInstance {
+		r.Ballot.Round = uint64(s.through)
+	}
+	return r
+}
+
+// spanOfNotice is the inverse of span.notice.
+func spanOfNotice(above core.Instance, b core.Ballot) span {
+	return span{above: above, through: min(cmp.Or(core.Instance(b.Round), maxInstance), maxInstance)}
 }
 
 // unknownEntry describes an unreadable entry whose instance and ballot are known.
@@ -78,9 +101,11 @@ func (d *damage) addUnknown(i core.Instance, b core.Ballot, commit core.Instance
 	d.unknown[i] = unknownEntry{b, commit}
 }
 
-// addLostBatch records a batch with unknown contents, which may have replaced any entry above
-// commit that was written before trustedFrom.
-func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
+// addLostBatch records a batch with unknown contents, which may have replaced any entry in s that
+// was written before trustedFrom.
+func (d *damage) addLostBatch(s span, trustedFrom address) {
+	d.spans = append(d.spans, s)
+	commit := s.above
 	if d.batchLost {
 		commit = min(commit, d.lostAbove)
 	}
@@ -89,6 +114,20 @@ func (d *damage) addLostBatch(commit core.Instance, trustedFrom address) {
 	d.trustedFrom = trustedFrom
 	d.firstMissing = commit + 1
 	clear(d.trusted)
+}
+
+// suspects reports whether a lost batch may have contained an entry for instance i.
+func (d *damage) suspects(i core.Instance) bool {
+	return slices.ContainsFunc(d.spans, func(s span) bool { return s.above < i && i <= s.through })
+}
+
+// lostThrough returns the highest instance that a lost batch may have contained, or 0 if no batch is
+// lost.
+func (d *damage) lostThrough() (through core.Instance) {
+	for _, s := range d.spans {
+		through = max(through, s.through)
+	}
+	return through
 }
 
 // addForgotten handles a log record at addr which states that this disk was restored from an older
@@ -120,9 +159,10 @@ func (d *damage) heal(above core.Instance) {
 		return
 	}
 	if d.lostAbove < above {
-		d.holes = append(slices.Clip(d.holes), hole{d.lostAbove, above, d.trustedFrom})
+		d.holes = append(slices.Clip(d.holes), hole{d.lostAbove, min(above, d.lostThrough()), d.trustedFrom})
 	}
 	d.batchLost = false
+	d.spans = nil
 	clear(d.trusted)
 }
 
@@ -177,13 +217,9 @@ func (d *damage) safeCommit(last core.Instance) core.Instance {
 	return last
 }
 
-// maxBallot is the highest possible ballot. It is reported for lost entries whose ballot is
-// unknown.
-var maxBallot = core.Ballot{Round: 1<<64 - 1, Member: 1<<32 - 1}
-
 // unknownAbove returns the unreadable entries above floor in ascending order, for use in
 // core.Restored. A lost batch is reported as the lowest missing instance above floor, with
-// maxBallot.
+// core.MaxBallot.
 func (d *damage) unknownAbove(floor core.Instance) []core.Unknown {
 	list := slices.DeleteFunc(d.sortedUnknown(), func(u core.Unknown) bool { return u.Instance <= floor })
 	if !d.batchLost {
@@ -194,7 +230,7 @@ func (d *damage) unknownAbove(floor core.Instance) []core.Unknown {
 		for missing = floor + 1; d.trusted[missing]; missing++ {
 		}
 	}
-	list = append(list, core.Unknown{Instance: missing, Ballot: maxBallot})
+	list = append(list, core.Unknown{Instance: missing, Ballot: core.MaxBallot})
 	slices.SortStableFunc(list, func(a, b core.Unknown) int { return cmp.Compare(a.Instance, b.Instance) })
 	return list
 }
@@ -227,6 +263,7 @@ func (d *damage) clone() *damage {
 	c := *d
 	c.unknown = maps.Clone(d.unknown)
 	c.trusted = maps.Clone(d.trusted)
+	c.spans = slices.Clone(d.spans)
 	c.holes = slices.Clone(d.holes)
 	return &c
 }
@@ -242,7 +279,7 @@ func (d *damage) checkServable(i core.Instance, loc location) error {
 		return fmt.Errorf("%w: instance %d in ballot %v is in an unreadable batch of %s", ErrDamaged, i, loc.entry.ballot, segmentName(loc.segment))
 	case unknown && (!held || loc.entry.ballot.Less(u.ballot)):
 		return fmt.Errorf("%w: instance %d in ballot %v is lost", ErrDamaged, i, u.ballot)
-	case d.batchLost && i > d.lostAbove && (!held || address{loc.segment, loc.off}.before(d.trustedFrom)):
+	case d.suspects(i) && (!held || address{loc.segment, loc.off}.before(d.trustedFrom)):
 		return fmt.Errorf("%w: instance %d may have been in a lost batch", ErrDamaged, i)
 	}
 	for _, h := range d.holes {

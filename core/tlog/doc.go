@@ -53,7 +53,7 @@
 //     tlx.go. They share codec.go and header.go.
 //   - Reading: cache.go, index.go, read.go, lookup.go.
 //   - Startup: open.go, chain.go (finds the segments), scan.go (finds the batches), classify.go
-//     (torn or damaged), recover.go, damage.go, checkpoint.go (reconciles the log with the state
+//     (torn or damaged), recover.go, damage.go, bounds.go, checkpoint.go (reconciles the log with the state
 //     machine), carry.go, fingerprint.go.
 //   - Reclaiming space: maintenance.go, compress.go, space.go, install.go.
 //   - Offline tools: inspect.go, dump.go, ls.go, salvage.go, verify.go.

@@ -131,7 +131,7 @@ func (j *InstallJob) carryHoles(all []hole) error {
 			continue
 		}
 		j.writtenHoles = append(j.writtenHoles, h)
-		if err := j.writeNotice(core.Record{Kind: recordLostBatch, Instance: max(h.lostAbove, j.snapshot)}); err != nil {
+		if err := j.writeNotice(span{above: max(h.lostAbove, j.snapshot), through: h.through}.notice()); err != nil {
 			return err
 		}
 	}
@@ -201,7 +201,7 @@ func (j *InstallJob) carryDamage(d *damage) error {
 		}
 	}
 	if d.batchLost {
-		if err := j.writeNotice(core.Record{Kind: recordLostBatch, Instance: max(d.lostAbove, j.snapshot)}); err != nil {
+		if err := j.writeNotice(span{above: max(d.lostAbove, j.snapshot), through: d.lostThrough()}.notice()); err != nil {
 			return err
 		}
 	}
@@ -233,7 +233,7 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 	case core.RecordForgotten:
 		j.damage.addForgotten(r.Instance, r.Ballot.Member, addr)
 	case recordLostBatch:
-		j.damage.addLostBatch(r.Instance, addr)
+		j.damage.addLostBatch(spanOfNotice(r.Instance, r.Ballot), addr)
 	default:
 		j.damage.addUnknown(r.Instance, r.Ballot, j.state.Commit)
 	}

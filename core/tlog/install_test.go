@@ -84,7 +84,7 @@ func TestTwoCorruptRecordsInABatch(t *testing.T) {
 // TestInstallRecordsHeadersCorruptedSinceOpen: likewise with a whole batch, which the
 // next header names, or nobody.
 func TestInstallRecordsHeadersCorruptedSinceOpen(t *testing.T) {
-	anything := core.Unknown{Instance: 3, Ballot: maxBallot}
+	anything := core.Unknown{Instance: 3, Ballot: core.MaxBallot}
 	for batch, unknown := range map[int]core.Unknown{3: {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, 4: anything} { // each on its own
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())

@@ -150,6 +150,7 @@ type Log struct {
 	index       index
 	damage      *damage // known data loss, copied on write because jobs read it concurrently
 	first, last core.Instance
+	chosen      core.Instance // Restored.Chosen, if Open found damage
 	base        core.Instance // lowest instance that is not obsolete
 
 	batches     uint64    // number of batches synced since Open

@@ -482,7 +482,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 		require.NoError(t, d.Flip("log/001.tlog", (2+batch)*pageBytes+9, 1)) // one is lost, one is named
 	}
 	l, opened := mustOpen(t, d, options())
-	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: maxBallot}, {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}},
+	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: core.MaxBallot}, {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}},
 		opened.Restored.Unknown)
 	appendSync(t, l, 5, promised(2, 0))
 	j := l.NextInstall(2, nil)
@@ -494,7 +494,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 		require.ErrorIs(t, err, ErrDamaged)
 		require.NoError(t, l.Close())
 		l, opened = mustOpen(t, d, options())
-		require.Equal(t, []core.Unknown{{Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, {Instance: 3, Ballot: maxBallot}},
+		require.Equal(t, []core.Unknown{{Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, {Instance: 3, Ballot: core.MaxBallot}},
 			opened.Restored.Unknown)
 		require.Equal(t, promised(2, 2), opened.Restored.HardState)
 	}
@@ -503,7 +503,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 	require.NoError(t, l.FinishInstall(j))
 	require.NoError(t, l.Close())
 	_, opened = mustOpen(t, d, options())
-	require.Equal(t, []core.Unknown{{Instance: 5, Ballot: maxBallot}}, opened.Restored.Unknown, "nobody knows what the lost batch held")
+	require.Equal(t, []core.Unknown{{Instance: 5, Ballot: core.MaxBallot}}, opened.Restored.Unknown, "nobody knows what the lost batch held")
 }
 
 // TestMaintenanceAgainstAModel appends, syncs, compresses, collapses, installs and

@@ -73,6 +73,9 @@ func (l *Log) open() (*Opened, error) {
 	if opened.Restored.Entries, err = l.entriesAbove(opened.Restored.Commit); err != nil {
 		return nil, err
 	}
+	if opened.Restored.Tail, err = l.tailOf(&opened.Restored); err != nil {
+		return nil, err
+	}
 	strays, err := chain.removeStrays(names, l.w.head.number)
 	if err != nil {
 		return nil, err
@@ -124,6 +127,7 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 	l.first = r.first
 	l.last = r.last
 	l.state = restored.HardState
+	l.chosen = restored.Chosen
 	l.segments = r.segments
 	l.incarnation = chain.id.incarnation
 	if err := l.repairSetting(chain, r, checkpoint); err != nil {
@@ -132,7 +136,7 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 	restored.Setting = r.setting
 	l.startDamage = r.damage.describe(max(r.base-1, checkpoint))
 	if len(l.startDamage) > 0 {
-		r.reportf("%s: this node will not vote until it has learned the chosen values", strings.Join(l.startDamage, ", "))
+		r.reportf("%s: this node will recover the lost values from other nodes, if any has them", strings.Join(l.startDamage, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
 		Settings: restored.Setting, CheckpointAhead: ahead, StoreKept: kept, Report: r.report}, nil
@@ -301,6 +305,9 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 			return unstableReadError(newest.head.number)
 		}
 		if err := c.flush(); err != nil {
+			return err
+		}
+		if err := l.preserveChosen(state); err != nil {
 			return err
 		}
 		l.damageSum = c.newDamageSum

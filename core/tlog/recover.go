@@ -26,6 +26,9 @@ type recovery struct {
 	base           core.Instance
 	first, last    core.Instance // range of accepted instances at or above base
 	reach          core.Instance // highest instance ever accepted, including damaged entries
+	recorded       core.Instance // highest commit index in any intact header
+	lastCarried    uint64        // number of the last batch that Open copied into the current segment
+	loss           *recentLoss   // newest run of lost batches in the current segment, if its span is still open
 	lastEnd        address       // end of the last batch with an intact header
 	name           string
 	report         []string
@@ -49,6 +52,8 @@ func (r *recovery) beginSegment(s *chainSegment) {
 	}
 	r.lastEnd = address{h.number, h.batchesOffset}
 	r.olderDamageSum = r.damageSum
+	r.lastCarried = h.lastCarried
+	r.loss = nil
 	r.applyState(h.state)
 	r.adopted |= h.adopted
 	if len(h.genesis) > 0 {
@@ -102,6 +107,7 @@ func (r *recovery) applyState(s core.HardState) {
 	}
 	r.state.LongestLease = s.LongestLease
 	r.state.Commit = s.Commit
+	r.recorded = max(r.recorded, s.Commit)
 }
 
 // onBatch implements visitor.
@@ -109,6 +115,7 @@ func (r *recovery) onBatch(s *scanner, f region, bad []int, padding bool) error 
 	if len(bad) > 0 || hasDamageNotice(f.head.table) {
 		r.damageSum = addDamage(r.damageSum, f.head.number)
 	}
+	r.narrowLoss(f.head.number, f.head.table)
 	prevCommit := r.state.Commit
 	r.applyState(f.head.state)
 	if len(bad) > 0 {
@@ -177,9 +184,9 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 		r.reach = max(r.reach, e.instance)
 		r.damage.addUnknown(e.instance, e.ballot, commit)
 	case recordLostBatch:
-		r.damage.addLostBatch(e.instance, r.lastEnd)
+		r.damage.addLostBatch(spanOfNotice(e.instance, e.ballot), r.lastEnd)
 	case recordLegacyLost:
-		r.damage.addLostBatch(e.instance, r.lastEnd)
+		r.damage.addLostBatch(span{above: e.instance, through: maxInstance}, r.lastEnd)
 		r.damage.addForgotten(e.instance, 0, r.lastEnd)
 	case core.RecordForgotten:
 		r.damage.addForgotten(e.instance, e.ballot.Member, r.lastEnd)
@@ -201,6 +208,7 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 	r.damageSum = addDamage(r.damageSum, number)
 	r.reportf("damaged: batch %d is unreadable, but the next header identifies its %d records", number, len(table))
+	r.narrowLoss(number, table)
 	for _, e := range table {
 		r.applyDamage(e, r.state.Commit)
 	}
@@ -211,7 +219,8 @@ func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 func (r *recovery) onLost(number uint64) error {
 	r.damageSum = addDamage(r.damageSum, number)
 	r.reportf("damaged: batch %d is unreadable and its contents are unknown, so any entry above instance %d may be lost", number, r.state.Commit)
-	r.damage.addLostBatch(r.state.Commit, r.lastEnd)
+	r.beginLoss(number)
+	r.damage.addLostBatch(span{above: r.state.Commit, through: maxInstance, batch: number}, r.lastEnd)
 	r.loseSetting(r.state.Commit)
 	return nil
 }
@@ -253,13 +262,16 @@ func (r *recovery) reconcile(checkpoint core.Instance, installed bool) (ahead bo
 // finish returns the recovered state for the node, without the entries. Instances up to checkpoint
 // are treated as chosen and applied, regardless of the contents of the log.
 func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
-	reach := max(r.reach, r.last, r.state.Commit)
+	reach := max(r.reach, r.last, r.recorded)
 	r.state.Commit = max(r.damage.safeCommit(r.state.Commit), r.base-1, checkpoint)
 	restored := core.Restored{HardState: r.state, Adopted: r.adopted, Setting: r.setting,
 		Unknown: r.damage.unknownAbove(max(r.base-1, checkpoint)), Reach: reach, Forgotten: r.damage.forgotten.present, ForgottenID: r.damage.forgotten.maxVoidID}
 	if len(restored.Unknown) == 0 {
-		r.state.Commit = max(r.state.Commit, r.chosenBySetting())
+		r.resumeCommit()
 		restored.Commit = r.state.Commit
+	} else {
+		restored.Chosen = r.chosen()
+		restored.LostThrough = r.damage.lostThrough()
 	}
 	if len(r.genesis) == 0 {
 		if r.genesisLost || r.damage.batchLost {

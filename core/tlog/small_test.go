@@ -22,20 +22,20 @@ func TestDamage_TheWorstOfSeveralCounts(t *testing.T) {
 	d.addIntact(7, high)
 	require.True(t, d.none())
 
-	d.addLostBatch(4, address{segment: 1})
-	d.addLostBatch(6, address{segment: 2})
+	d.addLostBatch(span{above: 4, through: maxInstance}, address{segment: 1})
+	d.addLostBatch(span{above: 6, through: maxInstance}, address{segment: 2})
 	require.Equal(t, core.Instance(4), d.safeCommit(9), "what the first one took stays in doubt")
 }
 
 func TestDamage_ALostBatchShowsAboveWhatIsHeld(t *testing.T) {
 	d := newDamage()
-	d.addLostBatch(4, address{segment: 1})
+	d.addLostBatch(span{above: 4, through: maxInstance}, address{segment: 1})
 	for _, i := range []core.Instance{3, 6, 5, 8, 9} { // 3 is below; 5 closes the gap to 6
 		d.addIntact(i, core.Ballot{})
 	}
-	require.Equal(t, []core.Unknown{{Instance: 7, Ballot: maxBallot}}, d.unknownAbove(0))
-	require.Equal(t, []core.Unknown{{Instance: 10, Ballot: maxBallot}}, d.unknownAbove(7), "8 and 9 are held")
-	require.Equal(t, []core.Unknown{{Instance: 12, Ballot: maxBallot}}, d.unknownAbove(11))
+	require.Equal(t, []core.Unknown{{Instance: 7, Ballot: core.MaxBallot}}, d.unknownAbove(0))
+	require.Equal(t, []core.Unknown{{Instance: 10, Ballot: core.MaxBallot}}, d.unknownAbove(7), "8 and 9 are held")
+	require.Equal(t, []core.Unknown{{Instance: 12, Ballot: core.MaxBallot}}, d.unknownAbove(11))
 }
 
 func TestSegmentHeader_StatesThatCannotBeAreRefused(t *testing.T) {

@@ -55,7 +55,10 @@ func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Time, found [
 	a.Damaged = damaged
 	for k := range found[1:] {
 		h := &found[1+k]
-		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: value(h.ValueHash)})
+		for a.I+spec.Inst(len(a.Restored))+1 < spec.Inst(h.Instance) {
+			a.Restored = append(a.Restored, spec.Entry{}) // a chosen entry that the node has yet to recover
+		}
+		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: spec.Value(h.ValueHash)})
 	}
 	if reason := s.Step(spec.Restart, &a); reason != "" {
 		return fmt.Sprintf("n%d restarted with promised ballot %v, commit index %d and %d entries above it. Spec action Restart is not enabled: %s",

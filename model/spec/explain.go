@@ -18,6 +18,7 @@ func (p Phase) String() string { return phaseNames[p] }
 var explanations = map[string]string{ // lookup only, so map order is irrelevant
 	"ballot":    "its current ballot is {own}",
 	"candidate": "it is a {phase}, not a candidate",
+	"decided":   "the promises do not make up for an entry that was lost to corruption",
 	"elected":   "no master has been elected in that ballot",
 	"epoch":     "that ballot does not belong to its current configuration",
 	"switched":  "its current configuration has ended, because its commit index is {commit}",

@@ -90,6 +90,15 @@ func newCase(history func(*script) *script, a Args, modify func(x *script)) func
 	}
 }
 
+// campaignsAfterLoss makes node 0 a candidate with a promise from node 1, which has lost its entry
+// for the first instance.
+func campaignsAfterLoss(x *script) {
+	b := MakeBallot(2, 0)
+	x.do(Restart, Args{N: 1, Pro: first, Restored: []Entry{{B: first}}, Damaged: true})
+	x.do(StartElection, Args{N: 0, B: b}).sync()
+	x.do(Promise, Args{N: 1, B: b}).sync()
+}
+
 // markAlreadySynced marks the next log position as durable on all nodes, so that the next step
 // claims to write at a position that has already been synced.
 func markAlreadySynced(x *script) {
@@ -132,6 +141,7 @@ var guardCases = []guardCase{
 	{StartElection, "owner", newCase((*script).sync, Args{N: 2, B: highBallot}, afterBoundary(2))},
 	{Promise, "epoch", newCase((*script).campaigns, Args{N: 2, B: first}, afterBoundary(2))},
 	{Promise, "switched", newCase((*script).campaigns, Args{N: 2, B: first}, atBoundary(2))},
+	{BecomeMaster, "decided", newCase((*script).sync, Args{N: 0, B: MakeBallot(2, 0), Q: 0b011}, campaignsAfterLoss)},
 	{BecomeMaster, "switched", newCase((*script).campaigns, Args{N: 0, B: first, Q: 0b011}, atBoundary(0))},
 	{Propose, "boundary", newCase((*script).leads, Args{N: 0, B: first, I: 3, V: 7}, atBoundary(0))},
 	{Accept, "epoch", newCase((*script).proposes, Args{N: 1, B: first, I: 1, V: 7}, func(x *script) { x.s.nodes[1].epoch = 3 })},

@@ -164,11 +164,40 @@ var masterGuards = []guard{
 		return true
 	}},
 	{name: "switched", holds: switched, only: inRuns},
+	{name: "decided", holds: decided, only: inRuns},
+}
+
+// decided reports whether the promises make up for all lost entries in the instances that the new
+// master must recover (spec: Decide in tla/TLogRepair.tla). The instance after them is included,
+// because the master proposes its own value there.
+func decided(s *State, a *Args) bool {
+	com := s.nodes[a.N].com
+	from, _ := s.promised(a.N, a.Q)
+	end := com + Inst(len(valuesToRepropose(com, from))) + 1
+	for i := com + 1; i <= end; i++ {
+		var informed Set
+		var top, bound Ballot
+		for _, p := range from {
+			if e := p.log.at(i); !e.lost() {
+				informed = informed.With(p.node)
+				top = max(top, e.B)
+			}
+		}
+		for _, p := range from {
+			if !informed.Has(p.node) {
+				bound = max(bound, p.log.at(i).B)
+			}
+		}
+		if voters := s.voters(a.N); bound > top && voters.majority(voters&^informed) {
+			return false
+		}
+	}
+	return true
 }
 
 // valuesToRepropose returns the values that a new master must re-propose, starting at instance
 // com+1. For each instance, this is the value with the highest ballot in the promises, or Noop if
-// they contain none.
+// they contain none. The result ends before an instance for which they report only lost entries.
 func valuesToRepropose(com Inst, from []promise) []Value {
 	hi := com
 	for k := range from {
@@ -181,10 +210,16 @@ func valuesToRepropose(com Inst, from []promise) []Value {
 	values := make([]Value, hi-com)
 	for k := range values {
 		best := Entry{V: Noop}
+		lost := false
 		for p := range from {
-			if e := from[p].log.at(com + 1 + Inst(k)); e.B > best.B {
+			if e := from[p].log.at(com + 1 + Inst(k)); e.lost() {
+				lost = true
+			} else if e.B > best.B {
 				best = e
 			}
+		}
+		if lost && best.B == 0 {
+			return values[:k]
 		}
 		values[k] = best.V
 	}

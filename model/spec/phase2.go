@@ -57,7 +57,7 @@ var acceptGuards = []guard{
 	{name: "other", holds: notOwner},
 	{name: "ballot", holds: func(s *State, a *Args) bool { return a.B >= s.nodes[a.N].pro }},
 	{name: "above", holds: func(s *State, a *Args) bool { return a.I > s.nodes[a.N].com }},
-	{name: "once", holds: func(s *State, a *Args) bool { return s.nodes[a.N].log.at(a.I).B != a.B }},
+	{name: "once", holds: func(s *State, a *Args) bool { return !s.nodes[a.N].log.at(a.I).in(a.B) }},
 	{name: "gap", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
 		for i := n.com + 1; s.cfg.HoleFree && i < a.I; i++ {
@@ -148,7 +148,7 @@ const keptBelow = 512
 func (s *State) learnt(a *Args) Inst {
 	n := &s.nodes[a.N]
 	i := n.com
-	for i < a.I && n.log.at(i+1).B == a.B {
+	for i < a.I && n.log.at(i+1).in(a.B) {
 		i++
 	}
 	return i

@@ -92,7 +92,9 @@ func (s *State) mayRepeat(a *Args) {
 		s.send(a.N, &reply{kind: replyPromise, b: a.Pro, i: a.I, log: s.suffix(a.N, com)})
 	}
 	for k, e := range a.Restored {
-		s.vote(a.N, e.B, a.I+1+Inst(k))
+		if e.V != 0 {
+			s.vote(a.N, e.B, a.I+1+Inst(k))
+		}
 	}
 }
 
@@ -168,7 +170,7 @@ var takeGuards = []guard{
 
 func takeEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
-	if n.log.at(a.I).B < a.B {
+	if own := n.log.at(a.I); own.B < a.B || own.lost() {
 		s.writeEntry(a, a.I, Entry{a.B, a.V})
 	}
 	s.moveTo(n, a.I)

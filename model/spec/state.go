@@ -38,6 +38,13 @@ type Entry struct {
 	V Value
 }
 
+// lost reports whether the entry was destroyed by log corruption (tla/TLogRepair.tla). B is then an
+// upper bound on its ballot. Such entries exist only in trace mode.
+func (e Entry) lost() bool { return e.B != 0 && e.V == 0 }
+
+// in reports whether e is an intact entry of ballot b.
+func (e Entry) in(b Ballot) bool { return e.B == b && !e.lost() }
+
 // Set is a bit set of nodes. Nodes are numbered from 0 in this package and from 1 in the TLA+
 // specification.
 type Set uint64

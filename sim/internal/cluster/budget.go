@@ -31,7 +31,7 @@ type exemption uint8
 var exemptions = [...]struct{ name, consequence string }{
 	NotExempt:         {"", ""},
 	ExemptNeedsRepair: {"corrupt files or pages that need manual repair", "the node exits with an error if its log has lost more than records, or when it reads a corrupt page"},
-	ExemptLostRecords: {"lost log records", "the node cannot vote until it has fetched the lost entries, but must converge and vote again"},
+	ExemptLostRecords: {"lost log records", "the node cannot vote until it has returned to its commit index, but must converge and vote again"},
 	ExemptRolledBack:  {"a rolled-back disk", "after the rollback is detected, the node cannot vote until it gets a new member ID, but must converge and vote again"},
 }
 
@@ -131,7 +131,7 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	if h.Exemption != NotExempt {
 		out = out.With(n.Seat)
 	}
-	if b.Recoverable(out, n, h.loses) {
+	if b.Recoverable(out, n, h.loses) || b.repairable(out, n, h) {
 		return true
 	}
 	id.M = 1

@@ -81,11 +81,21 @@ func (w *World) corrupt(class config.Fault, n *Node) {
 		return // repeated deletions would amount to a wipe, which is a separate fault
 	}
 	h := n.AssessImpact(&at)
-	if h.Undetectable || !w.Budget.allows(n, &h, id) {
+	if h.Undetectable || !w.Budget.allows(n, &h, id) || !n.applyCorruption(class, &at, &h, id) {
 		return
 	}
-	if err := r.Apply(n.Disk, &at, w.BitToFlip(id)); err != nil {
-		return // the range has unsynced operations, so skip this fault
+	n.maybeRestart(id, h.restartNow)
+	if h.Exemption == ExemptLostRecords {
+		w.spreadDamage(n)
+	}
+}
+
+// applyCorruption corrupts the node's disk and records the expected impact h. It returns false if the
+// range has unsynced operations, in which case nothing is corrupted.
+func (n *Node) applyCorruption(class config.Fault, at *Corruption, h *Impact, id choice.Identity) bool {
+	w := n.W
+	if err := Corruptors[class].Apply(n.Disk, at, w.BitToFlip(id)); err != nil {
+		return false
 	}
 	w.Counts[class]++
 	n.Damaged = true
@@ -95,7 +105,8 @@ func (w *World) corrupt(class config.Fault, n *Node) {
 	n.NextRecoveryCheck = 0
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Exempt(h.Exemption)
-	n.maybeRestart(id, h.restartNow)
+	n.losses = n.losses.with(h)
+	return true
 }
 
 // BitToFlip returns a function that draws a mask with one random bit set.

@@ -39,6 +39,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	n.Corrupted = false
 	n.lostWrite = nil
 	n.Exemption = NotExempt
+	n.losses = logLosses{}
 	n.DiskChanges++
 	n.diskChangedAt = n.Truth.Ghost.Prefix
 	n.Unopened = true

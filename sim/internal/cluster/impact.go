@@ -27,6 +27,9 @@ type Impact struct {
 	Exemption    exemption // NotExempt if the node must remain a voter and converge
 	restartNow   bool      // restart immediately, or the process may overwrite the last good copy
 	lost         map[core.Instance]bool
+	// unidentified is set if an adjacent batch is corrupt too, so that recovery may be unable to tell
+	// which entries are lost.
+	unidentified bool
 }
 
 func (h *Impact) loses(i core.Instance) bool { return h.lost[i] }
@@ -138,6 +141,9 @@ func (n *Node) batchIsExpendable(segment uint64, k int, h *Impact) bool {
 	}
 	for _, i := range p.Entries {
 		h.lost[i] = true
+	}
+	for _, adjacent := range s.List[k-1 : min(k+2, len(s.List))] {
+		h.unidentified = h.unidentified || !n.intact(segment, &adjacent)
 	}
 	if p.Other || p.MaxInstance() > n.expendableThrough() || k+1 == len(s.List) {
 		return false

@@ -30,6 +30,7 @@ type diskFaultState struct {
 	FullUntil       int64       // the disk is full until this simulated time
 	fills           uint32      // number of times that the disk was filled
 	corruptionDraws uint32      // random draws so far for corrupting the disk
+	losses          logLosses   // entries that corruption has destroyed in the log
 	Damaged         bool        // the disk was corrupted or rolled back
 	Corrupted       bool        // the disk was corrupted
 	lostWrite       *Corruption // location of a write that a sync silently lost, or nil

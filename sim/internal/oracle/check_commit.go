@@ -48,6 +48,8 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Applied, "Report")
 	case *core.ReportReply:
 		return c.claim(env.From, m.Commit, "ReportReply")
+	case *core.Loss:
+		return c.claim(env.From, m.Instance, "Loss")
 	case *core.Removal:
 		return c.claim(env.From, m.Commit, "Removal")
 	case *core.SnapshotOffer:

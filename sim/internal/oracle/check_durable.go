@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -67,7 +68,7 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
 	case *core.Probe, *core.PreVote, *core.PreVoteGranted, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply, *core.Removal,
-		*core.Compare, *core.CompareReply, *core.Obsolete:
+		*core.Compare, *core.CompareReply, *core.Obsolete, *core.Loss:
 		// These messages make no claims about the sender's disk. Their commit indexes are covered
 		// by the commit-is-chosen check.
 		return nil
@@ -117,7 +118,7 @@ func (x *DurableBeforeSend) begins(l *Ledger, b core.Ballot, first, from core.In
 }
 
 // promise checks that the promise is durable and that it reports the sender's votes in lower
-// ballots. Votes in higher ballots may be missing, because they can be cast while the message waits
+// ballots, as intact or as lost. Votes in higher ballots may be missing, because they can be cast while the message waits
 // for its sync.
 func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelope) *Violation {
 	if v := x.promised(l, m.B, env); v != nil {
@@ -126,7 +127,7 @@ func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelo
 	k := 0
 	for i := m.From; i <= l.Last; i++ {
 		top, ok := l.voted(i, m.B)
-		if !ok {
+		if !ok || reportsLost(m, i, top.Ballot) {
 			continue
 		}
 		for k < len(m.Entries) && m.Entries[k].Instance < i {
@@ -137,6 +138,13 @@ func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelo
 		}
 	}
 	return nil
+}
+
+// reportsLost reports whether the promise admits that a vote for instance i in ballot b may be lost.
+func reportsLost(m *core.Promise, i core.Instance, b core.Ballot) bool {
+	return slices.ContainsFunc(m.Unknown, func(u core.Unknown) bool {
+		return u.Instance == i && !u.Ballot.Less(b) || u.Instance < i && u.Ballot == core.MaxBallot
+	})
 }
 
 // accepted checks that every acknowledged instance is durable in the message's ballot. It skips

@@ -1,6 +1,10 @@
 package oracle
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
 
 // Proposals implements the proposal-from-quorum check, the Paxos rule for choosing a value to
 // propose. For each Accept in ballot b, some quorum must have durably promised b or a higher
@@ -69,8 +73,12 @@ func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
 			promised = promised.With(l.seat)
 		}
 	}
+	c := p.ghost.Configuration(i)
+	// If votes were lost to corruption, a majority must still have promised, but it is enough to
+	// know the votes of a set that intersects every majority (see tla/TLogRepair.tla).
+	lossy := c.Majority(promised) && slices.ContainsFunc(p.ledgers, func(l *Ledger) bool { return l.Damaged })
 	for q := promised; q != 0; q = (q - 1) & promised {
-		if p.ghost.Configuration(i).Majority(q) && p.allows(q, b, i, digest) {
+		if (c.Majority(q) || lossy && !c.Majority(c.Seats&^q)) && p.allows(q, b, i, digest) {
 			return true
 		}
 	}

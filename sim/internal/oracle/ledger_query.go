@@ -139,7 +139,16 @@ func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *Ghost) *Violation {
 	if r.Commit > g.Prefix {
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, but only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
 	}
-	for _, e := range r.Entries {
+	if r.Chosen > g.Prefix {
+		return Violated("commit-is-chosen", "n%d concluded from its corrupt log that instance %d is chosen, but only instances through %d are", l.seat, r.Chosen, g.Prefix)
+	}
+	for i := max(r.Reach, r.Commit) + 1; i <= l.Last; i++ {
+		reported := slices.ContainsFunc(r.Unknown, func(u core.Unknown) bool { return u.Ballot == core.MaxBallot })
+		if len(l.Accepted[i]) > 0 && (!reported || r.LostThrough != 0 && r.LostThrough < i) {
+			return Violated("exact-recovery", "n%d's corrupt log does not report that its entry for instance %d may be lost", l.seat, i)
+		}
+	}
+	for _, e := range slices.Concat(r.Entries, r.Tail) {
 		want, ok := l.highest(e.Instance)
 		got := Held{Ballot: e.Ballot, Digest: DigestOf(e.Value)}
 		if !ok || got != l.relearned[e.Instance] && (want.Ballot != got.Ballot || want.Digest != got.Digest) {

@@ -1,0 +1,137 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// repairScenarios returns the scenarios in which the logs of a majority lose entries.
+func repairScenarios() []Scenario {
+	// Without checkpoints, every entry is needed after a restart.
+	logOnly := func(nodes int) func(*config.Options) {
+		return func(o *config.Options) {
+			o.Nodes = nodes
+			o.MaxEntries = 0
+			o.FreezeEntries = 0
+			o.Period = 1000
+		}
+	}
+	return []Scenario{
+		{Name: "every-log", About: "every log loses two batches with thousands of entries after them, and the cluster recovers by itself",
+			Bug: "no-salvage", script: func(s *sim.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
+		{Name: "both-logs", About: "both logs of a cluster of two lose batches near their ends, and the cluster recovers by itself",
+			Bug: "no-salvage", script: func(s *sim.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
+		{Name: "lost-vote", About: "a voter loses the only reachable copy of a chosen entry: the cluster names the instance and waits for the other copy",
+			Bug: "lost-is-empty,repaired-too-early", script: runLostVote, opts: logOnly(3)},
+		{Name: "outranked", About: "a voter loses a chosen entry and its peer holds an older one: the cluster waits instead of using the older entry",
+			Bug: "any-report", script: runOutranked, opts: logOnly(3)},
+	}
+}
+
+// idleSeconds is long enough for every log to end with a sync marker, without which corruption of
+// the last batch looks like a torn write.
+const idleSeconds = 2
+
+func awaitSyncMarkers(s *sim.Stage) { s.RunUntil(s.Now + idleSeconds*1_000_000_000) }
+
+// writeSingly writes updates one after the other, so that each gets its own instance.
+func writeSingly(s *sim.Stage, m *cluster.Node, updates int) {
+	for range updates {
+		r := s.Write(m, nil)
+		s.Until("an update", 10, func() bool { return r.Outcome == cluster.Success })
+	}
+}
+
+func destroy(s *sim.Stage, n *cluster.Node, i core.Instance, batches int) {
+	if s.OK() && !n.DestroyBatches(i, batches) {
+		s.Failf("%s has no batch with instance %d", n.Name(), i)
+	}
+}
+
+// runEveryLog destroys different batches in each log, with the given number of further updates after
+// them. Every node is restarted once more on its own, so that it has only its rewritten log.
+func runEveryLog(s *sim.Stage, after int) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	first := s.Status(m).Commit + 5
+	writeSingly(s, m, 40+after)
+	awaitSyncMarkers(s)
+	for _, n := range s.Nodes {
+		s.Crash(n)
+	}
+	for k, n := range s.Nodes {
+		destroy(s, n, first+core.Instance(10*k), 2)
+		s.StartNode(n)
+		s.Wait(5)
+		s.Crash(n)
+	}
+	start := s.Now
+	for _, n := range s.Nodes {
+		s.StartNode(n)
+	}
+	s.Master(60)
+	took := s.Now - start
+	s.Converge()
+	return fmt.Sprintf("master_after=%s", cluster.FormatTime(took))
+}
+
+func runLostVote(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	s.Wait(5)
+	damaged, absent := s.Others(m)[0], s.Others(m)[1]
+	s.Crash(absent)
+	writeSingly(s, m, 1)
+	return expectWaitFor(s, m, damaged, absent)
+}
+
+// runOutranked lets a master propose an update that reaches no peer. The next master's barrier is
+// chosen in the same instance.
+func runOutranked(s *sim.Stage) string {
+	old := s.Boot()
+	if old == nil {
+		return ""
+	}
+	s.Wait(5)
+	cut := s.CutOff(old)
+	s.Write(old, nil)
+	s.Wait(2)
+	s.Crash(old)
+	s.EndCut(cut)
+	if !s.Until("another master", 40, func() bool { return s.Serving() != nil && s.Serving() != old }) {
+		return ""
+	}
+	m := s.Serving()
+	return expectWaitFor(s, m, s.Others(m, old)[0], old)
+}
+
+// expectWaitFor stops the master m and destroys the damaged node's copy of the last chosen entry,
+// which the absent node lacks. It verifies that these two nodes wait for m, and recover with it.
+func expectWaitFor(s *sim.Stage, m, damaged, absent *cluster.Node) string {
+	lost := s.Status(m).Commit
+	awaitSyncMarkers(s)
+	s.Crash(m)
+	s.Crash(damaged)
+	destroy(s, damaged, lost, 1)
+	s.StartNode(damaged)
+	s.StartNode(absent)
+	s.Wait(1)
+	s.Until("a report of the lost instance", 100, func() bool {
+		return slices.ContainsFunc([]*cluster.Node{damaged, absent}, func(n *cluster.Node) bool {
+			u := s.Status(n).Undecided
+			return u != nil && u.Instance == lost && slices.Equal(u.MayHold, []string{m.Name()})
+		})
+	})
+	s.StartNode(m)
+	s.Converge()
+	return fmt.Sprintf("instance=%d", lost)
+}
