@@ -123,7 +123,7 @@ func voteFailing(s *Server, st *replica.Status) string {
 	if left := v.String(); left != "" {
 		why += "; " + left
 	}
-	if v.Left >= v.Needed {
+	if v.Left >= v.Needed && st.Undecided == nil {
 		why += ". Next: " + voteAdvice(replica.VoterStatus{Name: st.Name, Vote: st.Vote})
 	}
 	return why
@@ -153,6 +153,9 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 func readFailing(s *Server, st *replica.Status) string {
 	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || native.AwaitsReelection(st) || s.backend.Leased() {
 		return ""
+	}
+	if st.Undecided != nil {
+		return "there is no master: " + replica.DescribeUndecided(st.Undecided)
 	}
 	return "there is no master"
 }

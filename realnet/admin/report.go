@@ -22,7 +22,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
-		Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
+		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
 		Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers}
 }
 
@@ -38,4 +38,12 @@ func (s *Server) hanging(vitals *Vitals) string {
 		return fmt.Sprintf("the event loop has been stalled for %.1f s", vitals.SinceLastIteration.Seconds())
 	}
 	return ""
+}
+
+// undecidedInstance returns the instance that log damage keeps the cluster from deciding, or 0.
+func undecidedInstance(st *replica.Status) uint64 {
+	if st.Undecided == nil {
+		return 0
+	}
+	return uint64(st.Undecided.Instance)
 }

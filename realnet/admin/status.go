@@ -80,7 +80,7 @@ func (s *Server) BriefPage() StatusPage {
 		Commit: uint64(st.Commit), Applied: uint64(st.Applied), Last: uint64(st.Last), Lag: uint64(lag(&st)),
 		InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(), DiskTimeoutMS: s.cfg.DiskTimeout.Milliseconds(),
-		Waiting: cmp.Or(s.whyExcluded(&st), st.Waiting), Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
+		Waiting: cmp.Or(s.whyExcluded(&st), st.Waiting), Undecided: undecidedInstance(&st), Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.Counters(),
 		ClientsPage: ClientsPage{s.ports(), s.cfg.Gate.Stats(), s.clients.WatchStats(), s.etcdPage(vitals.Store)},

@@ -36,6 +36,9 @@ type StatusPage struct {
 	LeaseLeftMS int64  `json:"lease_left_ms"`
 	Waiting     string `json:"waiting,omitempty"` // why the node cannot participate fully, if applicable
 	Voter       bool   `json:"voter"`
+	// Undecided is the instance that log damage keeps the cluster from deciding, or 0 if there is
+	// none. Waiting then names the nodes that may hold it.
+	Undecided uint64 `json:"undecided_instance,omitempty"`
 	// LeasePeriodMS and DiskTimeoutMS are this node's settings, with defaults applied. The cluster
 	// uses the lease period of its current master.
 	LeasePeriodMS int64 `json:"lease_period_ms"`

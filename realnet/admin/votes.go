@@ -18,12 +18,16 @@ type votes struct {
 	// recoverable is the number of voters that cannot vote now but still have their disks. They can
 	// vote again without help from a majority.
 	recoverable int
+	// repairing is the number of reachable voters that are repairing their logs. They can do so
+	// without a majority, unless undecided is set.
+	repairing int
+	undecided *core.Undecided
 }
 
 // countVotes counts the available votes in a replica status. The function connected reports whether
 // a node is reachable.
 func countVotes(st *replica.Status, connected func(name string) bool) votes {
-	v := votes{All: len(st.Votes), Needed: len(st.Votes)/2 + 1}
+	v := votes{All: len(st.Votes), Needed: len(st.Votes)/2 + 1, undecided: st.Undecided}
 	if st.Ancestry.Obsolete { // advice on restoring the old majority would be wrong
 		return votes{Needed: v.Needed}
 	}
@@ -31,7 +35,7 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 		switch {
 		case w.Vote.Lost():
 			if w.Vote == core.VoteDamaged {
-				v.recoverable++
+				v.repairing++
 			}
 			v.Without = append(v.Without, w.Name+": "+w.Vote.String())
 		case w.Name != st.Name && !connected(w.Name):
@@ -49,13 +53,18 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 func (v votes) String() string {
 	without := strings.Join(v.Without, ", ")
 	switch spare := v.Left - v.Needed; {
+	case v.undecided != nil:
+		return replica.DescribeUndecided(v.undecided)
 	case v.Left == v.All:
 		return ""
 	case spare > 0:
 		return fmt.Sprintf("%d of %d voters can vote (%s): updates stop after %d more failures", v.Left, v.All, without, spare+1)
 	case spare == 0:
 		return fmt.Sprintf("%d of %d voters can vote (%s): one more failure stops updates", v.Left, v.All, without)
-	case v.Left+v.recoverable < v.Needed:
+	case v.Left+v.repairing >= v.Needed:
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: wait while the damaged logs are repaired. If an entry cannot be recovered, arakoon status names its instance",
+			v.Left, v.All, without, v.Needed)
+	case v.Left+v.repairing+v.recoverable < v.Needed:
 		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, stop the surviving node and run arakoon cluster recover on it: see \"Loss of a majority\" in docs/operations/recovery.md",
 			v.Left, v.All, without, v.Needed)
 	default:
@@ -87,6 +96,9 @@ func voteAdvice(w replica.VoterStatus) string {
 	}
 	if w.Vote == core.VoteRetired {
 		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
+	}
+	if w.Vote == core.VoteDamaged {
+		return "wait while it repairs its log. If an entry cannot be recovered, arakoon status names its instance"
 	}
 	return "wait for it to catch up: it regains its vote automatically if a majority remains"
 }

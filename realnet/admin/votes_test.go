@@ -23,7 +23,7 @@ func TestVotes_AdviseHowToRestoreTheMajority(t *testing.T) {
 	}{
 		{core.VoteCounts, core.VoteCounts, false, missing},
 		{core.VoteNewDisk, core.VoteCounts, false, missing},
-		{core.VoteNewDisk, core.VoteDamaged, true, missing},
+		{core.VoteNewDisk, core.VoteDamaged, true, "wait while the damaged logs are repaired"},
 		{core.VoteNewDisk, core.VoteNewDisk, true, lost},
 		{core.VoteNewDisk, core.VoteNewDisk, false, lost},
 		{core.VoteNewDisk, core.VoteCounts, true, "one more failure stops updates"},
@@ -33,6 +33,14 @@ func TestVotes_AdviseHowToRestoreTheMajority(t *testing.T) {
 		st.Votes = []replica.VoterStatus{{Name: "n0", Vote: core.VoteCounts}, {Name: "n1", Vote: c.n1}, {Name: "n2", Vote: c.n2}}
 		require.Contains(t, countVotes(st, func(string) bool { return c.connected }).String(), c.next, "%+v", c)
 	}
+}
+
+func TestVotes_NameAnUndecidedInstance(t *testing.T) {
+	st := &replica.Status{Undecided: &core.Undecided{Instance: 17}}
+	st.Votes = []replica.VoterStatus{{Name: "n0", Vote: core.VoteDamaged}, {Name: "n1", Vote: core.VoteDamaged}}
+	require.Contains(t, countVotes(st, allConnected).String(), "arakoon cluster recover --skip 17")
+	st.Undecided.MayHold = []string{"n2"}
+	require.Contains(t, countVotes(st, allConnected).String(), "Next: bring back n2")
 }
 
 // The page that a lost majority is sent to has that section.

@@ -29,6 +29,9 @@ type Health struct {
 	Behind   bool   `json:"behind,omitempty"`    // the node lags or is rebuilding its state
 	Hanging  string `json:"hanging,omitempty"`   // description of an operation that is stuck
 	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	// Undecided is the instance that log damage keeps the cluster from deciding, or 0 if there is
+	// none. Waiting then names the nodes that may hold it.
+	Undecided uint64 `json:"undecided_instance,omitempty"`
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
 	TooLarge string `json:"too_large,omitempty"`
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind

@@ -82,6 +82,20 @@ func runEveryLog(s *sim.Stage, after int) string {
 	return fmt.Sprintf("master_after=%s", cluster.FormatTime(took))
 }
 
+// concealCommit keeps the followers from learning that instance i is chosen.
+func concealCommit(s *sim.Stage, i core.Instance) {
+	s.Net.Drop = func(_, _ core.Seat, msg core.Message) bool {
+		switch m := msg.(type) {
+		case *core.Accept:
+			return m.Commit >= i
+		case *core.Heartbeat:
+			return m.Commit >= i
+		default:
+			return false
+		}
+	}
+}
+
 func runLostVote(s *sim.Stage) string {
 	m := s.Boot()
 	if m == nil {
@@ -90,6 +104,7 @@ func runLostVote(s *sim.Stage) string {
 	s.Wait(5)
 	damaged, absent := s.Others(m)[0], s.Others(m)[1]
 	s.Crash(absent)
+	concealCommit(s, s.Status(m).Commit+1)
 	writeSingly(s, m, 1)
 	return expectWaitFor(s, m, damaged, absent)
 }
@@ -102,6 +117,7 @@ func runOutranked(s *sim.Stage) string {
 		return ""
 	}
 	s.Wait(5)
+	concealCommit(s, s.Status(old).Commit+1)
 	cut := s.CutOff(old)
 	s.Write(old, nil)
 	s.Wait(2)
@@ -118,10 +134,11 @@ func runOutranked(s *sim.Stage) string {
 // which the absent node lacks. It verifies that these two nodes wait for m, and recover with it.
 func expectWaitFor(s *sim.Stage, m, damaged, absent *cluster.Node) string {
 	lost := s.Status(m).Commit
-	awaitSyncMarkers(s)
 	s.Crash(m)
+	awaitSyncMarkers(s)
 	s.Crash(damaged)
 	destroy(s, damaged, lost, 1)
+	s.Net.Drop = nil
 	s.StartNode(damaged)
 	s.StartNode(absent)
 	s.Wait(1)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -19,7 +20,9 @@ func noMaster(c *Cluster) []Finding {
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
 		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
-	switch {
+	switch undecided := c.undecided(); {
+	case undecided != nil:
+		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		f.Next = "start all nodes in the configuration file"
@@ -30,11 +33,27 @@ func noMaster(c *Cluster) []Finding {
 	return []Finding{f}
 }
 
+// undecided returns the health of the node that reports the latest instance which log damage keeps
+// the cluster from deciding, or nil if no node reports one.
+func (c *Cluster) undecided() (found *client.Health) {
+	for _, r := range c.Nodes {
+		if h := r.Health(); h != nil && h.Undecided != 0 && (found == nil || h.Undecided > found.Undecided) {
+			found = h
+		}
+	}
+	return found
+}
+
 // majorityAdvice returns the next step for an operator when too few voters are available to form a
 // majority.
 func (c *Cluster) majorityAdvice() string {
-	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && (!r.lacksVote() || r.Health().Damaged) })
-	if len(c.names(c.votes))+len(missing) < c.membership().Needed {
+	repairing := c.names(func(r *Report) bool { return r.lacksVote() && r.Health().Vote == core.VoteDamaged.String() })
+	available := len(c.names(c.votes)) + len(repairing)
+	if available >= c.membership().Needed {
+		return "wait while the damaged logs are repaired. If an entry cannot be recovered, this command will name its instance"
+	}
+	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && !r.lacksVote() })
+	if available+len(missing) < c.membership().Needed {
 		return `find the disks that last voted (one may not be mounted). If they are lost, stop the surviving node and run arakoon cluster recover on it: see "Loss of a majority" in docs/operations/recovery.md`
 	}
 	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk") +

@@ -97,7 +97,7 @@ func withoutVote(name string, h *client.Health) *Finding {
 	if h.Vote == core.VoteRetired.String() {
 		next = "shut it down. If its replacement disk is lost, run arakoon member promote " + name
 	}
-	return when(h.VoteLost, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
+	return when(h.VoteLost && h.Undecided == 0, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
 }
 
 // waiting returns a warning if the node reports that it is waiting for something before it can
@@ -105,7 +105,7 @@ func withoutVote(name string, h *client.Health) *Finding {
 // and datacentres that are blocking updates.
 func waiting(name string, h *client.Health) *Finding {
 	what, next := splitNext(h.Waiting)
-	return when(what != "" && !h.VoteLost && !h.Diverged && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
+	return when(what != "" && !h.VoteLost && !h.Diverged && h.Undecided == 0 && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
 }
 
 func behind(name string, h *client.Health) *Finding {
