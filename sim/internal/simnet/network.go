@@ -48,7 +48,7 @@ type Network struct {
 }
 
 // maxKinds is an exclusive upper bound on the values of core.MessageKind.
-const maxKinds = 32
+const maxKinds = 64
 
 // distributions holds the distributions from which the network draws durations.
 type distributions struct{ Redial, HalfOpen, Replay, StaleResponse choice.Distribution }
