@@ -94,6 +94,12 @@ var (
 	BugNoCatchUp      = bug("no-catch-up", "schedule", "liveness", "a follower never fetches missing entries")
 	BugSealSpins      = bug("seal-spins", "schedule", "bounded-resources", "an expired timer stays armed while an fsync is in flight, so the event loop spins")
 
+	// Logs that have lost entries.
+	BugLostIsEmpty      = bug("lost-is-empty", "scenario lost-vote", "", "a promise reports an entry that was lost to corruption as empty")
+	BugAnyReport        = bug("any-report", "scenario outranked", "", "a candidate trusts the only intact report for an instance, although a lost entry may outrank it")
+	BugRepairedTooEarly = bug("repaired-too-early", "scenario lost-vote", "", "a node declares its log repaired before it has replaced the lost entries")
+	BugNoSalvage        = bug("no-salvage", "scenario every-log", "", "a node does not use its own intact entries after the damage in its log")
+
 	// The log and the store file.
 	BugDamageIsTorn          = bug("damage-is-torn", "seed 50", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
 	BugSegmentUnnamed        = bug("segment-unnamed", "seed 1", "exact-recovery", "the directory is not synced after a log segment is created")
