@@ -251,35 +251,30 @@ func fitsPromise(entries []acceptedEntry) bool {
 	return len(entries) <= maxPromiseEntries/2 && total-largest <= MaxFlightBytes+MaxFlightBytes/2
 }
 
-// askForLostEntry requests the next instance from every node that may hold it, while there is no
-// master to catch up from. That includes learners, which a voter does not normally ask.
+// seeksLostEntry reports whether this node is a voter that must recover lost entries without the help
+// of a master.
+func (n *Node) seeksLostEntry() bool {
+	return n.acceptor.damage.any() && n.identity.member != 0 && n.Master() == NoSeat
+}
+
+// askForLostEntry asks the next peer for the entry that blocks the recovery. If that entry is known
+// to be chosen, it also notifies all voters, because one of them may hold it without knowing that.
 func (n *Node) askForLostEntry() {
-	if n.identity.member == 0 || n.Master() != NoSeat || n.learner.installing {
+	if !n.seeksLostEntry() || n.learner.installing {
 		return
 	}
 	d := &n.acceptor.damage
 	next := n.learner.commit + 1
-	lost := next == d.unreadable && next <= d.chosen
-	if lost {
+	if next == d.unreadable && next <= d.chosen {
 		n.noteUndecided(next, 0)
-	} else if next <= d.chosen {
-		return
+		for _, seat := range n.identity.otherVoters {
+			if n.learner.peers[seat].protocol.version >= repairVersion && !d.bound(next).IsZero() {
+				n.send(seat, &Loss{Instance: next, Ballot: d.bound(next)})
+			}
+		}
 	}
-	for seat := range Seat(len(n.learner.peers)) {
-		p := &n.learner.peers[seat]
-		if seat == n.cfg.Self || n.Excludes(seat) {
-			continue
-		}
-		if lost && p.voter != nil && p.protocol.version >= repairVersion && !d.bound(next).IsZero() {
-			n.send(seat, &Loss{Instance: next, Ballot: d.bound(next)})
-		}
-		fetch := &Fetch{From: next, Through: next}
-		p.fetchedFrom = n.addressee(seat, fetch)
-		if p.fetchedFrom.IsZero() {
-			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
-		} else {
-			n.send(seat, fetch)
-		}
+	if n.election.undecided.instance >= next {
+		n.pollNextSource()
 	}
 }
 

@@ -223,22 +223,35 @@ func (n *Node) poll() {
 	if n.learner.installing || n.learner.rebuilding || n.learner.fetchDeadline != Never {
 		return
 	}
+	if !n.seeksLostEntry() || n.election.undecided.instance <= n.learner.commit { // otherwise tickRepair polls
+		n.pollNextSource()
+	}
+}
+
+func (n *Node) pollNextSource() {
 	n.learner.source = n.nextSource()
 	if n.learner.source == NoSeat {
 		return
 	}
-	n.send(n.learner.source, &Fetch{From: n.learner.commit + 1, Through: n.learner.commit + 1})
+	next := n.learner.commit + 1
+	m := &Fetch{From: next, Through: max(next, n.acceptor.damage.chosen)}
+	if p := &n.learner.peers[n.learner.source]; p.voter == nil && n.seeksLostEntry() {
+		p.fetchedFrom = p.incarnation
+		n.send(n.learner.source, &Probe{ProcessID: n.cfg.ProcessID}) // the response identifies the learner's disk
+	}
+	n.send(n.learner.source, m)
 	if !n.votes() {
 		n.sendVoteStatus(n.learner.source)
 	}
 }
 
 // sources returns the nodes from which entries may be fetched: the voters, and any node that has a
-// newer set of voters than this node.
+// newer set of voters than this node. A learner may hold the last copy of a lost entry, so a voter
+// that seeks one asks the learners too.
 func (n *Node) sources() SeatSet {
 	sources := n.identity.voters
 	for seat := range Seat(len(n.learner.peers)) {
-		if n.ahead(seat) {
+		if n.ahead(seat) || n.seeksLostEntry() && !n.Excludes(seat) {
 			sources = sources.With(seat)
 		}
 	}

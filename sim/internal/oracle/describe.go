@@ -85,6 +85,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("CompareReply serving=%t conflict=%d", m.Serving, m.ConflictFrom)
 	case *core.Obsolete:
 		return fmt.Sprintf("Obsolete successor=%v holdsMore=%v", m.Successor, m.HoldsMore)
+	case *core.Loss:
+		return fmt.Sprintf("Loss i=%d b=%v", m.Instance, m.Ballot)
 	case *core.Removal:
 		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:

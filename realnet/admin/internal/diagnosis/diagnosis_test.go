@@ -84,6 +84,8 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot count its vote (unreachable)", spareNone},
 		{3, []event{resign}, "There is no master, although a majority can vote. Next: wait 20 s", stopped},
 		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Response }, down(0)}, "There is no master, although", stopped},
+		{3, []event{resign, loseVote(1, "damaged log"), loseVote(2, "damaged log")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: wait while", stopped},
+		{3, []event{resign, health(2, func(h *client.Health) { h.Undecided, h.Waiting = 7, "instance 7 is lost. Next: recover" })}, "There is no master: instance 7 is lost. Next: recover", stopped},
 		{3, []event{resign, down(1), down(2)}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b and c, each", stopped},
 		{3, []event{resign, down(1), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b, with", stopped},
 		{3, []event{resign, loseVote(1, "new disk"), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: find the disks", stopped},
