@@ -23,9 +23,9 @@ func repairScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "every-log", About: "every log loses two batches with thousands of entries after them, and the cluster recovers by itself",
-			Bug: "no-salvage", script: func(s *sim.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
+			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
 		{Name: "both-logs", About: "both logs of a cluster of two lose batches near their ends, and the cluster recovers by itself",
-			Bug: "no-salvage", script: func(s *sim.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
+			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
 		{Name: "lost-vote", About: "a voter loses the only reachable copy of a chosen entry: the cluster names the instance and waits for the other copy",
 			Bug: "lost-is-empty,repaired-too-early", script: runLostVote, opts: logOnly(3)},
 		{Name: "outranked", About: "a voter loses a chosen entry and its peer holds an older one: the cluster waits instead of using the older entry",

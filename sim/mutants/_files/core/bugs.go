@@ -98,7 +98,7 @@ var (
 	BugLostIsEmpty      = bug("lost-is-empty", "scenario lost-vote", "", "a promise reports an entry that was lost to corruption as empty")
 	BugAnyReport        = bug("any-report", "scenario outranked", "", "a candidate trusts the only intact report for an instance, although a lost entry may outrank it")
 	BugRepairedTooEarly = bug("repaired-too-early", "scenario lost-vote", "", "a node declares its log repaired before it has replaced the lost entries")
-	BugNoSalvage        = bug("no-salvage", "scenario every-log", "", "a node does not use its own intact entries after the damage in its log")
+	BugLossUnbounded    = bug("loss-unbounded", "scenario every-log", "", "a lost batch is assumed to extend beyond the end of the log, whatever follows it")
 
 	// The log and the store file.
 	BugDamageIsTorn          = bug("damage-is-torn", "seed 50", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
