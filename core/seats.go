@@ -153,7 +153,9 @@ func (n *Node) Differences() (out []string) {
 		out = append(out, fmt.Sprintf("quorum_rule: the configuration specifies %v, but the cluster was bootstrapped with %v", n.cfg.Rule, g.Rule))
 	}
 	for _, s := range n.members.configured {
-		out = append(out, s.differences(n.members.Voter(s.Name))...)
+		if !g.AwaitsReturn(n.members.Membership, s.Name) {
+			out = append(out, s.differences(n.members.Voter(s.Name))...)
+		}
 	}
 	for _, v := range n.members.Voters {
 		if !slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == v.Name }) {

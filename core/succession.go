@@ -121,6 +121,7 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 	}
 	if env.ToInc == n.cfg.Incarnation && !n.Excludes(env.From) {
 		n.noteRecovery(env)
+		n.inviteFormerMember(env)
 	}
 	_, isNotice := env.Msg.(*Obsolete)
 	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() && env.Version >= KindObsolete.MinVersion() {
@@ -262,6 +263,19 @@ func (n *Node) contactFormerMembers() {
 		if seat := n.SeatOf(l.Name); !n.hasApplicant(seat) {
 			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
+	}
+}
+
+// inviteFormerMember sends the genesis to an empty learner of a recovered cluster that has responded
+// to a probe. That node asks only the voters in its configuration file, which may all be gone.
+func (n *Node) inviteFormerMember(env *Envelope) {
+	m, ok := env.Msg.(*Identity)
+	g := n.identity.genesis
+	if !ok || m.Genesis != nil || g == nil || len(g.Ancestors) == 0 || n.Obsolete() {
+		return
+	}
+	if findMember(n.members.Learners, n.NameOf(env.From)) != nil {
+		n.sendGenesis(env)
 	}
 }
 

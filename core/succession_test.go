@@ -252,3 +252,12 @@ func TestAncestor_ConflictsOnlyWithOtherChosenBarriers(t *testing.T) {
 		require.Equal(t, want, conflict)
 	}
 }
+
+func TestRecovery_AnEmptyNodeJoinsASurvivorThatItsFileDoesNotListAsAVoter(t *testing.T) {
+	c := bootstrapped(t, "a b")
+	c.stopAll()
+	c.recoverOn(c.hosts[0], false)
+	c.hosts[1].cfg.Seats[0].Learner = true
+	c.newDisk(c.hosts[1])
+	c.votesAs(c.hosts[1], 4)
+}

@@ -268,6 +268,8 @@ var refusalCases = []oracle.Case{
 	{Flaw: "a node that leads no more keeps a client waiting", Run: func(flawed bool) *oracle.Violation {
 		s := NewStage(StageOptions(3))
 		m := s.Boot()
+		s.Wait(10)
+		s.Until("an idle master", 10, func() bool { return len(m.Jobs)+len(m.Inbox) == 0 })
 		m.Waiting = []*cluster.Request{{Taken: s.Now, Op: workload.Operation{Update: command.Nop{}}}}
 		m.IsMaster, m.MasterUntil = false, s.Now
 		s.Now += s.Lease(10)*21/20 + oracle.Pick[int64](flawed, 1, 0)

@@ -29,7 +29,7 @@ type votes struct {
 func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	v := votes{All: len(st.Votes), Needed: len(st.Votes)/2 + 1, undecided: st.Undecided}
 	if st.Ancestry.Obsolete { // advice on restoring the old majority would be wrong
-		return votes{Needed: v.Needed}
+		return votes{}
 	}
 	for _, w := range st.Votes {
 		switch {
