@@ -282,6 +282,18 @@ func (n *Node) askForLease(peer Seat, proven bool) {
 	}
 	c.askAt = n.now.Add(n.cfg.LeasePeriod / 5)
 	n.sendToDisk(peer, c.disk, &Compare{ProcessID: n.cfg.ProcessID, SentAt: n.now, Conflict: proven})
+	n.probeNonVoters(peer)
+}
+
+// probeNonVoters looks for the master of another history among the nodes that do not vote in this
+// one, unless this history has a master. If the voters have changed in either history, that master
+// and this node may have no other reason to contact each other.
+func (n *Node) probeNonVoters(except Seat) {
+	for seat := range Seat(len(n.cfg.Seats)) {
+		if seat != n.cfg.Self && seat != except && n.voter(seat) == nil && !n.followsMaster() {
+			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
+		}
+	}
 }
 
 func (n *Node) sendToDisk(peer Seat, disk Incarnation, msg Message) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -17,9 +18,10 @@ import (
 // checks implements cluster.Observer. Each method is called for one kind of event in the simulated
 // cluster and runs all the checks that apply to that event.
 type checks struct {
-	w        *cluster.World
-	watchers *watchers.Group
-	mvcc     *mvccclients.Group
+	w *cluster.World
+	// watchers and mvcc hold one group of clients for each history.
+	watchers []*watchers.Group
+	mvcc     []*mvccclients.Group
 }
 
 // Started implements cluster.Observer.
@@ -91,6 +93,7 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	if n.Diverged {
 		return
 	}
+	c.w.Report(n.CheckOneHistory(i, func(other core.Value) bool { return bytes.Equal(other, v) }))
 	order, chosen, same := n.Truth.Applies.Applied(n.Seat, i, v, chain)
 	c.w.Report(order)
 	c.w.Report(chosen)
@@ -206,6 +209,12 @@ func (c *checks) Overdue() {
 func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
 	w.HashWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.ValueHash ^ uint64(e.Commit)<<32)
+	if n.Fenced() {
+		c.w.Report(oracle.CheckFenced(n.Seat, e.Action))
+	}
+	if e.Action == core.ActTake {
+		c.w.Report(n.CheckOneHistory(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
+	}
 	c.w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
 	c.w.Report(n.Truth.Steps.CheckStep(n.Seat, n.Ledger.VotesAt(n.Truth.Steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
 	c.w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
@@ -274,8 +283,23 @@ func (c *checks) AfterEvent() {
 		c.checkLeases(t)
 	}
 	c.w.Coverage.ObserveLeaseHolder(c.w.Truth.Leases.Holder)
-	c.watchers.Act()
-	c.mvcc.Act()
+	c.addClients()
+	for k := range c.w.Truths {
+		c.watchers[k].Act()
+		c.mvcc[k].Act()
+	}
+}
+
+// addClients creates the watchers and MVCC clients of the histories that have none yet.
+func (c *checks) addClients() {
+	for _, t := range c.w.Truths[len(c.watchers):] {
+		group := watchers.New(c.w, t)
+		if t.Number > 0 {
+			group.Mirror(c.watchers[0])
+		}
+		c.watchers = append(c.watchers, group)
+		c.mvcc = append(c.mvcc, mvccclients.New(c.w, t))
+	}
 }
 
 // checkLeases checks the nodes of one history that would serve consistent reads now.
@@ -286,6 +310,9 @@ func (c *checks) checkLeases(t *cluster.Truth) {
 			t.Serving.Published = max(t.Serving.Published, n.Replica.Reads().Applied())
 			if n.Replica.Reads().Leased(n.ClockFn) {
 				serving = serving.With(n.Seat)
+				if n.Fenced() {
+					c.w.Fail("stays-fenced", "n%d would serve consistent reads after it has learned that its cluster was replaced", n.Seat)
+				}
 				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(t.Members.Electors(n.Seat).Seats)))
 				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
 				if !n.Replica.Reads().Behind() {
@@ -294,6 +321,7 @@ func (c *checks) checkLeases(t *cluster.Truth) {
 			}
 		}
 	}
+	t.Served = t.Served || serving != 0
 	c.reportClockDependent(t.Leases.Check(serving))
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {
@@ -303,4 +331,8 @@ func (c *checks) checkLeases(t *cluster.Truth) {
 }
 
 // Ended reports the violation that the watchers have found, if any.
-func (c *checks) Ended() { c.w.Report(c.watchers.Violation) }
+func (c *checks) Ended() {
+	for _, group := range c.watchers {
+		c.w.Report(group.Violation)
+	}
+}

@@ -5,15 +5,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/fault"
-	"github.com/openvstorage/arakoon-go/sim/internal/mvccclients"
-	"github.com/openvstorage/arakoon-go/sim/internal/watchers"
 )
 
 // New returns a world at time 0 in which the first start of every node, the clients and the faults
 // specified by opts are scheduled. The decider d makes all random choices.
 func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	w := NewWorld(seed, opts, d)
-	w.Checks.(*checks).watchers.Draw()
+	w.Checks.(*checks).watchers[0].Draw()
 	w.Begin()
 	return w
 }
@@ -21,7 +19,9 @@ func New(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 // NewWorld returns a world with all checks installed but no events scheduled.
 func NewWorld(seed uint64, opts config.Options, d choice.Decider) *cluster.World {
 	return cluster.New(seed, opts, d, &fault.Table, func(w *cluster.World) cluster.Observer {
-		return &checks{w: w, watchers: watchers.New(w), mvcc: mvccclients.New(w)}
+		c := &checks{w: w}
+		c.addClients()
+		return c
 	})
 }
 

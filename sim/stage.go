@@ -52,7 +52,7 @@ func StageOptions(nodes int) config.Options {
 }
 
 // Watchers returns the group of clients that watch a prefix, which is initially empty.
-func (s *Stage) Watchers() *watchers.Group { return s.Checks.(*checks).watchers }
+func (s *Stage) Watchers() *watchers.Group { return s.Checks.(*checks).watchers[0] }
 
 // Failf records a failure in s.Problem, unless an earlier failure is already recorded.
 func (s *Stage) Failf(format string, args ...any) {

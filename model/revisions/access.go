@@ -72,7 +72,7 @@ func (m *Model) mayUse(c Caller, id int64) bool {
 
 // countKeys returns the number of keys on a lease, and how many of them c may write.
 func (m *Model) countKeys(c Caller, id int64) (keys, writable int) {
-	for _, e := range m.states[m.Revision()].where(func(e mvcc.Entry) bool { return e.Lease == id }) {
+	for _, e := range m.at(m.Revision()).where(func(e mvcc.Entry) bool { return e.Lease == id }) {
 		keys++
 		if c.mayWrite(e.Key) {
 			writable++

@@ -77,7 +77,7 @@ func (s *step) read(q mvcc.Range) mvcc.Result {
 	keys := s.keys
 	if q.Revision > 0 && s.require(q.Revision <= s.before.Revision(), mvcc.ErrFutureRevision) {
 		s.require(q.Revision >= s.compacted, mvcc.ErrCompacted)
-		keys = s.before.states[q.Revision]
+		keys = s.before.at(q.Revision)
 	}
 	all := keys.in(q.Span)
 	result := mvcc.Result{Count: int64(len(all))}
@@ -133,7 +133,7 @@ func (s *step) txn(t mvcc.Txn) mvcc.Result {
 }
 
 func (s *step) fails(c mvcc.Compare) bool {
-	entries := s.before.states[s.before.Revision()].in(c.Span)
+	entries := s.before.at(s.before.Revision()).in(c.Span)
 	if len(entries) == 0 && c.Field == mvcc.FieldValue {
 		return true
 	}

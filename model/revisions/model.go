@@ -19,6 +19,7 @@ import (
 
 // Model is the MVCC store with its complete history. It is not safe for concurrent use.
 type Model struct {
+	first  int64          // revision of states[0] and events[0], which is 0 until Leap is called
 	states []state        // contents of the store at each revision
 	events [][]mvcc.Event // events generated at each revision
 	unversioned
@@ -41,13 +42,31 @@ func New() *Model {
 }
 
 // Revision returns the current revision.
-func (m *Model) Revision() int64 { return int64(len(m.states) - 1) }
+func (m *Model) Revision() int64 { return m.first + int64(len(m.states)-1) }
+
+// at returns the contents of the store at a revision, or nil if Leap has discarded them.
+func (m *Model) at(revision int64) state {
+	if revision < m.first {
+		return nil
+	}
+	return m.states[revision-m.first]
+}
+
+// Leap continues at a higher revision, as a recovered cluster does. That revision counts as
+// compacted, and the serial numbers of leases advance at least as far.
+func (m *Model) Leap(revision int64) {
+	m.grants = max(m.grants+revision-m.Revision(), revision)
+	m.states = []state{m.at(m.Revision())}
+	m.events = [][]mvcc.Event{nil}
+	m.first = revision
+	m.compacted = revision
+}
 
 // Compacted returns the revision of the last compaction, or 0 if there has been none.
 func (m *Model) Compacted() int64 { return m.compacted }
 
 // Events returns the events generated at the given revision.
-func (m *Model) Events(revision int64) []mvcc.Event { return m.events[revision] }
+func (m *Model) Events(revision int64) []mvcc.Event { return m.events[revision-m.first] }
 
 // Snapshot returns a view of the model that later updates do not affect. It must be used only for
 // queries.
@@ -62,7 +81,7 @@ func (m *Model) Apply(request mvcc.Request) mvcc.Result {
 // ApplyAs is like Apply, but records c as the owner of a new lease. It does not check permissions
 // (see Allows).
 func (m *Model) ApplyAs(c Caller, request mvcc.Request) mvcc.Result {
-	s := &step{before: m, owner: c.owner(), keys: maps.Clone(m.states[m.Revision()]), unversioned: m.unversioned}
+	s := &step{before: m, owner: c.owner(), keys: maps.Clone(m.at(m.Revision())), unversioned: m.unversioned}
 	s.leases = maps.Clone(m.leases)
 	result := s.do(request)
 	if s.refusal != 0 {

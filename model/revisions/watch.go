@@ -25,6 +25,8 @@ func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
 		return fmt.Errorf("received progress %d from a node at revision %d, which is impossible when the latest revision is %d", b.Progress, b.Revision, m.Revision())
 	case b.Compacted > m.compacted || b.Compacted != 0 && b.Compacted <= cursor+1:
 		return fmt.Errorf("was cancelled with compaction revision %d, but it needs revision %d and the store is compacted at %d", b.Compacted, cursor+1, m.compacted)
+	case cursor+1 < m.first && b.Progress > cursor:
+		return fmt.Errorf("advanced from revision %d to %d, although a recovery has discarded the events before revision %d", cursor, b.Progress, m.first)
 	case b.Progress != 0 && b.Progress < cursor:
 		return fmt.Errorf("received progress %d, which is below its cursor %d", b.Progress, cursor)
 	}
@@ -36,8 +38,8 @@ func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
 }
 
 func (t *WatchChecker) between(m *Model, after, through int64) (events []mvcc.Event) {
-	for revision := after + 1; revision <= through; revision++ {
-		for _, e := range m.events[revision] {
+	for revision := max(after, m.first) + 1; revision <= through; revision++ {
+		for _, e := range m.Events(revision) {
 			if !t.Watcher.Previous {
 				e.Previous = mvcc.Entry{}
 			}

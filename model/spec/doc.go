@@ -20,6 +20,6 @@
 // Short field names such as pro, com and mb are the names of the TLA+ variables.
 //
 // Reading order: state.go and table.go, then one file per group of actions (disk.go, phase1.go,
-// phase2.go, recovery.go, restart.go, lease.go, handover.go, switch.go), then invariant.go and
+// phase2.go, recovery.go, restart.go, lease.go, handover.go, switch.go, history.go), then invariant.go and
 // graph.go.
 package spec

@@ -8,8 +8,8 @@ var handOverGuards = []guard{
 	{name: "elected", holds: elected},
 	{name: "left", holds: func(s *State, a *Args) bool { return s.nodes[a.N].ph == Follower }},
 	{name: "nothing-open", holds: func(s *State, a *Args) bool {
-		n := &s.nodes[a.N]
-		return !s.used(a.B, n.com+1)
+		t := s.find(a.B)
+		return t == nil || t.top <= s.nodes[a.N].com
 	}},
 }
 
@@ -48,17 +48,4 @@ func dropEffect(s *State, a *Args) {
 	n.grant = 0
 	n.rem = 0
 	n.quarantined = false
-}
-
-// used reports whether any value was proposed for instance i in ballot b.
-func (s *State) used(b Ballot, i Inst) bool {
-	if i > Inst(len(s.slots)) {
-		return false
-	}
-	for _, p := range s.slots[i-1].p2a {
-		if p.B == b {
-			return true
-		}
-	}
-	return false
 }

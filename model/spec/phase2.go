@@ -28,6 +28,7 @@ func proposeEffect(s *State, a *Args) {
 	if len(n.reproposals) > 0 {
 		n.reproposals = n.reproposals[1:]
 	}
+	s.messagesOf(n.mb).top = a.I
 	s.propose(a, a.I, a.V)
 }
 

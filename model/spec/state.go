@@ -176,6 +176,7 @@ type ballotMessages struct {
 	cmt        span // commit indexes announced by the master
 	lreq       span // lease rounds requested by the master
 	acks       []ack
+	top        Inst // last instance proposed in the ballot (trace mode only)
 	elected    bool
 	handedOver bool // whether the master has left the ballot and released it
 }

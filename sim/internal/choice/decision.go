@@ -101,6 +101,8 @@ const (
 	DecideMidChange                                  // which fault is injected at a step of a membership change
 	DecideUsers                                      // whether a client operation manages users
 	DecideLeasePeriod                                // whether a node restarts with the other lease period
+	DecideDisaster                                   // which disaster begins in a time slot, if any
+	DecideDisasterPart                               // one detail of a disaster
 	DecisionEnd
 )
 
@@ -111,7 +113,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
-	"rot-head", "build", "inject", "mid-change", "users", "lease-period"}
+	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

@@ -56,7 +56,16 @@ type LossBudget struct {
 
 // Unavailable returns the nodes that recovery cannot count on, because they have lost data, their
 // disk was replaced, or their store has diverged.
-func (b *LossBudget) Unavailable() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
+//
+// A disaster uses up the whole budget until the cluster has converged again.
+func (b *LossBudget) Unavailable() core.SeatSet {
+	if b.W.Disaster.Active() {
+		return b.W.Seats()
+	}
+	return b.damaged()
+}
+
+func (b *LossBudget) damaged() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
 
 func (b *LossBudget) diverged() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
@@ -136,7 +145,7 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	}
 	id.M = 1
 	w := b.W
-	if w.Opts.Campaign != config.CampaignRefusal || w.Truth.Ghost.Prefix == 0 || w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: exceedBudgetPPM, Outcomes: 1}) == 0 {
+	if w.Opts.Campaign != config.CampaignRefusal || w.Disaster.Active() || w.Truth.Ghost.Prefix == 0 || w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: exceedBudgetPPM, Outcomes: 1}) == 0 {
 		return false
 	}
 	w.Counts[config.FaultOverBudget]++

@@ -26,18 +26,19 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 		// transfer failed.
 		n.Source.Failed = n.Source.Failed && env.From != n.Source.From
 	}
+	n.noteFencing(&env)
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
-		if n.closing || slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.stops }) {
+		if n.Fenced() || n.closing || slices.ContainsFunc(n.Waiting, func(r *Request) bool { return r.stops }) {
 			n.Replica.Deliver(now, env)
-			return // a process that is shutting down may ignore the offer
+			return // a process that is fenced or shutting down may ignore the offer
 		}
 		before := n.Replica.Status(now)
 		n.Replica.Deliver(now, env)
 		after := n.Replica.Status(now)
 		// The node is only required to accept an offer from a voter that it knows. An offer from
 		// any other node is treated merely as the response to a request.
-		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc {
+		if v := before.Members.Voter(config.NodeName(env.From)); v != nil && v.Incarnation == env.FromInc && n.W.Nodes[env.From].Truth == n.Truth {
 			n.W.Report(rules.CheckOfferAccepted(n.Seat, m, &before, &after))
 		}
 	case *core.SnapshotChunk:
@@ -61,7 +62,7 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 // disk. The node must trust reports from its own voters and from nodes with a newer configuration.
 // Acknowledgements made under an earlier member ID are ignored.
 func (n *Node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity) *oracle.Violation {
-	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation {
+	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation || n.W.Nodes[env.From].Truth != n.Truth || n.Fenced() {
 		return nil
 	}
 	s := n.Replica.Status(now)

@@ -55,6 +55,7 @@ type Request struct {
 	ended    bool // the client is no longer waiting for a response
 	Outcome  outcome
 	Instance core.Instance
+	Truth    *Truth // history of the node that handled the request, or nil
 	result   command.Result
 	Applied  any // raw result of applying the update to the store
 	Reply    command.QueryResult
@@ -321,7 +322,7 @@ func (n *Node) request(e *Event) {
 		n.await(r, inLeaderQuery)
 	default:
 		w.Stats.Updates++
-		w.Truth.submissions.Taken(r.Encoded)
+		w.noteSubmitted(r.Encoded)
 		w.Truth.orders.TakenElsewhere(r.Encoded)
 		n.await(r, inUpdate)
 	}
@@ -482,6 +483,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 // may be based on a diverged store is reported as Unknown.
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
+	r.Truth = n.Truth
 	if (n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt) && o == Success && r.Admin == nil {
 		o = Unknown
 	}

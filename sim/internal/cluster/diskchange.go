@@ -79,9 +79,9 @@ func (n *Node) applyConfigFile(c *core.Config) {
 		c.Seats[seat].Learner = c.Seats[seat].Learner && !n.listed.Has(core.Seat(seat))
 	}
 	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
-	// prevent a second bootstrap.
-	if g := n.W.Truth.Ghost; g.Newest().Seats != n.W.Opts.Voters() {
-		c.ClusterIncarnation = g.Genesis.Cluster.String()
+	// prevent a second bootstrap. The file is not edited after a recovery.
+	if w := n.W; w.Truth.Ghost.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() {
+		c.ClusterIncarnation = w.Truths[0].Ghost.Genesis.Cluster.String()
 	}
 }
 
@@ -119,17 +119,25 @@ func (n *Node) vote() core.Vote {
 	return n.Replica.Status(n.Clk.At(n.W.Now)).Vote
 }
 
-// votersChanged is called when an entry that changes the voters is chosen.
-func (w *World) votersChanged(c *oracle.Configuration) {
+// votersChanged returns the function to call when history t chooses an entry that changes the voters.
+func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
+	return func(c *oracle.Configuration) {
+		ids := w.memberIDs(c)
+		w.traceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
+		t.Steps.Changed(c.At, c.From, ids)
+		if t.Ghost != nil && c.Seats == t.Ghost.Configuration(c.At).Seats {
+			w.Counts[config.FaultReadmitted]++
+		}
+	}
+}
+
+// memberIDs returns the member ID that each node has in c, or 0 for a node that does not vote.
+func (w *World) memberIDs(c *oracle.Configuration) []core.MemberID {
 	ids := make([]core.MemberID, len(w.Nodes))
 	for _, n := range w.Nodes {
 		ids[n.Seat] = c.Voter(n.Seat).ID
 	}
-	w.traceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
-	w.Truth.Steps.Changed(c.At, c.From, ids)
-	if c.Seats == w.Truth.Ghost.Configuration(c.At).Seats {
-		w.Counts[config.FaultReadmitted]++
-	}
+	return ids
 }
 
 // swapped is a pair of nodes whose disks are swapped.

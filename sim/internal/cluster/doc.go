@@ -17,5 +17,7 @@
 //	nemesis.go                 fault scheduling
 //	budget.go, impact.go       limits on data loss, so that a correct cluster always survives
 //	diskchange.go, members.go  disk replacement and membership changes
+//	disaster.go, histories.go  a rolled-back or lost majority, and the histories that result
+//	recover.go                 recovery from a lost majority
 //	liveness.go                the final phase, in which faults stop and the cluster must recover
 package cluster

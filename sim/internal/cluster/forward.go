@@ -34,6 +34,7 @@ func (r *Request) arrivedAt(n *Node) {
 	r.AtFollower = !n.IsMaster
 	r.arrived = n.ClockFn()
 	r.visible = n.Truth.Serving.Published
+	r.Truth = n.Truth
 	r.sentTo = core.Ballot{}
 }
 
@@ -86,7 +87,7 @@ func (n *Node) checkAcknowledged(r *Request, i core.Instance) {
 func (n *Node) checkFresh(r *Request, at core.Instance) {
 	n.W.Coverage.hitIf(r.AtFollower, MarkFollowerRead)
 	if !n.W.Opts.Drift {
-		n.W.Report(oracle.CheckFreshness(n.Seat, at, r.visible))
+		n.W.Report(oracle.CheckFreshness(n.Seat, at, min(r.visible, n.Truth.sharedWith(r.Truth))))
 	}
 }
 

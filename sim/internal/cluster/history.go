@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -18,6 +20,8 @@ import (
 type History struct {
 	W   *World
 	Ops []model.Op
+	// servedBy holds the history of the node that responded to each operation.
+	servedBy []*Truth
 }
 
 // MaxSearchSteps limits the search for a linearization of one partition of a history. If the search
@@ -41,6 +45,7 @@ func (h *History) add(r *Request) {
 		h.W.Stats.Unknown++
 	}
 	h.Ops = append(h.Ops, op)
+	h.servedBy = append(h.servedBy, r.Truth)
 }
 
 // check adds the requests that are still in flight to the history and then checks it for
@@ -56,7 +61,47 @@ func (h *History) check() {
 		}
 	}
 	search := len(h.Ops) <= searchable || w.Seed%searchShare == 0
-	w.Report(CheckHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, h.Ops, w.Truth.Ghost.Order(), search))
+	for _, t := range w.Truths {
+		w.Report(CheckHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, h.opsOf(t), t.Ghost.Order(), search))
+	}
+}
+
+// opsOf returns the operations that history t must explain. An update that another history has
+// acknowledged counts as one with an unknown outcome if t has executed it too, because a new master
+// may find it in a log and propose it again.
+func (h *History) opsOf(t *Truth) []model.Op {
+	if len(h.W.Truths) == 1 {
+		return h.Ops
+	}
+	executed := map[string]bool{} // only used for lookups
+	for i := core.Instance(1); i <= t.Ghost.Prefix; i++ {
+		for _, encoded := range t.Ghost.Executed(i) {
+			executed[string(encoded)] = true
+		}
+	}
+	var ops []model.Op
+	for k, op := range h.Ops {
+		switch {
+		case !op.Unknown && t.inherits(h.servedBy[k], &op):
+			ops = append(ops, op)
+		case op.Update != nil && (!op.Refused || h.servedBy[k] != t) && executed[string(command.Encode(op.Update))]:
+			op.Unknown = true
+			op.Refused = false
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+// inherits reports whether an operation that history server has completed is part of t. That is the
+// case if t is that history, or was split from it after the operation and kept its instance.
+func (t *Truth) inherits(server *Truth, op *model.Op) bool {
+	for ; t != server; t = t.parent {
+		if t.parent == nil || op.Instance > t.shared || op.Return > t.born {
+			return false
+		}
+	}
+	return true
 }
 
 // CheckHistory checks that ops is linearizable. It always checks the operations against the order

@@ -247,6 +247,7 @@ func (n *Node) End() {
 	n.Up = false
 	n.IterationScheduled = false
 	n.closing = false
+	n.fenced = false
 	n.PausedUntil = 0
 	n.ResumeClock()
 	n.dropUnsyncedReminder()

@@ -62,6 +62,20 @@ func (l *Liveness) begin() {
 	l.scheduleProbe()
 }
 
+// restart gives the cluster a new deadline and requires a new update to commit. It has no effect
+// outside the liveness phase.
+func (l *Liveness) restart() {
+	if l.W.Healed {
+		l.acked = false
+		l.marker = nil
+		l.extended = false
+		l.quiescence = Quiescence{}
+		l.changes = 0
+		l.changedAt = l.W.Truth.Ghost.LastChange()
+		l.Deadline = max(l.Deadline, l.W.Now+l.W.recoveryTime())
+	}
+}
+
 // extendDeadline extends the deadline if recovery is legitimately slow, for example because a node
 // is still catching up or a permanently faulty node is obstructing the others. It reports whether
 // it did so. The deadline is extended at most once.
@@ -74,7 +88,7 @@ func (l *Liveness) extendDeadline() bool {
 	}
 	// A node regains its vote only after the master has led for two lease periods and has compared
 	// their checkpoints.
-	if l.unsettled() != nil {
+	if l.unsettled() != nil || l.W.Disaster.Active() {
 		more += l.W.recoveryTime()
 	}
 	if l.lagBackoff > 0 {
@@ -171,6 +185,7 @@ func (l *Liveness) Probe() {
 		l.pollQuiescence()
 		return
 	}
+	w.Disaster.assist()
 	l.observeExcluded()
 	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
 	missing := l.missing()
@@ -268,11 +283,11 @@ func (l *Liveness) submitMarker() {
 		return
 	}
 	for _, n := range w.Nodes {
-		if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(w.Now)).Role != core.RoleMaster {
+		if !n.leads() || n.Truth != w.Truth {
 			continue
 		}
 		l.marker = &Request{Op: workload.Operation{Update: command.Nop{}}, Encoded: command.Encode(command.Nop{}), Sent: w.Now,
-			OnResponse: func(r *Request) { l.acked = l.acked || r.Outcome == Success }}
+			OnResponse: func(r *Request) { l.acked = l.acked || r.Outcome == Success && r.Truth == w.Truth }}
 		w.Push(Event{At: w.Now, Kind: EvRequest, Node: n.Id(), Life: n.Life, Req: l.marker})
 		return
 	}
@@ -283,6 +298,9 @@ func (l *Liveness) submitMarker() {
 func (l *Liveness) missing() string {
 	w := l.W
 	lacks := l.unsettled()
+	if w.Disaster.Active() {
+		lacks = append(lacks, "not all members have returned after the disaster")
+	}
 	if !l.acked {
 		lacks = append(lacks, "no update was committed")
 	}
@@ -293,6 +311,10 @@ func (l *Liveness) missing() string {
 	for _, n := range l.present() {
 		if !n.Up || n.Machine == nil {
 			lacks = append(lacks, fmt.Sprintf("n%d is down", n.Seat))
+			continue
+		}
+		if n.Truth != w.Truth {
+			lacks = append(lacks, fmt.Sprintf("n%d still belongs to history %d", n.Seat, n.Truth.Number))
 			continue
 		}
 		top = max(top, n.Machine.Applied())

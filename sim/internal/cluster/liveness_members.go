@@ -65,7 +65,7 @@ func (l *Liveness) assist() {
 	w := l.W
 	voting := core.SeatSet(0)
 	for _, n := range l.present() {
-		if n.Ledger.Votes() {
+		if n.Truth == w.Truth && n.Ledger.Votes() {
 			voting = voting.With(n.Seat)
 		}
 	}
@@ -105,7 +105,7 @@ func (l *Liveness) followChanges() {
 func (n *Node) abandoned() bool {
 	w := n.W
 	g := n.W.Truth.Ghost
-	if g.Newest().Seats.Has(n.Seat) || !n.Ledger.VotesAt(w.Truth.Commits.Of(n.Seat)+1) || g.Members().Joining == n.Name() {
+	if n.Truth != w.Truth || g.Newest().Seats.Has(n.Seat) || !n.Ledger.VotesAt(w.Truth.Commits.Of(n.Seat)+1) || g.Members().Joining == n.Name() {
 		return false
 	}
 	return !slices.ContainsFunc(w.Nodes, func(o *Node) bool {

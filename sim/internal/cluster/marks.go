@@ -76,6 +76,12 @@ const (
 	MarkFollowerRead
 	MarkKeepAliveForwarded
 	MarkLeaseExpired
+	MarkForked
+	MarkRelearned
+	MarkSuperseded
+	MarkRecovered
+	MarkRecoveryCut
+	MarkObsolete
 	markEnd
 )
 
@@ -156,6 +162,12 @@ var markTable = [markEnd]markInfo{
 	MarkFollowerRead:       {"follower-read", "a follower served a linearizable read", 195},
 	MarkKeepAliveForwarded: {"follower-keep-alive", "a follower acknowledged the keep-alive of a client lease", 283},
 	MarkLeaseExpired:       {"lease-expired", "a client lease expired", 430},
+	MarkForked:             {"forked", "a rolled-back majority chose a second value for an instance", 0},
+	MarkRelearned:          {"relearned", "a cluster survived a rollback of its majority without a second history", 0},
+	MarkSuperseded:         {"superseded", "a node set its files aside because another history had won", 0},
+	MarkRecovered:          {"recovered", "an operator recovered the cluster from one survivor", 0},
+	MarkRecoveryCut:        {"recovery-cut", "a power loss interrupted a recovery", 0},
+	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

@@ -38,9 +38,11 @@ func (m *Nemesis) slot(n uint32) {
 	w.endExemptions()
 	m.drawAdminOp(n)
 	m.drawDivergence(n)
+	w.Disaster.observe()
 	if w.Healed {
 		return
 	}
+	w.Disaster.draw(n)
 	for f := range config.SlotFaults {
 		id := choice.Identity{A: uint8(f), N: n}
 		if !w.Opts.Faults.Has(f) || w.Choose(id, choice.DecideFault, w.slotOdds(f)) == 0 {
@@ -182,6 +184,7 @@ func (w *World) Heal() {
 	w.traceCluster(trace.World, -1, "all faults end")
 	w.Healed = true
 	w.swapBack()
+	w.Disaster.heal()
 	for _, c := range w.Nemesis.Cuts {
 		w.Net.End(c)
 	}

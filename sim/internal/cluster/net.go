@@ -29,6 +29,10 @@ func (r netRun) Schedule(at int64, p *simnet.Packet) {
 
 // Receive implements simnet.Run.
 func (r netRun) Receive(env *core.Envelope) {
+	if !r.w.delivers(env) {
+		r.w.TraceMessage(uint8(env.From), "cut", env)
+		return
+	}
 	r.w.TraceMessage(uint8(env.To), "recv", env)
 	r.w.Coverage.Received(env)
 	r.w.Nodes[env.To].Enqueue(Input{Kind: InMessage, Env: *env})

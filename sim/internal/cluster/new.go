@@ -4,7 +4,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
-	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // New returns a World at simulated time 0 with no events scheduled. It calls newObserver to create
@@ -17,6 +16,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 			Fault: choice.FaultDurations(lease), Down: choice.Downtimes(lease), Rate: choice.ClockRateDurations(lease), Think: choice.ThinkTimes(opts.Think, lease),
 			Redial: choice.RedialDelays(lease), Silence: choice.HalfOpenDurations(lease), Replay: choice.ReplayDelays(lease), Haunt: choice.StaleResponseDelays(lease), Crawl: choice.SlowJobDelays(lease)}}
 	w.Nemesis = Nemesis{W: w}
+	w.Disaster = Disaster{w: w}
 	w.Live = Liveness{W: w}
 	w.Bulk = &Bulk{W: w}
 	w.Budget = LossBudget{W: w}
@@ -26,18 +26,14 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 		w.Nodes = append(w.Nodes, NewNode(w, core.Seat(i)))
 	}
 	w.Connect()
-	ledgers := make([]*oracle.Ledger, len(w.Nodes))
-	for i, n := range w.Nodes {
-		ledgers[i] = n.Ledger
-	}
-	w.Truth = NewTruth(&w.Opts, ledgers)
+	w.Truth = NewTruth(&w.Opts, w.ledgers())
 	w.Truths = []*Truth{w.Truth}
 	for _, n := range w.Nodes {
 		n.Truth = w.Truth
 	}
 	w.Checks = newObserver(w)
 	w.Truth.Proposals.OnNew = w.Coverage.Proposed
-	w.Truth.Ghost.Changed = w.votersChanged
+	w.Truth.Ghost.Changed = w.votersChanged(w.Truth)
 	return w
 }
 

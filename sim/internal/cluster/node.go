@@ -45,6 +45,8 @@ type Node struct {
 	Excluded           bool   // stays faulty while the rest of the cluster must recover
 	StaysDown          bool   // stays down while the rest of the cluster must recover
 	Off                bool   // removed from the cluster and powered off
+	absent             bool   // kept down by a disaster
+	fenced             bool   // the process has been informed that its cluster was replaced
 	closing            bool   // graceful shutdown is waiting only for running jobs
 	injectedCrashes    uint32 // crashes injected into disk operations so far
 	iterations         uint32
@@ -142,7 +144,7 @@ func (n *Node) Config() replica.Config {
 // injected crash may interrupt the startup after any disk operation.
 func (n *Node) Start() {
 	w := n.W
-	if n.Up || n.StaysDown || n.Off {
+	if n.Up || n.StaysDown || n.Off || n.absent {
 		return
 	}
 	n.Life++
@@ -192,6 +194,7 @@ func (n *Node) Start() {
 	n.Up = true
 	n.LateSyncError = false
 	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.SyncErrorPending())
+	n.joinAtStart()
 	w.Checks.Restarted(n)
 	n.Unopened = false
 	w.Coverage.started(n)

@@ -20,6 +20,7 @@ func (n *Node) reopen(request *replica.Reopen) {
 		return
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "reopens its files: %s", request.Reason)
+	w.Report(n.checkSetAside(request))
 	n.Reopens++
 	n.closeFiles()
 	n.recentReopens = request.Recent
@@ -45,7 +46,7 @@ func (n *Node) closeFiles() {
 // completeSetAside renames the node's files if its replica has recorded that intent. The checks
 // then treat the disk as wiped, although it still holds the old files under other names.
 func (n *Node) completeSetAside() error {
-	suffix, err := replica.CompleteSetAside(replica.Files{Log: n.Disk, LogDir: LogDir, Stores: []replica.File{{Disk: n.Disk, Path: StorePath}}})
+	suffix, err := replica.CompleteSetAside(filesOn(n.Disk))
 	if suffix == "" && err == nil {
 		return nil
 	}

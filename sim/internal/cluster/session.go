@@ -98,7 +98,7 @@ func (p *Conn) submit(updates []*Request) {
 	}
 	for _, r := range updates {
 		r.Taken = w.Now
-		w.Truth.submissions.Taken(r.Encoded)
+		w.noteSubmitted(r.Encoded)
 		w.Truth.orders.Taken(r.Encoded, p.number, r.try)
 	}
 	n.Waiting = append(n.Waiting, updates...)

@@ -44,7 +44,11 @@ func (n *Node) Scan() (found *oracle.Violation) {
 		n.Ledger.SyncReported = false
 	}
 	for i := range t.synced {
+		n.joinClusterOf(&t.synced[i])
 		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.Truth.Ghost))
+		if n.Truth.Ghost.Override != nil {
+			n.W.fork(n.Truth)
+		}
 	}
 	t.synced = t.synced[:0]
 	if n.Damaged || n.Diverged {

@@ -91,6 +91,7 @@ func (w *World) Found() *oracle.Violation {
 // disks with the records that the checks accumulate, and does not depend on the internal state of
 // any node. A run has a single history unless it includes a disaster.
 type Truth struct {
+	origin
 	Ghost        *oracle.Ghost
 	Sends        *oracle.DurableBeforeSend
 	Proposals    *oracle.Proposals
@@ -99,6 +100,7 @@ type Truth struct {
 	Applies      *oracle.Applies
 	Members      oracle.Members
 	Leases       oracle.Leases
+	Served       bool // whether a master of this history has ever held the lease
 	Serving      oracle.Serving
 	ClientLeases oracle.ClientLeases
 	Locality     oracle.Locality
@@ -116,10 +118,33 @@ type Truth struct {
 
 // NewTruth returns the ground truth for a cluster with empty disks.
 func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) *Truth {
-	g := oracle.NewGhost(opts.Voters())
-	r := &oracle.Reference{Ghost: g}
-	return &Truth{Ghost: g, Sends: oracle.NewDurableBeforeSend(ledgers, g), Proposals: oracle.NewProposals(ledgers, g), Ballots: oracle.NewBallots(),
-		Commits: oracle.NewCommits(len(ledgers), g), Applies: oracle.NewApplies(len(ledgers), g), Leases: oracle.Leases{Holder: core.NoSeat},
-		Locality: oracle.Locality{Ghost: g, Opts: opts}, Reference: r, Digests: oracle.Digests{Reference: r}, Cache: tree.NewCache(0),
-		ClientLeases: oracle.ClientLeases{Drift: opts.Drift}, HandOvers: oracle.NewHandOvers(), Members: oracle.Members{Ghost: g, Ledgers: ledgers}, submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
+	return newTruth(opts, ledgers, oracle.NewGhost(opts.Voters()))
+}
+
+func newTruth(opts *config.Options, ledgers []*oracle.Ledger, g *oracle.Ghost) *Truth {
+	t := &Truth{Members: oracle.Members{Ledgers: ledgers}, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: tree.NewCache(0),
+		submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
+	t.setGhost(g, opts)
+	t.Commits = oracle.NewCommits(len(ledgers), t.Ghost)
+	t.Applies = oracle.NewApplies(len(ledgers), t.Ghost)
+	t.forgetBallots(ledgers)
+	return t
+}
+
+// setGhost creates the checks whose state follows from the chosen values of g.
+func (t *Truth) setGhost(g *oracle.Ghost, opts *config.Options) {
+	t.Ghost = g
+	t.Members.Ghost = g
+	t.Locality = oracle.Locality{Ghost: g, Opts: opts}
+	t.Reference = &oracle.Reference{Ghost: g}
+	t.Digests = oracle.Digests{Reference: t.Reference}
+	t.ClientLeases = oracle.ClientLeases{Drift: opts.Drift}
+}
+
+// forgetBallots resets the checks that record the messages of each ballot.
+func (t *Truth) forgetBallots(ledgers []*oracle.Ledger) {
+	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Ghost)
+	t.Proposals = oracle.NewProposals(ledgers, t.Ghost)
+	t.Ballots = oracle.NewBallots()
+	t.HandOvers = oracle.NewHandOvers()
 }

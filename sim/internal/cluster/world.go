@@ -24,6 +24,7 @@ type World struct {
 	Clients   []*Client
 	connCount uint32 // pipelined connections opened so far
 	Nemesis   Nemesis
+	Disaster  Disaster
 	Bulk      *Bulk
 	Truth     *Truth   // the history to which the cluster must converge
 	Truths    []*Truth // all histories, oldest first
@@ -112,8 +113,10 @@ func (w *World) Run() Result {
 		if !w.SkipHistoryCheck {
 			w.History.check()
 		}
-		w.Report(w.Truth.submissions.Check(w.Truth.Ghost.Order()))
-		w.Report(w.Truth.orders.Check(w.Truth.Ghost.Order()))
+		for _, t := range w.Truths {
+			w.Report(t.submissions.Check(t.Ghost.Order()))
+			w.Report(t.orders.Check(t.Ghost.Order()))
+		}
 		w.Checks.Ended()
 	}
 	return w.result()

@@ -130,6 +130,8 @@ const (
 	FaultReadmitted
 	FaultMidChange
 	FaultLeasePeriod
+	FaultRollbackMost
+	FaultLoseMost
 	faultEnd
 )
 
@@ -277,6 +279,10 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "a change is interrupted with nodes in both configurations", PPM: []int{0, 50_000, 200_000}},
 	FaultLeasePeriod: {Name: "lease-period", Family: familyOperator, Description: "a node restarts with a much longer lease period, or returns to the short one",
 		Purpose: "grants and quarantines of one period overlap with elections of the other", PPM: []int{0, 0, 0, 0, 0, 0, 0, 400_000}},
+	FaultRollbackMost: {Name: "rollback-most", Family: familyDataLoss, Description: "the disks of a majority are restored from older images",
+		Purpose: "a majority chooses new values for instances that were already decided", PPM: []int{0, 0, 0, 0, 0, 0, 0, 100_000}},
+	FaultLoseMost: {Name: "lose-most", Family: familyDataLoss, Description: "a majority is lost, and an operator recovers the cluster from one survivor",
+		Purpose: "the members of a replaced cluster return", PPM: []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 50_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
 		Purpose: "a response and the next request are handled in one event loop iteration", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

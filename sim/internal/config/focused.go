@@ -244,6 +244,7 @@ var FocusedPresets = []preset{
 			o.OldVersion = 300_000
 		}
 	}},
+	{"bare disasters", focusedDisasters},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

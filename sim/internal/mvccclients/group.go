@@ -16,12 +16,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Group manages the MVCC clients of a run. There are Options.LeaseHolders holders, and
-// Options.MVCCClients clients of each other type.
+// Group manages the MVCC clients of one history, which use only the nodes of that history. There
+// are Options.LeaseHolders holders, and Options.MVCCClients clients of each other type.
 type Group struct {
 	Counts Counts
 
 	w        *cluster.World
+	truth    *cluster.Truth
 	checker  *oracle.MVCC
 	fence    oracle.Fence
 	clients  []*client
@@ -48,13 +49,18 @@ type client struct {
 	pending *cluster.Request // request in flight, or nil
 }
 
+// leasesPerHistory is the part of a client's range of lease IDs that it uses in one history. A new
+// history may still contain the leases of an earlier one.
+const leasesPerHistory = 1 << 24
+
 // New returns a Group with the clients that the options of w specify.
-func New(w *cluster.World) *Group {
-	c := &Group{w: w, checker: oracle.NewMVCC(w.Truth.Ghost), indexes: map[process]*mvcc.Index{}}
+func New(w *cluster.World, t *cluster.Truth) *Group {
+	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Ghost), indexes: map[process]*mvcc.Index{}}
+	first := int64(t.Number) * leasesPerHistory
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
 		writer := c.add("writer", k)
 		writer.act = writer.write
-		locker := &locker{client: c.add("locker", k), lease: int64(k+1) * leasesPerLocker}
+		locker := &locker{client: c.add("locker", k), lease: first + int64(k+1)*leasesPerLocker}
 		locker.act = locker.step
 		watcher := &watcher{client: c.add("revised watcher", k)}
 		watcher.act = watcher.step
@@ -62,7 +68,7 @@ func New(w *cluster.World) *Group {
 		reader.act = reader.readLinearizable
 	}
 	for k := 0; k < w.Opts.LeaseHolders && w.Opts.Users == 0; k++ {
-		holder := &holder{client: c.add("lease holder", k), lease: int64(k+1) * leasesPerHolder}
+		holder := &holder{client: c.add("lease holder", k), lease: first + int64(k+1)*leasesPerHolder}
 		holder.act = holder.step
 	}
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users > 0; k++ {
@@ -108,6 +114,9 @@ func (c *client) send(r *cluster.Request, done func(*cluster.Request)) {
 		return
 	}
 	n := c.anyProcess().node
+	if n.Truth != c.truth {
+		return
+	}
 	r.AnyNode = true
 	r.Node = n.Id()
 	r.Sent = w.Now
@@ -116,7 +125,7 @@ func (c *client) send(r *cluster.Request, done func(*cluster.Request)) {
 			return
 		}
 		c.sleep(1 + c.Below(4))
-		if r.Outcome == cluster.Success {
+		if r.Outcome == cluster.Success && r.Truth == c.truth {
 			done(r)
 		}
 	}
@@ -162,7 +171,7 @@ func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) b
 // available reports whether process p is running and has a state that clients may read.
 func (c *client) available(p process) bool {
 	n := p.node
-	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.Exemption == cluster.NotExempt && n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
+	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.Exemption == cluster.NotExempt && n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
 }
 
 func (c *client) anyProcess() process {

@@ -38,7 +38,7 @@ func (h *holder) grant() {
 	seconds := int64(mvcc.MinTTL + h.Below(2))
 	h.ttl = time.Duration(seconds) * time.Second
 	sent := h.w.Now
-	h.w.Truth.ClientLeases.Requested(h.lease, h.ttl)
+	h.truth.ClientLeases.Requested(h.lease, h.ttl)
 	h.update(mvcc.Grant{ID: h.lease, TTL: seconds}, func(r mvcc.Result) {
 		h.granted = r.Refusal == 0
 		if h.granted {
@@ -66,7 +66,7 @@ func (h *holder) keepAlive() {
 
 // acknowledged checks the response to a grant or a keep-alive, and schedules the next keep-alive.
 func (h *holder) acknowledged(sent int64, found bool) {
-	h.w.Report(h.w.Truth.ClientLeases.Acknowledged(h.lease, sent, found))
+	h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, sent, found))
 	percent := [...]int64{0, 10, 33, 33, 60, 95, 101, 103}[h.Below(8)]
 	h.due = sent + int64(h.ttl)*percent/100
 }
@@ -74,11 +74,11 @@ func (h *holder) acknowledged(sent int64, found bool) {
 // observeLeases passes the leases that exist in the model to the client-leases check whenever
 // another value has been chosen.
 func (c *Group) observeLeases() {
-	if c.w.Opts.LeaseHolders == 0 || c.observed == c.w.Truth.Ghost.Prefix {
+	if c.w.Opts.LeaseHolders == 0 || c.observed == c.truth.Ghost.Prefix {
 		return
 	}
-	c.observed = c.w.Truth.Ghost.Prefix
-	ended, v := c.w.Truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
+	c.observed = c.truth.Ghost.Prefix
+	ended, v := c.truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
 	c.w.Report(v)
 	if ended > 0 {
 		c.w.Coverage.Hit(cluster.MarkLeaseExpired)

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,11 @@ import (
 
 // cases has those of each check that needs no simulated node; package sim has the others.
 var cases = map[string][]Case{ // each on its own: order can't matter
-	"agreement":            agreementCases,
+	"agreement":            slices.Concat(agreementCases, forkCases),
+	"one-history":          oneHistoryCases,
+	"true-conflict":        trueConflictCases,
+	"stays-fenced":         staysFencedCases,
+	"recovery-keeps":       recoveryKeepsCases,
 	"promises-only-grow":   promiseCases,
 	"durable-before-send":  durableBeforeSendCases,
 	"one-value-per-ballot": ballotCases,

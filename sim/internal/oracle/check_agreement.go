@@ -9,7 +9,14 @@ import (
 // check: all quorums, in all ballots, must choose the same value for an instance.
 func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 	s := &g.Slots[i]
+	if g.Override != nil {
+		return nil
+	}
 	if s.Chosen && s.Digest != v.Digest {
+		if s.predatesRollback(s.Digest) || s.predatesRollback(v.Digest) {
+			g.Override = &Override{Instance: i, Vote: v}
+			return nil
+		}
 		return Violated("agreement", "instance %d: value %x was chosen in ballot %v, but value %x is now chosen in ballot %v by %v", i, s.Digest, s.Ballot,
 			v.Digest, v.Ballot, v.Seats)
 	}

@@ -197,6 +197,9 @@ func (x *DurableBeforeSend) identity(l *Ledger, m *core.Identity, env *core.Enve
 	if l.Genesis == nil {
 		return Violated("durable-before-send", "n%d sent a genesis that is not durable on its disk", l.seat)
 	}
+	if l.Genesis.Start != 0 {
+		return nil // the only initial voter of a recovered cluster has written the genesis itself
+	}
 	for s := range core.Seat(len(x.ledgers)) {
 		if m.Adopted.Has(s) && x.ledgers[s].Genesis == nil && x.ledgers[s].MemberOf(l.Genesis) {
 			return Violated("durable-before-send", "n%d reported that n%d adopted the genesis, but that node's disk has no genesis", l.seat, s)

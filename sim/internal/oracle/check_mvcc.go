@@ -63,6 +63,11 @@ func (r *MVCC) Newest() *revisions.Model {
 				steps = append(steps, r.apply(i, u)...)
 			}
 		}
+		for _, birth := range r.ghost.RebirthsAt(i) {
+			if birth.Revision != 0 {
+				r.model.Leap(birth.Revision)
+			}
+		}
 		r.instances = append(r.instances, mvccInstance{r.model.Snapshot(), *r.users, steps})
 	}
 	return r.model

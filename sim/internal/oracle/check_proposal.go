@@ -69,7 +69,7 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
 	var promised core.SeatSet
 	for _, l := range p.ledgers {
-		if l.VotesAt(i) && !l.Hard.Promised.Less(b) {
+		if p.counts(l, i) && !l.Hard.Promised.Less(b) {
 			promised = promised.With(l.seat)
 		}
 	}
@@ -89,7 +89,7 @@ func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, diges
 	var top Held
 	found := false
 	for _, l := range p.ledgers {
-		if !q.Has(l.seat) || !l.VotesAt(i) {
+		if !q.Has(l.seat) || !p.counts(l, i) {
 			continue
 		}
 		if h, ok := l.voted(i, b); ok && (!found || top.Ballot.Less(h.Ballot)) {
@@ -98,4 +98,10 @@ func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, diges
 		}
 	}
 	return !found || top.Digest == digest
+}
+
+// counts reports whether l is the log of a voter of instance i in this cluster, as opposed to a
+// cluster that this one has replaced or that has replaced it.
+func (p *Proposals) counts(l *Ledger, i core.Instance) bool {
+	return l.VotesAt(i) && l.Genesis.Cluster == p.ghost.Genesis.Cluster
 }

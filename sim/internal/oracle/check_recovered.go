@@ -2,9 +2,11 @@ package oracle
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -36,7 +38,7 @@ type contentAt struct {
 // Chain returns the expected hash chain after instance i, which must be chosen.
 func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	if r.front == nil {
-		r.front = kvstore.New(kvstore.Options{Functions: config.Functions()})
+		r.front = r.newStore()
 		r.chains = append(r.chains, r.front.Chain())
 	}
 	for k := r.front.Applied() + 1; k <= i; k++ {
@@ -46,8 +48,31 @@ func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	return r.chains[i]
 }
 
+// newStore returns an empty store. A store needs a file in order to go through a recovery.
+func (r *Reference) newStore() *kvstore.Store {
+	opts := kvstore.Options{Functions: config.Functions(), Disk: simdisk.NewMem(0), Path: "reference"}
+	if len(r.Ghost.rebirths) == 0 {
+		return kvstore.New(opts)
+	}
+	s, err := kvstore.Open(opts)
+	if err == nil {
+		err = s.Bind(core.Incarnation{1})
+	}
+	if err != nil {
+		panic(fmt.Sprintf("sim: cannot create the reference store: %v", err))
+	}
+	return s
+}
+
 func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
-	if _, err := s.Apply(i, r.Ghost.Value(i), false); err != nil {
+	_, err := s.Apply(i, r.Ghost.Value(i), false)
+	if err == nil && len(r.Ghost.rebirths) > 0 {
+		err = s.FinishCheckpoint()
+	}
+	for _, birth := range r.Ghost.RebirthsAt(i) {
+		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1}, Setting: core.EncodeSetting(nil, birth.Setting), Revision: birth.Revision}))
+	}
+	if err != nil {
 		panic(fmt.Sprintf("sim: reference store failed to apply instance %d: %v", i, err))
 	}
 }
@@ -116,7 +141,7 @@ func (r *Reference) At(i core.Instance) *kvstore.Store {
 		return r.front
 	}
 	if r.back == nil || r.back.Applied() > i {
-		r.back = kvstore.New(kvstore.Options{Functions: config.Functions()})
+		r.back = r.newStore()
 	}
 	for k := r.back.Applied() + 1; k <= i; k++ {
 		r.apply(r.back, k)

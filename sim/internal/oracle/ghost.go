@@ -22,6 +22,12 @@ type Ghost struct {
 	Delta          core.Instance
 	Configurations []*Configuration     // all chosen configurations, starting with the initial one
 	Changed        func(*Configuration) // if not nil, called for each newly chosen configuration
+	// Override is set when a rolled-back majority has chosen a second value for an instance. Nothing
+	// more is chosen until Fork has been called.
+	Override *Override
+
+	first    *core.Genesis // genesis of the original cluster
+	rebirths []Rebirth     // recoveries that have led to this history, oldest first
 
 	waivers []waiver // durable entries that start or end a datacentre's exemption
 	// settings is the history of the cluster-wide settings. It starts with the zero value and has
@@ -61,6 +67,8 @@ type Vote struct {
 	Ballot core.Ballot
 	Digest uint64
 	Seats  core.SeatSet
+	// Stale is true if the first of these votes was cast before a majority was rolled back.
+	Stale bool
 }
 
 // NewGhost returns a Ghost in which no value is chosen. It uses the given voters until the
@@ -92,13 +100,20 @@ func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
 
 // Value returns the value chosen at instance i, which must be between 1 and g.Prefix.
 func (g *Ghost) Value(i core.Instance) core.Value {
-	s := &g.Slots[i]
+	if v := g.Slots[i].value(g.Slots[i].Digest); v != nil {
+		return v
+	}
+	panic(fmt.Sprintf("sim: instance %d is chosen, but its value is not on any disk", i))
+}
+
+// value returns the value with the given digest, or nil if no disk has held it.
+func (s *Slot) value(digest uint64) core.Value {
 	for k := range s.Values {
-		if s.Values[k].Digest == s.Digest {
+		if s.Values[k].Digest == digest {
 			return s.Values[k].Value
 		}
 	}
-	panic(fmt.Sprintf("sim: instance %d is chosen, but its value is not on any disk", i))
+	return nil
 }
 
 // Executed returns the updates that a state machine must execute at instance i, which must be
@@ -130,7 +145,7 @@ func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest ui
 	if !g.Configuration(i).Majority(seats) {
 		return found
 	}
-	return Earlier(found, g.choose(i, Vote{b, digest, seats}))
+	return Earlier(found, g.choose(i, Vote{Ballot: b, Digest: digest, Seats: seats}))
 }
 
 // advance extends the chosen prefix as far as possible and applies the control entries in the new
@@ -141,6 +156,9 @@ func (g *Ghost) advance() (found *Violation) {
 		if len(g.Slots[g.Prefix].Values) > 0 { // hand-written test cases may supply only digests
 			g.Slots[g.Prefix].Fenced = g.fence.Skips(g.Value(g.Prefix))
 			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
+		}
+		for _, r := range g.RebirthsAt(g.Prefix) {
+			g.beginCluster(r)
 		}
 	}
 	return found

@@ -28,6 +28,7 @@ type Ledger struct {
 	Last        core.Instance
 	Damaged     bool  // whether durable data was corrupted or rolled back
 	RolledBack  bool  // whether the disk was replaced by an older image
+	Obsolete    bool  // whether the log records that its cluster was replaced by a recovered one
 	lostPromise bool  // whether the corruption erased a promise or the period of a lease in use
 	granted     grant // lease grant with the highest ballot that the node has sent
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
@@ -174,7 +175,9 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		if r.Kind < firstNotice {
 			return Violated("exact-recovery", "n%d logged a record of unknown kind %d", l.seat, r.Kind)
 		}
-		if !l.Damaged {
+		voided, voids := voidedID(r)
+		l.Obsolete = l.Obsolete || voided == obsoleteID
+		if !l.Damaged && !(voids && l.RolledBack) && voided != obsoleteID {
 			return Violated("exact-recovery", "n%d marked its log as corrupt, but no corruption was injected", l.seat)
 		}
 	}

@@ -130,3 +130,14 @@ func HeaderFirst(written []Batch) []Batch {
 	}
 	return written
 }
+
+// obsoleteID is the member ID that a node voids when it learns that its cluster was replaced.
+const obsoleteID = 1<<32 - 2
+
+// voidedID returns the member ID that r voids, if r is the stored form of a core.RecordForgotten.
+func voidedID(r *core.Record) (id uint64, ok bool) {
+	if r.Kind != firstNotice+1 || r.Ballot.Member != 1 {
+		return 0, false
+	}
+	return r.Ballot.Round, true
+}

@@ -82,15 +82,21 @@ func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 	case g.Genesis != nil && len(g.Slots) > 1:
 		return Violated("one-configuration", "n%d logged the genesis of cluster %v, but cluster %v already has log entries", seat, genesis.Cluster, g.Genesis.Cluster)
 	}
+	g.first = genesis
+	g.setGenesis(genesis)
+	return nil
+}
+
+// setGenesis makes the voters of genesis the only configuration.
+func (g *Ghost) setGenesis(genesis *core.Genesis) {
 	var voters []core.Member
 	for _, v := range genesis.Voters {
 		voters = append(voters, core.Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness})
 		g.lastID = max(g.lastID, v.Member)
 	}
 	g.Genesis = genesis
-	g.Configurations[0] = configurationOf(voters)
+	g.Configurations = []*Configuration{configurationOf(voters)}
 	g.Delta = cmp.Or(core.Instance(genesis.Delta), 2*core.Instance(genesis.Alpha)+64)
-	return nil
 }
 
 // PendingMemberships returns the proposed memberships that can still be chosen and take effect.

@@ -10,19 +10,21 @@ import (
 // number of times that an update is executed must not exceed its submissions minus its rejections.
 // This also rules out duplicated and fabricated updates.
 type Submissions struct {
-	allowed map[uint64]int // permitted executions, keyed by the digest of the encoded update
+	taken, refused map[uint64]int // submissions and rejections, keyed by the digest of the encoded update
 }
 
 // NewSubmissions returns a Submissions with no recorded updates.
-func NewSubmissions() Submissions { return Submissions{allowed: map[uint64]int{}} }
+func NewSubmissions() Submissions {
+	return Submissions{taken: map[uint64]int{}, refused: map[uint64]int{}}
+}
 
 // Taken records that an update was submitted to a process.
 func (s *Submissions) Taken(encoded []byte) {
-	s.allowed[DigestOf(encoded)]++
+	s.taken[DigestOf(encoded)]++
 }
 
 // Refused records that a process rejected an update and reported that it had no effect.
-func (s *Submissions) Refused(encoded []byte) { s.allowed[DigestOf(encoded)]-- }
+func (s *Submissions) Refused(encoded []byte) { s.refused[DigestOf(encoded)]++ }
 
 // Check verifies that no update occurs in the chosen log more often than permitted.
 func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
@@ -36,8 +38,8 @@ func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
 		for _, u := range updates {
 			d := DigestOf(u)
 			done[d]++
-			if done[d] > s.allowed[d] && !isProposedByMaster(u) {
-				return Violated("exactly-once", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], s.allowed[d], DescribeUpdate(u))
+			if allowed := s.taken[d] - s.refused[d]; done[d] > allowed && !isProposedByMaster(u) {
+				return Violated("exactly-once", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], allowed, DescribeUpdate(u))
 			}
 		}
 	}

@@ -29,6 +29,7 @@ import (
 //	{N} {M}    field N or M as an ordinal, such as 3rd
 //	{n}        field N as a plain number
 //	{class}    field M as a fault class
+//	{part}     field A as a detail of a disaster
 //	{msg}      the message kind
 type phrase struct {
 	kind   choice.DecisionKind
@@ -118,6 +119,8 @@ var phrases = []phrase{
 	{kind: choice.DecideStaleResponse, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
 		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.StaleResponseDelays(o.Lease) }))},
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
+	{kind: choice.DecideDisaster, text: "slot {n} brings the disaster {class}"},
+	{kind: choice.DecideDisasterPart, text: "the disaster of slot {n} has {part} {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideLeasePeriod, text: "the {N} process of {A} starts with the other lease period"},
 	{kind: choice.DecideOldVersion, text: "the {N} process of {A} is of the build before"},
 	{kind: choice.DecideSlowJob, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SlowJobDelays(o.Lease) }))},

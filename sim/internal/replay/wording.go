@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -190,6 +191,8 @@ var identityFields = map[string]identityField{ // never iterated, so map order c
 		func(s string, id *choice.Identity) bool { return name(jobWords, s, &id.B) }},
 	"{fault}": {func(id choice.Identity) string { return named(faultNames, int(id.A)) },
 		func(s string, id *choice.Identity) bool { return name(faultNames, s, &id.A) }},
+	"{part}": {func(id choice.Identity) string { return named(cluster.DisasterParts(), int(id.A)) },
+		func(s string, id *choice.Identity) bool { return name(cluster.DisasterParts(), s, &id.A) }},
 	"{class}": {func(id choice.Identity) string { return named(faultNames, int(id.M)) },
 		func(s string, id *choice.Identity) bool { return name(faultNames, s, &id.M) }},
 }

@@ -214,5 +214,5 @@ func (l *Link) put(in core.Lane, f []byte, mark Mark, choice int) {
 }
 
 func (l *Link) packet(mark Mark, epoch uint32, f []byte) *Packet {
-	return &Packet{From: l.from, To: l.to, FromLife: l.net.processes[l.from].Life, ToLife: l.net.processes[l.to].Life, Epoch: epoch, Mark: mark, Frame: f}
+	return &Packet{discards: l.net.processes[l.from].discards, From: l.from, To: l.to, FromLife: l.net.processes[l.from].Life, ToLife: l.net.processes[l.to].Life, Epoch: epoch, Mark: mark, Frame: f}
 }

@@ -142,6 +142,18 @@ func (net *Network) Heal() {
 	}
 }
 
+// Discard drops all messages of a node that are in flight or may be replayed.
+func (net *Network) Discard(from core.Seat) {
+	net.processes[from].discards++
+	for to := range net.responses {
+		for k := range net.responses[to].kept {
+			if env := &net.responses[to].kept[k]; env.From == from {
+				*env = core.Envelope{}
+			}
+		}
+	}
+}
+
 // blocks reports whether all links currently drop messages of this kind.
 func (net *Network) blocks(msg core.Message) bool {
 	for g := range config.KindGroupEnd {
@@ -169,7 +181,7 @@ func (net *Network) Arrive(p *Packet) {
 	} else if l.stale(p.Epoch) {
 		return
 	}
-	if !net.processes[p.To].Up || net.Cuts[p.From][p.To] > 0 || l.version() == 0 {
+	if !net.processes[p.To].Up || p.discards != net.processes[p.From].discards || net.Cuts[p.From][p.To] > 0 || l.version() == 0 {
 		return
 	}
 	if (p.Mark == intact || p.Mark == Replayed) && !l.versionMatches(p.Frame) {

@@ -36,6 +36,7 @@ type Process struct {
 	Up             bool
 	Life           uint32 // number of times the node has started
 	MaxVersion     byte   // highest protocol version that the latest process supports
+	discards       uint32 // number of calls to Network.Discard for this node
 	ClusterVersion byte   // cluster version known to the process, or 0 if not yet reported
 }
 
@@ -44,6 +45,7 @@ type Packet struct {
 	From, To         uint8
 	FromLife, ToLife uint32 // start counts of the sender and receiver when the frame was sent
 	Epoch            uint32 // number of connection resets before the frame was sent
+	discards         uint32 // value of the sender's Process.discards when the frame was sent
 	Mark             Mark
 	Frame            []byte
 }

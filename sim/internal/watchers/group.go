@@ -14,7 +14,7 @@ import (
 // The limit is needed because the checker copies all keys of the model after each update.
 const maxKeys = 64
 
-// Group manages all watchers of a run.
+// Group manages the watchers of one history, which connect only to the nodes of that history.
 type Group struct {
 	// Violation is the first violation that a watcher detected, or nil. It is only reported at the
 	// end of the run, because a bug in the store also affects watchers, and other checks diagnose
@@ -22,6 +22,7 @@ type Group struct {
 	Violation *oracle.Violation
 
 	w        *cluster.World
+	truth    *cluster.Truth
 	effects  *oracle.Effects
 	watchers []*Watcher
 	indexes  map[process]*changefeed.Index // only used for lookups
@@ -34,8 +35,8 @@ type process struct {
 }
 
 // New returns a Group without watchers.
-func New(w *cluster.World) *Group {
-	return &Group{w: w, effects: oracle.NewEffects(w.Truth.Ghost), indexes: map[process]*changefeed.Index{}}
+func New(w *cluster.World, t *cluster.Truth) *Group {
+	return &Group{w: w, truth: t, effects: oracle.NewEffects(t.Ghost), indexes: map[process]*changefeed.Index{}}
 }
 
 // Draw adds up to three random watchers. It also gives some processes only a small buffer for the
@@ -46,6 +47,13 @@ func (c *Group) Draw() {
 		c.Add(choice.Pick(rng, "", "k", "k", "k0", "k1", "kk", "k\xff")).Flaky = true
 	}
 	c.w.Script.Store = func(o *kvstore.Options) { o.HistoryBytes = choice.Pick(rng, 0, 0, 8<<10, 1<<10) }
+}
+
+// Mirror adds a watcher for the prefix of each watcher in other.
+func (c *Group) Mirror(other *Group) {
+	for _, w := range other.watchers {
+		c.Add(w.prefix).Flaky = w.Flaky
+	}
 }
 
 // Add adds a watcher for prefix. The watcher stays connected to a node for as long as the node

@@ -65,7 +65,7 @@ func (w *Watcher) act() {
 	switch c := w.conn; {
 	case c == nil:
 		w.connect()
-	case !serves(c.process) || c.node.Replica.Reads().Freshness().Mismatches != c.doubts || w.oneIn(40):
+	case !w.group.serves(c.process) || c.node.Replica.Reads().Freshness().Mismatches != c.doubts || w.oneIn(40):
 		w.disconnect()
 	case c.node.PausedUntil > world.Now:
 		if world.Now > c.lastMessageAt+lease {
@@ -82,9 +82,9 @@ func (w *Watcher) act() {
 
 // serves reports whether process p can serve watchers. It cannot if the simulator has deliberately
 // made its state diverge, because such a state is hidden from all clients.
-func serves(p process) bool {
+func (c *Group) serves(p process) bool {
 	n := p.node
-	return n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
+	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
 }
 
 func (w *Watcher) connect() {
@@ -95,7 +95,7 @@ func (w *Watcher) connect() {
 		w.Prefer = nil
 	}
 	p := process{n, n.Life}
-	if !serves(p) {
+	if !w.group.serves(p) {
 		return
 	}
 	f := n.Replica.Reads().Freshness()

@@ -1,0 +1,464 @@
+package cluster
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// Disaster schedules the faults that exceed the loss budget by design: a rollback of a majority
+// and the loss of a majority. Acknowledged updates may be lost in a disaster, but histories must
+// not mix, and the cluster must converge again. There is one disaster at a time.
+type Disaster struct {
+	w     *World
+	phase disasterPhase
+	slot  uint32 // time slot of the latest disaster, which identifies its random decisions
+	// settledAt is an instance that World.Truth has chosen under a master elected after the
+	// disaster, or 0 if there is none yet.
+	settledAt core.Instance
+	// returning is the set of former voters that a recovered cluster has yet to promote.
+	returning core.SeatSet
+	// Interruptions is the number of recoveries that a power loss has interrupted.
+	Interruptions int
+	struck        bool // the run has had a disaster
+}
+
+// disasterPhase is the progress of a disaster. It advances in the order of the constants and then
+// returns to noDisaster. A disaster whose preconditions no longer hold returns there early.
+type disasterPhase uint8
+
+const (
+	noDisaster disasterPhase = iota
+	// disasterLooms means that disk images are being taken, or that nodes are being left behind.
+	disasterLooms
+	// disasterStrikes means that the majority is down and its disks are still unchanged.
+	disasterStrikes
+	// disasterAftermath lasts until all members are in one history and all voters vote again.
+	disasterAftermath
+)
+
+// Active reports whether the cluster has yet to recover from a disaster.
+func (d *Disaster) Active() bool { return d.phase >= disasterStrikes }
+
+// A disasterPart is one random detail of a disaster.
+type disasterPart uint8
+
+const (
+	partFirst disasterPart = iota
+	partExtra
+	partLag
+	partSkew
+	partDelay
+	partOthers
+	partAway
+	partCopies
+	partSkip
+	partCrash
+	partReplaced
+	partReturn
+)
+
+// The ways in which the nodes that a rollback has not touched can be absent afterwards.
+const (
+	othersReachable = iota
+	othersCut
+	othersDown
+)
+
+// disasterParts describes the choices for each disasterPart. A part without words is a node or, if
+// timed is set, a duration. The names and words appear in saved schedules and must not change.
+var disasterParts = [...]struct {
+	name  string
+	ppm   int
+	words []string
+	timed bool
+}{
+	partFirst:    {name: "first-node", ppm: 800_000},
+	partExtra:    {name: "size", ppm: 150_000, words: []string{"majority", "majority-and-one"}},
+	partLag:      {name: "lag", ppm: 300_000, timed: true},
+	partSkew:     {name: "skew", ppm: 400_000, timed: true},
+	partDelay:    {name: "delay", ppm: choice.Million, timed: true},
+	partOthers:   {name: "others", ppm: 750_000, words: []string{"reachable", "cut-off", "down"}},
+	partAway:     {name: "absence", ppm: choice.Million, timed: true},
+	partCopies:   {name: "copies", ppm: 400_000, words: []string{"none", "of-one-node", "of-all-nodes"}},
+	partSkip:     {name: "skip", ppm: 250_000, words: []string{"nothing", "last", "last-but-one", "last-but-two"}},
+	partCrash:    {name: "interruption", ppm: 400_000, words: numbers(maxRecoveryOps)},
+	partReplaced: {name: "replacements", ppm: 500_000, words: []string{"start-later", "running"}},
+	partReturn:   {name: "old-disks", ppm: 600_000, words: []string{"lost", "return", "keep-running"}},
+}
+
+// maxRecoveryOps is about the number of disk operations of a recovery.
+const maxRecoveryOps = 80
+
+func numbers(last int) (words []string) {
+	for k := range last + 1 {
+		words = append(words, strconv.Itoa(k))
+	}
+	return words
+}
+
+// DisasterParts returns the names under which schedules record the details of a disaster.
+func DisasterParts() (names []string) {
+	for _, p := range disasterParts {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// DisasterWords returns the names of the choices for the detail of a disaster that id identifies.
+func DisasterWords(o *config.Options, id choice.Identity) (words []string) {
+	if int(id.A) >= len(disasterParts) {
+		return nil
+	}
+	switch p := disasterParts[id.A]; {
+	case p.timed:
+		words = []string{"0s"}
+		for _, span := range choice.FaultDurations(o.Lease)[1:] {
+			words = append(words, time.Duration(span).Round(time.Millisecond).String())
+		}
+	case p.words == nil:
+		for seat := range core.Seat(o.Nodes) {
+			words = append(words, config.NodeName(seat))
+		}
+	default:
+		words = p.words
+	}
+	return words
+}
+
+// choose draws one detail of the current disaster.
+func (d *Disaster) choose(part disasterPart) int {
+	id := choice.Identity{A: uint8(part), N: d.slot}
+	odds := choice.Odds{PPM: disasterParts[part].ppm, Outcomes: len(DisasterWords(&d.w.Opts, id)) - 1}
+	return d.w.Choose(id, choice.DecideDisasterPart, odds)
+}
+
+// span draws a detail that is a duration, in nanoseconds.
+func (d *Disaster) span(part disasterPart) int64 {
+	if c := d.choose(part); c > 0 {
+		return d.w.Durations.Fault[c]
+	}
+	return 0
+}
+
+// after calls run after the given number of nanoseconds, unless the current disaster has ended or
+// faults have stopped by then.
+func (d *Disaster) after(delay int64, run func()) {
+	slot := d.slot
+	d.w.Later(delay, func() {
+		if d.slot == slot && d.phase != noDisaster {
+			run()
+		}
+	})
+}
+
+// draw may begin a disaster in the given time slot.
+func (d *Disaster) draw(slot uint32) {
+	w := d.w
+	for _, class := range []config.Fault{config.FaultRollbackMost, config.FaultLoseMost} {
+		odds := choice.Odds{PPM: w.Opts.Rates[class], Outcomes: 1}
+		if d.phase != noDisaster || !d.intact() || w.Choose(choice.Identity{N: slot, M: uint32(class)}, choice.DecideDisaster, odds) == 0 {
+			continue
+		}
+		d.slot = slot
+		if class == config.FaultRollbackMost {
+			d.beginRollback()
+		} else {
+			d.beginLoss()
+		}
+	}
+}
+
+// intact reports whether a disaster may hit the cluster. It must have no other damage, because the
+// checks could not attribute a failure then. Older protocol versions do not compare histories, and
+// overlapping leases defeat the comparison.
+func (d *Disaster) intact() bool {
+	w := d.w
+	g := w.Truth.Ghost
+	if g.Prefix == 0 || g.Genesis.Version < core.Version || w.Opts.Drift || w.Budget.Exceeded || w.Budget.damaged() != 0 {
+		return false
+	}
+	return !slices.ContainsFunc(w.Nodes, func(n *Node) bool {
+		return n.Truth != w.Truth || n.WillDiverge || n.Ledger.Genesis != nil && !n.DiskHealthy()
+	})
+}
+
+// majority returns a random majority of the voters.
+func (d *Disaster) majority() (set core.SeatSet) {
+	w := d.w
+	voters := w.Voters()
+	size := voters.Len()/2 + 1 + d.choose(partExtra)
+	first := w.Nodes[d.choose(partFirst)]
+	for k := range w.Nodes {
+		if n := w.NodeAfter(first, k); voters.Has(n.Seat) && set.Len() < size {
+			set = set.With(n.Seat)
+		}
+	}
+	return set
+}
+
+func (w *World) nodesIn(set core.SeatSet) (nodes []*Node) {
+	for _, n := range w.Nodes {
+		if set.Has(n.Seat) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// An Image is a copy of the durable contents of a node's disk.
+type Image struct {
+	node        *Node
+	disk        *simdisk.Mem
+	ledger      *oracle.Ledger
+	truth       *Truth
+	diskChanges int
+}
+
+// TakeImage returns a copy of the node's disk, which must be healthy.
+func (n *Node) TakeImage() Image {
+	return Image{node: n, disk: n.DurableImage(), ledger: n.Ledger.Clone(), truth: n.Truth, diskChanges: n.DiskChanges}
+}
+
+// beginRollback takes images of the disks of a majority, and restores them later. It may first cut
+// off the other nodes, which are then behind the images instead of ahead of them.
+//
+// Under the locality rule, a majority of votes does not choose a value, so the oracle would see a
+// fork that never takes place.
+func (d *Disaster) beginRollback() {
+	w := d.w
+	if w.Opts.Rule == core.RuleLocality.String() {
+		return
+	}
+	d.phase = disasterLooms
+	most := d.majority()
+	at := d.span(partLag)
+	var cut *simnet.Cut
+	if at > 0 {
+		cut = simnet.Around("behind", most, w.Seats())
+		w.StartCut(cut)
+	}
+	var images []Image
+	skew := d.span(partSkew) / 4
+	for _, n := range w.nodesIn(most) {
+		d.after(at, func() {
+			if n.DiskHealthy() {
+				images = append(images, n.TakeImage())
+			}
+		})
+		at += skew
+	}
+	d.after(at+d.span(partDelay), func() {
+		if cut != nil {
+			w.EndCut(cut)
+		}
+		if len(images) < most.Len() || !d.mayRestore(images) {
+			d.phase = noDisaster
+			return
+		}
+		d.phase = disasterStrikes
+		for _, n := range w.nodesIn(most) {
+			n.keepDown("its disk is about to be rolled back")
+		}
+		d.restoreWhenIdle(most, images)
+	})
+}
+
+// mayRestore reports whether restoring the images would roll back a cluster that is otherwise
+// intact, and would leave no majority untouched.
+func (d *Disaster) mayRestore(images []Image) bool {
+	var most core.SeatSet
+	for _, image := range images {
+		if image.node.DiskChanges != image.diskChanges {
+			return false
+		}
+		most = most.With(image.node.Seat)
+	}
+	g := d.w.Truth.Ghost
+	return d.intact() && !g.Configuration(g.Prefix).Majority(^most) && !g.Newest().Majority(^most)
+}
+
+// keepDown kills the node's process and lets no new one start until the disaster releases the node.
+func (n *Node) keepDown(why string) {
+	n.absent = true
+	if n.Up {
+		n.Deaths++
+		n.DieAs(why, false)
+	}
+}
+
+// release starts the nodes in set that a disaster has kept down.
+func (w *World) release(set core.SeatSet) {
+	for _, n := range w.nodesIn(set) {
+		if n.absent {
+			n.absent = false
+			w.Push(Event{At: w.Now, Kind: EvStart, Node: n.Id()})
+		}
+	}
+}
+
+func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
+	w := d.w
+	switch {
+	case !d.mayRestore(images):
+		d.phase = noDisaster
+		w.release(most)
+		return
+	case !w.NoBallotInUse():
+		d.after(int64(w.Opts.Lease)/4, func() { d.restoreWhenIdle(most, images) })
+		return
+	}
+	w.RollBack(images...)
+	w.release(most)
+	away := int64(w.Opts.Lease) + d.span(partAway)
+	switch d.choose(partOthers) {
+	case othersReachable:
+	case othersCut:
+		w.CutFor(simnet.Around("untouched", most, w.Seats()), away)
+	case othersDown:
+		for _, n := range w.nodesIn(^most) {
+			n.keepDown("it misses the rollback")
+		}
+		d.after(away, func() { w.release(^most) })
+	}
+}
+
+// NoBallotInUse reports whether no process is master or candidate, or has a log sync in progress
+// that could release a promise or a vote.
+func (w *World) NoBallotInUse() bool {
+	return !slices.ContainsFunc(w.Nodes, func(n *Node) bool {
+		if !n.isRunning() {
+			return false
+		}
+		s := n.Replica.Status(n.ClockFn())
+		return s.Role >= core.RoleCandidate || s.Log.Queued > 0 || len(n.Jobs)+n.pendingResults > 0 || n.PausedUntil > w.Now
+	})
+}
+
+// RollBack replaces the disks of stopped nodes with older images of them, regardless of the loss
+// budget. It discards all messages in flight.
+//
+// NoBallotInUse must be true. A master that outlived the rollback would count votes and lease
+// grants that no disk remembers, and no implementation could keep it from serving stale reads.
+func (w *World) RollBack(images ...Image) {
+	t := w.Truth
+	w.Counts[config.FaultRollbackMost]++
+	for _, image := range images {
+		n := image.node
+		w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", image.ledger.Last, n.Ledger.Last)
+		image.ledger.RolledBack = true
+		image.ledger.HeldAtRollback = nil
+		n.SetDisk(image.disk, image.ledger)
+		n.Ledger.Join(t.Ghost)
+	}
+	for _, n := range w.Nodes {
+		w.discardMessagesFrom(n)
+	}
+	t.Ghost.RolledBack()
+	t.Steps.RolledBack()
+	t.forgetBallots(w.ledgers())
+	t.Proposals.OnNew = w.Coverage.Proposed
+	w.Disaster.beginAftermath()
+}
+
+// beginAftermath makes the operator abandon any membership change, and power on the machines whose
+// removal may have been lost.
+func (d *Disaster) beginAftermath() {
+	d.phase = disasterAftermath
+	d.settledAt = 0
+	d.struck = true
+	d.w.Nemesis.PendingChange = nil
+	for _, n := range d.w.Nodes {
+		n.switchOn()
+	}
+}
+
+// heal cancels the remaining steps of a disaster and releases all nodes.
+func (d *Disaster) heal() {
+	d.slot = 0
+	switch d.phase {
+	case disasterLooms:
+		d.phase = noDisaster
+	case disasterStrikes:
+		d.beginAftermath()
+	case noDisaster, disasterAftermath:
+	}
+	d.w.release(d.w.Seats())
+}
+
+// viable reports whether the nodes that fit history t can elect a master.
+func (w *World) viable(t *Truth) bool {
+	var able core.SeatSet
+	top := core.Instance(0)
+	for _, n := range w.Nodes {
+		if n.Ledger.Genesis != nil && n.fits(t) {
+			top = max(top, n.position())
+			able = able.With(n.Seat)
+		}
+	}
+	c := t.Ghost.Configuration(top + 1)
+	for _, n := range w.Nodes {
+		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten {
+			able &^= n.Self()
+		}
+	}
+	return w.Opts.CanElect(c.Seats, ^able)
+}
+
+// observe chooses the history to which the cluster must converge, and ends the disaster once it has.
+// The newest history may have lost its majority, if a voter has learned the older one meanwhile.
+func (d *Disaster) observe() {
+	w := d.w
+	if d.phase != disasterAftermath {
+		return
+	}
+	for _, t := range slices.Backward(w.Truths) {
+		if t.sameCluster(w.Truth) && !w.viable(w.Truth) && w.viable(t) {
+			w.lead(t)
+		}
+	}
+	t := w.Truth
+	if d.settledAt == 0 && t.Leases.Holder != core.NoSeat {
+		d.settledAt = t.Ghost.Prefix
+	}
+	behind := func(n *Node) bool {
+		lacksVote := w.Voters().Has(n.Seat) && (!n.Ledger.Votes() || n.vote() != core.VoteCounts)
+		awaited := d.returning.Has(n.Seat) && !w.Voters().Has(n.Seat)
+		return n.Truth != t || n.position() < d.settledAt || lacksVote || awaited
+	}
+	if d.settledAt == 0 || t.Ghost.Changing() || slices.ContainsFunc(w.Live.present(), behind) {
+		return
+	}
+	w.traceCluster(trace.World, -1, "the cluster has recovered from the disaster")
+	d.returning = 0
+	w.Coverage.hitIf(len(w.Truths) == 1, MarkRelearned)
+	d.phase = noDisaster
+}
+
+// assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
+// that the network keeps apart from World.Truth although they fit it. If no history has a majority
+// of voters left, the operator recovers the cluster. The operator also attends to fenced nodes.
+func (d *Disaster) assist() {
+	w := d.w
+	d.observe()
+	if !d.struck {
+		return
+	}
+	for _, n := range w.Nodes {
+		if n.Truth != w.Truth && n.fits(w.Truth) {
+			w.Restart(n)
+		}
+	}
+	w.wipeFenced()
+	if d.Active() && !w.viable(w.Truth) {
+		w.recoverFromBest()
+	}
+}

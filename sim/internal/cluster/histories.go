@@ -1,0 +1,230 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// This file assigns the nodes to histories. A disaster can start a second history, and every check
+// then runs for each history separately, with a Truth of its own.
+//
+// A node that has committed an instance on which two histories differ belongs to one of them until
+// its files are replaced. Any other node fits both, and is checked against World.Truth. The network
+// keeps such a node apart from the other history until it has committed to its own. It could
+// otherwise vote in both, which no implementation can prevent, because neither side has any
+// evidence of a conflict yet.
+
+// origin describes how a history began.
+type origin struct {
+	// Number is the index of the history in World.Truths.
+	Number int
+	parent *Truth        // history from which this one was split, or nil for the first
+	shared core.Instance // last instance up to which the two have chosen the same values
+	born   int64         // simulated time of the split
+}
+
+// sharedWith returns the last instance up to which two histories are the same, which is unbounded
+// if t is other.
+func (t *Truth) sharedWith(other *Truth) core.Instance {
+	shared := ^core.Instance(0)
+	for t != other {
+		if t.Number < other.Number {
+			t, other = other, t
+		}
+		shared = min(shared, t.shared)
+		t = t.parent
+	}
+	return shared
+}
+
+// sameCluster reports whether two histories have the same genesis, which is the case unless a
+// recovery lies between them.
+func (t *Truth) sameCluster(other *Truth) bool {
+	return t == other || t.Ghost.Genesis.Cluster == other.Ghost.Genesis.Cluster
+}
+
+func (w *World) ledgers() []*oracle.Ledger {
+	all := make([]*oracle.Ledger, len(w.Nodes))
+	for i, n := range w.Nodes {
+		all[i] = n.Ledger
+	}
+	return all
+}
+
+// addHistory registers t, which was split from parent after the given instance.
+func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
+	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
+	t.submissions = parent.submissions.Fork()
+	t.orders = parent.orders
+	t.Proposals.OnNew = w.Coverage.Proposed
+	w.Truths = append(w.Truths, t)
+}
+
+// fork starts a new history, because a majority has overridden a value that was chosen in old. The
+// running nodes that have not committed that value move to the new history. The nodes that are down
+// may follow when they start.
+func (w *World) fork(old *Truth) {
+	shared := old.Ghost.Override.Instance - 1
+	w.traceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
+	w.Coverage.Hit(MarkForked)
+	t := &Truth{Steps: old.Steps.Fork(shared), Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members, Abstains: old.Abstains,
+		Wishes: old.Wishes, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
+		Serving: oracle.Serving{Acknowledged: min(old.Serving.Acknowledged, shared), Published: min(old.Serving.Published, shared)}}
+	t.setGhost(old.Ghost.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
+	t.Sends = old.Sends.Fork(t.Ghost)
+	t.Proposals = old.Proposals.Fork(t.Ghost)
+	t.Commits = old.Commits.Fork(t.Ghost)
+	t.Applies = old.Applies.Fork(t.Ghost, shared)
+	w.addHistory(t, old, shared)
+	for _, n := range w.Nodes {
+		n.diskChangedAt = min(n.diskChangedAt, shared)
+		if n.Truth == old && n.isRunning() && n.position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
+			n.Truth = t
+			n.Ledger.Join(t.Ghost)
+		} else {
+			t.Steps.Wiped(n.Seat)
+		}
+	}
+	for _, n := range w.Nodes {
+		n.discardInputs(func(env *core.Envelope) bool { return !w.delivers(env) })
+	}
+	if w.Truth == old {
+		w.lead(t)
+	}
+}
+
+// lead makes t the history to which the cluster must converge.
+func (w *World) lead(t *Truth) {
+	if t == w.Truth {
+		return
+	}
+	w.traceCluster(trace.World, -1, "the cluster must converge to history %d", t.Number)
+	w.Truth = t
+	for _, n := range w.Nodes {
+		if n.Ledger.Genesis == nil {
+			n.join(t)
+		}
+	}
+	w.Disaster.beginAftermath()
+	w.Live.restart()
+}
+
+func (n *Node) isRunning() bool { return n.Up && n.Replica != nil }
+
+// position returns the last instance that the node knows to be chosen.
+func (n *Node) position() core.Instance {
+	if !n.isRunning() {
+		return max(n.Ledger.Hard.Commit, n.Ledger.InStore)
+	}
+	s := n.Replica.Status(n.ClockFn())
+	return max(s.Commit, s.Protocol.Setting.Instance)
+}
+
+// fits reports whether the node belongs to history t or could move to it.
+func (n *Node) fits(t *Truth) bool {
+	return n.Truth == t || n.Ledger.Genesis == nil || n.Truth.sameCluster(t) && n.position() <= n.Truth.sharedWith(t)
+}
+
+// join moves a node whose process is just starting, or whose disk is empty, to history t.
+func (n *Node) join(t *Truth) {
+	if n.Truth == t {
+		return
+	}
+	n.W.Line(trace.Disk, n.Id(), "belongs to history %d", t.Number)
+	n.Truth.Steps.Wiped(n.Seat)
+	n.Truth = t
+	n.Ledger.Join(t.Ghost)
+	t.Steps.Wiped(n.Seat)
+	t.Commits.Restarted(n.Seat)
+	t.Applies.Recovered(n.Seat, 0)
+	n.Verified = VerifiedStore{}
+	n.diskChangedAt = min(n.diskChangedAt, t.Ghost.Prefix)
+	n.W.discardMessagesFrom(n)
+}
+
+// joinAtStart moves a node that has just opened its files to World.Truth, if they fit that history.
+func (n *Node) joinAtStart() {
+	if t := n.W.Truth; n.Truth != t && n.fits(t) {
+		n.join(t)
+		n.Unopened = true // the checks of t have not seen the writes to this disk
+	}
+}
+
+// joinClusterOf moves a node with an empty log to the cluster whose genesis is in b, if there is one.
+func (n *Node) joinClusterOf(b *oracle.Batch) {
+	k := slices.IndexFunc(b.Records, func(r core.Record) bool { return r.Kind == core.RecordGenesis })
+	if k < 0 || n.Ledger.Genesis != nil || len(n.W.Truths) == 1 {
+		return
+	}
+	g, err := core.DecodeGenesis(b.Records[k].Bytes)
+	for _, t := range slices.Backward(n.W.Truths) {
+		if err == nil && n.Truth.Ghost.Genesis.Cluster != g.Cluster && t.Ghost.Genesis.Cluster == g.Cluster {
+			n.join(t)
+		}
+	}
+}
+
+// discardMessagesFrom drops the messages of n that have not been processed yet.
+func (w *World) discardMessagesFrom(n *Node) {
+	w.Net.Discard(n.Seat)
+	for _, other := range w.Nodes {
+		other.discardInputs(func(env *core.Envelope) bool { return env.From == n.Seat })
+	}
+}
+
+func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
+	n.Inbox = slices.DeleteFunc(n.Inbox, func(in Input) bool { return in.Kind == InMessage && discard(&in.Env) })
+}
+
+// delivers reports whether the network may deliver a message. Between two histories of one cluster,
+// it does so only if both nodes have committed an instance on which the histories differ.
+func (w *World) delivers(env *core.Envelope) bool {
+	from, to := w.Nodes[env.From], w.Nodes[env.To]
+	if from.Truth == to.Truth || !from.Truth.sameCluster(to.Truth) {
+		return true
+	}
+	shared := from.Truth.sharedWith(to.Truth)
+	return env.History.Commit > shared && to.position() > shared
+}
+
+// CheckOneHistory checks that the value that the node commits or applies at instance i does not come
+// from another history. isValue reports whether its argument is that value.
+func (n *Node) CheckOneHistory(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
+	for _, other := range n.W.Truths {
+		if other != n.Truth {
+			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Ghost, other.Ghost, i, isValue))
+		}
+	}
+	return found
+}
+
+// noteSubmitted records in every history that an update was submitted, because a node that holds it
+// may move to another one.
+func (w *World) noteSubmitted(encoded []byte) {
+	for _, t := range w.Truths {
+		t.submissions.Taken(encoded)
+	}
+}
+
+// checkSetAside checks a request to reopen the node. A node with an intact disk may set its files
+// aside only if they conflict with a history that has had a serving master, or if a
+// recovery has kept all of their updates.
+func (n *Node) checkSetAside(request *replica.Reopen) *oracle.Violation {
+	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
+	ownTrouble := n.Damaged || n.Diverged || n.MayStop || n.Exemption != NotExempt || n.Disk.Counters().Full > 0
+	if !request.SetAside || ownTrouble && !reported {
+		return nil
+	}
+	if successor := n.W.successorOf(n.Truth); successor != nil && n.Fenced() {
+		return oracle.CheckJoin(n.Seat, n.Ledger.Unmerged(successor.Ghost, n.position(), true))
+	}
+	n.W.Coverage.Hit(MarkSuperseded)
+	conflict := slices.ContainsFunc(n.W.Truths, func(t *Truth) bool {
+		return t.Served && n.Truth.sameCluster(t) && n.Ledger.ConflictsWith(t.Ghost, n.position())
+	})
+	return oracle.CheckSetAside(n.Seat, conflict, reported)
+}

@@ -1,0 +1,391 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// This file simulates the loss of a majority, and an operator who runs "arakoon cluster recover".
+
+// The fates of the disks of a lost majority.
+const (
+	oldDisksLost = iota
+	// oldDisksReturn means that the machines start again after the recovery.
+	oldDisksReturn
+	// oldDisksKeepRunning means that the majority was only cut off, and goes on accepting updates.
+	oldDisksKeepRunning
+)
+
+// beginLoss takes a majority away, and recovers the cluster from one of the other nodes. It may
+// first cut off those nodes, so that they lack acknowledged updates.
+func (d *Disaster) beginLoss() {
+	w := d.w
+	most := d.majority()
+	candidates := w.nodesIn(w.Opts.Eligible(w.Voters()))
+	survivor := candidates[0]
+	if k := slices.IndexFunc(candidates, func(n *Node) bool { return !most.Has(n.Seat) }); k >= 0 {
+		survivor = candidates[k]
+	}
+	most &^= survivor.Self()
+	d.phase = disasterLooms
+	cut := simnet.Around("lost", most, w.Seats())
+	lag := d.span(partLag)
+	if lag > 0 {
+		w.StartCut(cut)
+	}
+	d.after(lag, func() {
+		w.EndCut(cut)
+		if !d.intact() {
+			d.phase = noDisaster
+			return
+		}
+		d.phase = disasterStrikes
+		d.lose(most, survivor)
+	})
+}
+
+// lose takes the nodes in most away and schedules the recovery.
+func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
+	w := d.w
+	w.Counts[config.FaultLoseMost]++
+	fate := d.choose(partReturn)
+	replaced := d.choose(partReplaced) != 0
+	delay := d.span(partDelay) / 2
+	away := delay + d.span(partAway)
+	var images []Image
+	for _, n := range w.nodesIn(most) {
+		if n.isRunning() && n.DiskHealthy() {
+			images = append(images, n.TakeImage())
+		}
+		if fate != oldDisksKeepRunning {
+			n.keepDown("its machine is lost")
+		}
+		if fate == oldDisksLost || fate == oldDisksReturn && replaced {
+			n.ReplaceDisk()
+		}
+	}
+	switch {
+	case fate == oldDisksKeepRunning:
+		w.CutFor(simnet.Around("lost", most, w.Seats()), away)
+	case replaced:
+		w.release(most)
+	default:
+		w.Later(away, func() { w.release(most) })
+	}
+	if fate == oldDisksReturn && replaced && len(images) > 0 {
+		w.Later(away, func() { w.returnWhenSpare(images[0]) })
+	}
+	d.after(delay, func() { d.recoverWhenRunning(survivor, images) })
+}
+
+// returnWhenSpare puts the disk of a replaced cluster back into its machine, once the recovered
+// cluster can do without that machine's new disk.
+func (w *World) returnWhenSpare(old Image) {
+	n := old.node
+	if w.Disaster.phase != noDisaster || !w.Disaster.intact() || old.truth.sameCluster(w.Truth) || !w.Budget.MayLoseDisk(n) {
+		w.Later(int64(w.Opts.Lease)/2, func() { w.returnWhenSpare(old) })
+		return
+	}
+	n.keepDown("its old disk returns")
+	n.Restore(old)
+	w.release(n.Self())
+	w.Disaster.beginAftermath()
+}
+
+// Restore puts an image in place of the disk of a stopped node, which then belongs to the history
+// of that image again.
+func (n *Node) Restore(image Image) {
+	n.ReplaceDisk()
+	n.join(image.truth)
+	n.SetDisk(image.disk, image.ledger)
+}
+
+// recoverWhenRunning runs the recovery with random options. It waits for the survivor to run,
+// because the ledger of a crashed process may lack writes that have reached the disk.
+func (d *Disaster) recoverWhenRunning(survivor *Node, lost []Image) {
+	w := d.w
+	if !survivor.isRunning() || !survivor.DiskHealthy() {
+		d.after(int64(w.Opts.Lease)/4, func() { d.recoverWhenRunning(survivor, lost) })
+		return
+	}
+	copies := lost
+	for _, n := range w.Except(survivor) {
+		if n.isRunning() && n.DiskHealthy() && !slices.ContainsFunc(lost, func(i Image) bool { return i.node == n }) {
+			copies = append([]Image{n.TakeImage()}, copies...)
+		}
+	}
+	switch d.choose(partCopies) {
+	case 0:
+		copies = nil
+	case 1:
+		copies = copies[:min(1, len(copies))]
+	}
+	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(partSkip), CrashAt: d.choose(partCrash)})
+}
+
+// Recovery holds the options of World.Recover.
+type Recovery struct {
+	From []Image // copies of the disks of other nodes
+	// SkipFromEnd is the position of an instance to void, counting back from 1 for the last. It has
+	// no effect if it is 0, or if that instance holds no updates or is covered by a checkpoint.
+	SkipFromEnd int
+	// CrashAt is the position, counting from 1, of the disk operation before which a power loss
+	// interrupts the first attempt. It is 0 for no interruption.
+	CrashAt int
+}
+
+// Recover stops a running node, recovers a new cluster from its files, and starts it again. The new
+// cluster becomes World.Truth. Recover does nothing if the files hold no instance.
+func (w *World) Recover(n *Node, r Recovery) {
+	old := n.Truth
+	own := n.TakeImage()
+	sources := append([]Image{own}, r.From...)
+	var ledgers []*oracle.Ledger
+	sources = slices.DeleteFunc(sources, func(i Image) bool { return i.truth != old })
+	for _, source := range sources {
+		ledgers = append(ledgers, source.ledger)
+	}
+	values := old.Ghost.Salvage(ledgers)
+	if len(values) == 0 {
+		return
+	}
+	opts := n.recoveryOptions(sources)
+	plan, err := recovery.Examine(opts)
+	if errors.Is(err, recovery.ErrConflict) && old.Ghost.HasStaleVotes() && len(sources) > 1 {
+		r.From = nil // two logs hold different values in a ballot that was used twice
+		w.Recover(n, r)
+		return
+	}
+	if err == nil {
+		if i := len(values) + 1 - r.SkipFromEnd; r.SkipFromEnd > 0 && i > int(plan.Base) && values[i-1].IsBatch() {
+			opts.Skip = []recovery.Span{{From: core.Instance(i), Through: core.Instance(i)}}
+			values[i-1] = core.Value{core.KindNoop}
+		}
+		plan.Close()
+	}
+	n.keepDown("an operator recovers the cluster")
+	w.traceCluster(trace.Fault, int(n.Seat), "operator recovers n%d from %d disks through instance %d, skipping %v", n.Seat, len(sources), len(values), opts.Skip)
+	n.SetDisk(own.disk, oracle.NewLedger(n.Seat))
+	if err == nil {
+		err = n.runRecovery(opts, r.CrashAt)
+	}
+	if err == nil {
+		err = n.beginCluster(values)
+	}
+	if err != nil {
+		w.failAndEnd("recovery-keeps", "the recovery of n%d from intact files failed: %v", n.Seat, err)
+		return
+	}
+	w.Coverage.Hit(MarkRecovered)
+	w.release(n.Self())
+}
+
+func filesOn(d disk.Disk) replica.Files {
+	return replica.Files{Log: d, LogDir: LogDir, Stores: []replica.File{{Disk: d, Path: StorePath}}}
+}
+
+func (n *Node) recoveryOptions(sources []Image) recovery.Options {
+	opts := recovery.Options{ClusterID: oracle.ClusterID, Store: StoreOptions(&n.W.Opts, nil, tree.NewCache(0)),
+		Survivor: n.NewMemberChange(core.MemberOpAdd, nil).Node}
+	for _, source := range sources {
+		opts.Sources = append(opts.Sources, recovery.Source{Label: source.node.Name(), Files: filesOn(source.disk)})
+	}
+	return opts
+}
+
+// recoveryEpoch is the wall-clock time at the start of a run, in seconds since 1970.
+const recoveryEpoch = 1_800_000_000
+
+// runRecovery runs package recovery on the node's disk. After an interruption, the operator starts
+// the node's host, and repeats the command unless that has completed the recovery.
+func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
+	w := n.W
+	n.Deaths++
+	dice := choice.NamedStream(w.Seed, fmt.Sprint("recovery/", n.Name(), "/", n.Deaths))
+	before, _ := readFirstHeader(n.Disk, n.NewestSegment())
+	n.Disk.FailAfter(crashAt - 1)
+	plan, err := recovery.Examine(opts)
+	if err == nil {
+		_, err = plan.Execute(time.Unix(recoveryEpoch, w.Now), dice.Fill)
+		plan.Close()
+	}
+	if !n.Disk.Crashed() {
+		n.Disk.FailAfter(-1)
+		return err
+	}
+	w.Line(trace.Disk, n.Id(), "loses power during the recovery")
+	w.Coverage.Hit(MarkRecoveryCut)
+	w.Disaster.Interruptions++
+	n.losePower(choice.Identity{A: n.Id(), N: n.Deaths})
+	n.Disk.FailAfter(-1)
+	if _, err := recovery.Resume(filesOn(n.Disk), dice.Fill); err != nil {
+		return err
+	}
+	if after, err := readFirstHeader(n.Disk, n.NewestSegment()); err != nil || after.Incarnation != before.Incarnation {
+		return err
+	}
+	return n.runRecovery(opts, 0)
+}
+
+// readFirstHeader parses the durable header of a log segment.
+func readFirstHeader(d *simdisk.Mem, segment uint64) (*oracle.Batch, error) {
+	size, _ := d.DurableSize(SegmentPath(segment))
+	b, err := d.DurableBytes(SegmentPath(segment), 0, int(size))
+	if err != nil {
+		return nil, err
+	}
+	header, err := oracle.ParseWrite(b)
+	if header == nil || !header.Header {
+		return nil, errors.Join(err, fmt.Errorf("log segment %d has no durable header", segment))
+	}
+	header.Segment = segment
+	header.Size = size
+	return header, nil
+}
+
+// beginCluster starts the history of the cluster that was recovered on the node's disk, and checks
+// that its durable state results from the given values.
+func (n *Node) beginCluster(values []core.Value) error {
+	w := n.W
+	old := n.Truth
+	header, err := readFirstHeader(n.Disk, n.NewestSegment())
+	if err != nil {
+		return err
+	}
+	store, err := kvstore.Open(StoreOptions(&w.Opts, n.DurableImage(), old.Cache))
+	if err != nil {
+		return err
+	}
+	view := store.View().(*kvstore.View)
+	defer view.Release()
+	birth, err := readRebirth(header, view)
+	if err != nil {
+		return err
+	}
+	if v := old.Ghost.CheckRebirth(birth, len(values), header.Hard.Promised); v != nil {
+		return errors.New(v.Text)
+	}
+	t := newTruth(&w.Opts, w.ledgers(), old.Ghost.Recovered(values, birth))
+	t.Ghost.Changed = w.votersChanged(t)
+	t.Steps.StartAfter(birth.Genesis.Start, w.memberIDs(t.Ghost.Newest()))
+	t.Locality.StartAfter(birth.Genesis.Start)
+	w.addHistory(t, old, t.Ghost.SharedWith(old.Ghost))
+	w.lead(t)
+	w.Disaster.returning = 0
+	for _, name := range birth.Genesis.Returning {
+		w.Disaster.returning |= w.seatsOf(name)
+	}
+	n.Ledger.InStore = birth.Genesis.Start
+	w.Report(n.Ledger.Add(header, t.Ghost))
+	if v := t.Reference.Matches("the recovered store", view); v != nil {
+		return errors.New(v.Text)
+	}
+	return nil
+}
+
+func readRebirth(header *oracle.Batch, view *kvstore.View) (r oracle.Rebirth, err error) {
+	if len(header.Records) != 2 {
+		return r, errors.New("the new log lacks a genesis or a setting")
+	}
+	if r.Genesis, err = core.DecodeGenesis(header.Records[0].Bytes); err != nil {
+		return r, err
+	}
+	if r.Setting, err = core.DecodeSetting(header.Records[1].Bytes); err != nil || view.MVCC() == nil {
+		return r, err
+	}
+	counters, err := mvcc.ReadCounters(view.MVCC())
+	r.Revision = counters.Revision
+	return r, err
+}
+
+// recoverFromBest recovers the cluster from the running node that has the most entries.
+func (w *World) recoverFromBest() {
+	var best *Node
+	for _, n := range w.nodesIn(w.Opts.Eligible(w.Seats())) {
+		if n.Truth == w.Truth && n.isRunning() && n.DiskHealthy() && (best == nil || n.position() > best.position()) {
+			best = n
+		}
+	}
+	if best != nil {
+		w.Recover(best, Recovery{})
+	}
+}
+
+// noteFencing records that a message informs the node that its cluster has been replaced. A node
+// need not believe a sender that it knows to be removed.
+func (n *Node) noteFencing(env *core.Envelope) {
+	own := n.Ledger.Genesis
+	if own == nil || n.fenced || env.ToInc != n.Ledger.Incarnation {
+		return
+	}
+	switch m := env.Msg.(type) {
+	case *core.Obsolete:
+		n.fenced = env.Cluster == own.Cluster
+	case *core.Identity:
+		n.fenced = m.Genesis != nil && m.Genesis.Ancestor(own.Cluster) != nil
+	default:
+	}
+	n.fenced = n.fenced && !n.Ledger.JustBootstrapped && !n.Replica.Status(n.ClockFn()).Members.WasRemoved(config.NodeName(env.From))
+	n.W.Coverage.hitIf(n.fenced, MarkObsolete)
+}
+
+// Fenced reports whether the node's process has been informed that its cluster was replaced, or
+// its log records this.
+func (n *Node) Fenced() bool { return n.fenced || n.Ledger.Obsolete }
+
+// needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
+// successor by itself. That is the case if it holds updates that the recovery did not keep, or if
+// its log no longer shows whether it does.
+func (n *Node) needsWipe() bool {
+	successor := n.W.Truth.Ghost
+	if !n.isRunning() || !n.Ledger.Obsolete || n.Truth.sameCluster(n.W.Truth) {
+		return false
+	}
+	kept := successor.Genesis.Ancestor(n.Ledger.Genesis.Cluster)
+	inLog := n.InLog()
+	for i := kept.NextDoubtful(0); i <= n.position(); i = kept.NextDoubtful(i) {
+		if int(i) >= len(inLog) || !inLog[i] {
+			return true
+		}
+	}
+	return n.Ledger.Unmerged(n.W.successorOf(n.Truth).Ghost, n.position(), false) != 0
+}
+
+// successorOf returns the history that was recovered directly from the cluster of t.
+func (w *World) successorOf(t *Truth) *Truth {
+	for _, other := range w.Truths[1:] {
+		if !other.sameCluster(t) && other.parent.sameCluster(t) {
+			return other
+		}
+	}
+	return nil
+}
+
+// wipeFenced lets the operator empty the directories of the old members that must not do so
+// themselves, once they have reported that they keep their files.
+func (w *World) wipeFenced() {
+	for _, n := range w.Nodes {
+		if n.needsWipe() && slices.ContainsFunc(n.Replica.Status(n.ClockFn()).Incidents, func(i replica.Incident) bool { return i.Kind == replica.IncidentUnmerged }) {
+			n.keepDown("an operator moves its files away")
+			n.ReplaceDisk()
+			w.release(n.Self())
+			w.Live.restart()
+		}
+	}
+}

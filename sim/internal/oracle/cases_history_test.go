@@ -1,0 +1,117 @@
+package oracle
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// logValues appends the values to each log in ballot b, starting at instance from.
+func logValues(g *Ghost, ledgers []*Ledger, b core.Ballot, from core.Instance, values ...core.Value) (found *Violation) {
+	for _, l := range ledgers {
+		batch := &Batch{Hard: Promise(b)}
+		for k, v := range values {
+			batch.Records = append(batch.Records, Entry(from+core.Instance(k), b, string(v)))
+		}
+		found = Earlier(found, l.Add(batch, g))
+	}
+	return found
+}
+
+// forked returns two histories that share the value a. The old one continues with b and c on node 2,
+// and the new one with x on the other nodes, which have used the same ballot again.
+func forked() (old, young *Ghost, ledgers []*Ledger) {
+	old = ThreeVoters()
+	ledgers = TestLedgers(old)
+	found := logValues(old, ledgers, Ballot(1, 1), 1, Set("a"))
+	images := []*Ledger{ledgers[0].Clone(), ledgers[1].Clone()}
+	found = Earlier(found, logValues(old, ledgers, Ballot(2, 1), 2, Set("b"), Set("c")))
+	ledgers[2].Hard.Commit = 3
+	copy(ledgers, images)
+	old.RolledBack()
+	if found = Earlier(found, logValues(old, images, Ballot(2, 1), 2, Set("x"))); found != nil {
+		panic(found)
+	}
+	young = old.Fork(ledgers, nil)
+	for _, l := range images {
+		l.Join(young)
+	}
+	return old, young, ledgers
+}
+
+func TestFork_KeepsBothHistories(t *testing.T) {
+	old, young, _ := forked()
+	require.Equal(t, []core.Value{Set("a"), Set("b"), Set("c")}, []core.Value{old.Value(1), old.Value(2), old.Value(3)})
+	require.Equal(t, []core.Value{Set("a"), Set("x")}, []core.Value{young.Value(1), young.Value(2)})
+	require.EqualValues(t, 2, young.Prefix)
+	require.EqualValues(t, 1, young.SharedWith(old))
+}
+
+var forkCases = []Case{
+	{Flaw: "a rollback does not excuse two values that were both proposed after it", Run: func(flawed bool) *Violation {
+		_, g, ledgers := forked()
+		return FirstOf(logValues(g, ledgers[:2], Ballot(2, 1), 3, Set("y")), logValues(g, ledgers[:2], Ballot(3, 2), 3, Set(Pick(flawed, "z", "y"))))
+	}},
+}
+
+func is(v core.Value) func(core.Value) bool {
+	return func(other core.Value) bool { return bytes.Equal(v, other) }
+}
+
+var oneHistoryCases = []Case{
+	{Flaw: "a node continues the new history with the end of the old one", Run: func(flawed bool) *Violation {
+		old, young, _ := forked()
+		return CheckOneHistory(0, Pick(flawed, young, old), old, 3, is(Set("c")))
+	}},
+	{Flaw: "a node applies the other history's value for an instance that both have chosen", Run: func(flawed bool) *Violation {
+		old, young, _ := forked()
+		return FirstOf(CheckOneHistory(2, old, young, 1, is(Set("a"))), CheckOneHistory(2, old, young, 2, is(Set(Pick(flawed, "x", "b")))))
+	}},
+}
+
+// rebirthAfter describes a cluster that was recovered after the given instance.
+func rebirthAfter(start core.Instance) Rebirth {
+	genesis := TestGenesis()
+	genesis.Cluster = core.Incarnation{10}
+	genesis.Start = start
+	return Rebirth{Genesis: genesis, Setting: core.Setting{Instance: start}}
+}
+
+var trueConflictCases = []Case{
+	{Flaw: "a node that is merely behind sets its files aside", Run: func(flawed bool) *Violation {
+		old, young, ledgers := forked()
+		return CheckSetAside(2, ledgers[2].ConflictsWith(Pick(flawed, old, young), 2), true)
+	}},
+	{Flaw: "a superseded node records no incident", Run: func(flawed bool) *Violation { return CheckSetAside(2, true, !flawed) }},
+	{Flaw: "an old member gives up an update that the recovery did not keep", Run: func(flawed bool) *Violation {
+		old, _, ledgers := forked()
+		kept := old.Salvage(ledgers[2:])[:Pick(flawed, 2, 3)]
+		return CheckJoin(2, ledgers[2].Unmerged(old.Recovered(kept, rebirthAfter(core.Instance(len(kept)))), 3, true))
+	}},
+}
+
+var staysFencedCases = []Case{
+	{Flaw: "a fenced node accepts a value", Run: func(flawed bool) *Violation { return CheckFenced(0, Pick(flawed, core.ActAccept, core.ActSync)) }},
+}
+
+var recoveryKeepsCases = []Case{
+	{Flaw: "the recovery drops an entry above the survivor's commit index", Run: func(flawed bool) *Violation {
+		_, g, ledgers := forked()
+		return g.CheckRebirth(rebirthAfter(Pick(flawed, core.Instance(1), 2)), len(g.Salvage(ledgers[:1])), Ballot(9, 4))
+	}},
+	{Flaw: "the recovered cluster repeats a revision", Run: func(flawed bool) *Violation {
+		enable := core.EncodeBatch([][]byte{command.Encode(command.EnableFeature{Name: command.FeatureRevisions})})
+		r := rebirthAfter(1)
+		r.Revision = Pick(flawed, int64(1), 2)
+		return ChosenValues(enable).CheckRebirth(r, 1, Ballot(9, 4))
+	}},
+	{Flaw: "the recovered cluster repeats a term", Run: func(flawed bool) *Violation {
+		g := ChosenValues(Set("a"))
+		g.NoteElected(Ballot(7, 1))
+		return g.CheckRebirth(rebirthAfter(1), 1, Ballot(Pick(flawed, uint64(7), 8), 4))
+	}},
+}

@@ -1,0 +1,149 @@
+package oracle
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/spec"
+)
+
+// This file splits the state of the checks when a rollback of a majority leads to a second history.
+//
+// The rollback itself does not start a history. The values that were chosen before stay chosen,
+// because the rolled-back nodes may learn them again from a node that is ahead. The history forks
+// only when a majority of the disks accepts a different value for a chosen instance. That excuses a
+// violation of agreement only if one of the two values was accepted before the rollback.
+
+// RolledBack records that a majority of the disks was rolled back. Their owners may use the ballots
+// of all earlier votes again, with different values.
+func (g *Ghost) RolledBack() {
+	for i := range g.Slots {
+		for k := range g.Slots[i].Votes {
+			g.Slots[i].Votes[k].Stale = true
+		}
+	}
+	clear(g.ballots)
+}
+
+// HasStaleVotes reports whether a majority of the disks was rolled back after a vote was cast.
+func (g *Ghost) HasStaleVotes() bool {
+	return slices.ContainsFunc(g.Slots, func(s Slot) bool { return slices.ContainsFunc(s.Votes, func(v Vote) bool { return v.Stale }) })
+}
+
+// predatesRollback reports whether the value with the given digest had a vote before a majority of
+// the disks was rolled back.
+func (s *Slot) predatesRollback(digest uint64) bool {
+	return slices.ContainsFunc(s.Votes, func(v Vote) bool { return v.Stale && v.Digest == digest })
+}
+
+// Override is the choice of a second value for an instance, after a rollback of a majority.
+type Override struct {
+	Instance core.Instance
+	Vote     Vote
+}
+
+// Fork returns the history in which g.Override is chosen, and clears that field. The result shares
+// the earlier instances with g. For the later ones, it counts the entries in those of the given logs
+// that have not committed the overridden value. It calls changed for each configuration that these
+// votes choose.
+func (g *Ghost) Fork(ledgers []*Ledger, changed func(*Configuration)) *Ghost {
+	o := *g.Override
+	g.Override = nil
+	f := g.restarted()
+	f.elected = g.elected
+	f.ballots = maps.Clone(g.ballots)
+	for i := core.Instance(1); i < core.Instance(len(g.Slots)); i++ {
+		from := &g.Slots[i]
+		for _, c := range from.Values {
+			f.Note(i, c.Digest, c.Value)
+		}
+		to := f.slot(i)
+		to.Votes = slices.Clone(from.Votes)
+		if i < o.Instance {
+			to.Chosen = from.Chosen
+			to.Digest = from.Digest
+			to.Ballot = from.Ballot
+			continue
+		}
+		for k := range to.Votes {
+			if v := &to.Votes[k]; i != o.Instance || v.Ballot != o.Vote.Ballot || v.Digest != o.Vote.Digest {
+				v.Seats = 0
+			}
+		}
+	}
+	f.advance() // g has reported any violation in these instances
+	f.Changed = changed
+	f.choose(o.Instance, o.Vote)
+	for _, l := range ledgers {
+		if l.ghost == g && l.Hard.Commit < o.Instance {
+			f.countEntries(l)
+		}
+	}
+	return f
+}
+
+// countEntries counts the newest entries of a log from another history as votes for the instances
+// that g has not decided.
+func (g *Ghost) countEntries(l *Ledger) {
+	for i := g.Prefix + 1; i <= l.Last; i++ {
+		if len(l.Accepted[i]) == 0 {
+			continue
+		}
+		h := l.Accepted[i][len(l.Accepted[i])-1]
+		other := l.ghost.slot(i)
+		for _, c := range other.Values {
+			g.Note(i, c.Digest, c.Value)
+		}
+		if g.Configuration(i).Voter(l.seat).Incarnation != l.Incarnation {
+			continue
+		}
+		seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other history has checked this vote
+		if g.Configuration(i).Majority(seats) && !g.Slots[i].Chosen {
+			g.choose(i, Vote{Ballot: h.Ballot, Digest: h.Digest, Seats: seats})
+		}
+	}
+}
+
+// Join moves the log to history g, which must contain every value that the log has committed.
+func (l *Ledger) Join(g *Ghost) {
+	if l.ghost != nil && l.ghost != g {
+		g.countEntries(l)
+		l.ghost = g
+	}
+}
+
+// Fork returns a copy of the check for the history g.
+func (x *DurableBeforeSend) Fork(g *Ghost) *DurableBeforeSend {
+	return &DurableBeforeSend{ledgers: x.ledgers, ghost: g, asked: maps.Clone(x.asked), First: maps.Clone(x.First)}
+}
+
+// Fork returns a copy of the check for the history g.
+func (p *Proposals) Fork(g *Ghost) *Proposals {
+	return &Proposals{ledgers: slices.Clone(p.ledgers), ghost: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
+}
+
+// Fork returns a copy of the check for the history g.
+func (c *Commits) Fork(g *Ghost) *Commits { return &Commits{ghost: g, last: slices.Clone(c.last)} }
+
+// Fork returns a copy of the check for the history g, which shares the given number of instances
+// with the history of a.
+func (a *Applies) Fork(g *Ghost, shared core.Instance) *Applies {
+	return &Applies{ghost: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
+}
+
+// Fork returns a copy of the check for a history that shares the given number of instances with
+// that of s.
+func (s *Steps) Fork(shared core.Instance) *Steps {
+	return &Steps{spec: s.spec.Fork(spec.Inst(shared)), Failed: s.Failed}
+}
+
+// RolledBack records that a majority of the disks was rolled back while no node was candidate or
+// master.
+func (s *Steps) RolledBack() { s.spec.ForgetBallots() }
+
+// Fork returns a copy of the check for another history. A rejection may rest on entries that the
+// other history lacks, so it does not count there.
+func (s *Submissions) Fork() Submissions {
+	return Submissions{taken: maps.Clone(s.taken), refused: map[uint64]int{}}
+}

@@ -1,0 +1,107 @@
+package oracle
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/spec"
+)
+
+// This file computes the history of a recovered cluster. Its values up to the recovery point are
+// derived from the ledgers of the survivors, independently of package recovery. Only the identity
+// of the new cluster is taken from the files that the recovery wrote.
+
+// Rebirth describes the start of a recovered cluster, which takes effect after the instance
+// Genesis.Start.
+type Rebirth struct {
+	Genesis  *core.Genesis
+	Setting  core.Setting
+	Revision int64 // revision at which the MVCC store continues, or 0 if it is disabled
+}
+
+// Salvage returns the values that a recovery from the given logs must keep, starting with that of
+// instance 1. For each instance, this is the chosen value if a log has committed it, and otherwise
+// the value that was accepted in the highest ballot.
+func (g *Ghost) Salvage(ledgers []*Ledger) (values []core.Value) {
+	var committed, last core.Instance
+	for _, l := range ledgers {
+		committed = max(committed, l.Hard.Commit, l.InStore)
+		last = max(last, committed, l.Last)
+	}
+	for i := core.Instance(1); i <= last; i++ {
+		best := Held{Digest: g.Slots[i].Digest}
+		for _, l := range ledgers {
+			if i <= committed || i > l.Last {
+				continue
+			}
+			if h, ok := l.highest(i); ok && best.Ballot.Less(h.Ballot) {
+				best = h
+			}
+		}
+		values = append(values, g.Slots[i].value(best.Digest))
+	}
+	return values
+}
+
+// Recovered returns the history of a cluster that was recovered from g with the given values.
+func (g *Ghost) Recovered(values []core.Value, r Rebirth) *Ghost {
+	f := g.restarted()
+	f.rebirths = append(f.rebirths, r)
+	for k, v := range values {
+		i := core.Instance(k + 1)
+		f.Note(i, DigestOf(v), v)
+		f.Slots[i].Chosen = true
+		f.Slots[i].Digest = DigestOf(v)
+	}
+	f.advance() // the undecided entries need not form a valid sequence of membership changes
+	return f
+}
+
+// restarted returns a history that has the same origins as g, but no values yet.
+func (g *Ghost) restarted() *Ghost {
+	f := NewGhost(0)
+	f.noteGenesis(0, g.first)
+	f.rebirths = slices.Clone(g.rebirths)
+	return f
+}
+
+// RebirthsAt returns the recoveries whose recovery point is instance i, oldest first.
+func (g *Ghost) RebirthsAt(i core.Instance) (all []Rebirth) {
+	for _, r := range g.rebirths {
+		if r.Genesis.Start == i {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// beginCluster replaces the membership with that of a recovered cluster.
+func (g *Ghost) beginCluster(r Rebirth) {
+	g.setGenesis(r.Genesis)
+	g.settings = append(g.settings, r.Setting)
+	g.open = nil
+	for seat, from := range g.removedFrom {
+		g.removedFrom[seat] = min(from, r.Genesis.Start+1)
+	}
+}
+
+// SharedWith returns the last instance up to which g and other have chosen the same values.
+func (g *Ghost) SharedWith(other *Ghost) (i core.Instance) {
+	for i < min(g.Prefix, other.Prefix) && g.Slots[i+1].Digest == other.Slots[i+1].Digest {
+		i++
+	}
+	return i
+}
+
+// StartAfter turns the initial state of the check into that of a recovered cluster, which starts
+// with the given commit index. ids is as for Changed.
+func (s *Steps) StartAfter(commit core.Instance, ids []core.MemberID) {
+	members := make([]int, len(ids))
+	for seat, id := range ids {
+		members[seat] = int(id)
+	}
+	s.spec.StartAfter(spec.Inst(commit), members)
+}
+
+// StartAfter exempts the instances through i, which a recovered cluster has inherited.
+func (l *Locality) StartAfter(i core.Instance) { l.through = i }

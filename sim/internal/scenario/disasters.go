@@ -1,0 +1,213 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// disasterScenarios returns the scenarios in which a majority is rolled back or lost.
+func disasterScenarios() []Scenario {
+	collapsed := func(o *config.Options) {
+		o.MaxEntries = 4
+		o.FreezeEntries = 5
+		o.Retain = 0
+	}
+	return []Scenario{
+		{Name: "abandoned-longer", About: "a rolled-back majority accepts updates: the third node returns with a longer history, sets it aside and reports the loss",
+			Bug: "histories-not-compared", script: abandonHistory(60, 10)},
+		{Name: "abandoned-shorter", About: "like abandoned-longer, but the abandoned history is the shorter one",
+			Bug: "histories-not-compared", script: abandonHistory(10, 60)},
+		{Name: "abandoned-collapsed", About: "like abandoned-longer, after both histories have removed the entries at which they differ",
+			Bug: "histories-not-compared", script: abandonHistory(120, 60), opts: collapsed},
+		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
+		{Name: "rollback-detected", About: "the former master reveals the rollback of both other disks: a recovery from its files loses nothing", script: runRollbackDetected},
+		{Name: "recover", About: "two of three disks are replaced, three times: the running empty nodes join the recovered cluster, which has every update", script: runRecover},
+		{Name: "recover-from", About: "a survivor that is behind is recovered with a copy of another node's files, and no update is lost", script: runRecoverFrom},
+		{Name: "recover-interrupted", About: "a power loss interrupts a recovery at each of its disk operations in turn, and no update is lost", script: runRecoverInterrupted,
+			opts: func(o *config.Options) { o.Nodes = 1 }},
+		{Name: "old-majority", About: "the old majority accepts updates until it meets the recovered cluster, and is then fenced and keeps its files",
+			Bug: "old-member-not-fenced", script: runOldMajority},
+	}
+}
+
+// writeAll writes new keys and returns the writer once all are acknowledged.
+func writeAll(s *sim.Stage, updates int) *sim.Writer {
+	wr := s.Writer(2, 0)
+	s.Until(fmt.Sprintf("%d updates", updates), 100, func() bool { return len(wr.Acked) >= updates })
+	wr.Stopped = true
+	s.Wait(3)
+	return wr
+}
+
+// loseUpdates takes images of the given nodes, writes updates, stops the whole cluster, and restores
+// the images. It returns the writer of these updates. All nodes stay down.
+func loseUpdates(s *sim.Stage, updates int, nodes ...*cluster.Node) *sim.Writer {
+	var images []cluster.Image
+	for _, n := range nodes {
+		images = append(images, n.TakeImage())
+	}
+	wr := writeAll(s, updates)
+	for _, n := range nodes {
+		s.Crash(n)
+	}
+	s.Until("the end of all ballots", 50, s.NoBallotInUse)
+	s.RollBack(images...)
+	return wr
+}
+
+func hasIncident(s *sim.Stage, n *cluster.Node, kind replica.IncidentKind) bool {
+	return n.Up && slices.ContainsFunc(s.Status(n).Incidents, func(i replica.Incident) bool { return i.Kind == kind })
+}
+
+// abandonHistory returns a script in which a rollback of two nodes loses the first number of
+// updates. These nodes then accept the second number of updates before the third node returns.
+func abandonHistory(lost, kept int) func(*sim.Stage) string {
+	return func(s *sim.Stage) string {
+		m := s.Boot()
+		if m == nil {
+			return ""
+		}
+		writeAll(s, 5)
+		third := s.Others(m)[0]
+		abandoned := loseUpdates(s, lost, s.Others(third)...)
+		s.Crash(third)
+		for _, n := range s.Others(third) {
+			s.StartNode(n)
+		}
+		wr := writeAll(s, kept)
+		s.StartNode(third)
+		metrics := verifyConverged(s, wr)
+		if s.OK() && (third.SetAsides != 1 || !hasIncident(s, third, replica.IncidentWritesLost) || len(abandoned.Lost(third)) < lost) {
+			s.Failf("%s has set its files aside %d times, reports %v, and lacks %d abandoned updates", third.Name(), third.SetAsides, s.Status(third).Incidents, len(abandoned.Lost(third)))
+		}
+		return metrics
+	}
+}
+
+// runMerelyAhead keeps the rolled-back nodes from reaching each other until they have caught up.
+// The third node was a follower, so it has no acknowledgements that would reveal the rollback.
+func runMerelyAhead(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	third := s.Others(m)[0]
+	wr := loseUpdates(s, 20, s.Others(third)...)
+	s.Net.Drop = func(from, to core.Seat, _ core.Message) bool { return from != third.Seat && to != third.Seat }
+	s.StartAll()
+	s.Master(50)
+	s.Net.Drop = nil
+	metrics := verifyConverged(s, wr)
+	if s.OK() && (len(s.Truths) != 1 || slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool { return n.SetAsides > 0 })) {
+		s.Failf("there are %d histories, or a node has set its files aside", len(s.Truths))
+	}
+	return metrics
+}
+
+// runRollbackDetected relies on the operator of the liveness phase, who recovers a cluster whose
+// majority has lost its votes.
+func runRollbackDetected(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	wr := loseUpdates(s, 20, s.Others(m)...)
+	metrics := verifyConverged(s, wr)
+	if s.OK() && s.Truth.Ghost.Genesis.Start == 0 {
+		s.Failf("the cluster has continued without a recovery")
+	}
+	return metrics
+}
+
+func runRecover(s *sim.Stage) string {
+	wr := bootWithLoad(s)
+	if wr == nil {
+		return ""
+	}
+	for range 3 {
+		survivor := s.Master(40)
+		if survivor == nil {
+			return ""
+		}
+		for _, n := range s.Others(survivor) {
+			s.WipeDisk(n)
+			s.StartNode(n)
+		}
+		s.Wait(15)
+		s.Recover(survivor, cluster.Recovery{})
+		awaitProgress(s, wr, "the recovery")
+		for _, n := range s.Others(survivor) {
+			s.Until(n.Name()+" votes in the recovered cluster", 100, func() bool { return n.Truth == s.Truth && n.Ledger.Votes() && !s.Truth.Ghost.Changing() })
+		}
+	}
+	return verifyConverged(s, wr)
+}
+
+func runRecoverFrom(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	survivor := s.Others(m)[0]
+	s.CutOff(survivor)
+	wr := writeAll(s, 20)
+	image := m.TakeImage()
+	for _, n := range s.Others(survivor) {
+		s.WipeDisk(n)
+	}
+	s.Recover(survivor, cluster.Recovery{From: []cluster.Image{image}})
+	return verifyConverged(s, wr)
+}
+
+func runRecoverInterrupted(s *sim.Stage) string {
+	n := s.Boot()
+	if n == nil {
+		return ""
+	}
+	all := &sim.Writer{}
+	operations := 0
+	for s.OK() && s.Disaster.Interruptions == operations {
+		all.Acked = append(all.Acked, writeAll(s, 1).Acked...)
+		operations++
+		s.Recover(n, cluster.Recovery{CrashAt: operations})
+	}
+	return fmt.Sprintf("operations=%d %s", operations-1, verifyConverged(s, all))
+}
+
+func runOldMajority(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	survivor := s.Others(m)[0]
+	cut := s.CutOff(survivor)
+	s.Recover(survivor, cluster.Recovery{})
+	wr := writeAll(s, 5)
+	unmerged := s.Write(m, nil)
+	s.Until("an update of the old majority", 10, func() bool { return unmerged.Outcome == cluster.Success })
+	s.EndCut(cut)
+	for _, n := range s.Nodes {
+		s.Until(n.Name()+" reports the unmerged updates", 30, func() bool { return hasIncident(s, n, replica.IncidentUnmerged) })
+	}
+	for _, n := range s.Others(survivor) {
+		s.Restart(n)
+	}
+	s.CutOff(survivor)
+	s.Wait(30)
+	late := s.Write(m, nil)
+	s.Wait(10)
+	if s.OK() && (late.Outcome != cluster.NothingHappened || m.SetAsides > 0) {
+		s.Failf("the old master has set its files aside %d times, and responded to an update with %s", m.SetAsides, late)
+	}
+	return verifyConverged(s, wr)
+}
