@@ -14,6 +14,9 @@
 // A run has two phases. In the fault phase, faults are injected. In the liveness phase, all faults
 // have ended, and the cluster must commit a new update and converge to one state.
 //
+// A disaster, such as a rollback of a majority, can start a second history. Each history has its own
+// [cluster.Truth], and the checks run for each separately.
+//
 // # Packages
 //
 //	trace        events that a run reports

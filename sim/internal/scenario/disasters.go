@@ -25,6 +25,8 @@ func disasterScenarios() []Scenario {
 			Bug: "histories-not-compared", script: abandonHistory(10, 60)},
 		{Name: "abandoned-collapsed", About: "like abandoned-longer, after both histories have removed the entries at which they differ",
 			Bug: "histories-not-compared", script: abandonHistory(120, 60), opts: collapsed},
+		{Name: "abandoned-member", About: "a node that joined in the abandoned history finds the winning master, although that history has removed it", script: runAbandonedMember,
+			opts: spares(1)},
 		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
 		{Name: "rollback-detected", About: "the former master reveals the rollback of both other disks: a recovery from its files loses nothing", script: runRollbackDetected},
 		{Name: "recover", About: "two of three disks are replaced, three times: the running empty nodes join the recovered cluster, which has every update", script: runRecover},
@@ -88,6 +90,32 @@ func abandonHistory(lost, kept int) func(*sim.Stage) string {
 		}
 		return metrics
 	}
+}
+
+func runAbandonedMember(s *sim.Stage) string {
+	if s.Boot() == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	replaced, spare := s.Nodes[2], s.Nodes[3]
+	var images []cluster.Image
+	for _, n := range s.Others(spare) {
+		images = append(images, n.TakeImage())
+	}
+	changeMembers(s, spare.NewMemberChange(core.MemberOpReplace, replaced))
+	writeAll(s, 5)
+	for _, n := range s.Nodes {
+		s.Crash(n)
+	}
+	s.RollBack(images...)
+	for _, n := range s.Others(spare) {
+		s.StartNode(n)
+	}
+	wr := writeAll(s, 5)
+	if s.Serving() != replaced {
+		s.RetryAdmin("a leadership transfer", cluster.HandOver(replaced.Name()), 30)
+	}
+	return verifyConverged(s, wr)
 }
 
 // runMerelyAhead keeps the rolled-back nodes from reaching each other until they have caught up.

@@ -72,11 +72,12 @@ var (
 	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
-	// Recovered clusters.
-	BugOldMemberNotFenced = bug("old-member-not-fenced", "test TestRecovery_AServingOldMasterStopsAtOnce", "", "a member of a replaced cluster ignores the news of the recovery")
-	BugFencingNotDurable  = bug("fencing-not-durable", "test TestRecovery_OldMembersAreFencedDurablyAndPassItOn", "", "a fenced node votes again after a restart")
-	BugNoWaitAtStart      = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
-	BugUnmergedSetAside   = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
+	// Rolled-back majorities and recovered clusters.
+	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "one-history", "a node accepts entries without comparing the sender's history with its own")
+	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "stays-fenced", "a member of a replaced cluster ignores the news of the recovery")
+	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersAreFencedDurablyAndPassItOn", "", "a fenced node votes again after a restart")
+	BugNoWaitAtStart        = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
+	BugUnmergedSetAside     = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
 
 	// Datacentre-aware quorums.
 	BugLocalityIgnored  = bug("locality-ignored", "scenario locality", "", "updates are chosen by a simple majority even under the locality rule")
