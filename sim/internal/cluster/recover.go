@@ -51,7 +51,9 @@ func (d *Disaster) beginLoss() {
 	}
 	d.after(lag, func() {
 		w.EndCut(cut)
-		if !d.intact() {
+		// A node that the old cluster has removed cannot fence its members.
+		leaves := slices.ContainsFunc(w.Budget.configurations(), func(c *oracle.Configuration) bool { return !c.Seats.Has(survivor.Seat) })
+		if leaves || !d.intact() {
 			d.phase = noDisaster
 			return
 		}
