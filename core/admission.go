@@ -246,12 +246,21 @@ func (n *Node) freezeForDigest() bool {
 // withAddresses returns the membership updated with the address that each member has reported, and
 // reports whether any address changed. A member with no reported or recorded address gets the
 // address from the local configuration file.
+//
+// A relocated master keeps none of the recorded addresses, even for a member that is down or is
+// missing from its file. Otherwise a copy of a cluster would dial that member of the original
+// cluster as soon as this entry had ended the relocation.
 func (n *Node) withAddresses() (m Membership, moved bool) {
 	m = n.members.Membership
+	relocated := n.Relocated()
 	for _, members := range []*[]Member{&m.Voters, &m.Learners} {
 		for _, v := range *members {
 			seat := n.SeatOf(v.Name)
-			if address := cmp.Or(n.ownAddress(seat), v.Address, n.cfg.Seats[seat].Address); address != v.Address {
+			recorded := v.Address
+			if relocated {
+				recorded = ""
+			}
+			if address := cmp.Or(n.ownAddress(seat), recorded, n.cfg.Seats[seat].Address); address != v.Address {
 				v.Address = address
 				*members = withMember(*members, v)
 				moved = true

@@ -82,6 +82,7 @@
 //	lineage, history                keeping histories apart after a majority was rolled back
 //	membership, seats, boundary     membership, the peer table, changes of the voters
 //	admission, member_requests      adding voters: automatically, on request, or by configuration
+//	relocation                      copies of a cluster, and moves of all machines
 //	removal                         refusing a node that was removed
 //	ancestor, succession            recovered clusters, and stopping the members of the old one
 //	quorum                          quorum rules, and the check that quorums intersect

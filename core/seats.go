@@ -14,18 +14,26 @@ import (
 // the node.
 type Peer struct {
 	Name        string
-	Address     string      // address recorded in the membership, or "" if there is none
+	Address     string      // address recorded in the membership, or "" if there is none or FileOnly is set
 	Incarnation Incarnation // incarnation of the voter's disk, or zero if there is none
 	Member      bool        // the node is a voter or learner in the membership
+	// FileOnly restricts connections in both directions to the address in the configuration file.
+	// See Node.Relocated.
+	FileOnly bool
 }
 
 // Peers returns a copy of the peer table, indexed by Seat.
 func (n *Node) Peers() []Peer {
 	peers := make([]Peer, len(n.cfg.Seats))
+	relocated := n.Relocated()
 	for seat, s := range n.cfg.Seats {
 		peers[seat].Name = s.Name
 		if m := n.members.Find(s.Name); m != nil {
 			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: m.Incarnation, Member: true}
+		}
+		if relocated {
+			peers[seat].Address = ""
+			peers[seat].FileOnly = true
 		}
 	}
 	return peers

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -197,6 +198,35 @@ func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
 	}, 0)
 	tr.linked(0, "n1", tr.servers[anywhere].PeerAddrs()[0].(*net.TCPAddr).Port)
 	require.Empty(t, tr.nodes[anywhere].LogAddress())
+}
+
+func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
+	original := bootstrappedTrio(t, 3, nil)
+	original.write(0, 1) // makes the commit index of the addresses durable
+	original.stop(0)
+	original.stop(1)
+	clone := newTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod = briefLease })
+	for i := range 3 {
+		clone.stop(i)
+		clone.configs[i].Home = original.configs[i].Home
+	}
+	advertisesItsFile := func(s *Server) bool {
+		return slices.EqualFunc(s.admin.Membership().Members, clone.nodes, func(m client.Member, n peer.Node) bool { return m.ClientPort == n.ClientPort })
+	}
+
+	clone.start(0)
+	clone.logged("cluster recover --clone n0")
+	clone.everywhere("the addresses in the file", advertisesItsFile)
+
+	clone.start(1)
+	clone.everywhere("the new addresses in the log", func(s *Server) bool {
+		return slices.EqualFunc(s.Status().Members.Voters, clone.nodes, func(m core.Member, n peer.Node) bool { return m.Address == n.LogAddress() })
+	})
+	clone.write(1, 2)
+	require.NotContains(t, clone.logs.String(), "address_from=log")
+	for i := range 2 {
+		require.False(t, clone.servers[i].peers.Peer("n2").Connected())
+	}
 }
 
 // forward passes the connections to l on to a port, until the returned function is called.

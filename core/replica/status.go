@@ -64,6 +64,9 @@ type Status struct {
 	Ancestry     Ancestry
 	// Starting is true while this node is a voter that waits for the other voters before it votes.
 	Starting bool
+	// Relocated is true if the addresses in Members must not be used or passed to clients. See
+	// core.Node.Relocated.
+	Relocated bool
 
 	Counters
 	// ReplayFrom and ReplayThrough delimit the instances that had to be reapplied at startup.
@@ -140,6 +143,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.Ancestry = r.ancestry()
 	s.Starting = n.Starting()
 	s.Undecided = n.Undecided()
+	s.Relocated = n.Relocated()
 	s.Resent = r.counts.resent
 	s.ConflictingPeers = n.ConflictingPeers()
 	s.Incidents = r.incidents.file.open()
@@ -218,6 +222,9 @@ func (r *Replica) waitingFor() string {
 		return r.whyObsolete()
 	case r.node.WasRemoved():
 		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
+	case r.node.Relocated() && r.node.Master() == core.NoSeat:
+		return "no address in the configuration file matches the log, so this node uses only the addresses in the file until a majority there has recorded them. " +
+			"Next: if all machines have moved, start the other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run arakoon cluster recover --clone " + r.cfg.nodeName()
 	case r.node.Undecided() != nil:
 		return DescribeUndecided(r.node.Undecided())
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":

@@ -55,7 +55,7 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		all = append(all, in)
 	}
 	for i := range all {
-		m := describeMember(cfg, ms, &all[i])
+		m := describeMember(cfg, st, &all[i])
 		without := withoutVote(st, &m, connected)
 		m.Note = memberNote(st, &m, without)
 		m.Votes = without == ""
@@ -89,8 +89,9 @@ func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
 		MayFound: cfg.ClusterIncarnation == "" && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
-func describeMember(cfg *Config, ms *core.Membership, m *core.Member) client.Member {
-	a := addressOfMember(cfg, m)
+func describeMember(cfg *Config, st *replica.Status, m *core.Member) client.Member {
+	ms := &st.Members
+	a := addressOfMember(cfg, m, st.Relocated)
 	d := client.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
 		IPs: a.IPs, ClientPort: a.ClientPort, MessagingPort: a.MessagingPort, AdminPort: a.AdminPort, AdminIP: a.AdminIP}
 	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
@@ -103,9 +104,10 @@ func describeMember(cfg *Config, ms *core.Membership, m *core.Member) client.Mem
 }
 
 // addressOfMember returns the address recorded for a member in the log, falling back to the
-// configuration file.
-func addressOfMember(cfg *Config, m *core.Member) address.Address {
-	if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 {
+// configuration file. A relocated node uses only the file. Every address that the node passes to
+// clients or queries itself comes from this function.
+func addressOfMember(cfg *Config, m *core.Member, relocated bool) address.Address {
+	if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 && !relocated {
 		return a
 	}
 	for _, n := range cfg.Nodes {

@@ -12,6 +12,10 @@ func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	refusal := p.routes.Admit(&in.caller)
+	if refusal == handshake.NotInFile {
+		p.dialNow() // a link may show that the caller is behind a proxy at the configured address
+		return refusal
+	}
 	if refusal != handshake.Accepted {
 		p.duplicate = duplicate{p.routes.Link().Dialled + " and " + in.conn.RemoteAddr().String(), time.Now()}
 		return refusal

@@ -330,6 +330,8 @@ func (r *Refusal) Error() string {
 		return fmt.Sprintf("%s is connected to another process called %s, and this process must wait until that one exits. Next: stop the process that should not be running", r.peer, r.node)
 	case handshake.Replaced:
 		return fmt.Sprintf("%s reports that this disk was replaced: another machine is now %s. Next: shut this node down", r.peer, r.node)
+	case handshake.NotInFile:
+		return fmt.Sprintf("%s has moved or is a copy, and accepts only the addresses in its configuration file. Next: if it has moved, correct the address of %s in that file", r.peer, r.node)
 	default:
 		return fmt.Sprintf("refused by %s: see that node's log for the reason", r.peer)
 	}

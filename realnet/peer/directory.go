@@ -77,7 +77,7 @@ func (t *Transport) Peer(name string) *Peer {
 // from the membership and the configuration file.
 func (p *Peer) update(s core.Peer, d *Directory) {
 	logged, _ := address.Parse(s.Address) // an invalid address is treated as empty
-	k := route.Known{Log: logged.Messaging(), Member: s.Member && !d.Cluster.IsZero(), Voter: handshake.FingerprintOf(s.Incarnation)}
+	k := route.Known{Log: logged.Messaging(), FileOnly: s.FileOnly, Member: s.Member && !d.Cluster.IsZero(), Voter: handshake.FingerprintOf(s.Incarnation)}
 	for _, disk := range d.Retired {
 		k.Retired = append(k.Retired, handshake.FingerprintOf(disk))
 	}

@@ -194,7 +194,7 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	announced, _ := address.Parse(intro.Address) // already validated by ReadIntroduction
 	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.SeenFrom(in.conn.RemoteAddr()).Messaging(),
 		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
-	if in.peer == nil && in.caller.Proven {
+	if in.peer == nil && in.caller.Proven && !t.table.Load().Seats[t.self].FileOnly {
 		in.peer = t.requestSeat(in, h.From)
 	}
 	own := handshake.Introduction{Identity: t.identity}
@@ -203,8 +203,11 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 		why = t.rejectUnknown(h)
 	} else {
 		own.Refusal = in.peer.addCaller(in)
-		if own.Refusal != handshake.Accepted {
-			why = &rejection{"refused a second process that uses a peer's name", fmt.Sprintf("the process claims to be %s at %s", h.From, intro.Address)}
+		claim := fmt.Sprintf("the process claims to be %s at %s", h.From, intro.Address)
+		if own.Refusal == handshake.NotInFile {
+			why = &rejection{"refused a peer whose address is not in the configuration file, because no address in that file matches the log", claim}
+		} else if own.Refusal != handshake.Accepted {
+			why = &rejection{"refused a second process that uses a peer's name", claim}
 		}
 	}
 	g := t.recoveredGenesis()

@@ -43,6 +43,7 @@ const (
 	UnknownName         // the dialler is neither a member nor in the listener's configuration
 	NameInUse           // the listener is connected to another process with that name
 	Replaced            // the name is in use, and the dialler's disk is one that was replaced
+	NotInFile           // the listener is relocated, and its configuration has another address for the dialler
 )
 
 // Introduction is the handshake message in which each end identifies its process.

@@ -9,7 +9,8 @@
 //  2. to a process with a different disk, if the voter was not found at any known address.
 //  3. to an address announced without proof, if the member has been absent for a grace period.
 //
-// Better addresses continue to be tried until the link is the best one possible.
+// Better addresses continue to be tried until the link is the best one possible. A node that
+// is relocated (see core.Node.Relocated) uses only the addresses in its configuration file.
 //
 //	configuration, membership ── Learn ─► Table ─► Candidates ─► the node dials
 //	inbound connections ──────── Add ───►   ▲                          │
@@ -43,7 +44,9 @@ func (s Origin) String() string { return [...]string{"file", "log", "announcemen
 // Addresses have the form host:port.
 type Known struct {
 	File, Log []string
-	Member    bool
+	// FileOnly is set if no address other than those in File may be dialled or accepted.
+	FileOnly bool
+	Member   bool
 	// Voter identifies the disk with which the peer votes. It is zero if the peer is not a voter or
 	// its disk is unknown.
 	Voter   handshake.Fingerprint
@@ -108,6 +111,8 @@ func (t *Table) Candidates(s Origin, now time.Time) []string {
 // one.
 func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	switch {
+	case t.known.FileOnly && s != File:
+		return false
 	case t.link != nil && t.mayBeVoter(t.link.Disk):
 		return s < t.originOf(t.link.Dialled)
 	case s <= Log:
@@ -238,6 +243,8 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 // the second process's address or empty disk for the voter's.
 func (t *Table) Admit(c *Caller) handshake.Refusal {
 	switch l := t.link; {
+	case t.known.FileOnly && !t.inFile(c):
+		return handshake.NotInFile
 	case l == nil || l.Identity == c.Identity || l.Disk.IsZero() || c.Disk.IsZero():
 		return handshake.Accepted
 	case t.retired(c.Disk):
@@ -247,6 +254,15 @@ func (t *Table) Admit(c *Caller) handshake.Refusal {
 	default:
 		return handshake.NameInUse
 	}
+}
+
+// inFile reports whether c comes from the process at the peer's address in the configuration file.
+// If that address is a proxy, the process announces a different one and is recognized by the link.
+func (t *Table) inFile(c *Caller) bool {
+	if t.link != nil && t.link.Identity == c.Identity {
+		return true
+	}
+	return slices.ContainsFunc(c.Announced, func(a string) bool { return t.originOf(a) == File })
 }
 
 // Add registers an inbound connection.
