@@ -160,6 +160,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
 		return appendForwarding(dst, msg)
+	case *SpaceReport, *DiscardRequest, *IntactQuery, *IntactReply, *DiscardPermit:
+		return appendSpace(dst, msg)
 	default:
 		panic(fmt.Sprintf("core: no encoding for %T", msg))
 	}
@@ -228,6 +230,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:
 		return decodeForwarding(d, kind)
+	case KindSpaceReport, KindDiscardRequest, KindIntactQuery, KindIntactReply, KindDiscardPermit:
+		return decodeSpace(d, kind)
 	default:
 		return nil
 	}

@@ -37,6 +37,7 @@ func samples() []Message {
 			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, MaxWork: 7}, {}}},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},
 		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},
+		&SpaceReport{1}, &DiscardRequest{Ticket{1, 2}, 3}, &IntactQuery{Ticket{1, 2}, 3}, &IntactReply{Ticket{1, 2}}, &DiscardPermit{Ticket{1, 2}, 3, 4, 5},
 		&ReadIndex{1, 2}, &ReadIndexReply{1, 2, 3},
 		&Query{1, []QueryItem{{2, []byte("query")}, {3, []byte("q")}}}, &QueryReply{1, []QueryItem{{2, []byte("result")}}}}
 }

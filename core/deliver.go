@@ -78,6 +78,8 @@ func (n *Node) dispatch(env *Envelope) {
 		n.onForwardRequest(env)
 	case *ForwardReply, *ReadIndexReply, *QueryReply:
 		n.onForwardResponse(env)
+	case *SpaceReport, *DiscardRequest, *DiscardPermit:
+		n.onSpaceMessage(env)
 	default:
 		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)
@@ -299,6 +301,10 @@ func (n *Node) onMemberMessage(env *Envelope) {
 		n.onRelease(from, m)
 	case *TimeoutNow:
 		n.onTimeoutNow(from, m)
+	case *IntactQuery:
+		n.onIntactQuery(from, m)
+	case *IntactReply:
+		n.onIntactReply(from, m)
 	default:
 		assertf("no handler for message %T", m)
 	}
@@ -337,7 +343,7 @@ func (n *Node) addressee(to Seat, msg Message) Incarnation {
 // isCatchUpRequest reports whether msg is one of the requests that a node sends in order to catch
 // up.
 func isCatchUpRequest(msg Message) bool {
-	return msg.Kind() == KindFetch || msg.Kind() == KindSnapshotFetch || msg.Kind() == KindReport
+	return msg.Kind() == KindFetch || msg.Kind() == KindSnapshotFetch || msg.Kind() == KindReport || msg.Kind() == KindDiscardRequest
 }
 
 // send queues a message that the host may send immediately.

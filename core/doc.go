@@ -87,6 +87,7 @@
 //	ancestor, succession            recovered clusters, and stopping the members of the old one
 //	quorum                          quorum rules, and the check that quorums intersect
 //	setting, locality               datacentre-aware quorums and waivers
+//	space                           limiting history and discarding data when a disk is full
 //	digests                         detection of diverged state machines
 //	logtracker, pace, rng           durability tracking, pipeline window, random numbers
 //	version, functions              clusters whose nodes run different binaries

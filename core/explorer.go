@@ -111,7 +111,7 @@ func (n *Node) forgetMembers() {
 // are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
 // encoding omits the protocol versions, user functions and voting states observed from peers, and
 // the conflicts with their histories, which arise only after a disk rollback.
-// It also omits the information about recovered clusters.
+// It also omits the information about recovered clusters and about shortages of disk space.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeState(&c)

@@ -35,6 +35,7 @@ type peer struct {
 	config       peerConfig
 	protocol     peerVersion
 	functions    peerFunctions
+	space        peerSpace
 	vote         peerVote // the peer's ability to vote, used only for status reporting
 
 	// voter is the peer's entry in the membership, or nil if the peer is not a current voter.

@@ -46,6 +46,11 @@ const (
 	KindCompareReply
 	KindObsolete
 	KindLoss
+	KindSpaceReport
+	KindDiscardRequest
+	KindIntactQuery
+	KindIntactReply
+	KindDiscardPermit
 	kindEnd
 )
 

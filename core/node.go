@@ -28,6 +28,7 @@ type Node struct {
 	history  history
 	release  releaseNotice
 	leap     leap
+	space    space
 
 	start      startWait
 	succession succession
@@ -155,6 +156,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onSalvaged(in)
 	case Freeze:
 		n.onFreeze()
+	case Space:
+		n.onSpace(in)
 	default:
 		assertf("no handler for input %T", in)
 	}

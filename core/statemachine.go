@@ -107,6 +107,8 @@ type StateMachine interface {
 	// CheckpointBytes returns the approximate size of the newest checkpoint, excluding free space
 	// in the file.
 	CheckpointBytes() int64
+	// FileBytes returns the disk space that the state occupies, including free space in its file.
+	FileBytes() int64
 	// Installed reports whether the newest checkpoint was installed from a snapshot rather than
 	// built from the log.
 	Installed() bool
@@ -127,6 +129,9 @@ type StateMachine interface {
 	// under a name that ends in label. If Reset returns disk.ErrFull, nothing has changed. It must
 	// not be called while any background job is running.
 	Reset(label string) error
+	// Discard is like Reset, but deletes the old state. If it returns ErrInUse, nothing has changed.
+	// After any other error, the node must stop.
+	Discard() error
 	// Close closes the state machine's files. It must not be called while any background job is
 	// running.
 	Close() error
@@ -142,6 +147,9 @@ type LeaderTasks interface {
 	// Observe processes the changes that have been applied or installed from a snapshot since the
 	// previous call. It must not be called during Apply.
 	Observe(now Time)
+	// History returns the size in bytes of the history of old versions as of the last Observe, and
+	// whether this node compacts it automatically when it is the master.
+	History() (bytes uint64, compacts bool)
 	// Lead is called when this node has acquired or regained the master lease in ballot b, after
 	// Observe has processed the first entry of that ballot. The methods below are called only while
 	// the node holds that lease.
@@ -157,7 +165,14 @@ type LeaderTasks interface {
 	// result are at most MaxQueryBytes long. If ready is false, the query is retried after each call
 	// to Observe. A query may be repeated and its result may be discarded, so it must be idempotent.
 	Query(now Time, query []byte) (result []byte, ready bool)
+	// LimitHistory makes Updates compact the history of old versions to about the given number of
+	// bytes, unless the operator has turned compaction off. Zero removes the limit. version is the
+	// cluster's protocol version, which determines the updates that may be used.
+	LimitHistory(bytes uint64, version byte)
 }
+
+// ErrInUse indicates that an open view prevents the state machine from freeing its disk space.
+var ErrInUse = errors.New("the store file is still being read")
 
 // MaxLeaderTaskBytes is the maximum size of a batch returned by LeaderTasks.Updates.
 const MaxLeaderTaskBytes = 96 << 10

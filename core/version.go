@@ -30,6 +30,7 @@ import "fmt"
 //	   envelopes, with Compare and CompareReply.
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
+//	   The messages about disk space, and the MVCC request Purge.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.

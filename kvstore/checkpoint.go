@@ -267,6 +267,14 @@ func (s *Store) CheckpointBytes() int64 {
 	return int64(st.Pages-st.FreePages) * pageBytes
 }
 
+// FileBytes implements core.StateMachine.
+func (s *Store) FileBytes() int64 {
+	if s.owner.file == nil {
+		return 0
+	}
+	return s.owner.file.tree.Stats().FileBytes
+}
+
 // Installed implements core.StateMachine.
 func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tree.Meta().Installed }
 

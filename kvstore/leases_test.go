@@ -319,6 +319,26 @@ func TestCompaction_ByBytesOrNever(t *testing.T) {
 	}
 }
 
+func TestCompaction_ClearsAFullDiskUnlessItIsOff(t *testing.T) {
+	for retention, want := range map[lessor.Retention]error{{}: nil, {Age: -1}: nil, {Age: -1, Bytes: -1}: replica.ErrHistoryKept} {
+		c := newMVCCCluster(t, retention)
+		for i := range 8 {
+			c.revise(mvcc.Put{Key: fmt.Sprint("k", i), Value: make([]byte, 1<<20)})
+		}
+		c.revise(mvcc.DeleteRange{Span: mvcc.Span{Key: "k", End: "l"}})
+		for _, n := range c.nodes {
+			n.Checkpoint(new(int))
+		}
+		c.pass(time.Second)
+		for _, n := range c.nodes {
+			n.disk.SetCapacity(n.disk.Used() + replica.DefaultTLogMaxSize + 100<<10)
+		}
+		c.until("low disk space", func() bool { return c.nodes[0].Status(c.now).DiskLow })
+		c.pass(10 * time.Second)
+		require.Equal(t, want, c.submit(command.Set{Key: "k"}).Err, retention)
+	}
+}
+
 func TestLease_OfARestoreIsWholeWhenThatHasFinished(t *testing.T) {
 	c := newTestCluster(t, 3, 0, Options{Functions: WithRestore(nil)})
 	for i, p := range []mvcc.Part{{}, {Leases: []mvcc.Lease{{ID: 1, TTL: 5}}}, {Last: true}} {

@@ -105,7 +105,7 @@ func admitFeatureUpdate(u command.FeatureUpdate) error {
 	}
 	masterOnly := envelope.Ballot != ""
 	switch r := request.(type) {
-	case mvcc.Renewed, mvcc.Expire, mvcc.Tick:
+	case mvcc.Renewed, mvcc.Expire, mvcc.Tick, mvcc.Purge:
 		masterOnly = true
 	case mvcc.Grant:
 		masterOnly = masterOnly || r.Clock != 0

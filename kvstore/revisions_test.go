@@ -181,7 +181,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
-		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Grant{Clock: 1}),
+		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Purge{}), envelope(mvcc.Grant{Clock: 1}),
 		command.UpdateAs{User: "u", Update: command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
 		command.MVCCUpdate{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
 	} {

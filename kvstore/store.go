@@ -313,6 +313,26 @@ func (s *Store) Reset(label string) error {
 	return s.create()
 }
 
+// Discard implements core.StateMachine. It deletes the store file and creates an empty one. Existing
+// views continue to read the old file, whose space is freed once they are released.
+func (s *Store) Discard() error {
+	if s.opts.Disk == nil {
+		return s.Reset("")
+	}
+	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes && s.owner.file.views.Load() > 0 {
+		return core.ErrInUse // there would be no space for the empty file
+	}
+	s.retire()
+	_ = s.closeRetired() // the contents of these files no longer matter
+	if err := s.opts.Disk.Remove(s.opts.Path); err != nil {
+		return err
+	}
+	if err := s.opts.Disk.SyncDir(path.Dir(s.opts.Path)); err != nil {
+		return err
+	}
+	return s.create()
+}
+
 // Close implements core.StateMachine. Views must not be read after Close.
 func (s *Store) Close() error {
 	o := &s.owner

@@ -201,13 +201,24 @@ func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
 }
 
 func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
-	original := bootstrappedTrio(t, 3, nil)
-	original.write(0, 1) // makes the commit index of the addresses durable
-	original.stop(0)
-	original.stop(1)
 	clone := newTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod = briefLease })
 	for i := range 3 {
 		clone.stop(i)
+	}
+	original := bootstrappedTrio(t, 3, nil)
+	original.write(0, 1) // makes the commit index of the addresses durable
+	original.everywhere("the write", func(s *Server) bool { return s.Status().Applied > s.Status().Members.Instance })
+	original.stop(0)
+	original.stop(1)
+	// The check for leaked goroutines covers both clusters.
+	t.Cleanup(func() {
+		for i, s := range clone.servers {
+			if s != nil {
+				clone.stop(i)
+			}
+		}
+	})
+	for i := range 3 {
 		clone.configs[i].Home = original.configs[i].Home
 	}
 	advertisesItsFile := func(s *Server) bool {
@@ -222,7 +233,6 @@ func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
 	clone.everywhere("the new addresses in the log", func(s *Server) bool {
 		return slices.EqualFunc(s.Status().Members.Voters, clone.nodes, func(m core.Member, n peer.Node) bool { return m.Address == n.LogAddress() })
 	})
-	clone.write(1, 2)
 	require.NotContains(t, clone.logs.String(), "address_from=log")
 	for i := range 2 {
 		require.False(t, clone.servers[i].peers.Peer("n2").Connected())

@@ -17,7 +17,7 @@ func checkChosenKept(n *cluster.Node) *oracle.Violation {
 	}
 	g := n.Truth.Ghost
 	log := n.InLog()
-	cover := n.CheckpointCover()
+	cover := max(n.CheckpointCover(), n.Ledger.Discardable)
 	for i := cover + 1; i <= min(g.Prefix, n.Ledger.Last); i++ {
 		if !log[i] && n.Ledger.HeldChosen(i, g) {
 			return oracle.Violated("chosen-entry-kept", "n%d accepted chosen instance %d, but its log no longer holds the entry and its checkpoints only cover instances through %d", n.Seat, i, cover)

@@ -90,7 +90,7 @@ func checkMidJobImage(n *cluster.Node, left string) *oracle.Violation {
 	if err != nil {
 		return oracle.Violated("exact-recovery", "after a power loss during a job or startup n%d could not open its log: %v", n.Seat, err)
 	}
-	if opened.CheckpointAhead || opened.Base > n.Verified.Checkpoint+1 && opened.Restored.Commit > n.Verified.Checkpoint {
+	if opened.CheckpointAhead || opened.Base > max(n.Verified.Checkpoint, n.Ledger.Discardable)+1 && opened.Restored.Commit > n.Verified.Checkpoint {
 		return oracle.Violated("no-log-gap", "after a power loss during a job or startup n%d's log would hold instances %d to %d, which do not continue from its checkpoint at instance %d", n.Seat, opened.Base, opened.Last, n.Verified.Checkpoint)
 	}
 	return n.Ledger.CheckPowerLossRecovery(&opened.Restored)

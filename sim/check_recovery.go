@@ -49,7 +49,7 @@ func checkImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 	if opened.CheckpointAhead {
 		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
-	if opened.Base > checkpoint+1 && opened.Restored.Commit > checkpoint && !n.Diverged {
+	if opened.Base > max(checkpoint, n.Ledger.Discardable)+1 && opened.Restored.Commit > checkpoint && !n.Diverged {
 		return oracle.Violated("no-log-gap", "after a power loss n%d's log would begin after instance %d and its checkpoint would end at instance %d, so the instances in between would be lost", n.Seat, opened.Base, checkpoint)
 	}
 	if v := checkStoredSettings(n, store, opened); v != nil {

@@ -36,6 +36,7 @@ func (c *checks) LeaseRead(*cluster.Node, core.Instance) {}
 // Restarted checks the state that a new process has recovered from its disk.
 func (c *checks) Restarted(n *cluster.Node) {
 	n.RecheckDivergence()
+	n.Storeless = false
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
 	// If this is the first start on a replacement disk that already holds a log, the spec checker
@@ -76,6 +77,7 @@ func (c *checks) Sent(env *core.Envelope) {
 	c.w.Report(n.Truth.Ballots.Sent(env, n.Life))
 	c.w.Report(n.Truth.Commits.Sent(env))
 	c.w.Report(n.Truth.HandOvers.Sent(env))
+	c.w.Report(c.w.CheckDiscardMessage(env))
 	if c.w.Opts.Rule != core.RuleLocality.String() && !n.Damaged {
 		// Check the message size, with two exceptions. If quorums must include every datacentre, an
 		// entry that exempts a datacentre must be delivered regardless of size. A node with a
@@ -252,6 +254,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 			n.DivergedBelow = e.Instance
 		}
 		n.Diverged = false
+		n.Storeless = false
 		n.InstalledAt = w.Now
 		n.Installed = e.Instance > 0 // an empty snapshot leaves the log unchanged
 		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)

@@ -22,6 +22,10 @@ type View = core.View
 // contract.
 type StateMachine = core.StateMachine
 
+// CompactAdvice is the next step for an operator whose disk is filled by history that is not
+// compacted automatically.
+const CompactAdvice = "run etcdctl compact with the revision that etcdctl endpoint status -w json shows"
+
 // These errors are returned in Response.Err and should be tested with errors.Is. The response to an
 // update may instead contain Request.Err or a *core.CallRefusedError, both of which mean that the
 // update was not executed. Admin requests have their own errors, such as *Pending and *Refused.
@@ -51,6 +55,9 @@ var (
 	//
 	// The command-line client matches this text in server responses, so it must not change.
 	ErrDiskFull = errors.New("the disk of the master is nearly full: only deletes are accepted until there is room")
+	// ErrHistoryKept is the form of ErrDiskFull for a master that would compact history if the
+	// operator had not turned compaction off.
+	ErrHistoryKept = fmt.Errorf("%w. The history of the etcd key space takes up space, and automatic compaction is off. Next: %s", ErrDiskFull, CompactAdvice)
 	// ErrReadOnly is returned if Config.ReadOnly is set. The request was not executed.
 	ErrReadOnly = errors.New("this node is read-only")
 	// ErrOldVersion is returned if the cluster's protocol version is lower than

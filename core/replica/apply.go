@@ -164,6 +164,7 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	if old := r.applier.swapView(j.view, r.applier.applied); old != nil {
 		defer old.Release()
 	}
+	r.discarder.noteWrite(now, forSnapshot, nil) // the node is catching up without a snapshot
 	r.step(now, core.Applied{Through: r.applier.applied})
 	r.noteApplied(now)
 	for k := range j.done {

@@ -220,6 +220,9 @@ func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 		return
 	}
 	if err != nil {
+		if c.immutable != 0 { // a node can keep up without compacting its store file
+			r.discarder.noteWrite(now, forCheckpoint, err)
+		}
 		r.noteDiskFull(now)
 		c.nextSliceAt = now.Add(diskFullRetry)
 	} else {
@@ -246,6 +249,7 @@ func (r *Replica) paceSlices(now core.Time) {
 	if newest, _ := r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && newest >= c.immutable {
 		c.newest = newest
 		c.written = true
+		r.discarder.noteWrite(now, forCheckpoint, nil)
 		c.immutable = 0
 		c.cooldownUntil = now.Add(min(now.Sub(c.startedAt)*cooldownFactor, maxCooldown))
 		c.startedAt = core.Never
@@ -259,6 +263,9 @@ func (r *Replica) paceSlices(now core.Time) {
 		r.endShrinks(maxShrinkCheckpoints)
 		if r.space.low || len(r.admin.shrinks) > 0 {
 			c.cooldownUntil = now
+		}
+		if r.space.low {
+			r.sm.Shrink() // free pages inside the store file do not end the rejection of updates
 		}
 		r.space.checkAt = now // a checkpoint changes both the required and the free space
 	}

@@ -55,7 +55,7 @@ func (r *Replica) tickReset(now core.Time) {
 // rebuild makes the node wait for a snapshot. It is called when replaying the log cannot bring the
 // state machine up to date.
 func (r *Replica) rebuild(now core.Time) {
-	if r.rebuilding {
+	if r.rebuilding && r.applier.applied == r.sm.Applied() {
 		return
 	}
 	r.rebuilding = true

@@ -70,6 +70,9 @@
 // After a crash between any two steps, recovery finds either the old state or the new state. In the
 // second case it makes the log start after the snapshot.
 //
+// A node on whose disk the snapshot or the log does not fit beside the store deletes the store
+// first, with the master's permission (see discard.go).
+//
 // # Reading order
 //
 //	api.go          types used by hosts: Output, Job, Response
@@ -91,6 +94,7 @@
 //	checkpoint.go   freeze points and checkpoints
 //	maintenance.go  compressing and removing old log segments
 //	space.go        handling low disk space
+//	discard.go      starting again from a snapshot when the disk is too full to catch up
 //	feed.go         sending log entries to lagging peers
 //	offer.go        choosing between log replay and a snapshot
 //	export.go       sending snapshots

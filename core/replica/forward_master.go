@@ -20,6 +20,7 @@ const (
 	statusDiskFull
 	statusReadOnly
 	statusInvalid
+	statusHistoryKept
 )
 
 func statusOf(err error) forwardStatus {
@@ -30,6 +31,8 @@ func statusOf(err error) forwardStatus {
 		return statusMissing
 	case errors.Is(err, ErrBusy):
 		return statusBusy
+	case errors.Is(err, ErrHistoryKept):
+		return statusHistoryKept
 	case errors.Is(err, ErrDiskFull):
 		return statusDiskFull
 	case errors.Is(err, ErrReadOnly):
@@ -45,6 +48,8 @@ func (s forwardStatus) err() error {
 		return ErrBusy
 	case statusDiskFull:
 		return ErrDiskFull
+	case statusHistoryKept:
+		return ErrHistoryKept
 	case statusReadOnly:
 		return ErrReadOnly
 	default:

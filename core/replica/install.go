@@ -233,6 +233,7 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	}
 	imp, err := r.sm.Import(m.Manifest)
 	if err != nil {
+		r.discarder.noteWrite(now, forSnapshot, err)
 		r.abandonInstall(now, err.Error())
 		return false
 	}
@@ -246,6 +247,7 @@ func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 	in.busy = false
 	switch {
 	case err != nil:
+		r.discarder.noteWrite(now, forSnapshot, err)
 		r.abortImport()
 		r.abandonInstall(now, err.Error())
 	case last:
@@ -330,6 +332,7 @@ func (r *Replica) startInstall(now core.Time) {
 func (r *Replica) finishInstall(now core.Time, err error) {
 	in := &r.installer
 	in.busy = false
+	r.discarder.noteWrite(now, forSnapshot, err)
 	switch {
 	case errors.Is(err, core.ErrSnapshot), errors.Is(err, disk.ErrFull):
 		r.abortImport()
@@ -360,6 +363,8 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.applier.applied = through
 	r.failCovered(through)
 	r.failSent()
+	r.discarder.noteWrite(now, forCheckpoint, nil)
+	r.discarder.through = 0
 	r.checkpointer.immutable = 0
 	r.checkpointer.written = true
 	r.checkpointer.mayHaveWork = true

@@ -354,12 +354,21 @@ func (j *journal) Reset(label string) error {
 	return nil
 }
 
+func (j *journal) FileBytes() int64 { return j.size }
+
+func (j *journal) Discard() error {
+	j.kept, j.frozen, j.slots = kept{Serial: j.Serial}, nil, [2]kept{}
+	return nil
+}
+
 func (j *journal) Close() error { return nil }
 
 func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 
 type noLeaderTasks struct{}
 
+func (noLeaderTasks) History() (uint64, bool)                        { return 0, true }
+func (noLeaderTasks) LimitHistory(uint64, byte)                      {}
 func (noLeaderTasks) Observe(core.Time)                              {}
 func (noLeaderTasks) Lead(core.Time, core.Ballot)                    {}
 func (noLeaderTasks) Due() core.Time                                 { return core.Never }

@@ -83,6 +83,10 @@ func (r *Replica) proposeAlternately(now core.Time) {
 // timer-driven updates that are due.
 func (r *Replica) tickLeaderTasks(now core.Time) {
 	r.checkLeadership(now)
+	if r.leaderTasks.leading {
+		version, _ := r.node.Version()
+		r.leaderTasks.LimitHistory(r.node.HistoryLimit(), version)
+	}
 	if len(r.leaderTasks.queries) > 0 {
 		r.serveQueries(now)
 	}

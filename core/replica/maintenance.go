@@ -43,8 +43,11 @@ func (u *logMaintenance) noteFeed(seat core.Seat, i core.Instance, now core.Time
 
 // restartNeedsFrom returns the first instance that a restart may have to replay, from either of the
 // two checkpoints. Until this process has written a checkpoint or installed a snapshot, it returns
-// 0, which retains the entire log.
+// 0, which retains the entire log. A node that has discarded its store cannot replay its log at all.
 func (r *Replica) restartNeedsFrom() core.Instance {
+	if r.rebuilding && r.discarder.through != 0 {
+		return r.discarder.through + 1
+	}
 	if !r.checkpointer.written {
 		return 0
 	}
@@ -116,11 +119,14 @@ func (r *Replica) startMaintenance(now core.Time) {
 }
 
 // retention returns how much log to keep in addition to the entries that are still needed. A
-// collapse that is removing segments, or a shortage of space on the log's disk, overrides the
-// configured value.
+// collapse that is removing segments, a discarded store, or a shortage of space on the log's disk
+// overrides the configured value.
 func (r *Replica) retention() tlog.Retention {
 	if r.collapseIsRemoving() {
 		return tlog.Retention{Segments: r.admin.collapse.leave}
+	}
+	if r.rebuilding && r.discarder.through != 0 {
+		return tlog.Retention{}
 	}
 	if r.space.dropRetention {
 		return tlog.Retention{}

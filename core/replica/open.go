@@ -210,6 +210,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.updatePeers()
 	r.maintenance.dueAt = now
 	r.space.checkAt = now
+	r.discarder.durableCommit = node.Commit()
 	r.installer.retryAt = core.Never
 	r.diskHealth.init()
 	r.forwarder.polled = core.NoSeat

@@ -118,7 +118,7 @@ func (r *Replica) enqueue(req Request) error {
 		return err
 	}
 	if r.space.low && r.sm.Grows(req.Update) {
-		return ErrDiskFull
+		return r.diskFullError()
 	}
 	if !r.queue.push(req, &r.cfg.Limits) {
 		return ErrBusy

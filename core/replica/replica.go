@@ -43,6 +43,7 @@ type Replica struct {
 	checkpointer checkpointer
 	maintenance  logMaintenance
 	space        spaceMonitor
+	discarder    discarder
 	installer    installer
 	admin        adminRequests
 	leaderTasks  leaderTasks
@@ -189,7 +190,8 @@ func (r *Replica) tick(now core.Time) {
 	r.tickStop(now) // must follow tickHandOvers, because it waits for the leadership transfer
 	r.tickInstall(now)
 	r.tickReset(now) // must follow tickInstall, because it waits for a running install
-	r.tickAdmin(now) // must follow tickReset, which may discard the state to checkpoint
+	r.tickDiscard(now)
+	r.tickAdmin(now) // must follow tickReset and tickDiscard, which may discard the state to checkpoint
 	r.tickSpace(now)
 	r.tickSuccession(now)
 	r.expireExports(now)
@@ -251,6 +253,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	}
 	r.output.Send = append(r.output.Send, eff.Send...)
 	for _, env := range eff.SendAfterSync {
+		r.describeSnapshot(env.Msg)
 		r.sendAfterSync(eff.Position, env)
 	}
 	for _, p := range eff.Proposed {
@@ -361,9 +364,9 @@ func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 func (r *Replica) respond(a Response) { r.output.Responses = append(r.output.Responses, a) }
 
 // quiescing reports whether the Replica is waiting for running jobs to finish so that the store
-// file can be replaced by a snapshot or moved aside.
+// file can be replaced by a snapshot, moved aside or deleted.
 func (r *Replica) quiescing() bool {
-	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing || r.resetLabel != ""
+	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing || r.resetLabel != "" || r.discarder.pending != nil
 }
 
 // idle reports whether no job is running, other than log reads for peers and free space checks.

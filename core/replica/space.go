@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -19,11 +20,19 @@ const (
 	shortBytes    = 8 << 20
 )
 
+// raisedFor is how long the thresholds for low space stay raised after space was last below them,
+// to avoid flapping. The time is limited because a small disk may never reach the raised thresholds.
+const raisedFor = 5 * time.Second
+
+// minHistoryDivisor sets the amount of history that is too small to be worth compacting for space,
+// as a fraction of a log segment.
+const minHistoryDivisor = 64
+
 // spaceMonitor tracks the free space on the log disk and the store disk, which may be the same. It
 // distinguishes two levels of shortage:
 //
 //   - Short: the node writes checkpoints early. If the log disk is affected, the node also ignores
-//     the log retention settings.
+//     the log retention settings. If the store disk is affected, the master compacts history.
 //   - Low: the node rejects updates that grow the store. This starts early enough that a checkpoint
 //     can still complete and allow the log to be truncated.
 type spaceMonitor struct {
@@ -43,6 +52,17 @@ type spaceMonitor struct {
 	// write succeeds or no log write is pending.
 	full    bool
 	retryAt core.Time // time at which to retry log writes while the disk is full
+
+	raisedUntil core.Time // see raisedFor
+
+	historyLimit uint64 // see core.Space
+	history      uint64 // size of the history at the last evaluation
+	// excessSince is the time since which space has been low and the history has exceeded its limit,
+	// or 0.
+	excessSince core.Time
+	// compacted is true if history was compacted and no checkpoint has been requested since. Only
+	// checkpoints free the pages of that history.
+	compacted bool
 }
 
 // noteDiskFull records that a write failed because the disk was full, and schedules a retry.
@@ -50,6 +70,7 @@ func (r *Replica) noteDiskFull(now core.Time) {
 	r.handOverForSpace(now)
 	r.space.full = true
 	r.space.low = true
+	r.space.raisedUntil = now.Add(raisedFor)
 	r.space.retryAt = now.Add(diskFullRetry)
 	r.space.checkAt = now
 }
@@ -95,6 +116,7 @@ func (r *Replica) tickSpace(now core.Time) {
 			s.unevaluated = true
 		}
 		r.evaluateSpace(now)
+		r.reportSpace(now)
 	})
 }
 
@@ -123,7 +145,18 @@ func (r *Replica) evaluateSpace(now core.Time) {
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
 	s.short = min(s.logFree, s.storeFree) < wanted
 	s.dropRetention = s.logFree < wanted
-	if s.low { // raise the thresholds to avoid flapping
+	s.historyLimit = 0
+	if s.storeFree < wanted {
+		// History may use half of the space that remains until updates are rejected.
+		s.historyLimit = max((s.storeFree-min(s.storeFree, need))/2, segment/minHistoryDivisor, 1)
+	}
+	history, _ := r.leaderTasks.History()
+	s.compacted = s.compacted || history < s.history
+	s.history = history
+	if s.logFree < segment || s.storeFree < need {
+		s.raisedUntil = now.Add(raisedFor)
+	}
+	if s.low && now < s.raisedUntil {
 		segment += segment / 4
 		need += need / 4
 	}
@@ -131,23 +164,65 @@ func (r *Replica) evaluateSpace(now core.Time) {
 		r.handOverForSpace(now)
 		s.low = low
 		r.checkpointer.endCooldown(now)
+		if low {
+			r.sm.Shrink()
+		}
 	}
 	if s.unevaluated { // once per space check, not after every apply job
 		s.unevaluated = false
-		r.checkpointForSpace()
+		if !r.awaitsCompaction(now) {
+			r.checkpointForSpace()
+		}
 	}
 }
 
+// compactionWait limits how long an early checkpoint waits for the master to compact history.
+const compactionWait = 5 * time.Second
+
+// awaitsCompaction reports whether an early checkpoint should wait for the compaction of history.
+// Deleting keys copies their values into the history. A checkpoint of those copies might not fit on
+// the disk, and would then prevent the compaction from being applied.
+func (r *Replica) awaitsCompaction(now core.Time) bool {
+	s := &r.space
+	history, compacts := r.leaderTasks.History()
+	if !s.low || !compacts || s.historyLimit == 0 || history <= s.historyLimit {
+		s.excessSince = 0
+		return false
+	}
+	s.excessSince = cmp.Or(s.excessSince, now)
+	return now < s.excessSince.Add(compactionWait)
+}
+
 // checkpointForSpace requests early checkpoints while disk space is short. It does so only if they
-// would allow a log segment to be removed, or if the space needed for checkpoints has grown beyond
-// the size of a segment. It must not be called while an apply job is running.
+// would allow a log segment to be removed or compacted history to be freed, or if the space needed
+// for checkpoints has grown beyond the size of a segment. It must not be called while an apply job
+// is running.
 func (r *Replica) checkpointForSpace() {
 	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
 		return
 	}
 	applied := r.applier.applied
 	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.restartNeedsFrom(), 1)
-	if gains || r.sm.Need() > r.cfg.TLogMaxSize {
+	if gains || r.space.compacted || r.sm.Need() > r.cfg.TLogMaxSize {
+		r.space.compacted = false
 		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
 	}
+}
+
+// keptHistory returns the size of the history if it is worth compacting and only an operator can do
+// so. Otherwise it returns 0.
+func (r *Replica) keptHistory() uint64 {
+	bytes, compacts := r.leaderTasks.History()
+	if compacts || bytes <= uint64(r.cfg.TLogMaxSize)/minHistoryDivisor {
+		return 0
+	}
+	return bytes
+}
+
+// diskFullError returns the error for an update that is rejected because disk space is low.
+func (r *Replica) diskFullError() error {
+	if r.keptHistory() > 0 {
+		return ErrHistoryKept
+	}
+	return ErrDiskFull
 }

@@ -84,14 +84,18 @@ type Status struct {
 	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true from the
 	// time a write fails because the disk is full until a log write succeeds or none is pending.
 	DiskLow, DiskFull bool
-	Verdict           core.Verdict
-	Diverged          uint64 // number of times since startup that this node's state was found to have diverged
-	Rebuilding        bool
-	Install           InstallStatus
-	Exports           int    // number of snapshots open for peers
-	ChunksSent        uint64 // number of snapshot chunks sent
-	Collapsing        bool
-	Protocol          ProtocolStatus
+	// KeptHistory is the size of the history if automatic compaction is off and the history is large
+	// enough to matter. Otherwise it is 0.
+	KeptHistory uint64
+	Discards    uint64 // number of times since startup that the store was deleted for lack of space
+	Verdict     core.Verdict
+	Diverged    uint64 // number of times since startup that this node's state was found to have diverged
+	Rebuilding  bool
+	Install     InstallStatus
+	Exports     int    // number of snapshots open for peers
+	ChunksSent  uint64 // number of snapshot chunks sent
+	Collapsing  bool
+	Protocol    ProtocolStatus
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
@@ -194,6 +198,8 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.DiskFree = min(r.space.logFree, r.space.storeFree)
 	s.DiskLow = r.space.low
 	s.DiskFull = r.space.full
+	s.KeptHistory = r.keptHistory()
+	s.Discards = r.discarder.count
 	s.Verdict = r.verdict
 	s.Diverged = r.counts.diverged
 	s.Rebuilding = r.rebuilding
@@ -227,6 +233,10 @@ func (r *Replica) waitingFor() string {
 			"Next: if all machines have moved, start the other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run arakoon cluster recover --clone " + r.cfg.nodeName()
 	case r.node.Undecided() != nil:
 		return DescribeUndecided(r.node.Undecided())
+	case r.discarder.reported.Stuck:
+		return r.whyStuck()
+	case r.rebuilding && r.discarder.through != 0:
+		return "this node has deleted its store to free disk space, after the master confirmed that a majority without it is intact: waiting for a snapshot"
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:

@@ -49,6 +49,7 @@ func (r *Replica) startSync(now core.Time) {
 	}
 	if j == nil {
 		r.space.full = false // no write is pending, and the next one will detect a full disk
+		r.discarder.noteWrite(now, forLog, nil)
 		return
 	}
 	r.syncing = true
@@ -65,6 +66,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.syncing = false
 	r.counts.syncs++
 	durable, err := r.log.FinishSync(j)
+	r.discarder.noteWrite(now, forLog, err)
 	if errors.Is(err, tlog.ErrNoSpace) {
 		r.noteDiskFull(now)
 		return
@@ -78,6 +80,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
 	if durable > r.durable && !r.Reopening() { // such a node no longer counts its own votes
 		r.durable = durable
+		r.noteDurableCommit()
 		r.sendSynced()
 		r.step(now, core.Durable{Through: durable})
 	}
@@ -117,6 +120,10 @@ func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 	case *core.PreVote:
 		same = equalTo(m)
 	case *core.Prepare:
+		same = equalTo(m)
+	case *core.IntactReply:
+		same = equalTo(m)
+	case *core.DiscardPermit:
 		same = equalTo(m)
 	case *core.Identity:
 		same = equalTo(m)

@@ -21,6 +21,8 @@ func check(request Request, legacy bool) Error {
 		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
 	case Expire:
 		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
+	case Purge:
+		return refuseIf(legacy, ErrMalformed)
 	case Compact, Revoke, Renewed, Tick, GetLease, ListLeases:
 		return 0
 	default:

@@ -21,6 +21,7 @@ const (
 	kindTick
 	kindGetLease
 	kindListLeases
+	kindPurge
 )
 
 // Encode returns the encoding of a request that has passed Check.
@@ -204,6 +205,8 @@ func kindOf(request Request) uint8 {
 		return kindExpire
 	case Tick:
 		return kindTick
+	case Purge:
+		return kindPurge
 	case GetLease:
 		return kindGetLease
 	case ListLeases:
@@ -237,6 +240,8 @@ func (c *codec) request(r *Request) {
 		variant(c, r, func(e *Expire) { list(c, &e.Leases, (*codec).leaseRef) })
 	case kindTick:
 		variant(c, r, func(t *Tick) { c.numbers(&t.Clock) })
+	case kindPurge:
+		variant(c, r, func(p *Purge) { c.numbers(&p.Revision) })
 	case kindGetLease:
 		variant(c, r, func(g *GetLease) { c.numbers(&g.ID); c.flags(&g.Keys) })
 	case kindListLeases:

@@ -47,6 +47,8 @@ func (s *state) perform(request Request) (result Result) {
 		result = s.txn(r)
 	case Compact:
 		s.compact(r.Revision)
+	case Purge:
+		s.purge(r.Revision)
 	case Grant:
 		s.refuse(refuseIf(!s.hasShareLeft(s.owner), ErrLeaseShareUsed))
 		result.Leases = []Lease{s.grant(r, s.owner)}

@@ -34,7 +34,7 @@ func Grows(request Request) (grows bool) {
 type Footprint struct {
 	Reads, Writes []Span
 	Admin         bool // true if the request requires the admin role on all keys (Compact)
-	Master        bool // true if only the master may send the request (Renewed, Expire and Tick)
+	Master        bool // true if only the master may send the request (Renewed, Expire, Tick and Purge)
 }
 
 // FootprintOf returns the permissions that request requires. They do not include the keys of the
@@ -60,7 +60,7 @@ func FootprintOf(request Request) (f Footprint) {
 			}
 		case Compact:
 			f.Admin = true
-		case Renewed, Expire, Tick:
+		case Renewed, Expire, Tick, Purge:
 			f.Master = true
 		default: // the other requests do not name any keys
 		}

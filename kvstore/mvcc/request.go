@@ -130,6 +130,12 @@ type Expire struct{ Leases []LeaseRef }
 // lower than the current clock has no effect.
 type Tick struct{ Clock int64 }
 
+// Purge is proposed by the master to delete the history that no Compact can delete, because it is
+// stored with the events of the current revision. It advances the key space to a new revision
+// without events and compacts at that revision. It has no effect unless Revision is both the current
+// and the compacted revision. Release 0.1.0 does not have this request.
+type Purge struct{ Revision int64 }
+
 // GetLease returns one lease in Result.Leases. If Keys is set, it also returns the attached keys in
 // Result.Entries, with only the Key field set.
 type GetLease struct {
@@ -150,5 +156,6 @@ func (Revoke) isRequest()      {}
 func (Renewed) isRequest()     {}
 func (Expire) isRequest()      {}
 func (Tick) isRequest()        {}
+func (Purge) isRequest()       {}
 func (GetLease) isRequest()    {}
 func (ListLeases) isRequest()  {}

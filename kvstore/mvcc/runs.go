@@ -43,6 +43,13 @@ func (s *state) compact(revision int64) {
 	}
 }
 
+func (s *state) purge(revision int64) {
+	if n := &s.counters; revision == n.Revision && revision == n.Compacted {
+		n.Revision++
+		s.compact(n.Revision)
+	}
+}
+
 // writeRuns updates the stored history segments after a request. It deletes the segments that a
 // compaction has dropped, and closes the current segment if it is full. It also closes the current
 // segment if it contains the newly compacted revision, so that the next compaction can delete it
@@ -77,4 +84,19 @@ func CompactionFor(r Reader, keepBytes int64) (revision int64, err error) {
 		}
 	})
 	return revision, s.err()
+}
+
+// CompactionWithin returns the revision at which to compact now in order to keep the history within
+// about keepBytes, even if that is less than one history segment. It returns 0 if no compaction is
+// needed or possible.
+//
+// A compaction closes the open segment, and only the next one can delete it. The segment is
+// therefore closed when it reaches half of the limit, which keeps the newest history readable for
+// watchers.
+func (n *Counters) CompactionWithin(keepBytes int64) int64 {
+	revision := min(max(n.runFirst, n.Compacted+1), n.Revision)
+	if revision <= n.Compacted || n.HistoryBytes <= keepBytes && n.runBytes <= keepBytes/2 {
+		return 0
+	}
+	return revision
 }

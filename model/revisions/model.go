@@ -88,7 +88,7 @@ func (m *Model) ApplyAs(c Caller, request mvcc.Request) mvcc.Result {
 		return mvcc.Result{Refusal: s.refusal, Revision: m.Revision()}
 	}
 	m.unversioned = s.unversioned
-	if len(s.events) > 0 {
+	if s.advances() {
 		m.states = append(m.states, s.keys)
 		m.events = append(m.events, s.events)
 	}
@@ -108,9 +108,13 @@ type step struct {
 	owner   string
 	keys    state
 	events  []mvcc.Event
+	purged  bool
 	refusal mvcc.Error
 	unversioned
 }
+
+// advances reports whether the request creates a new revision.
+func (s *step) advances() bool { return len(s.events) > 0 || s.purged }
 
 func (s *step) require(holds bool, otherwise mvcc.Error) bool {
 	if !holds && s.refusal == 0 {
@@ -133,11 +137,16 @@ func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 		s.require(r.Revision > s.compacted || r.Revision == 0 && s.compacted == 0, mvcc.ErrCompacted)
 		s.require(r.Revision <= s.before.Revision(), mvcc.ErrFutureRevision)
 		s.compacted = r.Revision
+	case mvcc.Purge:
+		s.purged = r.Revision == s.compacted && r.Revision == s.before.Revision()
+		if s.purged {
+			s.compacted++
+		}
 	default:
 		result = s.doLease(request)
 	}
 	result.Revision = s.before.Revision()
-	if len(s.events) > 0 {
+	if s.advances() {
 		result.Revision++
 	}
 	return result

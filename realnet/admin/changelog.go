@@ -26,9 +26,12 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name, "next", "shut it down once the change is complete, or run arakoon member add "+name)
 		}
 	}
+	if is.Discards > was.Discards {
+		log.Warn("deleted the store to free disk space, because the node could not catch up and a majority without it is intact", "node", is.Name)
+	}
 	switch {
 	case is.DiskLow && !was.DiskLow:
-		log.Warn("the disk is nearly full (check df and df -i): updates that need space are refused", "node", is.Name, "free_mib", is.DiskFree>>20)
+		log.Warn("the disk is nearly full (check df and df -i): updates that need space are refused while this node is master", "node", is.Name, "free_mib", is.DiskFree>>20)
 	case was.DiskLow && !is.DiskLow:
 		log.Warn("the disk has free space again: updates are accepted", "node", is.Name, "free_mib", is.DiskFree>>20)
 	}

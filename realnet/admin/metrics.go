@@ -110,6 +110,7 @@ var (
 	mDiskFree   = gauge("disk_free_bytes", "Free space on the disk of the log or the store, whichever has less.")
 	mDiskSize   = gauge("disk_size_bytes", "Size of the disk of the log or the store, whichever has less free space.")
 	mDigests    = counter("digest_checks", "Number of digests from other nodes that were compared with this node's digests.", "of")
+	mDiscards   = counter("store_discards", "Number of times that this node deleted its store to catch up on a full disk.")
 	mDiverged   = counter("diverged", "Number of times that this node's state was found to differ from that of the other nodes.")
 	mSnapshots  = counter("snapshots_installed", "Number of snapshots received from other nodes and installed.")
 	mChunks     = counter("snapshot_chunks_sent", "Number of snapshot chunks sent to other nodes.")
@@ -243,6 +244,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	}
 	c.value(mDigests, float64(st.Protocol.ChainsCompared), "apply_chain")
 	c.value(mDigests, float64(st.Protocol.DigestsCompared), "content")
+	c.value(mDiscards, float64(st.Discards))
 	c.value(mDiverged, float64(st.Diverged))
 	c.value(mSnapshots, float64(st.Install.Done))
 	c.value(mChunks, float64(st.ChunksSent))

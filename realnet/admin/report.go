@@ -18,7 +18,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
 		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.MaxVersion,
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),
-		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull,
+		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull, KeptHistory: st.KeptHistory,
 		LostFile: vitals.LostFile != "", Damaged: vitals.Store.FailedReads > 0 || len(st.Log.Damage) > 0,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),

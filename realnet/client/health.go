@@ -32,6 +32,9 @@ type Health struct {
 	// Undecided is the instance that log damage keeps the cluster from deciding, or 0 if there is
 	// none. Waiting then names the nodes that may hold it.
 	Undecided uint64 `json:"undecided_instance,omitempty"`
+	// KeptHistory is the size in bytes of the history of the etcd key space if automatic compaction
+	// is off. It is 0 if compaction is on or the history is small.
+	KeptHistory uint64 `json:"kept_history_bytes,omitempty"`
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
 	TooLarge string `json:"too_large,omitempty"`
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind

@@ -104,6 +104,8 @@ func nextStep(err error) string {
 		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
+	case isDiskFull(err) && strings.Contains(err.Error(), replica.CompactAdvice):
+		return ""
 	case isDiskFull(err):
 		return "delete keys or free up disk space; for details, run arakoon node status"
 	case errors.Is(err, client.ErrLimit):

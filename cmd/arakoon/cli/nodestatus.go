@@ -160,7 +160,7 @@ func notes(p *admin.StatusPage) string {
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
 	add(p.Disk.LostFile != "", p.Disk.LostFile)
 	add(p.Disk.Full, "disk full")
-	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted")
+	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted while this node is master")
 	for _, h := range p.Hanging {
 		add(true, h.String())
 	}

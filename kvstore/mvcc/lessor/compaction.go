@@ -11,6 +11,8 @@ import (
 // Retention configures automatic compaction. The master compacts history that is older than Age,
 // and compacts the oldest history while the total size exceeds Bytes. For both fields, zero selects
 // the default and a negative value disables the limit. Nodes may use different settings.
+//
+// Unless both limits are disabled, the master also compacts when a voter is short of disk space.
 type Retention struct {
 	Age   time.Duration
 	Bytes int64
@@ -38,6 +40,10 @@ type compaction struct {
 	Retention
 	ages       []revisionAge // creation times of the uncompacted revisions, oldest first
 	sizeTarget int64         // revision at which to compact to meet Retention.Bytes, or 0
+	spaceLimit int64         // bytes of history for which every voter has space, or 0 for no limit
+	mayPurge   bool          // whether every node can execute mvcc.Purge
+	revision   int64         // newest revision observed
+	revisionAt core.Time     // time at which revision was observed
 }
 
 // revisionAge records an upper bound on the time at which a revision was created.
@@ -48,6 +54,10 @@ type revisionAge struct {
 
 func (c *compaction) observe(now core.Time, n mvcc.Counters, sizeTarget int64) {
 	c.sizeTarget = sizeTarget
+	if n.Revision != c.revision {
+		c.revision = n.Revision
+		c.revisionAt = now
+	}
 	for len(c.ages) > 0 && c.ages[0].revision <= n.Compacted || len(c.ages) > 1 && now >= c.tooOldAt(1) {
 		c.ages = c.ages[1:]
 	}
@@ -62,10 +72,33 @@ func (c *compaction) observe(now core.Time, n mvcc.Counters, sizeTarget int64) {
 
 func (c *compaction) tooOldAt(i int) core.Time { return later(c.ages[i].by, c.Age) }
 
+func (c *compaction) enabled() bool { return c.Age > 0 || c.Bytes > 0 }
+
+// spaceTarget returns the revision at which to compact to meet spaceLimit, or 0.
+func (c *compaction) spaceTarget(n *mvcc.Counters) int64 {
+	if c.spaceLimit == 0 || !c.enabled() {
+		return 0
+	}
+	return n.CompactionWithin(c.spaceLimit)
+}
+
+// purgeAfter is how long watchers have to read the newest revision before it is purged.
+const purgeAfter = time.Second
+
+// purgeDue returns the time at which to purge history that exceeds spaceLimit although it is
+// compacted at the newest revision. The next update would allow a further compaction, but a full
+// disk may prevent that update.
+func (c *compaction) purgeDue(n *mvcc.Counters) core.Time {
+	if c.spaceLimit == 0 || !c.enabled() || !c.mayPurge || n.Compacted < n.Revision || n.HistoryBytes <= c.spaceLimit {
+		return core.Never
+	}
+	return later(c.revisionAt, purgeAfter)
+}
+
 // due returns the time at which the next compaction is needed.
-func (c *compaction) due() core.Time {
+func (c *compaction) due(n *mvcc.Counters) core.Time {
 	switch {
-	case c.sizeTarget > 0:
+	case c.sizeTarget > 0 || c.spaceTarget(n) > 0:
 		return 0
 	case len(c.ages) > 0:
 		return c.tooOldAt(0)
@@ -75,8 +108,8 @@ func (c *compaction) due() core.Time {
 }
 
 // target returns the revision at which to compact now.
-func (c *compaction) target(now core.Time) int64 {
-	revision := c.sizeTarget
+func (c *compaction) target(now core.Time, n *mvcc.Counters) int64 {
+	revision := max(c.sizeTarget, c.spaceTarget(n))
 	for i := 0; i < len(c.ages) && now >= c.tooOldAt(i); i++ {
 		revision = max(revision, c.ages[i].revision)
 	}

@@ -2,6 +2,7 @@ package lessor
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -96,6 +97,17 @@ func (le *Lessor) Observe(now core.Time) {
 // the MVCC store is not enabled.
 func (le *Lessor) Counters() mvcc.Counters { return le.counters }
 
+// History implements core.LeaderTasks.
+func (le *Lessor) History() (bytes uint64, compacts bool) {
+	return uint64(le.counters.HistoryBytes), le.compaction.enabled()
+}
+
+// LimitHistory implements core.LeaderTasks.
+func (le *Lessor) LimitHistory(bytes uint64, version byte) {
+	le.compaction.mayPurge = version >= command.OwnersVersion
+	le.compaction.spaceLimit = int64(min(bytes, math.MaxInt64))
+}
+
 // Lead implements core.LeaderTasks.
 func (le *Lessor) Lead(now core.Time, b core.Ballot) {
 	if b != le.ballot {
@@ -114,14 +126,17 @@ func (le *Lessor) Due() core.Time {
 	if le.counters.Restoring {
 		return core.Never
 	}
-	return min(le.leases.due(), le.compaction.due())
+	return min(le.leases.due(), le.compaction.due(&le.counters), le.compaction.purgeDue(&le.counters))
 }
 
 // Updates implements core.LeaderTasks.
 func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
 	requests := le.leases.requests(now, le.counters.Clock)
-	if now >= le.compaction.due() {
-		requests = append(requests, mvcc.Compact{Revision: le.compaction.target(now)})
+	if now >= le.compaction.due(&le.counters) {
+		requests = append(requests, mvcc.Compact{Revision: le.compaction.target(now, &le.counters)})
+	}
+	if now >= le.compaction.purgeDue(&le.counters) {
+		requests = append(requests, mvcc.Purge{Revision: le.counters.Revision})
 	}
 	for _, r := range requests {
 		updates = append(updates, command.Encode(command.MVCCUpdate{Request: mvcc.Encode(r), Ballot: BallotBytes(le.ballot)}))

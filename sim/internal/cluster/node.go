@@ -27,6 +27,7 @@ type Node struct {
 	timingState
 	diskFaultState
 	divergenceState
+	discardState
 	diskChangeState
 	imageCheckState
 	processCheckState

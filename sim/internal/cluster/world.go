@@ -70,6 +70,7 @@ type Durations struct {
 type Stats struct {
 	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
 	Snapshots                                                                               uint64 // snapshots installed
+	Discards                                                                                uint64 // stores deleted for lack of space
 	// Overlaps counts lease violations: the events after which two nodes could serve consistent
 	// reads, or one node could serve stale state. It is nonzero only if Options.Drift lets clocks
 	// exceed the drift bound.

@@ -56,7 +56,10 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, max(m.Commit, m.Instance), "SnapshotOffer")
 	case *core.Probe, *core.Identity, *core.Obsolete, *core.PreVote, *core.PreVoteGranted, *core.Prepare, *core.Fetch, *core.Release, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
-	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply:
+	case *core.DiscardRequest:
+		return c.claim(env.From, m.Commit, "DiscardRequest")
+	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply,
+		*core.SpaceReport, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
 		return nil
 	default:
 		panic("sim: unknown message type in the commit-is-chosen check")

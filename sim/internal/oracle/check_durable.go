@@ -72,6 +72,8 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		// These messages make no claims about the sender's disk. Their commit indexes are covered
 		// by the commit-is-chosen check.
 		return nil
+	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
+		return nil // the check discard-confirmed covers these messages
 	default:
 		panic("sim: unknown message type in the durable-before-send check")
 	}

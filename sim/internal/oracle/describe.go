@@ -91,6 +91,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
+	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
+		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
 	default:
 		panic(fmt.Sprintf("sim: unknown message type %T", msg))
 	}
@@ -130,4 +132,5 @@ func describeEntries(entries []core.Entry) string {
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
-	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss"}
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
+	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit"}

@@ -43,6 +43,7 @@ type Ledger struct {
 	Extents       map[uint64]*segmentExtents // locations of the durable batches, by segment number
 	setting       core.Instance              // instance of the latest durable cluster-wide settings
 	InStore       core.Instance              // last instance that the store covers and the log may omit
+	Discardable   core.Instance              // last instance that a master has allowed the node to delete
 	commitChecked core.Instance              // last instance verified by CheckCommitDurable
 }
 

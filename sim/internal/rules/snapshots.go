@@ -28,9 +28,10 @@ func CheckOfferAccepted(seat core.Seat, m *core.SnapshotOffer, before, after *re
 }
 
 // CheckSnapshotNeeded checks that a process waits for a snapshot only if its log starts after the
-// next instance to apply, or if its state has diverged from that of its peers.
+// next instance to apply, if its state has diverged from that of its peers, or if it has deleted its
+// store for lack of space.
 func CheckSnapshotNeeded(seat core.Seat, s replica.Status) *oracle.Violation {
-	if !s.Rebuilding || s.Diverged > 0 || s.Log.Base > s.Applied+1 {
+	if !s.Rebuilding || s.Diverged > 0 || s.Discards > 0 || s.Log.Base > s.Applied+1 {
 		return nil
 	}
 	return oracle.Violated("liveness", "n%d (applied index %d) is waiting for a snapshot, although its log starts at instance %d and contains the entries that it needs", seat, s.Applied, s.Log.Base)

@@ -64,16 +64,23 @@ func conflicts(name string, h *client.Health) *Finding {
 		"keep all files. A node whose history has no master rejoins automatically. If both histories have a master, stop the nodes of one")
 }
 
-const freeSpace = "free space on the disk, enlarge it, or delete keys"
+// freeSpace returns the next step for a node whose disk is full or nearly full. Deleting etcd keys
+// frees nothing while their history is kept.
+func freeSpace(h *client.Health) string {
+	if h.KeptHistory > 0 {
+		return fmt.Sprintf("the history of the etcd key space takes up %s and automatic compaction is off: %s, or enlarge the disk", Bytes(h.KeptHistory), replica.CompactAdvice)
+	}
+	return "free space on the disk, enlarge it, or delete keys"
+}
 
 func diskLow(name string, h *client.Health) *Finding {
-	return when(h.DiskLow, Critical, "The disk of "+name+" is full: it refuses updates that need space", freeSpace)
+	return when(h.DiskLow, Critical, "The disk of "+name+" is full: while it is master, it refuses updates that need space", freeSpace(h))
 }
 
 // diskNearlyFull warns if less than 10% of a node's disk is free.
 func diskNearlyFull(name string, h *client.Health) *Finding {
 	return when(!h.DiskLow && h.DiskFree > 0 && h.DiskFree < h.DiskSize/10, Warning,
-		fmt.Sprintf("The disk of %s is nearly full: %s of %s are free", name, Bytes(h.DiskFree), Bytes(h.DiskSize)), freeSpace)
+		fmt.Sprintf("The disk of %s is nearly full: %s of %s are free", name, Bytes(h.DiskFree), Bytes(h.DiskSize)), freeSpace(h))
 }
 
 func hanging(name string, h *client.Health) *Finding {

@@ -107,6 +107,8 @@ var (
 	BugOpenNotSynced         = bug("open-not-synced", "seed 2", "exact-recovery", "log data that is read back during recovery is not made durable")
 	BugFullDiskStops         = bug("full-disk-stops", "scenario disk-full", "", "a node exits when the disk of its log is full")
 	BugRetentionBeforeRoom   = bug("retention-before-room", "scenario small-disk", "", "the log keeps its full retention while updates are rejected for lack of disk space")
+	BugHistoryBeforeRoom     = bug("history-before-room", "scenario history-fills-disk", "", "the master keeps history although it fills the disk of a follower")
+	BugDiscardUnconfirmed    = bug("discard-unconfirmed", "scenario snapshot-does-not-fit", "discard-confirmed", "the master counts a node towards the intact majority that allows that node to delete its store")
 	BugCollapseTooFar        = bug("collapse-too-far", "schedule", "no-log-gap", "log entries are removed before a durable checkpoint covers them")
 	BugSnapshotMislabelled   = bug("snapshot-mislabelled", "scenario snapshot", "", "a snapshot is recorded as covering one more instance than it contains")
 	BugInstallForgetsPromise = bug("install-forgets-promise", "seed 10", "promises-only-grow", "the first log segment after a snapshot omits the node's promise")
