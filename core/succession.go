@@ -43,6 +43,10 @@ func (HoldsMore) isInput() {}
 // every real ID, so even a binary that does not know of recoveries never votes with this disk.
 const obsoleteID = everyID - 1
 
+// MarksObsolete reports whether id, as the void member ID of a log, shows that the node was fenced by
+// a recovered cluster.
+func (id MemberID) MarksObsolete() bool { return id == obsoleteID }
+
 // RefusedObsolete is the key in the result of Node.Refused that counts messages from members of a
 // cluster that this one has replaced.
 const RefusedObsolete = "sender belongs to the cluster before its recovery"

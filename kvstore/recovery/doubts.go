@@ -60,7 +60,12 @@ func (p *Plan) Complete() bool {
 			return false
 		}
 	}
-	return len(p.Skipped)+len(p.Unreadable)+len(p.Losses) == 0
+	return len(p.Skipped)+len(p.Unreadable)+len(p.Losses) == 0 && !p.Fenced()
+}
+
+// Fenced reports whether a source shows that the cluster has been recovered before.
+func (p *Plan) Fenced() bool {
+	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Fenced })
 }
 
 // CompleteDatacentre returns a datacentre for which Doubts is empty, or "" if there is none.
@@ -142,6 +147,8 @@ func (p *Plan) logDoubt(v core.Member) string {
 		return fmt.Sprintf("the log of %s is not the voter's original log: the original was lost and replaced by a new one", v.Name)
 	case s.store != nil && s.store.applied > s.log.Last && !s.store.installed:
 		return fmt.Sprintf("the store of voter %s is ahead of its log, which was lost or replaced", v.Name)
+	case s.log.Forgotten.MarksObsolete():
+		return fmt.Sprintf("voter %s was fenced by a recovered cluster, whose updates are missing", v.Name)
 	case s.log.RolledBack && v.ID <= max(s.log.Forgotten, p.genesis.Membership().LastID):
 		return fmt.Sprintf("the log of voter %s was restored from an older copy: entries that it accepted later are missing", v.Name)
 	case len(s.log.Gaps) > 0:

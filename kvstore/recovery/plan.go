@@ -104,6 +104,8 @@ type Finding struct {
 	Checkpoint   core.Instance // instance of the store's newest checkpoint, or 0 if there is none
 	LogProblem   string        // why the log is unusable, or empty if it is usable
 	StoreProblem string        // why the store is unusable, or empty if it is usable
+	// Fenced is true if the node has learned that a recovered cluster has replaced its own.
+	Fenced bool
 	// Gaps describes the parts of the log whose contents are unknown.
 	Gaps []string
 }

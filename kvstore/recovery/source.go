@@ -149,6 +149,7 @@ func (p *Plan) indexLogs(above core.Instance) error {
 		f.Commit = s.commit
 		f.Last = log.Last
 		f.Promised = log.Promised
+		f.Fenced = log.Forgotten.MarksObsolete()
 		f.Gaps = log.Gaps
 	}
 	return nil

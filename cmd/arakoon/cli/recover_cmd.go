@@ -227,6 +227,9 @@ func survivorOf(cfg *config.Config, args []string) (*config.Node, error) {
 	if n := nodes[0]; n.Witness {
 		return nil, &usageError{fmt.Sprintf("%s is a witness and cannot serve data. Next: copy its directories to the machine of another node, whose own directories may be empty, and run there: arakoon cluster recover NODE --from DIR", n.Name)}
 	}
+	if name := nodes[0].Name; cfg.Master != "" && cfg.Master != name {
+		return nil, &usageError{fmt.Sprintf("%s allows only %s to be master, so %s could not serve. Next: remove the option master, or recover %[2]s with --from and a copy of this node's directory", cfg.File, cfg.Master, name)}
+	}
 	return nodes[0], nil
 }
 

@@ -180,6 +180,8 @@ func (r *recoverReport) lostLines() []string {
 		lines = append(lines, "Later updates are kept, but conditional ones may get other results than their clients saw.")
 	}
 	switch dc := p.CompleteDatacentre(); {
+	case p.Fenced():
+		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
 	case p.Complete():
 		return append(lines, "No acknowledged update is lost, because no majority could acknowledge one without these logs.")
 	case dc != "":
@@ -304,7 +306,7 @@ func (r *recoverReport) object() object {
 	sources := []object{}
 	for _, f := range p.Findings {
 		sources = append(sources, object{"directory": f.Label, "node": f.Node, "commit": f.Commit, "accepted": f.Last, "checkpoint": f.Checkpoint,
-			"log_problem": f.LogProblem, "store_problem": f.StoreProblem, "log_gaps": orEmpty(f.Gaps)})
+			"log_problem": f.LogProblem, "store_problem": f.StoreProblem, "log_gaps": orEmpty(f.Gaps), "fenced": f.Fenced})
 	}
 	responses := []object{}
 	for _, a := range r.responses {

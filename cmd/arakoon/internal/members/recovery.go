@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
@@ -14,6 +15,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
+
+// recoveryTimeout is longer than surveyTimeout, because a slow node that is mistaken for a lost one
+// can lead to two clusters.
+const recoveryTimeout = 5 * time.Second
 
 // AskBeforeRecovery queries the configured nodes, the members that a log lists, and every further
 // member that their responses list. It returns the responses of the nodes that are running.
@@ -33,7 +38,7 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 		}
 	}
 	var failure error
-	for _, a := range RunSurvey(ctx, &all).all {
+	for _, a := range surveyWithin(ctx, &all, recoveryTimeout).all {
 		switch {
 		case a.membership != nil:
 			responses = append(responses, responseOf(a.membership))

@@ -48,6 +48,10 @@ type response struct {
 // queryNode fetches the membership from one node. It uses the client port, which unlike the admin
 // port is always reachable from other machines.
 func queryNode(ctx context.Context, file *config.Config, n *config.Node) response {
+	return queryNodeWithin(ctx, file, n, surveyTimeout)
+}
+
+func queryNodeWithin(ctx context.Context, file *config.Config, n *config.Node, limit time.Duration) response {
 	d, err := file.ClientDialer()
 	if err != nil {
 		return response{node: n, err: err}
@@ -58,7 +62,7 @@ func queryNode(ctx context.Context, file *config.Config, n *config.Node) respons
 		return response{node: n, err: err}
 	}
 	defer func() { _ = c.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m, err := c.Members(ctx, n.Name)
 	if err == nil && m.Source != n.Name {
@@ -106,7 +110,11 @@ const maxQueries = 256
 // RunSurvey concurrently queries the membership from all configured nodes, and from every
 // additional member that their responses list.
 func RunSurvey(ctx context.Context, file *config.Config) *Survey {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	return surveyWithin(ctx, file, surveyTimeout)
+}
+
+func surveyWithin(ctx context.Context, file *config.Config, limit time.Duration) *Survey {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	s := &Survey{file: file, responses: map[string]response{}}
 	asked := map[string]bool{}
@@ -114,7 +122,7 @@ func RunSurvey(ctx context.Context, file *config.Config) *Survey {
 	start := func(n *config.Node) {
 		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQueries {
 			asked[key] = true
-			go func() { responses <- queryNode(ctx, file, n) }()
+			go func() { responses <- queryNodeWithin(ctx, file, n, limit) }()
 		}
 	}
 	for i := range file.Nodes {
