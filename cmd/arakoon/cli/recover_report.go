@@ -180,6 +180,8 @@ func (r *recoverReport) lostLines() []string {
 		lines = append(lines, "Later updates are kept, but conditional ones may get other results than their clients saw.")
 	}
 	switch dc := p.CompleteDatacentre(); {
+	case r.flags.clone:
+		return lines
 	case p.Fenced():
 		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
 	case p.Complete():

@@ -43,7 +43,7 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 		case a.membership != nil:
 			responses = append(responses, responseOf(a.membership))
 		case errors.As(a.err, new(*certs.Error)), errors.Is(a.err, client.ErrDenied), errors.Is(a.err, ErrOldVersion):
-			failure = fmt.Errorf("%w: %s is running at %s, but its state cannot be determined: %w. Next: pass a certificate that it accepts (--tls-cert), or stop that node",
+			failure = fmt.Errorf("%w while %s is running at %s and its state cannot be determined: %w",
 				recovery.ErrRefused, a.node.Name, addressText(a.node), a.err)
 		}
 	}
