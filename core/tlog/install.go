@@ -261,6 +261,10 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 		return j.err
 	}
 	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
+	if replaced := l.w.head.replaced; replaced != l.newest().number {
+		// A sync created this segment and then found the disk full. It must be removed like the others.
+		l.segments = append(l.segments, segment{number: replaced})
+	}
 	for i := range l.segments {
 		l.segments[i].superseded = true
 	}
