@@ -251,11 +251,17 @@ func (n *Node) tickObsolete() {
 // recovery of a did not keep. It also returns true if corruption may hide such an update beyond the
 // recovery point.
 func (n *Node) UndecidedExceeds(a *Ancestor) bool {
-	if d := &n.acceptor.damage; d.any() && (d.extentUnknown || d.lastAccepted > a.Through) {
+	d := &n.acceptor.damage
+	if d.any() && max(d.lostThrough, d.lastAccepted) > a.Through {
 		return true
 	}
-	return slices.ContainsFunc(n.acceptor.suffix(n.learner.commit+1), func(e Entry) bool { return a.Lacks(e.Instance, e.Value) })
+	held := slices.Concat(n.acceptor.suffix(n.learner.commit+1), d.tail)
+	return slices.ContainsFunc(held, func(e Entry) bool { return a.Lacks(e.Instance, e.Value) })
 }
+
+// ChosenThrough returns the instance up to which the intact entries in the log are chosen. It
+// exceeds the commit index only if a corrupt entry lies between the two.
+func (n *Node) ChosenThrough() Instance { return max(n.learner.commit, n.acceptor.damage.chosen) }
 
 // contactFormerMembers probes the learners of a recovered cluster that have not reported recently.
 // Their machines may still run as members of the old cluster, without knowing this node's address.

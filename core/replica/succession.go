@@ -94,7 +94,7 @@ func (r *Replica) startComparison(now core.Time, successor core.Incarnation, a *
 func (r *Replica) compareNext(now core.Time) {
 	s := &r.succession
 	for s.state == comparisonRunning && !s.reading {
-		if s.next > r.node.Commit() {
+		if s.next > r.node.ChosenThrough() {
 			s.state = comparisonPassed
 			return
 		}
